@@ -46,8 +46,11 @@ const LEAST_QUOTA_US = 1_000;
 const PROCESSOR = ["cpu shares", "cpu limits"];
 export const PROCESSES = "processes";
 export const GPUS = "gpus";
+export const SOFT_LIMITS = "soft memory limits";
 /** Of version 1. */
 const KEPT = "memory.soft_limit_in_bytes";
+/** More bytes than any host has, but fewer than the number that stands for no limit. */
+const HARMLESS_LIMIT = 2 ** 52;
 
 /**
  * Ways to get hierarchies for groups inside the group `name`, the best first. Each rejects where it leads nowhere. `givesDevices`:
@@ -123,7 +126,7 @@ async function openUnified(root: string, base: string, name: string, countsProce
       mount: root,
       isUnified: true,
       parent,
-      enforces: [...PROCESSOR, "memory", ...(countsProcesses ? [PROCESSES] : [])],
+      enforces: [...PROCESSOR, "memory", SOFT_LIMITS, ...(countsProcesses ? [PROCESSES] : [])],
       memory: { limit: "memory.max", isExceeded: (read) => areCounted(read("memory.events"), "oom", "oom_kill") },
       limitFiles: ({ cpus, cpuLimit, memoryBytes, keptMemoryBytes, swaps, processes }) => [
         ...settings(cpus, (share) => [["cpu.weight", Math.min(10_000, Math.max(1, Math.round(share * 100)))]]),
@@ -165,8 +168,7 @@ async function openLegacy(root: string, name: string, others: readonly string[])
   for (const controller of controllers) await access(join(root, controller, "cgroup.procs"));
   const [cpu, memory] = controllers.map((controller) => join(root, controller, name));
   for (const controller of controllers) await mkdir(join(root, controller, name)).catch(unlessThere);
-  // Kernels for real time have the file, and refuse what is written to it.
-  const keepsMemory = await writeAgain(join(memory!, KEPT));
+  const keepsMemory = await takesSoftLimit(join(memory!, KEPT));
   return [
     {
       mount: join(root, "cpu"),
@@ -189,7 +191,7 @@ async function openLegacy(root: string, name: string, others: readonly string[])
     {
       mount: join(root, "memory"),
       parent: memory!,
-      enforces: ["memory"],
+      enforces: ["memory", ...(keepsMemory ? [SOFT_LIMITS] : [])],
       memory: {
         limit: "memory.limit_in_bytes",
         isExceeded: (read) => areCounted(read("memory.oom_control"), "oom_kill") && areCounted(read("memory.failcnt"), ""),
@@ -221,11 +223,12 @@ async function openLegacy(root: string, name: string, others: readonly string[])
   ];
 }
 
-/** Whether what is in the file can be written there. */
-async function writeAgain(file: string): Promise<boolean> {
+/** Real-time kernels have the file and refuse writes. Newer kernels accept writes and ignore them, so the limit is read back. */
+async function takesSoftLimit(file: string): Promise<boolean> {
+  const read = async (): Promise<number> => Number(await readFile(file, "latin1"));
   try {
-    await writeFile(file, await readFile(file));
-    return true;
+    await writeFile(file, String(Math.min(await read(), HARMLESS_LIMIT)));
+    return (await read()) <= HARMLESS_LIMIT;
   } catch {
     return false;
   }

@@ -4,7 +4,7 @@ import { MesarchError } from "../base/errors.ts";
 import { ownName } from "./account.ts";
 import type { DiskLimiter } from "./disk/host-disk-limits.ts";
 import type { DiskBounds } from "./disk-use.ts";
-import { GPUS } from "./hierarchies.ts";
+import { GPUS, PROCESSES, SOFT_LIMITS } from "./hierarchies.ts";
 import { hasProcessFiles } from "./process-table.ts";
 
 /** What the tools of every host should do; of BusyBox, or older ones, some do not. */
@@ -78,7 +78,7 @@ export function limitsKept(
 ): string {
   const looked =
     disk === undefined ? "not counted, because du cannot be run" : disk.isEnforced ? `enforced by looking every ${disk.intervalMs / 1000} s` : "counted, not enforced";
-  const counted = enforced === undefined ? ["cpu shares", "memory", "processes"] : ["processes"].filter((limit) => !enforced.includes(limit));
+  const counted = enforced === undefined ? ["cpu shares", "memory", PROCESSES] : [SOFT_LIMITS, PROCESSES].filter((limit) => !enforced.includes(limit));
   return [
     ...(enforced === undefined ? ["cpu limits: refused"] : [`${enforced.join(", ")}: enforced`]),
     ...(counted.length === 0 ? [] : [`${counted.join(", ")}: ${hasProcessFiles ? "counted, not enforced" : "not counted"}`]),

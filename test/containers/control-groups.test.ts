@@ -278,15 +278,37 @@ test("version 1: the same, by whichever file the host has, and not where it has 
   t.is(waysToHierarchies(root, PARENT).length, 2);
 });
 
-test("version 1: a task keeps what it asked for, and may have more", async (t) => {
+test("version 1: a task keeps what it asked for and may have more, or soft limits are not claimed", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, {}, { keptMemoryBytes: 2 ** 30 });
   const soft = join("/sys/fs/cgroup/memory", PARENT, "memory.soft_limit_in_bytes");
   if (!controlGroups || !existsSync(soft)) return t.pass("no control groups of version 1 for us");
   const runId = "d".repeat(32);
   const [, directory] = await controlGroups.create(runId, { memoryBytes: 2 ** 27, keptMemoryBytes: 2 ** 26 });
   const files = [soft, join(directory!, "memory.soft_limit_in_bytes"), join(directory!, "memory.limit_in_bytes")];
-  t.deepEqual(files.map((file) => numbersIn(file).get("")), [2 ** 30, 2 ** 26, 2 ** 27]);
+  const [ofAll, ofTask, hard] = files.map((file) => numbersIn(file).get(""));
+  await writeFile(files[1]!, String(2 ** 25)).catch(() => {});
+  const kernelHasThem = numbersIn(files[1]!).get("") === 2 ** 25;
   await controlGroups.remove(runId);
+  t.is(hard, 2 ** 27);
+  t.is(controlGroups.enforces.includes("soft memory limits"), kernelHasThem);
+  if (kernelHasThem) t.deepEqual([ofAll, ofTask], [2 ** 30, 2 ** 26]);
+});
+
+test("version 1: soft limits are written where the kernel keeps them, and one that is set stays", async (t) => {
+  const root = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
+  t.teardown(() => rm(root, { recursive: true }));
+  for (const controller of ["cpu", "memory"]) {
+    await mkdir(join(root, controller, PARENT), { recursive: true });
+    await writeFile(join(root, controller, "cgroup.procs"), "");
+  }
+  const soft = join(root, "memory", PARENT, "memory.soft_limit_in_bytes");
+  const written = async () => (await waysToHierarchies(root, PARENT)[0]!())[1]!.limitFiles({ keptMemoryBytes: 4096 });
+  t.deepEqual(await written(), []);
+  for (const before of ["9223372036854771712\n", "8192\n"]) {
+    await writeFile(soft, before);
+    t.deepEqual(await written(), [["memory.soft_limit_in_bytes", 4096]]);
+  }
+  t.is(await readFile(soft, "latin1"), "8192");
 });
 
 test("a process that was ended for want of memory has exceeded its limit only if that was reached", async (t) => {

@@ -113,11 +113,11 @@ test("where it is only counted nothing is ended; nor is a limit the reason for t
 
 test("what is enforced, and what is only counted, is told in words", (t) => {
   const disk = { intervalMs: 15_000, isEnforced: true };
-  const all = ["cpu shares", "cpu limits", "memory", "processes"];
-  t.is(limitsKept(all, disk), "cpu shares, cpu limits, memory, processes: enforced; disk: enforced by looking every 15 s");
+  const all = ["cpu shares", "cpu limits", "memory", "soft memory limits", "processes"];
+  t.is(limitsKept(all, disk), "cpu shares, cpu limits, memory, soft memory limits, processes: enforced; disk: enforced by looking every 15 s");
   t.is(
     limitsKept(all.slice(0, 3), { ...disk, isEnforced: false }),
-    "cpu shares, cpu limits, memory: enforced; processes: counted, not enforced; disk: counted, not enforced",
+    "cpu shares, cpu limits, memory: enforced; soft memory limits, processes: counted, not enforced; disk: counted, not enforced",
   );
   t.is(
     limitsKept(undefined, undefined),
