@@ -9,6 +9,7 @@ import { findGpus, Gpus } from "../../src/containers/gpus.ts";
 import { gpusKept } from "../../src/containers/host-tools.ts";
 import { ContainerRuntime } from "../../src/containers/oci/runtime.ts";
 import { ProcessContainers } from "../../src/containers/process-containers.ts";
+import "../support/host-programs.ts";
 import { eventually, ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";
 

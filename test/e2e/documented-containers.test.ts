@@ -4,8 +4,9 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { lacking } from "../images/image-world.ts";
 import { env, OwnHost, PLUGINS } from "../networks/own-host.ts";
+import { Runc } from "../support/host-programs.ts";
 
-const Containers = { possible: OwnHost.possible && lacking === undefined && spawnSync("runc", ["--version"]).status === 0 };
+const Containers = { possible: OwnHost.possible && lacking === undefined && Runc.possible };
 
 test.runIf(Containers.possible)("from an image to a running service with a port, a volume and a limit", (t) => {
   const program = [process.execPath, join(import.meta.dirname, "containers-page.ts"), PLUGINS];

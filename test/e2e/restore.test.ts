@@ -14,6 +14,7 @@ import type { Agent, Member, ProcessCluster, Said } from "../support/process-clu
 import type { TestScheduler } from "../support/test-scheduler.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 import { flaws, jobs, newIds, services } from "./traffic.ts";
+import "../support/host-programs.ts";
 
 const shared = sharedCluster({ masters: 2, etcd: { members: 1 } });
 
@@ -214,9 +215,7 @@ test.serial("the store is lost without a backup: everything is adopted from the 
 });
 
 const root = join(import.meta.dirname, "../..");
-/** `scripts/test` brings etcdctl. */
-const env = { ...process.env, PATH: `${process.env["PATH"]}:${root}/.tools/usr/bin` };
-const can = (command: string): boolean => spawnSync("sh", ["-c", `${command} --help`], { env }).status === 0;
+const can = (command: string): boolean => spawnSync("sh", ["-c", `${command} --help`]).status === 0;
 /** Which of them restores depends on the version. */
 const restorer = can("etcdutl snapshot restore") ? "etcdutl" : "etcdctl";
 const Tools = { possible: can("etcdctl snapshot save") && can(`${restorer} snapshot restore`) };
@@ -226,7 +225,7 @@ function runBlock(words: string, replacements: readonly (readonly [string | RegE
   const blocks = readFileSync(join(root, "docs/backup-and-restore.md"), "utf8").matchAll(/^```sh\n(.*?)^```/gms);
   const [, block] = [...blocks].find(([text]) => text.includes(words))!;
   const script = replacements.reduce((text, [from, to]) => text.replaceAll(from, to), block!);
-  execFileSync("sh", ["-euc", script], { env, stdio: "pipe" });
+  execFileSync("sh", ["-euc", script], { stdio: "pipe" });
 }
 
 test.serial.runIf(Tools.possible)("a snapshot of etcd is restored by the commands of the manual, and what was launched since runs on (13.2, I9; needs etcdctl)", async (t) => {

@@ -1,4 +1,4 @@
-import { execFile, type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { execFile, type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
@@ -12,19 +12,18 @@ import { digestOf } from "../../src/images/manifest.ts";
 import { type ImagesOptions, openImages } from "../../src/images/images.ts";
 import type { Images, RootFileSystem, WantedImage } from "../../src/ports/images.ts";
 import { eventually } from "../support/eventually.ts";
+import { hasProgram } from "../support/host-programs.ts";
 
 export const run = promisify(execFile);
 /** scripts/test brings what a host lacks. */
 const tools = join(import.meta.dirname, "../../.tools");
 const busybox = ["/bin/busybox", `${tools}/bin/busybox`].find((path) => existsSync(path));
-process.env["PATH"] += `:${tools}/usr/bin`;
 
 /** Why images cannot be tried here; undefined: they can. */
 export const lacking =
   process.getuid?.() !== 0
     ? "it takes root"
-    : (["containerd", "docker-registry"].find((program) => spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0) ??
-      (busybox === undefined ? "busybox" : undefined));
+    : (["containerd", "docker-registry"].find((program) => !hasProgram(program)) ?? (busybox === undefined ? "busybox" : undefined));
 
 export interface Layer {
   readonly bytes: Buffer;

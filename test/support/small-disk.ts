@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { mkdtemp, open, rm, rmdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import "./host-programs.ts";
 
 const BALLAST = "ballast";
 const CHUNK = Buffer.alloc(4096, 1);
@@ -25,12 +26,9 @@ const holder = (type: Type, mebibytes: number, mountPoint: string): string[] => 
   ...(process.getuid?.() === 0 ? ["-m"] : ["-Urm"]),
   ...["sh", "-c", `(${MOUNTS[type]}) && echo mounted && exec cat`, "sh", String(mebibytes), mountPoint],
 ];
-const tools = join(import.meta.dirname, "../../.tools");
-/** scripts/test brings mkfs.btrfs. */
-const env = { ...process.env, PATH: `${process.env["PATH"]}:/usr/sbin:/sbin:${tools}/sbin:${tools}/usr/sbin` };
 
 const canMount = (type: Type, mebibytes: number): boolean =>
-  spawnSync("unshare", holder(type, mebibytes, import.meta.dirname), { input: "", env }).status === 0;
+  spawnSync("unshare", holder(type, mebibytes, import.meta.dirname), { input: "" }).status === 0;
 
 /** Seen by others through /proc, while the process lives in whose namespace it is mounted. */
 export class SmallDisk implements AsyncDisposable {
@@ -64,7 +62,7 @@ export class SmallDisk implements AsyncDisposable {
 
   static async mount(mebibytes: number, type: Type = "tmpfs"): Promise<SmallDisk> {
     const mountPoint = await mkdtemp(join(tmpdir(), "mesarch-disk-"));
-    const process = spawn("unshare", holder(type, mebibytes, mountPoint), { stdio: ["pipe", "pipe", "inherit"], env });
+    const process = spawn("unshare", holder(type, mebibytes, mountPoint), { stdio: ["pipe", "pipe", "inherit"] });
     await once(process.stdout, "data");
     return new SmallDisk(process, mountPoint);
   }

@@ -60,8 +60,14 @@ const VISIT = 9;
 const LOOKS = 500;
 const LOOK_MS = 10;
 
-/** Since 1.1 it has the options that are used here. */
-const TRIAL = "runc run --help | grep -q -e --keep && runc exec --help | grep -q -e --cgroup && unshare --mount --propagation slave true";
+/** Prints where runc is. Since 1.1 it has the options that are used here. */
+const TRIAL = [
+  "runc=$(PATH=$PATH:$1 && command -v runc) && case $runc in /*) ;; *) false ;; esac",
+  '"$runc" run --help | grep -q -e --keep',
+  '"$runc" exec --help | grep -q -e --cgroup',
+  "unshare --mount --propagation slave true",
+  'printf %s "$runc"',
+].join(" && ");
 
 /** Those of the kernel begin here in the protocol, in its order. */
 const FIRST_CAPABILITY = Capability.CHOWN;
@@ -79,17 +85,19 @@ export interface ContainerRuntimeOptions {
 
 export class ContainerRuntime {
   readonly #options: ContainerRuntimeOptions;
+  readonly #runc: string;
   readonly #ownCapabilities = ownCapabilities();
 
-  private constructor(options: ContainerRuntimeOptions) {
+  private constructor(options: ContainerRuntimeOptions, runc: string) {
     this.#options = options;
+    this.#runc = runc;
   }
 
-  /** Undefined where this host has none that works, and `onProblem` is told why. */
+  /** Looks in the system's directories, then on the agent's PATH. Undefined where no runc works, and `onProblem` is told why. */
   static async open(options: ContainerRuntimeOptions, onProblem: (problem: unknown) => void = () => {}): Promise<ContainerRuntime | undefined> {
     try {
-      await run("/bin/sh", ["-c", TRIAL], { env: { PATH: DEFAULT_PATH } });
-      return new ContainerRuntime(options);
+      const { stdout } = await run("/bin/sh", ["-c", TRIAL, "sh", process.env["PATH"] ?? DEFAULT_PATH], { env: { PATH: DEFAULT_PATH } });
+      return new ContainerRuntime(options, stdout);
     } catch (error) {
       onProblem(error);
       return undefined;
@@ -164,15 +172,19 @@ export class ContainerRuntime {
       ...(group === undefined ? [] : [`mkdir -p ${quote(group.directory)}`]),
     ];
     const place = group === undefined ? [] : ["--cgroup", group.name];
-    const runtime = runtimeLine(bundle, "exec", "--process", `/proc/self/fd/${VISIT}`, ...place, runId);
+    const runtime = this.#runcLine(bundle, "exec", "--process", `/proc/self/fd/${VISIT}`, ...place, runId);
     return { shell: true, value: [...opened, `exec ${runtime}`].join(" && ") };
   }
 
   #script(bundle: string, { runId, terminal }: RunSpec, { root }: RunContainer, more: readonly string[], ownGroups: readonly string[]): string {
     const directory = join(bundle, ROOT);
     const mounts = root === undefined ? hostRoot(directory) : root.mounts.map((mount) => mountLine(mount, directory));
-    const runtime = runtimeLine(bundle, "run", "--keep", "--bundle", bundle, runId);
+    const runtime = this.#runcLine(bundle, "run", "--keep", "--bundle", bundle, runId);
     return [...ownGroups.map(moveInto), ...mounts, ...more, ...relayed(terminal), `exec ${runtime}`].join(" &&\n");
+  }
+
+  #runcLine(bundle: string, ...words: readonly string[]): string {
+    return [this.#runc, "--root", join(bundle, STATE), ...words].map(quote).join(" ");
   }
 }
 
@@ -185,10 +197,6 @@ function relayed(terminal: WindowSize | undefined): string[] {
 function moveInto(group: string): string {
   const [from, to] = [dirname(group), group].map((directory) => quote(join(directory, "cgroup.procs")));
   return `mkdir -p ${quote(group)} && echo 0 > ${to} && { while read -r other; do echo "$other" > ${to}; done < ${from}; :; }`;
-}
-
-function runtimeLine(bundle: string, ...words: readonly string[]): string {
-  return ["runc", "--root", join(bundle, STATE), ...words].map(quote).join(" ");
 }
 
 /** All that the host has mounted, but for what the kernel shows: the container gets that of its own. */

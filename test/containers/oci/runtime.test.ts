@@ -8,6 +8,7 @@ import { mkdir, open, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ControlGroups } from "../../../src/containers/control-groups.ts";
 import { ContainerRuntime, inJson } from "../../../src/containers/oci/runtime.ts";
+import { Runc } from "../../support/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
 
@@ -16,7 +17,7 @@ const controlGroups = await ControlGroups.open(groupName);
 const runs = [];
 const usual = { runs, hidden: [], maxProcesses: 64 };
 const runtime = await ContainerRuntime.open(usual);
-const Runtime = { possible: runtime !== undefined && controlGroups !== undefined };
+const Runtime = { possible: Runc.possible && controlGroups !== undefined };
 
 test.after.always(async () => {
   for (const name of ["", ...readdirSync("/sys/fs/cgroup")]) await rmdir(join("/sys/fs/cgroup", name, groupName)).catch(() => {});

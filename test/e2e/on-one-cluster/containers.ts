@@ -1,20 +1,19 @@
 /** Tasks that are containers, on real agents: needs root, control groups and runc. */
 import test from "ava";
-import { spawnSync } from "node:child_process";
 import { commandTask, exitStatus } from "../../../src/sdk/index.ts";
 import { buildImage, lacking, shellLayer, TestRegistry } from "../../images/image-world.ts";
 import { eventually } from "../../support/eventually.ts";
+import { Runc } from "../../support/host-programs.ts";
 import { shared } from "./cluster.ts";
 
-const Runtime = { possible: process.getuid() === 0 && spawnSync("runc", ["--version"]).status === 0 };
-const Images = { possible: Runtime.possible && lacking === undefined };
+const Images = { possible: Runc.possible && lacking === undefined };
 
 async function run(...words) {
   const { code, out } = await shared().command("run", "--quiet", ...words);
   return [code, out];
 }
 
-test.serial.runIf(Runtime.possible)("`mesarch run` shows a task what it names of its host, and no more", async (t) => {
+test.serial.runIf(Runc.possible)("`mesarch run` shows a task what it names of its host, and no more", async (t) => {
   t.deepEqual(await run("--volume", "/usr/share/doc:/mnt:ro", "--", "[ -d /mnt/coreutils ] && ! touch /mnt/x && echo $$ && exit 3"), [3, "1\n"]);
   const [code, text] = await run("--volume", "own:/srv", "--", "echo kept > /srv/file; cat own/file; id -u");
   t.is(code, 0, text);

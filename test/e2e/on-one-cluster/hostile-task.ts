@@ -1,14 +1,13 @@
 /** A task that wants what is not its own: the files, processes and limits of others. */
 import test from "ava";
-import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { commandTask } from "../../../src/sdk/index.ts";
 import { eventually } from "../../support/eventually.ts";
+import { Runc } from "../../support/host-programs.ts";
 import { shared } from "./cluster.ts";
 
 const Root = { possible: process.getuid?.() === 0 };
-const Runtime = { possible: Root.possible && spawnSync("runc", ["--version"]).status === 0 };
 
 /** Each is tried by a shell, and must fail. */
 function attempts(
@@ -59,6 +58,6 @@ async function tryAll(t, how: object) {
 
 test.serial.runIf(Root.possible)("a process of another user gets nothing of others", (t) => tryAll(t, { user: "nobody" }));
 
-test.serial.runIf(Runtime.possible)("a container gets nothing of others, even as root", (t) =>
+test.serial.runIf(Runc.possible)("a container gets nothing of others, even as root", (t) =>
   tryAll(t, { user: "root", container: { hostname: "thief" } }),
 );
