@@ -124,7 +124,7 @@ ignored, as are those that Kubernetes sets for services.
   MESARCH_ETCD      etcd program that mesarch dev starts; default: the first one on PATH
   MESARCH_DEBUG     if set, errors are printed with a stack trace
   NO_COLOR          if set, the output has no colours
-  OTEL_…            masters and agents export metrics, traces and logs as the variables of OpenTelemetry say
+  OTEL_…            masters and agents export metrics, traces and logs according to the standard OpenTelemetry variables
 `;
 
 /** The command's name: the first word that is neither a flag nor a flag's value. */

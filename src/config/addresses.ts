@@ -25,5 +25,5 @@ export function readEtcdUrl(text: string): Checked<string> {
 export function readRegistry(text: string): Checked<string> {
   const [, scheme = "", host = ""] = /^(https?:\/\/)?([^/]+)\/*$/i.exec(text) ?? [];
   if (isHost(host) || parseHostPort(host) !== undefined) return accept(`${scheme.toLowerCase()}${host}`);
-  return refuse(`"${text}" is not the address of a registry: write host:port`);
+  return refuse(`"${text}" is not a valid registry address: write host:port`);
 }

@@ -22,14 +22,14 @@ const hour = 3_600_000;
 
 export const agentOptions = {
   masters: list({
-    doc: "Masters as host:port; one that answers is enough to find the others, and the agent connects to all of them",
+    doc: "Masters as host:port; one reachable master is enough to discover the others, and the agent connects to all of them",
     default: ["127.0.0.1:6050"],
     rewrite: readMaster,
     placeholder: "addresses",
     group: identity,
   }),
   workDir: path({
-    doc: "Directory of the agent's state and of its tasks' sandboxes; on a local disk, for one agent only, and kept across restarts",
+    doc: "Directory for the agent's state and task sandboxes; must be on a local disk, used by one agent only, and kept across restarts",
     default: "/var/lib/mesarch/agent",
     group: identity,
   }),
@@ -43,13 +43,13 @@ export const agentOptions = {
   }),
   grpcPort: integer({ doc: "Port of the gRPC API; 0: any free port", default: 6051, min: 0, max: 65_535, group: identity }),
   httpPort: integer({
-    doc: "Port of the HTTP API, which is that of Apache Mesos; 0 disables it; default: that of its last start, else 5051, or any free port if that one is taken",
+    doc: "Port of the Mesos-compatible HTTP API; 0 disables it; default: the port used last time, otherwise 5051, or any free port if that one is taken",
     min: 0,
     max: 65_535,
     group: identity,
   }),
   domainSocketLocation: path({
-    doc: "Unix socket at which executors reach this agent, too, whatever its port; default: none",
+    doc: "Unix socket on which executors can also reach this agent, regardless of its HTTP port; default: none",
     group: identity,
   }),
   allowDrills: onOff({
@@ -58,7 +58,7 @@ export const agentOptions = {
     group: identity,
   }),
   allowExec: onOff({
-    doc: "Let operators run commands beside tasks, attach to tasks and launch containers over the HTTP API (mesarch task exec)",
+    doc: "Let operators run commands in a task's environment, attach to tasks and launch containers through the HTTP API (mesarch task exec)",
     default: true,
     group: identity,
   }),
@@ -74,7 +74,7 @@ export const agentOptions = {
     group: offers,
   }),
   nvidiaGpuDevices: list({
-    doc: "GPUs to offer, by the numbers in the names of their devices, for example 0,1; default: as many as --resources has, and with --isolation=gpu/nvidia all",
+    doc: "GPUs to offer, by device number, for example 0,1; default: as many as --resources lists, or all with --isolation=gpu/nvidia",
     rewrite: readDeviceNumber,
     placeholder: "numbers",
     group: offers,
@@ -95,53 +95,53 @@ export const agentOptions = {
     group: tasks,
   }),
   isolation: list({
-    doc: "What to keep apart for every task, by the names of Apache Mesos' isolators, for example namespaces/pid,linux/seccomp; default: what the task asks for",
+    doc: "Isolators to apply to every task, named as in Apache Mesos, for example namespaces/pid,linux/seccomp; default: only the isolation that a task requests",
     default: [],
     rewrite: readIsolator,
     placeholder: "isolators",
     group: tasks,
   }),
   containerDiskWatchInterval: duration({
-    doc: "Time between two counts of the disk that a task uses; tasks with many files are counted less often",
+    doc: "Interval between measurements of a task's disk usage; tasks with many files are measured less often",
     default: "15s",
     min: 1_000,
     max: hour,
     group: tasks,
   }),
   diskLimits: choice(["auto", "loop", "off"], {
-    doc: "How to keep tasks from using more disk than their resources include; auto: by project quotas, where the work directory's file system has them; loop: by a file system of its own for each sandbox; off: disk use is only counted",
+    doc: "How to enforce the disk limits of tasks; auto: with project quotas, if the work directory's file system supports them; loop: with a loop-mounted file system per sandbox; off: only measure usage",
     default: "auto",
     also: { off: "off" },
     group: tasks,
   }),
-  enforceContainerDiskQuota: onOff({ doc: "End a task that uses more disk than its resources include", default: false, group: tasks }),
+  enforceContainerDiskQuota: onOff({ doc: "Kill a task that uses more disk space than it was allocated", default: false, group: tasks }),
   containerPortsWatchInterval: duration({
-    doc: "Time between two looks at the ports on which tasks listen, with --isolation=network/ports",
+    doc: "Interval between checks of the ports that tasks listen on; applies with --isolation=network/ports",
     default: "30s",
     min: 1_000,
     max: hour,
     group: tasks,
   }),
   enforceContainerPorts: onOff({
-    doc: "End a task that listens on a port of its host without holding it, with --isolation=network/ports",
+    doc: "Kill a task that listens on a host port that it was not allocated; applies with --isolation=network/ports",
     default: false,
     group: tasks,
   }),
   cgroupsLimitSwap: onOff({
-    doc: "End a task that needs more than its memory limit, even where the host could swap it out; needs control groups",
+    doc: "Kill a task that exceeds its memory limit instead of letting it swap; requires control groups",
     default: false,
     group: tasks,
   }),
   pidsLimit: integer({
-    doc: "Maximum number of processes and threads of a task, kept by control groups; 0: no limit; default: 15 % of what the host can have",
+    doc: "Maximum number of processes and threads per task, enforced by control groups; 0: no limit; default: 15% of the host's limit",
     min: 0,
     max: 4_194_304,
     group: tasks,
   }),
   killGrace: duration({ doc: "Time between SIGTERM and SIGKILL when neither the task nor the kill request sets it", default: "3s", max: hour, group: tasks }),
-  gcDelay: duration({ doc: "Time for which the sandbox of a finished task is kept", default: "1week", group: tasks }),
+  gcDelay: duration({ doc: "How long to keep the sandbox of a finished task", default: "1week", group: tasks }),
   gcDiskHeadroom: decimal({
-    doc: "Fraction of the disk to keep free; when less is free, the oldest sandboxes are deleted early, and container images that no task uses",
+    doc: "Fraction of the disk to keep free; below it, the oldest sandboxes are deleted early, as are unused container images",
     default: 0.1,
     min: 0,
     max: 0.9,
@@ -149,32 +149,32 @@ export const agentOptions = {
   }),
   taskLogSize: bytes({ doc: "Size at which a task's stdout or stderr is rotated", default: "10MiB", min: 4_096, group: tasks }),
   taskLogFiles: integer({ doc: "Number of rotated files kept for each of a task's stdout and stderr", default: 2, min: 1, max: 100, group: tasks }),
-  fetcherCacheSize: bytes({ doc: "Size of the cache for URIs that tasks ask to have cached; 0 disables it", default: "2GiB", group: tasks }),
+  fetcherCacheSize: bytes({ doc: "Size of the fetcher's cache, for URIs that tasks mark as cacheable; 0 disables it", default: "2GiB", group: tasks }),
   fetcherStallTimeout: duration({ doc: "Time without progress after which fetching a URI or an image fails", default: "1min", min: 1_000, max: hour, group: tasks }),
-  frameworksHome: path({ doc: "Directory in which URIs that are relative paths are looked for; default: they are refused", group: tasks }),
+  frameworksHome: path({ doc: "Base directory for URIs that are relative paths; default: such URIs are rejected", group: tasks }),
   hadoopHome: path({
-    doc: "Directory of Hadoop, whose client fetches hdfs and other URIs; default: $HADOOP_HOME, or the hadoop on the PATH",
+    doc: "Hadoop installation whose client fetches hdfs and other URIs; default: $HADOOP_HOME, or hadoop on the PATH",
     group: tasks,
   }),
-  networkCniConfigDir: path({ doc: "Directory with the CNI networks that tasks may join; default: they have only the network bridge", group: tasks }),
+  networkCniConfigDir: path({ doc: "Directory of CNI configurations for the networks that tasks may join; default: only the network named bridge is available", group: tasks }),
   networkCniPluginsDir: text({
-    doc: "Directories with CNI plugins, separated by colons",
+    doc: "Directories to search for CNI plugins, separated by colons",
     default: DEFAULT_PLUGINS,
     placeholder: "paths",
     group: tasks,
   }),
-  updateRetry: duration({ doc: "Time after which an unacknowledged status update is sent again; it doubles with each retry", default: "10s", min: 100, group: tasks }),
-  updateRetryMax: duration({ doc: "Longest time between two retries of a status update", default: "10min", min: 100, group: tasks }),
+  updateRetry: duration({ doc: "Time before an unacknowledged status update is resent; doubles with each retry", default: "10s", min: 100, group: tasks }),
+  updateRetryMax: duration({ doc: "Maximum interval between retries of a status update", default: "10min", min: 100, group: tasks }),
 
   dockerRegistry: text({
-    doc: "Registry of images whose names have none, as host:port or URL; or a directory of archives from docker save, each named as the image with .tar",
+    doc: "Registry for image names that do not include one, as host:port or URL; or a directory of docker save archives, each named IMAGE.tar",
     default: "docker.io",
     rewrite: (value) => (value.startsWith("/") ? accept(value) : readRegistry(value)),
     placeholder: "address",
     group: images,
   }),
   dockerConfig: text({
-    doc: "Credentials for registries, as docker login writes them: the path of a config.json, or its text",
+    doc: "Registry credentials in the format that docker login writes: the path of a config.json, or its contents",
     rewrite: fromHome,
     compose: (parts) => JSON.stringify(parts),
     show: (value) => (value.startsWith("{") ? "{…}" : value),
@@ -182,7 +182,7 @@ export const agentOptions = {
     group: images,
   }),
   plainRegistries: list({
-    doc: "Registries that are spoken to without TLS, as host:port; those on loopback always are",
+    doc: "Registries to access without TLS, as host:port; loopback registries are always accessed without it",
     default: [],
     rewrite: (value) => readRegistry(value.replace(/^https?:\/\//, "")),
     placeholder: "addresses",
@@ -190,7 +190,7 @@ export const agentOptions = {
   }),
   keepImages: list({ doc: "Images that are never removed to free disk space", default: [], placeholder: "images", group: images }),
   containerd: path({
-    doc: "Socket of the containerd that keeps the images, or own for one that the agent starts; default: that of the host if one answers when the first image is wanted, else own",
+    doc: "Socket of the containerd that stores images, or 'own' to have the agent start one; default: the host's containerd if it responds when the first image is needed, otherwise 'own'",
     group: images,
   }),
 
@@ -211,8 +211,8 @@ export function checkAgent(config: AgentConfig): string[] {
     problems.push(`update-retry-max (${formatDuration(config.updateRetryMax)}) must not be less than update-retry (${formatDuration(config.updateRetry)})`);
   }
   const socket = config.domainSocketLocation;
-  if (socket !== undefined && Buffer.byteLength(resolve(socket)) > MAX_SOCKET_PATH) problems.push(`domain-socket-location must have at most ${MAX_SOCKET_PATH} bytes`);
-  if (socket !== undefined && !relative(config.workDir, socket).startsWith("..")) problems.push("domain-socket-location must not be in work-dir, which containers do not see");
+  if (socket !== undefined && Buffer.byteLength(resolve(socket)) > MAX_SOCKET_PATH) problems.push(`domain-socket-location must be at most ${MAX_SOCKET_PATH} bytes long`);
+  if (socket !== undefined && !relative(config.workDir, socket).startsWith("..")) problems.push("domain-socket-location must not be in work-dir, which is hidden from containers");
   problems.push(...checkSecurity(config));
   if (config.taskLogSize > 2 ** 40) problems.push(`task-log-size (${formatBytes(config.taskLogSize)}) must be at most 1TiB`);
   return problems;

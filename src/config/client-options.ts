@@ -7,17 +7,17 @@ const group = "Connection and output";
 /** How the cluster is reached. */
 export const connectionOptions = {
   masters: list({
-    doc: "Masters as host:port; one that answers is enough to find the leader",
+    doc: "Masters as host:port; one reachable master is enough to find the leader",
     default: ["127.0.0.1:6050"],
     rewrite: readMaster,
     placeholder: "addresses",
     group,
   }),
   identity: path({
-    doc: "File with the certificate and key of this user, as mesarch login makes it; default: that of the last login",
+    doc: "File with your certificate and private key, as written by mesarch login; default: the one from the last login",
     group,
   }),
-  timeout: duration({ doc: "Longest time to wait for the cluster, including failovers", default: "10s", min: 1, group }),
+  timeout: duration({ doc: "Maximum time to wait for the cluster, including failovers", default: "10s", min: 1, group }),
 };
 
 /** And in which form it answers. */

@@ -7,7 +7,7 @@ import { choice, path, text } from "./declare.ts";
 const logs = "Logs";
 
 export const domainOption = text({
-  doc: "Where this host is, as region/zone, for example eu/rack1; agents in another region than the master's are offered only to frameworks that have the REGION_AWARE capability",
+  doc: "Fault domain of this host, as region/zone, for example eu/rack1; agents outside the master's region are offered only to frameworks with the REGION_AWARE capability",
   rewrite: readDomain,
   compose: composeDomain,
   placeholder: "region/zone",
@@ -17,7 +17,7 @@ export const domainOption = text({
 export const logOptions = {
   logLevel: choice(["debug", "info", "warn", "error"], { doc: "Lowest severity that is logged", default: "info", also: { warning: "warn", err: "error" }, group: logs }),
   logFile: path({ doc: "File that log lines are appended to; default: standard error", group: logs }),
-  auditLog: path({ doc: "File to which a line of JSON is appended for each change that somebody orders, and for each refusal; default: none", group: logs }),
+  auditLog: path({ doc: "File to which a JSON line is appended for every requested change and every denied request; default: none", group: logs }),
 };
 
 /** The name of this machine without its domain, made fit for a name. */

@@ -32,5 +32,5 @@ const KNOWN = [
 
 export function readIsolator(name: string): Checked<string> {
   if (KNOWN.includes(name)) return { ok: true, value: name };
-  return { ok: false, error: `there is no isolator ${JSON.stringify(name)}; there are ${KNOWN.join(", ")}` };
+  return { ok: false, error: `unknown isolator ${JSON.stringify(name)}; supported isolators: ${KNOWN.join(", ")}` };
 }

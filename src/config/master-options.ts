@@ -25,27 +25,27 @@ export const masterOptions = {
   }),
   grpcPort: integer({ doc: "Port of the gRPC API; 0: any free port", default: 6050, min: 0, max: 65_535, group: identity }),
   httpPort: integer({
-    doc: "Port of the HTTP API, which is that of Apache Mesos; 0 disables it; default: 5050, or any free port if that one is taken",
+    doc: "Port of the Mesos-compatible HTTP API; 0 disables it; default: 5050, or any free port if that one is taken",
     min: 0,
     max: 65_535,
     group: identity,
   }),
   httpRelay: onOff({
-    doc: "Pass requests over HTTP that only the leader can answer on to it, instead of telling clients where it is; for clients that do not follow redirects",
+    doc: "Proxy HTTP requests that only the leader can answer, instead of redirecting to it; for clients that do not follow redirects",
     default: false,
     group: identity,
   }),
 
-  cluster: text({ doc: "Name of the cluster, for people: it is shown where web pages of Apache Mesos look for it", group: identity }),
+  cluster: text({ doc: "Human-readable name of the cluster, reported where the Apache Mesos web UI expects it", group: identity }),
   domain: domainOption,
   zk: text({
-    doc: "ZooKeeper path where clients of Apache Mesos look for the leader, as zk://user:password@host:port,…/path; file:///path: the file that contains it",
+    doc: "ZooKeeper path where Apache Mesos clients discover the leader, as zk://user:password@host:port,…/path, or file:///path to read that URL from a file",
     check: checkZooKeeper,
     show: withoutCredentials,
     placeholder: "url",
     group: identity,
   }),
-  zkCa: path({ doc: "PEM file with the certificate of the CA that signed ZooKeeper's certificates; with it the connection uses TLS", group: identity }),
+  zkCa: path({ doc: "PEM file with the certificate of the CA that signed ZooKeeper's certificates; enables TLS for the connection", group: identity }),
   zkCert: path({ doc: "PEM file with the client certificate for ZooKeeper", group: identity }),
   zkKey: path({ doc: "PEM file with the private key of the client certificate", group: identity }),
 
@@ -68,7 +68,7 @@ export const masterOptions = {
     group: election,
   }),
   warmUp: onOff({
-    doc: "Practise leading once after the start, for about a second of processor time, so that a first takeover is as fast as later ones",
+    doc: "Warm up the leader's code at startup, using about a second of CPU time, so that the first takeover is as fast as later ones",
     default: true,
     group: election,
   }),
@@ -120,14 +120,14 @@ export const masterOptions = {
     group: frameworks,
   }),
   rateLimits: text({
-    doc: "How many calls a second frameworks may make, by principal, as with Apache Mesos: JSON, or the path of a file with it",
+    doc: "Rate limits for framework calls, per second and principal, in the Apache Mesos format: inline JSON or the path of a file",
     rewrite: fromHome,
     compose: JSON.stringify,
     placeholder: "json",
     group: frameworks,
   }),
   rootSubmissions: onOff({
-    doc: "Let frameworks run tasks as root; without it tasks need another user, of their own or their framework's",
+    doc: "Let frameworks run tasks as root; if disabled, the task or its framework must specify another user",
     default: true,
     group: frameworks,
   }),
@@ -189,6 +189,6 @@ export function checkMaster(config: MasterConfig): string[] {
   if (config.requireSecurity && config.authorityKey === undefined && config.tlsCert === undefined) {
     problems.push("require-security needs authority-key, or tls-cert, tls-key and tls-ca");
   }
-  if (config.credentials !== undefined && config.httpCredentials !== undefined) problems.push("credentials and http-credentials are one option: set one of them");
+  if (config.credentials !== undefined && config.httpCredentials !== undefined) problems.push("credentials and http-credentials are the same option: set only one of them");
   return problems;
 }

@@ -111,5 +111,5 @@ function meantBy({ name, kind }: ResourceEntry): string | undefined {
 }
 
 export function readDeviceNumber(text: string): Checked<string> {
-  return /^\d{1,3}$/.test(text) ? { ok: true, value: String(Number(text)) } : { ok: false, error: `"${text}" is not the number of a device` };
+  return /^\d{1,3}$/.test(text) ? { ok: true, value: String(Number(text)) } : { ok: false, error: `"${text}" is not a device number` };
 }

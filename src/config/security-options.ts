@@ -4,18 +4,18 @@ import { fromHome, onOff, path, text, type Values } from "./declare.ts";
 
 const group = "Security";
 
-const PASSWORDS = "File with principals and their passwords (HTTP Basic), as JSON or lines like that of Apache Mesos";
+const PASSWORDS = "File of principals and passwords for HTTP Basic authentication, in the JSON or plain text format of Apache Mesos";
 
 const doorOptions = {
   acls: text({
-    doc: "Who may do what, as the ACLs of Apache Mesos: JSON, or the path of a file with it; default: by kind, as docs/security.md says",
+    doc: "Authorization rules in the ACL format of Apache Mesos: inline JSON or the path of a file; default: permissions by kind of caller (see docs/security.md)",
     rewrite: fromHome,
     compose: JSON.stringify,
     placeholder: "json",
     group,
   }),
   jwtKeys: text({
-    doc: "Keys of others whose tokens (JWT for the audience mesarch) tell who calls: the path or the https URL of a JWKS",
+    doc: "JWKS for authenticating callers by JWTs from an external issuer, with the audience mesarch: a path or an https URL",
     rewrite: fromHome,
     check: checkKeys,
     show: publicPart,
@@ -23,33 +23,33 @@ const doorOptions = {
     group,
   }),
   tlsCert: path({
-    doc: "PEM file with the certificate of this process, and of those between it and its CA; default: one from the cluster's own authority",
+    doc: "PEM file with this process's certificate and any intermediate certificates; default: a certificate issued by the cluster's built-in CA",
     group,
   }),
   tlsKey: path({ doc: "PEM file with the private key of that certificate", group }),
-  tlsCa: path({ doc: "PEM file with the certificates of the CAs that the certificates of others have to come from", group }),
-  requireSecurity: onOff({ doc: "Refuse connections without TLS, and calls of those who do not prove who they are", default: false, group }),
+  tlsCa: path({ doc: "PEM file with the CA certificates used to verify the certificates of peers and clients", group }),
+  requireSecurity: onOff({ doc: "Reject connections without TLS and unauthenticated calls", default: false, group }),
 };
 
 export const masterSecurityOptions = {
   authorityKey: path({
-    doc: "File that opens the cluster's own authority, the same for all masters (mesarch authority key makes one); with it masters take TLS, give out certificates and tokens, and encrypt secrets of tasks in etcd",
+    doc: "Key file that unlocks the cluster's built-in certificate authority (CA), the same on all masters (create it with mesarch authority key); masters then accept TLS, issue certificates and tokens, and encrypt task secrets in etcd",
     group,
   }),
   credentials: path({ doc: PASSWORDS, group }),
-  httpCredentials: path({ doc: "Another name of credentials, which agents have, too", group }),
+  httpCredentials: path({ doc: "Alias of credentials, matching the name of the agent's option", group }),
   resetAuthority: onOff({
-    doc: "Begin a new authority if authority-key does not open the present one; its certificates and tokens are void then, and everybody joins again",
+    doc: "Create a new CA if authority-key does not unlock the current one; all existing certificates and tokens become invalid, and every agent and client must join again",
     default: false,
     group,
   }),
   ...doorOptions,
-  publicLeader: onOff({ doc: "Tell also those who do not prove who they are which master leads, and where", default: false, group }),
+  publicLeader: onOff({ doc: "Let unauthenticated callers ask for the leader's name and address", default: false, group }),
 };
 
 export const agentSecurityOptions = {
   joinToken: text({
-    doc: "Token with which this agent gets its first certificate (mesarch token create agent makes one), or the path of a file that contains it",
+    doc: "Token that this agent exchanges for its first certificate (create one with mesarch token create agent), or the path of a file that contains it",
     rewrite: fromHome,
     show: (value) => (value.startsWith("/") ? value : "…"),
     group,

@@ -21,7 +21,7 @@ const sources = { file: true };
 
 export const define: Define = (command, io) => {
   addOptions(command, agentOptions, sources)
-    .addHelpText("after", "\nSIGTERM and SIGINT stop the agent. Its tasks keep running, and the agent finds them again when it is restarted.\nSIGHUP reopens --log-file and --audit-log, for log rotation, and reads renewed certificates, passwords, keys and ACLs at once.")
+    .addHelpText("after", "\nSIGTERM and SIGINT stop the agent. Its tasks keep running, and the agent finds them again when it is restarted.\nSIGHUP reopens --log-file and --audit-log, for log rotation, and reloads certificates, passwords, keys and ACLs immediately.")
     .action(async () => {
       leaveFirstPlace();
       const compiled = await compileOptions(command, agentOptions, io, checkAgent, sources);
@@ -51,7 +51,7 @@ export const define: Define = (command, io) => {
     );
   }
 
-  const gone = command.command("gone <id>").description("remove an agent that never comes back; its tasks are reported as TASK_GONE_BY_OPERATOR");
+  const gone = command.command("gone <id>").description("permanently remove an agent; its tasks are reported as TASK_GONE_BY_OPERATOR");
   clientCommand(gone)
     .option("-y, --yes", "confirm; without it, the command only shows what it would do")
     .action((id: string, options: { yes?: boolean }) =>
@@ -59,7 +59,7 @@ export const define: Define = (command, io) => {
         const { id: agentId } = findAgent(await client.operator.agents(), id);
         if (options.yes !== true) {
           throw new MesarchError("invalid", `not confirmed: agent ${agentId} would be removed permanently, and its tasks reported as ended`, {
-            remedy: "Use this only for hosts that never come back. To confirm, add --yes.",
+            remedy: "Use this only for hosts that will never come back. To confirm, add --yes.",
           });
         }
         await client.done("gone", agentId, (await client.operator.markAgentGone(agentId)) || `${agentId} is marked as gone`);

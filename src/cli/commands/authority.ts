@@ -10,27 +10,25 @@ import type { Define } from "../commands.ts";
 export const define: Define = (command, io) => {
   command
     .command("key <file>")
-    .description("make the file for --authority-key, which every master needs")
+    .description("generate the file for --authority-key, which every master needs")
     .action(async (file: string) => {
       await writeFile(file, `${randomBytes(32).toString("hex")}\n`, { mode: 0o600, flag: "wx" }).catch((error: unknown) => {
-        throw new MesarchError("invalid", `${file} cannot be written: ${fileTrouble(error)}`, { remedy: "Name a file that does not exist yet." });
+        throw new MesarchError("invalid", `${file} cannot be written: ${fileTrouble(error)}`, { remedy: "Specify a file that does not exist yet." });
       });
-      io.stderr.write(`${file} is made: copy it to every master, and keep a copy where it is safe\n`);
+      io.stderr.write(`${file} created: copy it to every master, and keep a backup in a safe place\n`);
     });
-  const replace = command.command("replace").description("begin a new authority; certificates of the present one still count");
+  const replace = command.command("replace").description("rotate to a new CA; certificates issued by the current one remain valid");
   clientCommand(replace, connectionOptions).action(() =>
     withClient(replace, io, async (client) => {
       await client.operator.changeAuthority("replace");
-      client.note(
-        "a new authority issues certificates from now on; when all have renewed theirs, after 30 days at the latest: mesarch authority forget",
-      );
+      client.note("a new CA now issues certificates; once all certificates have been renewed (within 30 days), run: mesarch authority forget");
     }),
   );
-  const forget = command.command("forget").description("trust only certificates of the newest authority");
+  const forget = command.command("forget").description("stop trusting all but the newest CA");
   clientCommand(forget, connectionOptions).action(() =>
     withClient(forget, io, async (client) => {
       await client.operator.changeAuthority("forget");
-      client.note("only certificates of the newest authority count from now on");
+      client.note("only certificates issued by the newest CA are trusted from now on");
     }),
   );
 };

@@ -39,7 +39,7 @@ export const define: Define = (command, io) => {
   addOptions(command, devOptions, sources)
     .addOption(new Flag("--keep-tasks", "keep the tasks running on exit; default with --data-dir").helpGroup(`${group}:`))
     .addOption(new Flag("--no-keep-tasks", "kill the tasks on exit; default without --data-dir").helpGroup(`${group}:`))
-    .addHelpText("after", "\nFor development only: everything runs on this machine, without TLS, and any\nlocal user can command it. Processes that die are restarted, and all drills are\nallowed (mesarch drill). The etcd program is the one named by MESARCH_ETCD, the first one on PATH, or the one that\nscripts/setup installed.")
+    .addHelpText("after", "\nFor development only: everything runs on this machine, without TLS, and any\nlocal user can control it. Processes that die are restarted, and all drills are\nallowed (mesarch drill). The etcd program is the one named by MESARCH_ETCD, the first one on PATH, or the one that\nscripts/setup installed.")
     .action(async () => {
       leaveFirstPlace();
       const { values } = await compileOptions(command, devOptions, io, () => [], sources);
@@ -113,7 +113,7 @@ async function endTasks(cluster: DevCluster, note: (line: string) => void): Prom
       left = await live();
     }
   } catch (error) {
-    note(signal.aborted ? `${counted(left, "task")} did not end within ${TEARDOWN_MS / 1_000} s` : `the tasks could not be ended: ${(error as Error).message}`);
+    note(signal.aborted ? `${counted(left, "task")} did not end within ${TEARDOWN_MS / 1_000} s` : `the tasks could not be killed: ${(error as Error).message}`);
   }
 }
 
@@ -151,7 +151,7 @@ In another terminal:
   ${mesarch} run -- sh -c 'while date; do sleep 1; done'
 
 Then kill any of these; the task above keeps running:
-${kills.map(([line, what]) => `  ${line.padEnd(width)}${what}\n`).join("")}Killed processes are restarted. Ctrl-C stops everything. Any user of this machine can command this cluster.
+${kills.map(([line, what]) => `  ${line.padEnd(width)}${what}\n`).join("")}Killed processes are restarted. Ctrl-C stops everything. Any user of this machine can control this cluster.
 
 `;
 }

@@ -36,7 +36,7 @@ const runOptions = {
   role: text({ doc: "Role whose offers are used for the canaries", default: "*", group }),
   agent: text({ doc: "Agent to restart, by id or host; default: the one with the most canaries", placeholder: "id", group }),
   objective: decimal({
-    doc: "Longest recovery time of a round, in milliseconds or with a unit, for example 1.5s; default: see below",
+    doc: "Maximum recovery time per round, in milliseconds or with a unit, for example 1.5s; default: see below",
     parse: (given) => parseNumber(given) ?? parseDuration(given),
     min: 1,
     placeholder: "ms",
@@ -56,7 +56,7 @@ export const define: Define = (command, io) => {
   addOptions(run, runOptions, runSources)
     .addHelpText("after", RUN_HELP)
     .action(() => runOnce(run, io));
-  const report = command.command("report [id]").description("list past drills, newest first; with an id or the beginning of one, show the report");
+  const report = command.command("report [id]").description("list past drills, newest first; given an id or id prefix, show that report");
   addOptions(report, reportOptions, reportSources).action((id: string | undefined) => showReports(report, id, io));
 };
 

@@ -11,7 +11,7 @@ export const define: Define = (command, io) => {
   clientCommand(list).action(() =>
     withClient(list, io, async (client) => client.list(frameworks, (await client.operator.frameworks()).map(frameworkRow))),
   );
-  const offers = command.command("offers <id>").description("show which agents a framework is offered, and why not the others");
+  const offers = command.command("offers <id>").description("show which agents are offered to a framework, and why the others are not");
   clientCommand(offers).action((id: string) =>
     withClient(offers, io, async (client) => {
       const framework = findFramework(await client.operator.frameworks(), id);

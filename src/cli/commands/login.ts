@@ -12,7 +12,7 @@ const MOST_CHARACTERS = 16_384;
 const sources = { env: Object.keys(connectionOptions) };
 
 export const define: Define = (command, io) => {
-  clientCommand(command.argument("[token]", "what mesarch token create has printed; default: read from standard input"), connectionOptions).action(
+  clientCommand(command.argument("[token]", "token printed by mesarch token create; default: read from standard input"), connectionOptions).action(
     async (given: string | undefined) => {
       const { values } = await compileOptions(command, connectionOptions, io, () => [], sources);
       const token = given ?? (await tokenFrom(io));
@@ -24,7 +24,7 @@ export const define: Define = (command, io) => {
       const path = newUserIdentity(values.identity, io.env);
       await saveIdentity(path, identity);
       const { kind, principal } = identity.grant!;
-      io.stderr.write(`logged in as ${kind} ${principal}; the certificate is in ${path} and renews itself when it is used\n`);
+      io.stderr.write(`logged in as ${kind} ${principal}; the certificate is in ${path} and is renewed automatically as you use it\n`);
     },
   );
 };
@@ -36,6 +36,7 @@ async function tokenFrom({ stdin, stderr }: Io): Promise<string> {
     text += Buffer.from(part).toString();
     if (text.includes("\n") || text.length > MOST_CHARACTERS) break;
   }
-  if (text.trim() === "") throw new MesarchError("invalid", "no token was given", { remedy: "Have an admin make one with mesarch token create." });
+  if (text.trim() === "")
+    throw new MesarchError("invalid", "no token was given", { remedy: "Ask an admin to create one with mesarch token create." });
   return text.trim();
 }

@@ -14,7 +14,7 @@ const sources = { file: true };
 
 export const define: Define = (command, io) => {
   addOptions(command, masterOptions, sources)
-    .addHelpText("after", "\nSIGTERM and SIGINT hand leadership over and stop the process. Tasks are not affected.\nSIGHUP reopens --log-file and --audit-log, for log rotation, and reads renewed certificates, passwords, keys and ACLs at once.")
+    .addHelpText("after", "\nSIGTERM and SIGINT hand leadership over and stop the process. Tasks are not affected.\nSIGHUP reopens --log-file and --audit-log, for log rotation, and reloads certificates, passwords, keys and ACLs immediately.")
     .action(async () => {
       const compiled = await compileOptions(command, masterOptions, io, checkMaster, sources);
       if (showConfig(command, masterOptions, compiled, io)) return;

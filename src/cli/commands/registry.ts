@@ -25,7 +25,7 @@ const restoreSources = { env: Object.keys(etcdOptions) };
 export const define: Define = (command, io) => {
   const dump = command.command("dump").description("print every row of the registry as one line of JSON");
   clientCommand(dump, connectionOptions, dumpOptions)
-    .option("--stale", "let any master answer, possibly with an older state")
+    .option("--stale", "let any master answer, possibly with stale data")
     .action((flags: { stale?: boolean }) =>
       withClient(
         dump,

@@ -35,7 +35,7 @@ const runOptions = {
   role: text({ doc: "Role whose offers are used", default: "*", group: task }),
   user: text({ doc: "User that runs the task; default: the current one", group: task }),
   instances: integer({ doc: "Number of tasks to run", default: 1, min: 1, max: 10_000, group: task }),
-  wait: duration({ doc: "Longest time to wait for resources before the command gives up with exit code 124; default: no limit", min: 1, group: task }),
+  wait: duration({ doc: "Maximum time to wait for resources before the command gives up with exit code 124; default: no limit", min: 1, group: task }),
 };
 
 type RunConfig = Values<typeof runOptions>;
@@ -53,23 +53,23 @@ const LEAVING_MS = 2_000;
 const CLOSING_MS = 10_000;
 
 export const define: Define = (command, io) => {
-  addOptions(command.argument("[command...]", "a program and its arguments; a single word is run as a command line by /bin/sh; may be left out with --image"), runOptions, sources)
+  addOptions(command.argument("[command...]", "a program and its arguments; a single word is run as a command line by /bin/sh; optional with --image"), runOptions, sources)
     .option("--env <NAME=value>", "set an environment variable of the task; may be repeated", repeatable)
-    .option("--uri <URI>", "fetch this into the working directory of the task first, and unpack it if it is an archive; may be repeated", repeatable)
-    .option("--image <reference>", "run it in this container image, for example nginx:1.27 or registry:5000/app")
-    .option("--volume <SOURCE:TARGET[:ro]>", "show it a file or directory of its host, or one of its working directory if SOURCE is relative; may be repeated", repeatable)
-    .option("--publish <HOST:CONTAINER[/udp]>", "let a port of its host lead to one of its own; may be repeated", repeatable)
-    .option("--network <name>", "give it an address of its own in this network; default: the network of its host, and bridge with --publish")
+    .option("--uri <URI>", "fetch this URI into the task's working directory before it starts, extracting archives; may be repeated", repeatable)
+    .option("--image <reference>", "run the task in this container image, for example nginx:1.27 or registry:5000/app")
+    .option("--volume <SOURCE:TARGET[:ro]>", "mount a host file or directory into the task; a relative SOURCE is resolved in the task's working directory; may be repeated", repeatable)
+    .option("--publish <HOST:CONTAINER[/udp]>", "publish a container port on a host port; may be repeated", repeatable)
+    .option("--network <name>", "connect the task to this network, with its own IP address; default: the host's network, or bridge with --publish")
     .option("--constraint <field:OP:value>", "run only on agents with this attribute, for example rack:EQUALS:r1; operators: EQUALS, LIKE, UNLIKE, IS; may be repeated", repeatable)
-    .option("-t, --tty", "give the task a terminal, to which mesarch task attach connects")
+    .option("-t, --tty", "allocate a terminal for the task; connect to it with mesarch task attach")
     .option("-d, --detach", "print the ids and exit while the tasks keep running; their framework is removed a minute or two after they have ended")
     .option("-q, --quiet", "do not print progress to standard error")
     .passThroughOptions()
     .addHelpText(
       "after",
       `
-Ctrl-C kills the tasks and waits up to ${ENDING_MS / 1_000} s for their end; a second Ctrl-C exits immediately. If no master answers, the
-cluster kills them ${ATTACHED_FAILOVER_SECONDS} s after it has a leader again. The exit code is that of the task, the largest one of several.
+Ctrl-C kills the tasks and waits up to ${ENDING_MS / 1_000} s for them to end; a second Ctrl-C exits immediately. If no master answers, the
+cluster kills them ${ATTACHED_FAILOVER_SECONDS} s after it has a leader again. The exit code is the task's; with several tasks, the highest.
 
   mesarch run -- echo hello
   mesarch run --cpus 1 --mem 256 --instances 3 --name worker -- ./worker --queue q1

@@ -16,7 +16,7 @@ const LAST_KNOWN_MS = 5_000;
 
 export const define: Define = (command, io) => {
   clientCommand(command, clientOptions)
-    .option("--stale", "let any master answer, possibly with an older state")
+    .option("--stale", "let any master answer, possibly with stale data")
     .addHelpText("after", "\nThe exit code is 5 when the cluster has warnings, and 2 when it has no leader. Without a leader, the answer of each\nmaster is shown and, if a master can be reached, the last known state. With --stale, no leader is one of the warnings.")
     .action((options: { stale?: boolean }) =>
       withClient(command, io, async (client) => {
@@ -37,7 +37,7 @@ const OUTAGE: ReadonlySet<number> = new Set([2, 124]);
 /** Tells why nobody answers for the cluster, and what one of the masters knew last. */
 async function lastKnown(client: Client, io: Io, why: unknown): Promise<never> {
   client.note(explain(why, errorChain(why)));
-  client.note("asking each master for what it knew last");
+  client.note("asking each master for its last known state");
   const status = await client.operator.status({ allowStale: true, timeoutMs: LAST_KNOWN_MS }).catch(() => undefined);
   if (status !== undefined) await show({ ...status, leader: "", leaderAddress: "" }, client, io);
   throw new Exit(2);

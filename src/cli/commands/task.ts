@@ -16,8 +16,8 @@ import { showStats, TaskStats } from "../task-stats.ts";
 import { taskRow, tasks } from "../views.ts";
 
 const filterOptions = {
-  framework: text({ doc: "Only tasks of this framework, by its id or the beginning of it", placeholder: "id" }),
-  agent: text({ doc: "Only tasks on this agent, by its id, the beginning of it, or its host", placeholder: "id" }),
+  framework: text({ doc: "Only tasks of this framework, by id or id prefix", placeholder: "id" }),
+  agent: text({ doc: "Only tasks on this agent, by id, id prefix or host name", placeholder: "id" }),
 };
 const listOptions = {
   ...filterOptions,
@@ -25,9 +25,9 @@ const listOptions = {
 };
 const statsOptions = {
   ...filterOptions,
-  interval: duration({ doc: "Time between two samples", default: "2s", min: 100 }),
+  interval: duration({ doc: "Interval between samples", default: "2s", min: 100 }),
 };
-const killOptions = { grace: duration({ doc: "Time between SIGTERM and SIGKILL, for example 10s; default: that of the task" }) };
+const killOptions = { grace: duration({ doc: "Time between SIGTERM and SIGKILL, for example 10s; default: the task's grace period" }) };
 const logOptions = {
   tail: text({
     doc: "Only the last part of the output: a number of lines, or a size such as 4KiB",
@@ -54,7 +54,7 @@ export const define: Define = (command, io) => {
       ),
     );
 
-  const inspect = command.command("inspect <id>").description("show all details of a task, by its id, its launch id, or the beginning of one");
+  const inspect = command.command("inspect <id>").description("show all details of a task, by task id, launch id, or a prefix of either");
   clientCommand(inspect).action((id: string) =>
     withClient(inspect, io, async (client) => {
       const task = await client.operator.task(id);
@@ -62,14 +62,14 @@ export const define: Define = (command, io) => {
     }),
   );
 
-  const stats = command.command("stats [id...]").description("show what running tasks use: processors, memory, disk and processes");
+  const stats = command.command("stats [id...]").description("show the CPU, memory, disk and process usage of running tasks");
   clientCommand(stats, undefined, statsOptions)
     .option("--once", "print one table and exit; default unless standard output is a terminal")
     .addHelpText(
       "after",
       `
-THROTTLED is the share of the time in which a task was held back by its CPU limit. PEAK is the most memory it had at a time,
-cached files included. Tasks of one custom executor share a container, and each is shown with what that uses.`,
+THROTTLED is the share of time during which a task was throttled by its CPU limit. PEAK is its highest memory usage,
+including the page cache. Tasks of the same custom executor share a container, and each shows the container's usage.`,
     )
     .action((ids: string[], { once = false }: { once?: boolean }) =>
       withClient(
@@ -131,16 +131,16 @@ cached files included. Tasks of one custom executor share a container, and each 
       ),
     );
 
-  const exec = command.command("exec <id> <command...>").description("run a command beside a task: as its user, in its directory, with its variables and limits");
+  const exec = command.command("exec <id> <command...>").description("run a command in a task's environment, with its user, working directory, variables and limits");
   clientCommand(exec, connectionOptions)
-    .option("-i, --interactive", "pass standard input on to the command")
-    .option("-t, --tty", "give the command a terminal; with -i for a shell")
+    .option("-i, --interactive", "forward standard input to the command")
+    .option("-t, --tty", "allocate a terminal for the command; combine with -i for a shell")
     .passThroughOptions()
     .addHelpText(
       "after",
       `
-A single word is run as a command line by /bin/sh. Ctrl-C is passed on to the command, and a second one ends it. The exit code is
-that of the command. It ends with the task, and when this program or the task's agent does.
+A single word is run as a command line by /bin/sh. Ctrl-C is forwarded to the command, and a second one kills it. The exit code is
+the command's. The command is terminated when the task, the task's agent or this program exits.
 
   mesarch task exec web-1 -- ls -l
   mesarch task exec -it web-1 -- bash
@@ -155,10 +155,10 @@ that of the command. It ends with the task, and when this program or the task's 
       }),
     );
 
-  const attach = command.command("attach <id>").description("connect this terminal to that of a task, which has to be launched with one");
+  const attach = command.command("attach <id>").description("attach to the terminal of a task that was launched with one");
   clientCommand(attach, connectionOptions)
-    .option("--no-stdin", "only watch")
-    .addHelpText("after", "\nCtrl-P Ctrl-Q detaches and leaves the task alone. Else the exit code is that of the task.")
+    .option("--no-stdin", "show output only; do not forward input")
+    .addHelpText("after", "\nCtrl-P Ctrl-Q detaches and leaves the task running. Otherwise the exit code is the task's.")
     .action((id: string, { stdin }: { stdin: boolean }) =>
       withClient(attach, io, async ({ operator }) => {
         throw new Exit(await attachTo(await placeOf(operator, id), (address) => operator.containersAt(address), stdin, io));

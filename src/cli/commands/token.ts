@@ -13,13 +13,17 @@ const given: readonly Kind[] = KINDS.filter((kind) => kind !== "master" && kind 
 
 const tokenOptions = {
   role: list({
-    doc: "Roles in which its bearer may act, for example ads,web/%; default for a framework: * and its own name",
+    doc: "Roles that the token's holder may use, for example ads,web/%; default for a framework: * and its own name",
     default: [],
     placeholder: "roles",
   }),
-  user: list({ doc: "Users as whom its tasks may run; default: nobody and its own name", default: [], placeholder: "users" }),
-  for: duration({ doc: "Time for which the token can be used", default: "1day", ...TOKEN_LIFE_MS }),
-  authorityKey: path({ doc: "Make it here, without a master, from the registry in etcd and the file that opens it: for the first admin" }),
+  user: list({
+    doc: "Users that the holder may run tasks as; default: the user nobody and the holder's own name",
+    default: [],
+    placeholder: "users",
+  }),
+  for: duration({ doc: "How long the token is valid", default: "1day", ...TOKEN_LIFE_MS }),
+  authorityKey: path({ doc: "Create the token without a master, directly from etcd with this authority key file; use it for the first admin" }),
   ...etcdOptions,
 };
 
@@ -36,19 +40,19 @@ export const define: Define = (command, io) => {
     if (values.authorityKey !== undefined) return print(await createHere(values, grant));
     return withClient(create, io, async ({ operator }) => print(await operator.createToken(grant, values.for)), tokenOptions);
   });
-  const revoke = command.command("revoke").description("make all tokens void that were created so far; certificates go on");
+  const revoke = command.command("revoke").description("revoke all tokens created so far; certificates remain valid");
   clientCommand(revoke, connectionOptions).action(() =>
     withClient(revoke, io, async (client) => {
       await client.operator.changeAuthority("revokeTokens");
-      client.note("all tokens that were created before are void");
+      client.note("all previously created tokens are revoked");
     }),
   );
 };
 
 function grantOf(kind: string, principal: string, roles: readonly string[], users: readonly string[]): Grant {
   const known = given.find((each) => each === kind);
-  if (known === undefined) throw new UsageError(`${kind} is none of ${given.join(", ")}`);
-  if (principal === "" && known !== "agent") throw new UsageError(`name the ${known}: mesarch token create ${known} NAME`);
+  if (known === undefined) throw new UsageError(`"${kind}" must be one of ${given.join(", ")}`);
+  if (principal === "" && known !== "agent") throw new UsageError(`a name is required: mesarch token create ${known} NAME`);
   return { kind: known, principal, ...(roles.length > 0 && { roles }), ...(users.length > 0 && { users }) };
 }
 
@@ -67,7 +71,7 @@ async function createHere(options: Options, grant: Grant): Promise<string> {
   const found = await withRegistry(options, (port, signal) => port.read(signal));
   const authorities = found && MetaRecord.decode(found.meta).authorities;
   if (authorities === undefined) {
-    throw new MesarchError("not_found", "the registry has no authority yet", { remedy: "Start the masters with --authority-key first." });
+    throw new MesarchError("not_found", "the cluster has no certificate authority yet", { remedy: "Start the masters with --authority-key first." });
   }
   return (await Authority.open(authorities, key)).token(grant, options.for, Date.now());
 }

@@ -11,18 +11,19 @@ import { failoverTrace, rowsOf, spans, taskTrace, type Trace } from "../trace-tr
 const LEADERSHIPS = 1_000;
 
 export const define: Define = (command, io) => {
-  const task = command.command("task <id>").description("show what happened to a task and when, by its id, its launch id, or the beginning of one");
+  const task = command.command("task <id>").description("show the timeline of a task, by task id, launch id, or a prefix of either");
   clientCommand(task).action((id: string) => withClient(task, io, async (client) => show(client, taskTrace(await client.operator.task(id)))));
 
   const failover = command
     .command("failover <epoch>")
-    .description("show the phases of a change of leader, by the epoch that `mesarch leader history` has for it");
+    .description("show the phases of a failover, by its epoch as listed by `mesarch leader history`");
   clientCommand(failover).action((epoch: string) =>
     withClient(failover, io, async (client) => {
       const named = cleanText(epoch);
       const leaderships = await client.operator.leaderHistory({ limit: LEADERSHIPS, allowStale: true });
       const found = leaderships.find((each) => epochText(each.epoch ?? NO_EPOCH) === named);
-      if (found === undefined) throw new MesarchError("not_found", `there is no leadership "${named}"`, { remedy: "See: mesarch leader history" });
+      if (found === undefined)
+        throw new MesarchError("not_found", `there is no leader with epoch "${named}"`, { remedy: "See: mesarch leader history" });
       await show(client, failoverTrace(found));
     }),
   );
