@@ -104,26 +104,26 @@ export const taskStates = Object.freeze([
 
 /** Of the cluster only its leader tells. */
 export const masterMetrics = Object.freeze({
-  leaderStatus: upDownCounter("mesarch.leader.status", "{leader}", "1 on the master that leads, 0 on a standby"),
+  leaderStatus: upDownCounter("mesarch.leader.status", "{leader}", "1 on the leading master, 0 on a standby"),
   failoverDuration: histogram(
     "mesarch.failover.duration", "s", "Time from the old leader's last sign of life to the end of a phase",
     SECONDS_OF_A_FAILOVER, { phase: failoverPhases },
   ),
-  failovers: counter("mesarch.failover.total", "{failover}", "Leaderships taken over, by cause", { cause: CAUSES }),
-  standbyLag: gauge("mesarch.standby.lag", "{revision}", "Registry revisions between the leader's last write and this standby's fold"),
+  failovers: counter("mesarch.failover.total", "{failover}", "Leadership takeovers, by cause", { cause: CAUSES }),
+  standbyLag: gauge("mesarch.standby.lag", "{revision}", "Registry revisions by which this standby lags behind the leader's last write"),
   commitDuration: histogram(
-    "mesarch.registry.commit.duration", "s", "Time of one registry commit, by outcome",
+    "mesarch.registry.commit.duration", "s", "Duration of a registry commit, by outcome",
     SECONDS_OF_A_COMMIT, { outcome: ["committed", "passed"] },
   ),
-  batchRows: histogram("mesarch.registry.batch.rows", "{row}", "Rows in one registry commit", ROWS),
-  mailboxDepth: gauge("mesarch.mailbox.depth", "{item}", "Inputs waiting for the leading machine"),
-  agents: upDownCounter("mesarch.agents", "{agent}", "Agents of the cluster, told by its leader", {
+  batchRows: histogram("mesarch.registry.batch.rows", "{row}", "Rows per registry commit", ROWS),
+  mailboxDepth: gauge("mesarch.mailbox.depth", "{item}", "Inputs queued for the leader's state machine"),
+  agents: upDownCounter("mesarch.agents", "{agent}", "Agents in the cluster, reported by the leader", {
     state: ["confirmed", "unconfirmed", "disconnected", "unreachable"],
   }),
-  tasks: upDownCounter("mesarch.tasks", "{task}", "Tasks not yet forgotten, told by the leader", { state: taskStates }),
-  frameworks: upDownCounter("mesarch.frameworks", "{framework}", "Frameworks of the cluster, told by its leader", { state: ["connected", "disconnected"] }),
-  offersOutstanding: upDownCounter("mesarch.offers.outstanding", "{offer}", "Offers not yet answered, told by the leader"),
-  launches: counter("mesarch.launches", "{task}", "Tasks whose launch became durable"),
+  tasks: upDownCounter("mesarch.tasks", "{task}", "Tasks still tracked in the registry, reported by the leader", { state: taskStates }),
+  frameworks: upDownCounter("mesarch.frameworks", "{framework}", "Frameworks in the cluster, reported by the leader", { state: ["connected", "disconnected"] }),
+  offersOutstanding: upDownCounter("mesarch.offers.outstanding", "{offer}", "Outstanding offers, reported by the leader"),
+  launches: counter("mesarch.launches", "{task}", "Task launches committed to the registry"),
 });
 
 export const agentMetrics = Object.freeze({
@@ -133,32 +133,32 @@ export const agentMetrics = Object.freeze({
     SECONDS_OF_A_START,
   ),
   agentTasksCpu: gauge(
-    "mesarch.agent.tasks.cpu", "{cpu}", "Processors that the tasks of an agent have used since the last collection, and were denied by their limits",
+    "mesarch.agent.tasks.cpu", "{cpu}", "CPU cores used by the agent's tasks since the last collection, and cores denied to them by throttling",
     { kind: ["used", "denied"] },
   ),
-  agentTasksMemory: upDownCounter("mesarch.agent.tasks.memory", "By", "Memory that the tasks of an agent use, without cached files"),
-  agentTasksDisk: upDownCounter("mesarch.agent.tasks.disk", "By", "Disk that the sandboxes of an agent's running tasks use"),
-  agentTasksProcesses: upDownCounter("mesarch.agent.tasks.processes", "{process}", "Processes of an agent's tasks"),
-  agentTasksLimited: counter("mesarch.agent.tasks.limited", "{task}", "Tasks that ended for exceeding a limit", { resource: ["mem", "disk"] }),
+  agentTasksMemory: upDownCounter("mesarch.agent.tasks.memory", "By", "Memory used by the agent's tasks, excluding the page cache"),
+  agentTasksDisk: upDownCounter("mesarch.agent.tasks.disk", "By", "Disk space used by the sandboxes of the agent's running tasks"),
+  agentTasksProcesses: upDownCounter("mesarch.agent.tasks.processes", "{process}", "Number of processes in the agent's tasks"),
+  agentTasksLimited: counter("mesarch.agent.tasks.limited", "{task}", "Tasks killed for exceeding a limit", { resource: ["mem", "disk"] }),
 });
 
 /** Of masters and agents alike; those of the process are named as OpenTelemetry's conventions have it. */
 export const daemonMetrics = Object.freeze({
-  epoch: gauge("mesarch.epoch", "{revision}", "Revision of the epoch this process last obeyed or leads in"),
-  fencedWrites: counter("mesarch.fenced.writes", "{write}", "Writes and messages refused for an old epoch"),
-  open: upDownCounter("mesarch.open", "{process}", "1 if others can command this process from other hosts without saying who they are"),
-  processCpu: total("process.cpu.time", "s", "Processor time of the process", { "cpu.mode": ["user", "system"] }),
-  processMemory: upDownCounter("process.memory.usage", "By", "Memory of the process that is in RAM"),
+  epoch: gauge("mesarch.epoch", "{revision}", "Revision of the latest epoch that this process has followed or led"),
+  fencedWrites: counter("mesarch.fenced.writes", "{write}", "Writes and messages rejected because of a stale epoch"),
+  open: upDownCounter("mesarch.open", "{process}", "1 if this process accepts unauthenticated calls from other hosts"),
+  processCpu: total("process.cpu.time", "s", "CPU time used by the process", { "cpu.mode": ["user", "system"] }),
+  processMemory: upDownCounter("process.memory.usage", "By", "Resident memory of the process"),
   processUptime: gauge("process.uptime", "s", "Time since the process started"),
-  heapUsed: upDownCounter("v8js.memory.heap.used", "By", "Memory in use on JavaScript's heap", { "v8js.heap.space.name": [] }),
-  heapLimit: gauge("mesarch.heap.limit", "By", "Size of JavaScript's heap at which the process ends"),
-  collections: histogram("v8js.gc.duration", "s", "Pauses by the garbage collector, from the first collection of metrics on", SECONDS_OF_A_PAUSE, {
+  heapUsed: upDownCounter("v8js.memory.heap.used", "By", "JavaScript heap memory in use", { "v8js.heap.space.name": [] }),
+  heapLimit: gauge("mesarch.heap.limit", "By", "JavaScript heap size at which the process runs out of memory and exits"),
+  collections: histogram("v8js.gc.duration", "s", "Garbage collection pauses, recorded once metrics have first been collected", SECONDS_OF_A_PAUSE, {
     "v8js.gc.type": ["minor", "major", "incremental", "weakcb"],
   }),
-  eventLoopDelayMedian: gauge("nodejs.eventloop.delay.p50", "s", "Delay of the event loop between collections, the median"),
-  eventLoopDelayHigh: gauge("nodejs.eventloop.delay.p99", "s", "Delay of the event loop between collections, exceeded by one in a hundred"),
-  eventLoopDelayMax: gauge("nodejs.eventloop.delay.max", "s", "Delay of the event loop between collections, the longest"),
-  eventLoopUtilization: gauge("nodejs.eventloop.utilization", "1", "Share of the time that the event loop was busy, between collections"),
+  eventLoopDelayMedian: gauge("nodejs.eventloop.delay.p50", "s", "Median event loop delay since the last collection"),
+  eventLoopDelayHigh: gauge("nodejs.eventloop.delay.p99", "s", "99th percentile of the event loop delay since the last collection"),
+  eventLoopDelayMax: gauge("nodejs.eventloop.delay.max", "s", "Maximum event loop delay since the last collection"),
+  eventLoopUtilization: gauge("nodejs.eventloop.utilization", "1", "Fraction of time that the event loop was busy since the last collection"),
 });
 
 export const declarations = Object.freeze({ ...masterMetrics, ...agentMetrics, ...daemonMetrics });

@@ -22,7 +22,7 @@ test("a page tells what was counted, measured and is there; events from 0 on, an
   const end = instruments.leaderStatus.observe((report) => report(1));
   const lines = await page(metrics);
   for (const line of [
-    "# HELP mesarch_launches_total Tasks whose launch became durable",
+    "# HELP mesarch_launches_total Task launches committed to the registry",
     "# TYPE mesarch_launches_total counter",
     "mesarch_launches_total 5",
     'mesarch_failover_total{cause="crash"} 1',
