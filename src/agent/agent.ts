@@ -215,7 +215,7 @@ export class Agent implements Component {
     const runIds = [...this.state.runs.keys()];
     let isTold = false;
     const onProblem = (error: unknown): void => {
-      if (!isTold) telemetry.log.warn("cannot give up what runs of earlier processes had; trying again", { error });
+      if (!isTold) telemetry.log.warn("cannot release the networks and file systems of containers that ended while the agent was down; retrying", { error });
       isTold = true;
     };
     insist(() => this.#provisioner.releaseOthers(runIds, isLiving), { ...this.#ports, signal: this.#scope.signal, onProblem }).catch(() => {});
@@ -244,7 +244,7 @@ export class Agent implements Component {
     };
     const { log } = this.#ports.telemetry;
     await Promise.all(
-      [...this.state.runs.values()].map((run) => find(run).catch((error: unknown) => log.warn("cannot find the networks of a run", { ...aboutRun(this.state, run.id), error }))),
+      [...this.state.runs.values()].map((run) => find(run).catch((error: unknown) => log.warn("cannot determine the network addresses of a task", { ...aboutRun(this.state, run.id), error }))),
     );
   }
 

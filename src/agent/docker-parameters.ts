@@ -67,9 +67,9 @@ export function withParameters(spec: Contained, parameters: readonly Parameter[]
     const option = Object.hasOwn(OPTIONS, name) ? OPTIONS[name] : undefined;
     const after = option?.(before, value);
     if (after !== undefined) return after;
-    const why = option === undefined ? "is not supported" : `does not take the value ${JSON.stringify(printable(value))}`;
+    const why = option === undefined ? "is not supported" : `does not accept the value ${JSON.stringify(printable(value))}`;
     throw new MesarchError("invalid", `parameter ${printable(key)} of DockerInfo ${why}`, {
-      remedy: `There are ${Object.keys(OPTIONS).join(", ")} and entrypoint.`,
+      remedy: `Supported parameters: ${Object.keys(OPTIONS).join(", ")} and entrypoint.`,
     });
   }, spec);
 }

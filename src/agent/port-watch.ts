@@ -37,12 +37,13 @@ export async function watchPorts(options: PortWatchOptions, signal: AbortSignal)
         const ports = run === undefined ? [] : portsNotHeld(run, listening);
         if (ports.length === 0) continue;
         now.set(runId, ports.join());
-        if (told.get(runId) !== ports.join()) log.warn("a task listens on ports that it does not hold", { ...aboutRun(state, runId), ports });
+        if (told.get(runId) !== ports.join())
+          log.warn("a task is listening on ports that it was not allocated", { ...aboutRun(state, runId), ports });
         if (isEnforced) deliver({ kind: "portsTaken", runId, ports });
       }
       told = now;
     } catch (error) {
-      log.warn("cannot see on which ports tasks listen", { error });
+      log.warn("cannot determine which ports tasks are listening on", { error });
     }
   }
 }

@@ -38,7 +38,7 @@ export function probeOf(
     const host = hostOf(protocol, networks);
     if (host === undefined) {
       const wanted = protocol === Protocol.IPv6 ? "IPv6" : "IPv4";
-      return { kind: "none", reason: `its task has no network that others reach by ${wanted}: let a command check it` };
+      return { kind: "none", reason: `the task has no network reachable over ${wanted}: use a command check instead` };
     }
     if (type === Type.TCP) return { kind: "tcp", host, port: tcp?.port ?? 0 };
     const { scheme = "http", port = 0, path = "" } = http ?? {};

@@ -118,5 +118,5 @@ function environmentIn(infos: readonly NetworkInfo[], { environment }: RunSpec, 
 }
 
 function lacking(what: string): MesarchError {
-  return new MesarchError("refused", `this agent has no ${what}`);
+  return new MesarchError("refused", `this agent does not support ${what}`);
 }

@@ -152,7 +152,7 @@ function commandIn({ entrypoint, command }: ImageConfig, { shell, value, argumen
     value === undefined || isDocker
       ? [...entrypoint, ...command.slice(0, programs), ...or([...(value === undefined ? [] : [value]), ...given], command.slice(programs))]
       : [value, ...given.slice(1)];
-  if (words[0] === undefined) throw new MesarchError("invalid", "neither the task nor its image says what to run");
+  if (words[0] === undefined) throw new MesarchError("invalid", "neither the task nor its image specifies a command");
   return { shell: false, value: words[0], arguments: words };
 }
 

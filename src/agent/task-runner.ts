@@ -106,7 +106,7 @@ export class TaskRunner {
       await this.#options.limitDisk!(runId);
       return true;
     } catch (error) {
-      this.#options.deliver({ kind: "provisionFailed", runId, reason: `its sandbox cannot be held to its disk: ${inWords(error)}` });
+      this.#options.deliver({ kind: "provisionFailed", runId, reason: `the disk limit of its sandbox cannot be set: ${inWords(error)}` });
       return false;
     }
   }
@@ -176,7 +176,7 @@ export class TaskRunner {
   /** What is left of them is tried again with its removal. */
   freeNetworks(runId: string): void {
     const { provisioner, onProblem } = this.#options;
-    this.#enqueue(runId, () => provisioner.freeNetworks(runId).catch((error: unknown) => onProblem(runId, "free the networks of", error)));
+    this.#enqueue(runId, () => provisioner.freeNetworks(runId).catch((error: unknown) => onProblem(runId, "release the networks of", error)));
   }
 
   /** Removes the run; `then` is called when it is gone. */
@@ -186,7 +186,7 @@ export class TaskRunner {
       await this.#insist(runId, "remove", () => containers.remove(runId));
       // Its sandbox does not wait for a containerd that is away.
       then();
-      await this.#insist(runId, "release what was made ready for", () => provisioner.release(runId));
+      await this.#insist(runId, "release the resources prepared for", () => provisioner.release(runId));
     });
   }
 

@@ -115,5 +115,5 @@ export class ExecutorSessions {
   }
 }
 
-const NO_TOKEN = "This executor has to show the token in MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
+const NO_TOKEN = "This executor must authenticate with the token in MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
 const BUSY: Answer = { code: 503, message: "The agent has too much to do, or is ending; try again" };

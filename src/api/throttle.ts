@@ -38,8 +38,8 @@ export class Throttle {
     const lane = isListed ? this.#lanes.get(principal) : this.#others;
     if (lane === undefined) begin();
     else if (!lane.pass({ bytes, begin })) {
-      const who = isListed ? `principal '${printable(principal)}'` : "all frameworks without a rate of their own";
-      return `${who} may make ${lane.rate.perSecond} calls a second (--rate-limits), and too many wait already (${lane.waiting}); call less often`;
+      const who = isListed ? `principal '${printable(principal)}'` : "all frameworks without their own rate limit";
+      return `${who} may make ${lane.rate.perSecond} calls per second (--rate-limits), and too many are already queued (${lane.waiting}); call less often`;
     }
     return undefined;
   }

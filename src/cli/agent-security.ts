@@ -58,7 +58,7 @@ export async function agentSecurity(config: AgentConfig, reader: Reader): Promis
 /** It is renewed long before it expires, unless that fails. */
 function doubtsOfKept({ identity }: KeptIdentity): string[] {
   const expiry = identity && expiryOf({ from: identity.since, to: identity.until }, Date.now());
-  return expiry === undefined ? [] : [`its certificate ${expiry}, and could not be renewed: the agent's log says why`];
+  return expiry === undefined ? [] : [`its certificate ${expiry}, and could not be renewed: see the agent's log`];
 }
 
 /** Those of the cluster's authorities, as they are known by then. */

@@ -219,7 +219,7 @@ async function gpusFor({ gpuDevices, isolation }: AgentOptions): Promise<{ all: 
 /** Where there are fewer devices than are declared, they are only counted. */
 function givenGpus(all: HostGpus, offered: readonly Device[], declared: number, areNamed: boolean): Gpus | undefined {
   if (areNamed && declared !== offered.length) {
-    throw new MesarchError("invalid", `--resources has ${declared} gpus, and --nvidia-gpu-devices names ${offered.length}`);
+    throw new MesarchError("invalid", `--resources has ${declared} gpus, but --nvidia-gpu-devices lists ${offered.length}`);
   }
   if (declared === 0) return undefined;
   const given = areNamed ? offered : all.gpus.slice(0, declared);

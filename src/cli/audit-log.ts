@@ -11,7 +11,7 @@ const LONGEST = 2_000;
 
 /** Never keeps a call waiting: what cannot be written is counted, and said in the log. Throws if the file cannot be opened. */
 export function openAuditLog(path: string, log: Pick<Logger, "warn">, onRotation: DaemonSignals["onHangup"]): NonNullable<DoorSecurity["audit"]> {
-  const onDropped = (lines: number): void => log.warn("lines of the audit log were dropped: they could not be written", { lines });
+  const onDropped = (lines: number): void => log.warn("audit log lines were dropped: they could not be written", { lines });
   const file = new LogFile({ target: path, onDropped });
   onRotation(() => {
     try {

@@ -26,11 +26,11 @@ export async function givenGuests({ credentials, httpCredentials = credentials, 
   const option = credentials === undefined ? "http-credentials" : "credentials";
   // Another password ends nothing, so that it can be changed while a framework runs.
   const standings = new Standings((principal) =>
-    known().has(principal) ? undefined : `principal '${printable(principal)}' has no password any more`,
+    known().has(principal) ? undefined : `principal '${printable(principal)}' is no longer in the credentials file`,
   );
   // It may have been read while it was written: only who is missing at the next look, too, is gone.
   const onChange = (): void => void (reader.clock ?? backgroundClock).after(2 * LOOK_MS, () => standings.look());
-  const passwords = { what: `the passwords of --${option}`, read: () => readPasswords(option, httpCredentials!), onChange };
+  const passwords = { what: `the passwords in --${option}`, read: () => readPasswords(option, httpCredentials!), onChange };
   const known: () => ReadonlyMap<string, Credential> = httpCredentials === undefined ? () => new Map() : await readAgain(passwords, reader);
   const people = { credentials: known, standingOf: (principal: string) => standings.of(principal) };
   if (jwtKeys === undefined) return { ...people, tokens: [], [Symbol.dispose]: () => {} };

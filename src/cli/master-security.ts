@@ -71,7 +71,7 @@ export async function readAuthorityKey(path: string): Promise<string> {
   });
   if (text.trim().length < SHORTEST_KEY) {
     throw new ConfigError([
-      `authority-key: ${path} has fewer than ${SHORTEST_KEY} characters, which could be guessed: make it with mesarch authority key`,
+      `authority-key: ${path} has fewer than ${SHORTEST_KEY} characters, so it could be guessed: generate it with mesarch authority key`,
     ]);
   }
   return text;

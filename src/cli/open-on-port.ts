@@ -32,5 +32,5 @@ export async function openOnPort(
 }
 
 function sayMoved(log: Logger, wanted: number, taken: number): void {
-  log.warn(`port ${wanted} is in use, so the HTTP API is served on port ${taken}: set --http-port to a port that stays the same`);
+  log.warn(`port ${wanted} is in use, so the HTTP API is served on port ${taken}: set --http-port to a fixed port`);
 }

@@ -18,7 +18,7 @@ export function tellOpenness(
   const isOpen = !requireSecurity && !isLoopback(ip);
   instruments.open.observe((report) => report(isOpen ? 1 : 0));
   if (!isOpen) return undefined;
-  const can = daemon === "master" ? "command this cluster" : "run commands on this host";
-  log.warn(`whoever reaches this ${daemon} can ${can}: it listens on ${ip} without --require-security`);
-  return `whoever reaches the leader can ${can}: it runs without --require-security`;
+  const can = daemon === "master" ? "control this cluster" : "run commands on this host";
+  log.warn(`anyone who can reach this ${daemon} can ${can}: it listens on ${ip} without --require-security`);
+  return `anyone who can reach the leader can ${can}: it runs without --require-security`;
 }

@@ -37,10 +37,10 @@ export async function readAgain<T>(
       if (isDeepStrictEqual(now, used)) return;
       used = now;
       onChange?.(now);
-      log.info(`${what} changed; what they say now counts`);
+      log.info(`${what} changed and were reloaded`);
     } catch (error) {
       const message = error instanceof ConfigError ? error.problems.join("; ") : (error as Error).message;
-      if (message !== said) log.warn(`${what} changed and cannot be used, so what they said before still counts: ${message}`);
+      if (message !== said) log.warn(`${what} changed and cannot be used, so the previous version stays in effect: ${message}`);
       said = message;
     }
   };

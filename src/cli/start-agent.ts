@@ -124,8 +124,8 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const [controlGroups, found] = deps.containers === undefined ? await Promise.all([openControlGroups(options, log), openRuntime()]) : [];
   const runtime = controlGroups && found;
   if (runtime === undefined && makesContainers(options.isolation)) {
-    throw new MesarchError("refused", `this host cannot isolate tasks as asked (${[...options.isolation].join(", ")})`, {
-      remedy: "The agent needs root, control groups, and runc and unshare (packages runc and util-linux). Install them, or leave out --isolation.",
+    throw new MesarchError("refused", `this host cannot isolate tasks as requested (${[...options.isolation].join(", ")})`, {
+      remedy: "The agent needs root, control groups, and runc and unshare (packages runc and util-linux). Install them, or omit --isolation.",
     });
   }
   const diskLimits = await openDiskLimits({
@@ -180,7 +180,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     openAgentHttp({ listen, hostname: options.advertiseHost, log, security: audited(httpSecurity, options.audit), facts: (caller, path) => access.factsFor(caller, path), executors: () => agent?.executors });
   const http = options.http && (await openOnPort({ ...options.http, before: await readKeptPort(paths.httpPort) }, openHttp, log));
   if (http !== undefined && options.http?.isPortFixed === false) {
-    await keepPort(paths.httpPort, http.port).catch((error: unknown) => log.warn("cannot save the port of the HTTP API for the next start", { error }));
+    await keepPort(paths.httpPort, http.port).catch((error: unknown) => log.warn("cannot save the HTTP API port for the next start", { error }));
   }
   if (http !== undefined) scope.defer(() => http.close());
   const { executorSocket } = options;
@@ -244,7 +244,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     ));
   const mesos = { images, flags, files, fetches: { counts: fetches, cache }, build: options.build, logFile: options.logFile, sandboxes: sandboxPaths, sandboxKeepMs: options.sandboxKeepMs, ownerOfForgotten: owners && ((run: string) => owners.find(run)), launched: options.allowExec ? launched : undefined };
   const onRun = (runId: string, state: RunState): void => launched?.taskChanged(runId, state);
-  const checks = new HostChecks({ commands: containers, clock, onTrouble: (error) => log.warn("cannot carry out a check of a task", { error }) });
+  const checks = new HostChecks({ commands: containers, clock, onTrouble: (error) => log.warn("cannot run a task's check", { error }) });
   const provisioner = new Provisioner({
     isolation: options.isolation,
     images,
@@ -255,7 +255,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     isKnownBy: async (ca) => http !== undefined && isKnownAsAgent({ host: options.ip, port: http.port }, ca),
     sandboxes: () => [...(agent?.state.executors.values() ?? [])].filter((run) => run.phase === "running" && hasProcess(run)).map(({ id }) => paths.sandbox(id)),
     clock,
-    onProblem: (sandbox, error) => log.warn("cannot tell an executor by which authority it knows this agent; trying again", { sandbox, error }),
+    onProblem: (sandbox, error) => log.warn("cannot write the agent's CA certificates to an executor's sandbox; retrying", { sandbox, error }),
   });
   const ports = { introduceTo: (sandbox: string) => authorities.give(sandbox), checkpoint, containers, checks, fetcher: fetcherFor(paths.runs), provisioner, sandboxes, portBounds: options.ports, dialer, knownMasters, clock, random, telemetry, mesos, onRun, certificateDoubt: security?.doubts && (() => security.doubts!().join("; ")), executorToken: executorTokens && ((executor: ExecutorClaims) => executorTokens.tokenOf(executor)) };
   const running = await scope.start(() => Agent.start(settings, options.masters, ports));

@@ -46,12 +46,12 @@ export async function placeIn(task: TaskView, agents: () => Promise<readonly Age
   if (isTerminal(shownState)) throw new MesarchError("conflict", `task ${taskId} has ended (${state})`);
   const at = parseHostPort(agentAddress);
   if (at === undefined || status?.containerStatus === undefined) {
-    throw new MesarchError("unavailable", `task ${taskId} does not run yet (${state})`, { remedy: "Try again in a moment." });
+    throw new MesarchError("unavailable", `task ${taskId} is not running yet (${state})`, { remedy: "Try again in a moment." });
   }
   // An older master does not tell it with the task.
   const port = agentHttpPort ?? (await agents()).find((each) => each.id === agentId)?.record?.info?.port ?? 0;
   if (port === 0) {
-    throw new MesarchError("refused", `agent ${agentId} serves no HTTP API, by which its tasks are reached`, {
+    throw new MesarchError("refused", `agent ${agentId} has its HTTP API disabled, which is needed to reach its tasks`, {
       remedy: `Restart the agent at ${agentAddress} with --http-port.`,
     });
   }
@@ -104,7 +104,7 @@ export async function attachTo({ taskId, agent, containerId }: TaskPlace, open: 
     const hasNone = error instanceof MesarchError && error.message.startsWith("I/O switchboard server was disabled");
     if (!hasNone) throw error;
     throw new MesarchError("refused", `task ${taskId} has no terminal to attach to`, {
-      remedy: `Read its output with "mesarch task logs -f ${taskId}", or run a shell beside it with "mesarch task exec -it ${taskId} -- sh".`,
+      remedy: `Read its output with "mesarch task logs -f ${taskId}", or run a shell in its environment with "mesarch task exec -it ${taskId} -- sh".`,
     });
   });
   let isDetached = false;
@@ -136,8 +136,8 @@ export async function attachTo({ taskId, agent, containerId }: TaskPlace, open: 
 
 function mustHaveTerminal(io: Io, tty: boolean): void {
   if (!tty || io.stdin.isTTY) return;
-  throw new MesarchError("invalid", "-t gives the command a terminal like yours, and standard input is none", {
-    remedy: "Leave out -t, for example in scripts and pipes.",
+  throw new MesarchError("invalid", "-t requires standard input to be a terminal", {
+    remedy: "Omit -t in scripts and pipelines.",
   });
 }
 
@@ -178,7 +178,7 @@ function commandOf(words: readonly string[], terminal: string | undefined): Comm
 
 /** As a shell tells a status of wait(2). */
 function exitCode(status: number | undefined): number {
-  if (status === undefined) throw new MesarchError("unavailable", "how the command ended is not known: its agent lost sight of it");
+  if (status === undefined) throw new MesarchError("unavailable", "the command's exit status is unknown: its agent lost track of it");
   const signal = status & 0x7f;
   return signal === 0 ? (status >> 8) & 0xff : 128 + signal;
 }

@@ -22,7 +22,7 @@ export function userIdentity(given: string | undefined, env: Environment): strin
 export function newUserIdentity(given: string | undefined, env: Environment): string {
   const path = given ?? identityPath(env);
   if (path === undefined)
-    throw new MesarchError("invalid", "there is no home directory to keep the identity in", { remedy: "Name a file with --identity." });
+    throw new MesarchError("invalid", "there is no home directory to store the identity in", { remedy: "Specify a file with --identity." });
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   return path;
 }

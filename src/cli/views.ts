@@ -128,18 +128,18 @@ export const frameworks: Kind<FrameworkRow> = {
 /** Why an agent is not offered to a framework, by the reason's name in machine formats. */
 const offerReasons: Readonly<Record<string, string>> = {
   offered: "it is offered",
-  eligible: "nothing is in the way: it is offered when it is this framework's turn",
+  eligible: "nothing prevents an offer: the agent will be offered on this framework's turn",
   unknownAgent: "the agent is not connected",
   agentInactive: "the agent is not connected, or deactivated",
-  overCommitted: "its tasks take more than the agent has",
+  overCommitted: "its tasks use more resources than the agent has",
   notSubscribed: "the framework is not subscribed",
   suppressed: "the framework suppressed offers, and has not revived them",
-  sated: "the framework has as many offers as it may have: it has to use or decline some",
+  sated: "the framework has reached its limit of outstanding offers: it must accept or decline some",
   gpus: "the agent has gpus, and the framework lacks the capability GPU_RESOURCES",
   remoteRegion: "the agent is in another region, and the framework lacks the capability REGION_AWARE",
   constraints: "the framework's offer constraints exclude the agent",
-  belowMinimum: "too little of the agent is free",
-  filtered: "the framework declined as much of the agent",
+  belowMinimum: "the agent has too few free resources",
+  filtered: "the framework declined these resources of the agent",
 };
 
 export const offerExplanations: Kind<OfferExplanation> = {

@@ -34,7 +34,7 @@ export async function findAccount(user: string | undefined, mayChange: boolean, 
     });
   }
   throw new MesarchError("refused", `only an agent that runs as root can run tasks as ${user}`, {
-    remedy: `This agent runs tasks of user ${ownName()}, and tasks that name no user.`,
+    remedy: `This agent can only run tasks that specify user ${ownName()} or no user.`,
   });
 }
 

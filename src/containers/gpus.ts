@@ -74,7 +74,7 @@ export class Gpus {
     const before = this.#of(runId);
     if (this.areThere && before.length !== count) {
       const own = [...before, ...this.#offered.filter((device) => !this.#holders.has(device))].slice(0, count);
-      if (own.length < count) throw new MesarchError("refused", `it needs ${count} GPUs, and only ${own.length} of this host are free`);
+      if (own.length < count) throw new MesarchError("refused", `it needs ${count} GPUs, but only ${own.length} are free on this host`);
       this.release(runId);
       for (const device of own) this.#holders.set(device, runId);
       await makeDirectory(runDirectory, 0o700);

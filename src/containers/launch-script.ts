@@ -118,6 +118,6 @@ function assignment([name, value]: [string, string]): string {
 
 /** A word for a shell script. Throws `invalid` for a NUL byte. */
 export function quote(word: string): string {
-  if (word.includes("\0")) throw new MesarchError("invalid", "a command and its environment cannot hold NUL bytes");
+  if (word.includes("\0")) throw new MesarchError("invalid", "a command and its environment cannot contain NUL bytes");
   return `'${word.replaceAll("'", "'\\''")}'`;
 }

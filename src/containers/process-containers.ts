@@ -135,7 +135,7 @@ export class ProcessContainers implements Containers, InnerCommands {
         throw new MesarchError("refused", "its CPU limit cannot be enforced, because this host has no control groups for tasks");
       }
       if (spec.terminal !== undefined && !this.tools.terminals) {
-        throw new MesarchError("refused", "this host has no terminals for tasks", {
+        throw new MesarchError("refused", "this host cannot allocate terminals for tasks", {
           remedy: "If it runs Linux, install util-linux (script) and coreutils (stty) there, and restart its agent.",
         });
       }

@@ -133,7 +133,7 @@ export class SandboxFetcher implements Fetcher {
       .filter((line) => line !== "")
       .slice(0, MAX_LINES)
       .join("; ");
-    throw new MesarchError("unavailable", why === "" ? `fetching it ended with status ${status}` : why, { remedy: remedyOf(status, variables) });
+    throw new MesarchError("unavailable", why === "" ? `the fetch failed with exit status ${status}` : why, { remedy: remedyOf(status, variables) });
   }
 
   /** Of fetch.sh. */
@@ -155,11 +155,11 @@ export class SandboxFetcher implements Fetcher {
 function remedyOf(status: number, { request, uri }: Readonly<Record<string, string>>): string | undefined {
   if (status === 2 && request !== undefined) return "Try this URI with curl -fL on the agent's host.";
   if (status === 2 && uri !== undefined) {
-    return "Use http, https, ftp, ftps or file. Others need the client of Hadoop: try hadoop fs -cat with this URI on the agent's host, and set --hadoop-home.";
+    return "Use http, https, ftp, ftps or file. Other schemes need the Hadoop client: try hadoop fs -cat with this URI on the agent's host, and set --hadoop-home.";
   }
-  if (status === 2) return "It has to be a file of the agent's host that the user of the task may read.";
-  if (status === 3) return "Set its extract to false if it is not to be unpacked. If a program is missing, install it on the agent's host.";
-  if (status === 4) return "What one URI brings cannot take the place of another's directory, nor go through another's links.";
+  if (status === 2) return "It must be a file on the agent's host that the task's user can read.";
+  if (status === 3) return "Set extract to false if it should not be unpacked. If a program is missing, install it on the agent's host.";
+  if (status === 4) return "A URI cannot overwrite a directory created by another URI, or write through another URI's symbolic links.";
   return undefined;
 }
 
@@ -169,8 +169,8 @@ async function checkLogs(sandbox: string, account: Account | undefined): Promise
     try {
       await (await openOutput(sandbox, name, account)).close();
     } catch (cause) {
-      const remedy = "Give it another name, since the output of the task goes there.";
-      throw new MesarchError("invalid", `what was fetched as ${name} is not a file`, { remedy, cause });
+      const remedy = "Choose another file name: the task's output is written to this one.";
+      throw new MesarchError("invalid", `the fetched ${name} is not a file`, { remedy, cause });
     }
   }
 }

@@ -21,8 +21,8 @@ export class StandstillWatch {
     this.#looks = seen !== undefined && seen === this.#seen ? this.#looks + 1 : 0;
     this.#seen = seen;
     if (this.#looks >= this.#most)
-      throw new MesarchError("unavailable", "it stands still: a disk or a file server does not answer", {
-        remedy: "Look at the file systems of the agent's host.",
+      throw new MesarchError("unavailable", "the fetch has stalled: a disk or file server is not responding", {
+        remedy: "Check the file systems on the agent's host.",
       });
   }
 }

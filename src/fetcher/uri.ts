@@ -33,17 +33,17 @@ const MAX_NAME_BYTES = 255;
 /** Throws `invalid`. `home`: where relative paths begin. */
 export function readUri({ value = "", executable, extract, cache, outputFile }: CommandInfo_URI, home: string | undefined): Wanted {
   const text = value.trim();
-  if (/\p{Cc}/u.test(text)) throw new MesarchError("invalid", "it has characters that no URI has");
+  if (/\p{Cc}/u.test(text)) throw new MesarchError("invalid", "it contains characters that are not allowed in a URI");
   const source = sourceOf(text, home);
   const ownName = text.replace(/^[^/]*:\/\/[^/]*/, "").replace(/^.*\//, "");
   const name = outputFile === undefined ? ownName : insideSandbox(outputFile);
   if (name === "" || name === "." || name === "..") {
-    throw new MesarchError("invalid", "it does not end with the name of a file", {
-      remedy: "Set its output_file to the name that the file is to have.",
+    throw new MesarchError("invalid", "it does not end with a file name", {
+      remedy: "Set output_file to the file name to use.",
     });
   }
   if (name.split("/").some((part) => Buffer.byteLength(part) > MAX_NAME_BYTES)) {
-    throw new MesarchError("invalid", `the name of its file is longer than ${MAX_NAME_BYTES} bytes`, { remedy: "Set a shorter output_file." });
+    throw new MesarchError("invalid", `its file name is longer than ${MAX_NAME_BYTES} bytes`, { remedy: "Set a shorter output_file." });
   }
   const isExecutable = executable === true;
   const isCached = cache === true;
@@ -59,10 +59,10 @@ function sourceOf(text: string, home: string | undefined): Source {
   if (path.startsWith("/")) return { kind: "local", path };
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(text)?.[1];
   if (scheme?.toLowerCase() === "file")
-    throw new MesarchError("invalid", "it names a file of another host", { remedy: "Use file:///path for a file of the agent's host." });
+    throw new MesarchError("invalid", "it refers to a file on another host", { remedy: "Use file:///path for a file on the agent's host." });
   if (scheme !== undefined) return { kind: "hadoop", uri: text };
   if (home !== undefined) return { kind: "local", path: `${home}/${path}` };
-  throw new MesarchError("invalid", "it is a relative path, and this agent was told no --frameworks-home", {
+  throw new MesarchError("invalid", "it is a relative path, and this agent was started without --frameworks-home", {
     remedy: "Use an absolute path or a URL.",
   });
 }

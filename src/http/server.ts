@@ -170,10 +170,10 @@ function refuse(exchange: Exchange, thrown: unknown, log: Logger): void {
   if (thrown instanceof Refusal) return exchange.refuse(thrown);
   const error = toMesarchError(thrown);
   const isBug = error.code === "internal";
-  if (isBug) log.error("a request over HTTP failed", { path: exchange.target.path, error });
+  if (isBug) log.error("an HTTP request failed", { path: exchange.target.path, error });
   if (exchange.isAnswered) {
     // Whoever reads it only sees that it ends.
-    if (!isBug) log.warn("an answer over HTTP broke off", { path: exchange.target.path, error });
+    if (!isBug) log.warn("an HTTP response was cut short", { path: exchange.target.path, error });
     return exchange.breakOff();
   }
   exchange.answer(

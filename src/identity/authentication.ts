@@ -58,8 +58,8 @@ export function authentication({
       return standingOf === undefined ? grant : { ...grant, standing: standingOf(grant.principal) };
     }
     if (/^bearer$/i.test(scheme)) return bearer(rest.trim());
-    if (authorization !== undefined) throw unknown("its authorization is neither a password nor a token");
-    if (distrust !== undefined) throw unknown(`its certificate does not count: ${distrust}`);
+    if (authorization !== undefined) throw unknown("the Authorization header is neither Basic nor Bearer");
+    if (distrust !== undefined) throw unknown(`the client certificate is not trusted: ${distrust}`);
     if (certificate !== undefined) {
       const grant = grantOf(certificate) ?? refuseNameless();
       return onBehalfOf === undefined || grant.kind !== "master" ? grant : (readGrant(onBehalfOf) ?? refuseNameless());
@@ -69,7 +69,9 @@ export function authentication({
 }
 
 function refuseNameless(): never {
-  throw unknown("its certificate does not say what it is: OU has to be framework, viewer, operator, admin or agent, and CN its name");
+  throw unknown(
+    "the client certificate does not identify the caller: OU must be framework, viewer, operator, admin or agent, and CN the caller's name",
+  );
 }
 
 async function readFirst(readers: readonly ReadToken[], token: string): Promise<Caller> {
@@ -77,7 +79,7 @@ async function readFirst(readers: readonly ReadToken[], token: string): Promise<
     const grant = await read(token);
     if (grant !== undefined) return grant;
   }
-  throw unknown("its token is not of this cluster");
+  throw unknown("the token was not issued for this cluster");
 }
 
 function byPassword(credentials: ReadonlyMap<string, Credential>, encoded: string): Caller {
@@ -86,12 +88,12 @@ function byPassword(credentials: ReadonlyMap<string, Credential>, encoded: strin
   const found = credentials.get(text.slice(0, colon));
   // Compared in any case, so that the time tells nothing.
   const isRight = timingSafeEqual(digest(text.slice(colon + 1)), digest(found?.secret ?? ""));
-  if (colon < 0 || found === undefined || !isRight) throw unknown("its name or password is wrong");
+  if (colon < 0 || found === undefined || !isRight) throw unknown("wrong name or password");
   return found.grant;
 }
 
 const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
 
 function unknown(why: string): MesarchError {
-  return new MesarchError("unauthenticated", `it is not known who asks: ${why}`);
+  return new MesarchError("unauthenticated", `authentication failed: ${why}`);
 }

@@ -15,7 +15,8 @@ export const CERTIFICATE_DAYS = 30;
 const ISSUER = "mesarch";
 const ALGORITHM = "ES256";
 const OTHER_KEY = {
-  remedy: "Give every master the file of --authority-key with which the first one began. If it is lost, see docs/security.md for a new authority.",
+  remedy:
+    "Give every master the same --authority-key file that the first master was started with. If it is lost, see docs/security.md to create a new authority.",
 };
 
 export class Authority {
@@ -33,7 +34,7 @@ export class Authority {
   static async open(record: Authorities, keyFile: string): Promise<Authority> {
     const { certificate, sealedKey } = record.issuers.at(-1)!;
     const key = await unseal(sealedKey, keyFile);
-    if (key === undefined) throw new MesarchError("refused", "the key file does not open the authority of this cluster", OTHER_KEY);
+    if (key === undefined) throw new MesarchError("refused", "the key file does not unlock the CA of this cluster", OTHER_KEY);
     return new Authority(record, { certificate, key });
   }
 
@@ -100,9 +101,9 @@ export class TokenReader {
       await jwtVerify(token, key, { issuer: ISSUER, algorithms: [ALGORITHM], currentDate: new Date(now), clockTolerance: 60 });
     } catch (error) {
       const why = error instanceof errors.JWTExpired ? "has expired" : "is not valid";
-      throw new MesarchError("unauthenticated", `the token ${why}`, { remedy: "Have an admin make a new one with mesarch token create." });
+      throw new MesarchError("unauthenticated", `the token ${why}`, { remedy: "Ask an admin to create a new one with mesarch token create." });
     }
-    if (claims!.gen < this.#generation) throw new MesarchError("unauthenticated", "the token was revoked, as all of its time were");
+    if (claims!.gen < this.#generation) throw new MesarchError("unauthenticated", "the token was revoked by mesarch token revoke");
     return readGrant(claims!.grant);
   }
 }

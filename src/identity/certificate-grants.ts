@@ -27,6 +27,8 @@ export function expectServer(kind: Kind): typeof checkServerIdentity {
   return (host, certificate) => {
     const grant = grantOf(certificate);
     if (grant === undefined) return checkServerIdentity(host, certificate);
-    return grant.kind === kind ? undefined : new Error(`${host} has the certificate of ${grant.kind} '${grant.principal}', which is no ${kind}`);
+    return grant.kind === kind
+      ? undefined
+      : new Error(`${host} has the certificate of ${grant.kind} '${grant.principal}', but kind ${kind} was expected`);
   };
 }

@@ -62,7 +62,7 @@ export interface Issued {
 /** A certificate for whoever made this request, in PEM. Rejects when it was not made by the holder of its key. */
 export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts, days }: Issued, now: number): Promise<string> {
   const asked = new Pkcs10CertificateRequest(request);
-  if (!(await asked.verify())) throw new Error("the request is not signed with its own key");
+  if (!(await asked.verify())) throw new Error("the certificate request is not signed with its own key");
   const names = hosts.map((host) => (isIp(host) ? ({ type: "ip", value: host } as const) : ({ type: "dns", value: host } as const)));
   const certificate = await X509CertificateGenerator.create({
     ...validity(now, days),

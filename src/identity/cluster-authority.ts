@@ -55,7 +55,7 @@ export class ClusterAuthority implements Identities, Disposable {
   #tokens: TokenReader | undefined;
   /** Of who came by a token, by its generation: one revocation is for all of them. */
   readonly #standings = new Standings((generation) =>
-    Number(generation) < (this.#record?.tokenGeneration ?? 0) ? "the token was revoked, as all of its time were" : undefined,
+    Number(generation) < (this.#record?.tokenGeneration ?? 0) ? "the token was revoked by mesarch token revoke" : undefined,
   );
   #material: (TlsMaterial & { readonly since: number; readonly until: number }) | undefined;
   /** One after the other: making certificates keeps the process busy. */
@@ -115,7 +115,7 @@ export class ClusterAuthority implements Identities, Disposable {
   /** `address`: from which it was asked. */
   async enroll(caller: Caller, request: Uint8Array, address: string): Promise<EnrollResponse> {
     if (!ENROLLED.includes(caller.kind as Kind) || caller.isGuest === true)
-      throw new MesarchError("refused", "only who has a token or a certificate of this cluster can get a certificate");
+      throw new MesarchError("refused", "requesting a certificate requires a token or a certificate issued by this cluster");
     const waiting = this.#waitingBy.get(caller.principal) ?? 0;
     // Of agents that join by one token there may be many.
     if (waiting >= MOST_OF_ONE && caller.principal !== "") throw tooMany();
@@ -141,11 +141,11 @@ export class ClusterAuthority implements Identities, Disposable {
     this.#mayManage(caller);
     const grant = readGrant(text);
     if (grant === undefined || !ENROLLED.includes(grant.kind))
-      throw new MesarchError("invalid", "tokens are for frameworks, viewers, operators, admins and agents");
+      throw new MesarchError("invalid", "tokens can only be created for frameworks, viewers, operators, admins and agents");
     if (grant.principal === "" && grant.kind !== "agent")
       throw new MesarchError("invalid", `a token for a ${grant.kind} needs the name of its principal`);
     if (!(lifeMs >= TOKEN_LIFE_MS.min && lifeMs <= TOKEN_LIFE_MS.max))
-      throw new MesarchError("invalid", "a token is good for a minute at least, and for 3650 days at most");
+      throw new MesarchError("invalid", "a token's lifetime must be between 1 minute and 3650 days");
     return this.#need().token(grant, lifeMs, this.#options.clock.wall());
   }
 
@@ -169,14 +169,13 @@ export class ClusterAuthority implements Identities, Disposable {
       case Change.CHANGE_REVOKE_TOKENS:
         return { ...before, tokenGeneration: before.tokenGeneration + 1 };
       default:
-        throw new MesarchError("invalid", "the request names no change");
+        throw new MesarchError("invalid", "the request does not specify a change");
     }
   }
 
   #mayManage(caller: Caller): void {
     // Also while strangers may do all else: what they made would be good for ever.
-    const denied =
-      caller.kind === undefined ? "only an admin who has logged in may do this" : denial(this.#options.policy, caller, "manageIdentities");
+    const denied = caller.kind === undefined ? "only an authenticated admin may do this" : denial(this.#options.policy, caller, "manageIdentities");
     if (denied !== undefined) throw new MesarchError("refused", denied, { remedy: "Log in with mesarch login, as an admin." });
   }
 
@@ -192,7 +191,7 @@ export class ClusterAuthority implements Identities, Disposable {
       if (this.#records?.isLeading !== true) return;
       record = await Authority.next(undefined, keyFile, clock.wall());
       await this.#records!.write(record, undefined);
-      log.info("the cluster has an authority of its own now: its certificates and tokens come from the masters");
+      log.info("the cluster now has a built-in certificate authority: the masters issue its certificates and tokens");
     }
     if (record !== this.#record) {
       const opened = await Authority.open(record, keyFile).catch((error: unknown) => {
@@ -204,7 +203,7 @@ export class ClusterAuthority implements Identities, Disposable {
         const before = record;
         record = { ...(await Authority.next(undefined, keyFile, clock.wall())), tokenGeneration: before.tokenGeneration + 1 };
         await this.#records!.write(record, before);
-        log.warn("the cluster has a new authority: whoever had a certificate of the earlier one needs a new token");
+        log.warn("the cluster has a new authority: everyone with a certificate from the previous one needs a new token");
       }
       this.#authority = opened ?? (await Authority.open(record, keyFile));
       this.#tokens = new TokenReader(certificatesOf(this.#authority.trusted), record.tokenGeneration);
@@ -242,5 +241,5 @@ export class ClusterAuthority implements Identities, Disposable {
 }
 
 function tooMany(): MesarchError {
-  return new MesarchError("exhausted", "too many ask for certificates at the same time; try again");
+  return new MesarchError("exhausted", "too many concurrent certificate requests; try again");
 }

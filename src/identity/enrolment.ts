@@ -16,7 +16,8 @@ const { enroll } = IdentityServiceService;
 /** A first identity. `key`: kept where there is one already, so that an agent stays who it is. Rejects with a `MesarchError`. */
 export async function enrolByToken(masters: readonly string[], token: string, key?: string): Promise<Identity> {
   const claims = claimsOf(token.trim());
-  if (claims === undefined) throw new MesarchError("invalid", "this is not a token of a cluster", { remedy: "Make one with mesarch token create." });
+  if (claims === undefined)
+    throw new MesarchError("invalid", "this is not a mesarch cluster token", { remedy: "Create one with mesarch token create." });
   return byFirst(masters, async (address) => {
     // The token names the authority, so that it is shown to nobody else.
     const ca = await authorityAt(address, claims.ca);
@@ -54,7 +55,7 @@ async function byFirst<T>(masters: readonly string[], act: (address: string) => 
   if (refusal !== undefined) throw refusal;
   throw new MesarchError(
     "unavailable",
-    `no master gives out certificates now: ${said.map(({ message }, i) => `${masters[i]}: ${message}`).join("; ")}`,
+    `no master can issue a certificate right now: ${said.map(({ message }, i) => `${masters[i]}: ${message}`).join("; ")}`,
   );
 }
 
@@ -83,7 +84,7 @@ function troubleOf({ code, details }: ServiceError): MesarchError {
 /** Of the certificates that a master shows, that of an authority with one of these fingerprints, in PEM. */
 function authorityAt(address: string, wanted: readonly string[]): Promise<string> {
   const target = parseHostPort(address);
-  if (target === undefined) return Promise.reject(new MesarchError("invalid", `${address} is not an address`));
+  if (target === undefined) return Promise.reject(new MesarchError("invalid", `${address} is not a valid address`));
   return new Promise((resolve, reject) => {
     // Nothing is said or believed here: the certificate has to be the one that the token names.
     const socket = connect({ ...target, ALPNProtocols: ["h2"], rejectUnauthorized: false });
@@ -92,7 +93,7 @@ function authorityAt(address: string, wanted: readonly string[]): Promise<string
       reject(new MesarchError("unavailable", why));
     };
     socket.setTimeout(PATIENCE_MS, () => fail("it does not answer"));
-    socket.once("error", ({ message }) => fail(`there is no TLS (${message}): does it run with --authority-key?`));
+    socket.once("error", ({ message }) => fail(`TLS is not available (${message}): was it started with --authority-key?`));
     socket.once("secureConnect", () => {
       const seen = new Set<string>();
       let each: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
@@ -104,7 +105,7 @@ function authorityAt(address: string, wanted: readonly string[]): Promise<string
         seen.add(each.fingerprint256);
         each = each.issuerCertificate;
       }
-      fail("it belongs to another cluster than the token");
+      fail("it does not belong to the cluster that issued the token");
     });
   });
 }

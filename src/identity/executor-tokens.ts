@@ -65,11 +65,11 @@ function inBase64(value: object): string {
 async function keyIn(path: string): Promise<Buffer | undefined> {
   const key = await readFile(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return undefined;
-    throw new MesarchError("invalid", `the key for the tokens of executors in ${path} cannot be read: ${fileTrouble(error)}`);
+    throw new MesarchError("invalid", `the signing key for executor tokens in ${path} cannot be read: ${fileTrouble(error)}`);
   });
   if (key === undefined || key.length === KEY_BYTES) return key;
-  throw new MesarchError("invalid", `${path} is not the key for the tokens of executors`, {
-    remedy: "Remove it: executors that run now are ended, and new ones get new tokens.",
+  throw new MesarchError("invalid", `${path} is not a valid signing key for executor tokens`, {
+    remedy: "Remove the file: running executors will be terminated, and new ones will get new tokens.",
   });
 }
 

@@ -50,7 +50,7 @@ export class ForeignTokens implements Disposable {
   }
 
   readonly warn = ({ message }: Error): void => {
-    if (message !== this.#said) this.#options.log.warn(`the keys for tokens of others cannot be read; those that are known still count: ${message}`);
+    if (message !== this.#said) this.#options.log.warn(`cannot load the keys of --jwt-keys; previously loaded keys stay in use: ${message}`);
     this.#said = message;
   };
 
@@ -84,9 +84,10 @@ export class ForeignTokens implements Disposable {
     const { sub = "", [AUDIENCE]: said = {} } = payload;
     const read = readWritten(said, (whole) => guest(sub, whole.members(GUEST_MEMBERS)));
     const trouble =
-      sub === "" ? "its sub is empty" : (newNameError("its sub", sub) ?? (read.ok ? undefined : `its claim ${AUDIENCE} is not valid: ${read.error}`));
-    if (trouble !== undefined || !read.ok)
-      throw new MesarchError("unauthenticated", `it is not known who asks: the token does not count: ${trouble}`);
+      sub === ""
+        ? "its sub claim is empty"
+        : (newNameError("its sub claim", sub) ?? (read.ok ? undefined : `its claim ${AUDIENCE} is not valid: ${read.error}`));
+    if (trouble !== undefined || !read.ok) throw new MesarchError("unauthenticated", `authentication failed: the token was rejected: ${trouble}`);
     return read.value;
   }
 
@@ -105,7 +106,7 @@ export class ForeignTokens implements Disposable {
       // To JSON a byte order mark is no blank.
       this.#keys = createLocalJWKSet(JSON.parse(text.trim()) as Parameters<typeof createLocalJWKSet>[0]);
     } catch {
-      throw new MesarchError("invalid", 'this is no JSON Web Key Set, {"keys": […]}');
+      throw new MesarchError("invalid", 'this is not a JSON Web Key Set of the form {"keys": […]}');
     }
   }
 
@@ -120,9 +121,9 @@ function refusal(error: unknown, { JWKSNoMatchingKey, JWTClaimValidationFailed, 
     error instanceof JWTExpired
       ? "it has expired"
       : error instanceof JWKSNoMatchingKey
-        ? "no known key has signed it"
+        ? "it is not signed by a known key"
         : error instanceof JWTClaimValidationFailed
-          ? `its claim ${error.claim} is ${error.reason === "missing" ? "missing" : "another"}`
+          ? `its claim ${error.claim} is ${error.reason === "missing" ? "missing" : "not valid"}`
           : "it is not valid";
-  return new MesarchError("unauthenticated", `it is not known who asks: the token does not count: ${why}`);
+  return new MesarchError("unauthenticated", `authentication failed: the token was rejected: ${why}`);
 }

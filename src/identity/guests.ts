@@ -29,7 +29,7 @@ export function readCredentials(value: unknown): Checked<ReadonlyMap<string, Cre
     });
     const known = new Map<string, Credential>();
     for (const { entry, name, ...credential } of entries) {
-      if (known.has(name)) entry.wrong("an entry before it has the same principal");
+      if (known.has(name)) entry.wrong("an earlier entry has the same principal");
       known.set(name, credential);
     }
     return known;
@@ -40,6 +40,6 @@ export function readCredentials(value: unknown): Checked<ReadonlyMap<string, Cre
 export function readCredentialLines(text: string): Checked<ReadonlyMap<string, Credential>> {
   const lines = text.split("\n").map((line) => line.trim().split(/\s+/));
   const wrong = lines.findIndex((words) => words.length !== 2 && words[0] !== "");
-  if (wrong !== -1) return refuse(`line ${wrong + 1}: must be a principal and its secret, with a blank between them`);
+  if (wrong !== -1) return refuse(`line ${wrong + 1}: must be a principal and its secret, separated by a space`);
   return readCredentials({ credentials: lines.flatMap(([principal, secret]) => (principal === "" ? [] : [{ principal, secret }])) });
 }

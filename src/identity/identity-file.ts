@@ -16,7 +16,7 @@ export function loadIdentity(path: string): Identity | undefined {
   }
   const identity = readIdentity(text);
   if (identity.ok) return identity.value;
-  throw new MesarchError("invalid", `${path} is not the file of an identity: ${identity.error}`, {
+  throw new MesarchError("invalid", `${path} is not an identity file: ${identity.error}`, {
     remedy: "Remove it; then log in again with mesarch login, or start the agent with --join-token.",
   });
 }

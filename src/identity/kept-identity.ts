@@ -108,8 +108,8 @@ export class KeptIdentity {
       return LOOK_MS;
     } catch (error) {
       const { message, remedy } = toMesarchError(error);
-      if (message !== this.#said && this.#unsaved === undefined) log?.warn(`no certificate could be had: ${message}`, { remedy });
-      else if (message !== this.#said) log?.warn(`the new certificate could not be kept: ${message}`, { remedy });
+      if (message !== this.#said && this.#unsaved === undefined) log?.warn(`cannot obtain a certificate: ${message}`, { remedy });
+      else if (message !== this.#said) log?.warn(`cannot save the new certificate: ${message}`, { remedy });
       this.#said = message;
       return this.#identity === undefined ? RETRY_MS : LOOK_MS / 10;
     }
@@ -136,6 +136,6 @@ export class KeptIdentity {
     if (present !== undefined && !isDue(present, now)) return undefined;
     if (present !== undefined && now < present.until) return renew(masters(), present);
     if (token !== undefined) return enrolByToken(masters(), token, present?.key);
-    throw new Error("the certificate has expired: start with a new --join-token, or log in again");
+    throw new Error("the certificate has expired: restart the agent with a new --join-token, or log in again");
   }
 }

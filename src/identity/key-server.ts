@@ -8,12 +8,12 @@ export async function fetchKeys(url: string, patienceMs = PATIENCE_MS): Promise<
   const failed = (why: string, cause?: unknown): MesarchError => new MesarchError("unavailable", `${url}: ${why}`, { cause });
   try {
     const answer = await fetch(url, { headers: { accept: "application/json" }, redirect: "manual", signal: AbortSignal.timeout(patienceMs) });
-    if (answer.status !== 200) throw failed(`it answers with status ${answer.status}`);
+    if (answer.status !== 200) throw failed(`the server responded with status ${answer.status}`);
     const parts: Uint8Array[] = [];
     let size = 0;
     for await (const part of answer.body ?? []) {
       size += part.length;
-      if (size > MAX_BYTES) throw failed("its answer is larger than 1 MiB");
+      if (size > MAX_BYTES) throw failed("the response is larger than 1 MiB");
       parts.push(part);
     }
     return Buffer.concat(parts).toString();

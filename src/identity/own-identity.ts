@@ -30,7 +30,7 @@ export function readIdentity(pem: string): Checked<Identity> {
     const own = all.find((each) => each.checkPrivateKey(secret));
     if (own === undefined) return refuse("it has no certificate for its private key");
     const authorities = all.filter((each) => each !== own && each.ca && each.checkIssued(each));
-    if (authorities.length === 0) return refuse("it has no certificate of an authority");
+    if (authorities.length === 0) return refuse("it has no CA certificate");
     const between = all.filter((each) => each !== own && !authorities.includes(each));
     const { subjectAltName, validFromDate, validToDate } = own;
     return accept({

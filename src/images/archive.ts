@@ -30,7 +30,7 @@ export class ArchiveSource implements Source {
   static async open({ path, tag }: ArchiveReference): Promise<ArchiveSource> {
     // Of a pipe the opening would wait for whoever writes to it.
     const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch((cause: NodeJS.ErrnoException) => {
-      const remedy = "It has to be a file of the agent's host, as docker save writes it.";
+      const remedy = "It must be a file on the agent's host, as written by docker save.";
       throw new MesarchError(cause.code === "ENOENT" ? "not_found" : "invalid", `${path} cannot be read: ${fileTrouble(cause)}`, { remedy, cause });
     });
     try {
@@ -65,7 +65,7 @@ export class ArchiveSource implements Source {
         Math.min(PIECE_BYTES, entry.size - at),
         entry.offset + at,
       );
-      if (bytesRead === 0) throw new MesarchError("invalid", `${this.name} ends too early`);
+      if (bytesRead === 0) throw new MesarchError("invalid", `${this.name} is truncated`);
       at += bytesRead;
       yield buffer.subarray(0, bytesRead);
     }
@@ -113,7 +113,9 @@ export class ArchiveSource implements Source {
   #entry(name: string): Entry {
     const entry = this.#entries.get(name);
     if (entry !== undefined) return entry;
-    throw new MesarchError("invalid", `${this.name} has no ${name}`, { remedy: "Write it with docker save, or as an OCI layout in a tar file." });
+    throw new MesarchError("invalid", `${this.name} has no ${name}`, {
+      remedy: "Create it with docker save, or as a tar file of an OCI image layout.",
+    });
   }
 
   async #whole(name: string): Promise<Uint8Array> {

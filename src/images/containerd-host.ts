@@ -85,7 +85,7 @@ export class ContainerdHost implements AsyncDisposable {
 
   /** It goes on. */
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#end.abort(new DOMException("images are not needed any more", "AbortError"));
+    this.#end.abort(new DOMException("the image store is shutting down", "AbortError"));
     await this.#current?.catch(() => {});
     this.#found.dispose();
   }
@@ -93,10 +93,10 @@ export class ContainerdHost implements AsyncDisposable {
   async #find(): Promise<Containerd> {
     this.#end.signal.throwIfAborted();
     const { socket, hostSocket, directory } = this.#options;
-    if (this.#isNamed) return this.#connect(socket!, "Start it, or name another one with --containerd.");
+    if (this.#isNamed) return this.#connect(socket!, "Start it, or specify another socket with --containerd.");
     const ours = await lstat(this.#socket).catch(() => undefined);
     if (ours?.isSymbolicLink())
-      return this.#connect(this.#socket, `Start the host's containerd: the agent's images are there, as ${this.#socket} says.`);
+      return this.#connect(this.#socket, `Start the host's containerd: it stores this agent's images, as recorded in ${this.#socket}.`);
     if (ours === undefined && socket === undefined && (await lstat(hostSocket).catch(() => undefined)) !== undefined) {
       const found = await this.#connect(hostSocket, "").catch(() => undefined);
       if (found !== undefined) {
@@ -125,13 +125,15 @@ export class ContainerdHost implements AsyncDisposable {
     const [unusable] = /[:,\\]/.exec(directory) ?? [];
     const isLong = Buffer.byteLength(this.#socket) > MAX_SOCKET_BYTES;
     if (unusable !== undefined || isLong) {
-      const why = isLong ? "its path is too long for a socket" : `its path has a "${unusable}"`;
-      throw new MesarchError("refused", `images cannot be kept in ${directory}: ${why}`, {
-        remedy: "Choose another --work-dir, or name a containerd with --containerd.",
+      const why = isLong ? "its path is too long for a socket" : `its path contains "${unusable}"`;
+      throw new MesarchError("refused", `images cannot be stored in ${directory}: ${why}`, {
+        remedy: "Choose another --work-dir, or specify a containerd socket with --containerd.",
       });
     }
     if (process.getuid?.() !== 0) {
-      throw new MesarchError("refused", "images need an agent that runs as root", { remedy: "Only root can mount the layers of an image." });
+      throw new MesarchError("refused", "container images require the agent to run as root", {
+        remedy: "Only root can mount the layers of an image.",
+      });
     }
     await makeDirectory(directory, 0o700);
     await writeFile(join(directory, "config.toml"), configuration(directory), { mode: 0o600 });
@@ -145,8 +147,9 @@ export class ContainerdHost implements AsyncDisposable {
         this.#end.signal.throwIfAborted();
         // Somebody ended it, before or after it listened.
         if ((attempt.wasKilled || isGone(cause)) && !patience.signal.aborted) continue;
-        const remedy = "Install containerd (Debian's package has that name), or name its socket with --containerd.";
-        if (attempt.isMissing) throw new MesarchError("refused", "this host has no containerd, which images need", { remedy, cause });
+        const remedy = "Install containerd (Debian package containerd), or specify its socket with --containerd.";
+        if (attempt.isMissing)
+          throw new MesarchError("refused", "container images require containerd, which is not installed on this host", { remedy, cause });
         const said = lastLine(await readFile(join(directory, "log"), "utf8").catch(() => ""));
         const why = said || (cause as Error).message;
         throw new MesarchError("unavailable", `containerd could not be started: ${why}`, { remedy: `See ${join(directory, "log")}.`, cause });
@@ -170,7 +173,7 @@ function spawnContainerd(directory: string): Attempt {
   });
   child.unref();
   const failed = new AbortController();
-  const end = (status: number | null): unknown => status !== TAKEN && failed.abort(new Error(`ended with status ${status}`));
+  const end = (status: number | null): unknown => status !== TAKEN && failed.abort(new Error(`exited with status ${status}`));
   child.once("error", (error) => failed.abort(error)).once("exit", end);
   return {
     signal: failed.signal,

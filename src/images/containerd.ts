@@ -158,7 +158,7 @@ export class Containerd implements Disposable {
       call.write({ action, ref, offset, data, total: blob.size, expected: action === WriteAction.WRITE ? "" : blob.digest });
       const stopWaiting = systemClock.after(LONG_MS, () => call.cancel());
       const { value, done } = await answers.next().finally(stopWaiting);
-      if (done === true) throw Object.assign(new Error("containerd left"), { code: status.UNAVAILABLE, details: "" });
+      if (done === true) throw Object.assign(new Error("containerd closed the stream"), { code: status.UNAVAILABLE, details: "" });
       return (value as WriteContentResponse).offset;
     };
     try {
@@ -171,7 +171,7 @@ export class Containerd implements Disposable {
       if (!hasStatus(error, status.FAILED_PRECONDITION)) throw error;
       call.cancel();
       await this.ask(ContentService.abort, { ref }).catch(() => {});
-      throw new MesarchError("invalid", `what came for ${blob.digest} is something else`, { cause: error });
+      throw new MesarchError("invalid", `the data received for ${blob.digest} does not match its digest or size`, { cause: error });
     } finally {
       stopListening();
       call.cancel();
@@ -230,12 +230,12 @@ export function inWords(error: unknown): unknown {
   if (!isStatus(error)) return error;
   const details = printable(error.details || error.message).slice(0, 500);
   if (/no space left on device|quota exceeded/i.test(details)) {
-    return new MesarchError("exhausted", "the disk on which containerd keeps images is full", {
-      remedy: "Make room on the agent's host.",
+    return new MesarchError("exhausted", "the disk on which containerd stores images is full", {
+      remedy: "Free up disk space on the agent's host.",
       cause: error,
     });
   }
-  const message = isGone(error) || error.code === status.DEADLINE_EXCEEDED ? "containerd does not answer" : `containerd says: ${details}`;
+  const message = isGone(error) || error.code === status.DEADLINE_EXCEEDED ? "containerd does not answer" : `containerd reported: ${details}`;
   return new MesarchError("unavailable", message, { cause: error });
 }
 

@@ -36,7 +36,7 @@ function readConfig(text: string): { readonly auths?: unknown } {
   } catch {
     // Its words are not repeated: they quote the text, which is secret.
   }
-  throw new MesarchError("invalid", "the credentials for registries are not in the form of Docker's config.json", {
+  throw new MesarchError("invalid", "the registry credentials are not in the format of Docker's config.json", {
     remedy: 'Write them as {"auths": {"registry:port": {"auth": "…"}}}, as docker login does.',
   });
 }

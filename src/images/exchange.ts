@@ -121,7 +121,7 @@ function troubleOf(error: unknown): string {
   const { message, cause } = error as Error;
   const { code = "", message: reason = message } = (cause ?? {}) as { code?: string; message?: string };
   const said = `${code} ${reason}`.trim();
-  if (/^bad port$/.test(said)) return "has a port that HTTP clients refuse";
+  if (/^bad port$/.test(said)) return "uses a port that HTTP clients block";
   if (/wrong version number|packet length too long|EPROTO/i.test(said)) return "does not speak TLS";
   return (
     connectionTrouble(said) ??

@@ -122,7 +122,7 @@ class ContainerdImages implements Images {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#cancel();
-    this.#end.abort(new DOMException("images are not needed any more", "AbortError"));
+    this.#end.abort(new DOMException("the image store is shutting down", "AbortError"));
     await this.#host[Symbol.asyncDispose]();
   }
 

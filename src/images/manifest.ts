@@ -53,10 +53,10 @@ export function readDocument(bytes: Uint8Array): Document {
     });
     return { kind: "index", entries };
   }
-  if (config === undefined || !Array.isArray(layers)) throw unusable("it is neither a manifest nor an index of them");
+  if (config === undefined || !Array.isArray(layers)) throw unusable("it is neither an image manifest nor an image index");
   const read = layers.map(descriptor);
   const strange = read.find(({ mediaType }) => !LAYER.test(mediaType));
-  if (strange !== undefined) throw unusable(`it is no image of a file system, but has a part of type ${printable(strange.mediaType).slice(0, 100)}`);
+  if (strange !== undefined) throw unusable(`it is not a container image: it contains media type ${printable(strange.mediaType).slice(0, 100)}`);
   return { kind: "manifest", config: descriptor(config), layers: read };
 }
 
@@ -65,7 +65,7 @@ export function readConfigFile(bytes: Uint8Array): ConfigFile {
   const { architecture, config, rootfs } = parse(bytes);
   const { Entrypoint, Cmd, Env, WorkingDir, User } = part(config ?? {});
   const diffIds = texts(part(rootfs)["diff_ids"]);
-  if (!diffIds.every(isDigest)) throw unusable("the layers that it names have no digests");
+  if (!diffIds.every(isDigest)) throw unusable("its layers have no digests");
   const entrypoint = texts(Entrypoint);
   // An empty word is how images are rid of the entry point of the one below.
   const hasNone = entrypoint.length === 1 && entrypoint[0] === "";
@@ -93,9 +93,9 @@ export function choose({ entries }: Extract<Document, { kind: "index" }>, { arch
   );
   throw new MesarchError(
     "invalid",
-    `it is not made for linux/${architecture}, but for ${printable([...new Set(known)].join(", ")).slice(0, 300) || "nothing"}`,
+    `it is not built for linux/${architecture}; available platforms: ${printable([...new Set(known)].join(", ")).slice(0, 300) || "none"}`,
     {
-      remedy: "Build it for this platform, too, or keep the task to other agents by a constraint.",
+      remedy: "Build it for this platform too, or use a constraint to place the task on other agents.",
     },
   );
 }
@@ -130,14 +130,14 @@ function parse(bytes: Uint8Array): Part {
 }
 
 function part(value: unknown): Part {
-  if (typeof value !== "object" || value === null) throw unusable("a part of it is missing");
+  if (typeof value !== "object" || value === null) throw unusable("a required field is missing");
   return value as Part;
 }
 
 function descriptor(value: unknown): Descriptor {
   const { mediaType, digest, size } = part(value);
   if (typeof digest !== "string" || !isDigest(digest) || !Number.isSafeInteger(size) || (size as number) < 0)
-    throw unusable("a part of it has no digest or size");
+    throw unusable("a descriptor has no digest or size");
   return { mediaType: text(mediaType), digest, size: size as number };
 }
 
@@ -150,5 +150,5 @@ function text(value: unknown): string {
 }
 
 function unusable(why: string, cause?: unknown): MesarchError {
-  return new MesarchError("invalid", `its description cannot be used: ${why}`, { cause });
+  return new MesarchError("invalid", `invalid image metadata: ${why}`, { cause });
 }

@@ -64,13 +64,13 @@ export async function pull(options: PullOptions, signal: AbortSignal): Promise<K
   const { bytes, manifest } = await findManifest(source, signal);
   const configBytes = await readWhole(source, manifest.config, signal);
   if (digestOf(configBytes, manifest.config.digest) !== manifest.config.digest) {
-    throw new MesarchError("unavailable", `${source.name} sent another configuration than ${manifest.config.digest}`);
+    throw new MesarchError("unavailable", `${source.name} sent an image configuration that does not match ${manifest.config.digest}`);
   }
   const { architecture, diffIds } = readConfigFile(configBytes);
   if (diffIds.length !== manifest.layers.length)
-    throw new MesarchError("invalid", "its description cannot be used: it names more layers than there are, or fewer");
+    throw new MesarchError("invalid", "invalid image metadata: the manifest and the configuration list different numbers of layers");
   const own = ownPlatform().architecture;
-  if (architecture !== "" && architecture !== own) tell(`is made for ${architecture}, and this host is ${own}`);
+  if (architecture !== "" && architecture !== own) tell(`is built for ${architecture}, but this host is ${own}`);
   await bringLayers(options, manifest.layers, diffIds, signal);
 
   const target = { mediaType: MANIFEST, digest: digestOf(bytes), size: bytes.length };
@@ -102,7 +102,7 @@ async function findManifest(
     if (document.kind === "manifest") return { bytes, manifest: document };
     digest = choose(document, ownPlatform()).digest;
   }
-  throw new MesarchError("invalid", "its description cannot be used: an index leads to the next");
+  throw new MesarchError("invalid", "invalid image metadata: its indexes are nested too deeply");
 }
 
 async function bringLayers(options: PullOptions, layers: readonly Descriptor[], diffIds: readonly string[], signal: AbortSignal): Promise<void> {
@@ -201,7 +201,7 @@ async function unpack({ containerd, lease }: PullOptions, { layer, id, parent, d
   const { mounts } = await containerd.ask(SnapshotsService.prepare, { snapshotter, key, parent, labels: {} }, { signal, lease });
   try {
     const { applied } = await containerd.askAtLeisure(DiffService.apply, { diff: { ...layer, mediaType: LAYER }, mounts }, { signal, lease });
-    if (applied?.digest !== diffId) throw new MesarchError("invalid", `its description cannot be used: layer ${layer.digest} is not ${diffId}`);
+    if (applied?.digest !== diffId) throw new MesarchError("invalid", `invalid image metadata: layer ${layer.digest} does not match ${diffId}`);
     await containerd.ask(SnapshotsService.commit, { snapshotter, key, name: id }, { signal, lease });
   } catch (error) {
     await containerd.ask(SnapshotsService.remove, { snapshotter, key }).catch(() => {});
@@ -235,7 +235,7 @@ class Progress {
   #wait(): void {
     this.#cancel = this.#clock.after(TELL_MS, () => {
       const [brought, total] = [this.#brought, this.#total].map((bytes) => (bytes / 1024 ** 2).toFixed(1));
-      this.#tell(this.#brought < this.#total ? `${brought} of ${total} MiB are here` : "is here, and is being unpacked");
+      this.#tell(this.#brought < this.#total ? `${brought} of ${total} MiB downloaded` : "downloaded; unpacking");
       this.#wait();
     });
   }

@@ -63,8 +63,8 @@ export function nameOf(reference: Reference): string {
 function noReference(text: string): MesarchError {
   const shown = printable(text.trim()).slice(0, 200);
   const isCapital = /[A-Z]/.test(text.replace(/[:@][^/]*$/, ""));
-  const why = isCapital ? "its name has capital letters, which only tags may" : "it is not of the form [registry/]name[:tag][@digest]";
-  return new MesarchError("invalid", `"${shown}" names no image: ${why}`, {
-    remedy: "Write it as for docker pull, or as file: with the path of an archive.",
+  const why = isCapital ? "uppercase letters are allowed only in the tag" : "it is not of the form [registry/]name[:tag][@digest]";
+  return new MesarchError("invalid", `"${shown}" is not a valid image reference: ${why}`, {
+    remedy: "Write it as for docker pull, or as file: followed by the path of an archive.",
   });
 }

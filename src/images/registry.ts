@@ -44,8 +44,8 @@ export class RegistrySource implements Source {
     const version = digest ?? this.#options.reference.version;
     using answer = await this.#get(`manifests/${version}`, { accept: DOCUMENTS }, signal);
     const bytes = await answer.whole(MAX_DOCUMENT_BYTES);
-    if (bytes.length > MAX_DOCUMENT_BYTES) throw this.#lie("a manifest of more than 4 MiB");
-    if (isDigest(version) && digestOf(bytes, version) !== version) throw this.#lie(`another manifest than ${version}`);
+    if (bytes.length > MAX_DOCUMENT_BYTES) throw this.#lie("a manifest larger than 4 MiB");
+    if (isDigest(version) && digestOf(bytes, version) !== version) throw this.#lie(`a manifest that does not match ${version}`);
     return bytes;
   }
 
@@ -97,10 +97,10 @@ export class RegistrySource implements Source {
       const location = answer.status >= 300 && answer.status < 400 ? answer.headers.get("location") : null;
       if (location === null && (answer.status !== 401 || url.origin === first.origin)) return answer;
       answer[Symbol.dispose]();
-      if (location === null) throw new MesarchError("unavailable", `${this.name} leads to ${url.host}, which asks who we are`);
+      if (location === null) throw new MesarchError("unavailable", `${this.name} redirects to ${url.host}, which requires authentication`);
       url = this.#checked(location, url);
     }
-    throw new MesarchError("unavailable", `${this.name} leads from one address to the next`);
+    throw new MesarchError("unavailable", `${this.name} redirects too many times`);
   }
 
   /** Twice if need be: a connection kept from before may have been closed meanwhile. */
@@ -116,7 +116,7 @@ export class RegistrySource implements Source {
   #checked(address: string, from?: URL): URL {
     const url = URL.parse(address, from?.href);
     if (url?.protocol === "https:" || (url?.protocol === "http:" && this.#options.isPlain)) return url;
-    throw new MesarchError("refused", `${this.name} leads to ${printable(address).slice(0, 200)}, which is not HTTPS`);
+    throw new MesarchError("refused", `${this.name} redirects to ${printable(address).slice(0, 200)}, which is not HTTPS`);
   }
 
   /** What a challenge asks for; undefined if we have nothing that could meet it. */
@@ -141,7 +141,7 @@ export class RegistrySource implements Source {
     if (answer.status !== 200) throw this.#refusal(answer.status, await excuseOf(answer));
     const { token, access_token: other } = inJson(await answer.whole(MAX_EXCUSE_BYTES));
     const given = token ?? other;
-    if (typeof given !== "string" || !/^[\x21-\x7e]+$/.test(given)) throw this.#lie("no token where it should");
+    if (typeof given !== "string" || !/^[\x21-\x7e]+$/.test(given)) throw this.#lie("no valid token in its authentication response");
     return `Bearer ${given}`;
   }
 
@@ -151,14 +151,16 @@ export class RegistrySource implements Source {
     if (status === 401 || status === 403) {
       const whose = this.#options.credentials === undefined ? "without credentials" : "with these credentials";
       const remedy =
-        "Check its name, and the credentials of the task's image or in --docker-config: a registry may say the same of what it does not have.";
-      return new MesarchError("refused", `${this.name} does not give out ${repository} ${whose}${said}`, { remedy });
+        "Check the image name, and the credentials in the task's image or in --docker-config. Registries may also deny access to images that do not exist.";
+      return new MesarchError("refused", `${this.name} denied access to ${repository} ${whose}${said}`, { remedy });
     }
     if (status === 404)
-      return new MesarchError("not_found", `${this.name} has no ${repository} ${version}${said}`, { remedy: "Check its name and tag." });
+      return new MesarchError("not_found", `${this.name} has no ${repository} ${version}${said}`, { remedy: "Check the image name and tag." });
     if (status === 429)
-      return new MesarchError("unavailable", `${this.name} has been asked too often${said}`, { remedy: "Try later, or with credentials." });
-    return new MesarchError("unavailable", `${this.name} answers with status ${status}${said}`);
+      return new MesarchError("unavailable", `${this.name} is rate limiting requests${said}`, {
+        remedy: "Try again later, or pull with credentials.",
+      });
+    return new MesarchError("unavailable", `${this.name} responded with status ${status}${said}`);
   }
 
   #lie(what: string): MesarchError {

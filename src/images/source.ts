@@ -16,7 +16,7 @@ export interface Source {
 
 /** All of a small one. Rejects with `invalid` for one that is not, whatever an image says of it. */
 export async function readWhole(source: Source, blob: Descriptor, signal: AbortSignal): Promise<Uint8Array> {
-  if (blob.size > MAX_DOCUMENT_BYTES) throw new MesarchError("invalid", "its description cannot be used: it has more than 4 MiB");
+  if (blob.size > MAX_DOCUMENT_BYTES) throw new MesarchError("invalid", "invalid image metadata: it is larger than 4 MiB");
   const pieces: Uint8Array[] = [];
   for await (const piece of source.read(blob, 0, signal)) pieces.push(piece);
   return Buffer.concat(pieces);

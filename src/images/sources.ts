@@ -59,7 +59,7 @@ export class Sources {
     return readFile(path)
       .then(savedText)
       .catch((cause: unknown) => {
-        throw new MesarchError("refused", `the credentials for registries in ${path} cannot be read: ${fileTrouble(cause)}`, {
+        throw new MesarchError("refused", `the registry credentials in ${path} cannot be read: ${fileTrouble(cause)}`, {
           remedy: "See --docker-config.",
           cause,
         });

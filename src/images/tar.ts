@@ -94,7 +94,7 @@ function noArchive(header: Buffer): MesarchError {
   ].some(([first, second]) => header[0] === first && header[1] === second);
   if (isCompressed)
     return new MesarchError("invalid", "it is compressed", {
-      remedy: "Unpack it first, as with gunzip: its layers may be compressed, the file itself may not.",
+      remedy: "Decompress it first, for example with gunzip: the layers may be compressed, but not the archive itself.",
     });
-  return new MesarchError("invalid", "it is no tar file, or damaged");
+  return new MesarchError("invalid", "it is not a tar file, or it is damaged");
 }

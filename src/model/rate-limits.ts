@@ -26,7 +26,7 @@ export function readRateLimits(value: unknown): Checked<RateLimits> {
     for (const entry of limits?.items() ?? []) {
       const given = entry.members(["principal", "qps", "capacity"]);
       const principal = given.principal?.text() || entry.wrong("principal is missing");
-      if (byPrincipal.has(principal)) entry.wrong("an entry before it has the same principal");
+      if (byPrincipal.has(principal)) entry.wrong("an earlier entry has the same principal");
       byPrincipal.set(principal, rateOf(given.qps, given.capacity));
     }
     return { byPrincipal, others: rateOf(qps, capacity) };

@@ -15,8 +15,8 @@ const SUBNETS = ["172.30.0.0/16", "172.29.0.0/16", "172.28.0.0/16", "10.203.0.0/
 export async function bridgeNetwork(): Promise<NetworkConfiguration> {
   const subnet = freeSubnet(await readFile("/proc/net/route", "latin1"));
   if (subnet === undefined) {
-    throw new MesarchError("refused", `this host's own routes leave no addresses for the network "${BRIDGE}"`, {
-      remedy: "Configure a network of this name in the directory that --network-cni-config-dir names.",
+    throw new MesarchError("refused", `this host's routes overlap every subnet available for the network "${BRIDGE}"`, {
+      remedy: "Configure a network with this name in the --network-cni-config-dir directory.",
     });
   }
   const ipam = { type: "host-local", ranges: [[{ subnet }]], routes: [{ dst: "0.0.0.0/0" }] };

@@ -62,8 +62,8 @@ export function parseConfiguration(text: string): Checked<NetworkConfiguration> 
   if (!isObject(written)) return refuse("it is not a JSON object");
   const { name, cniVersion, plugins = [written] } = written;
   if (typeof name !== "string" || name === "") return refuse("it has no name");
-  if (cniVersion !== undefined && typeof cniVersion !== "string") return refuse("its cniVersion is not text");
-  if (!Array.isArray(plugins) || plugins.length === 0 || !plugins.every(isPlugin)) return refuse("a plugin in it has no type");
+  if (cniVersion !== undefined && typeof cniVersion !== "string") return refuse("its cniVersion is not a string");
+  if (!Array.isArray(plugins) || plugins.length === 0 || !plugins.every(isPlugin)) return refuse("one of its plugins has no type");
   return accept({ name, ...(cniVersion !== undefined && { cniVersion }), plugins: plugins.map(withoutMapper) });
 }
 

@@ -16,13 +16,14 @@ const PREPARE = `
 /** Rejects with `refused` where that takes another user, `unavailable` where it fails, or as `runAlone` does. */
 export async function makeNamespace(path: string, around: Surroundings): Promise<void> {
   if (process.getuid?.() !== 0) {
-    throw new MesarchError("refused", "only an agent that runs as root can give tasks networks of their own", { remedy: "Use the host's network." });
+    throw new MesarchError("refused", "container networks require the agent to run as root", { remedy: "Use the host's network." });
   }
   await writeFile(path, "");
   const { status, complaint } = await runAlone(around, "unshare", `--net=${path}`, "sh", "-c", PREPARE);
   if (status === 0) return;
-  throw new MesarchError("unavailable", `a network namespace cannot be made: ${printable(complaint.trim())}`, {
-    remedy: "The agent's host needs util-linux (unshare) and iproute2 (ip), and a container the capabilities SYS_ADMIN and NET_ADMIN.",
+  throw new MesarchError("unavailable", `a network namespace cannot be created: ${printable(complaint.trim())}`, {
+    remedy:
+      "Install util-linux (unshare) and iproute2 (ip) on the agent's host. If the agent runs in a container, it also needs the capabilities SYS_ADMIN and NET_ADMIN.",
   });
 }
 

@@ -106,9 +106,9 @@ class HostNetworks implements Networks {
     if (network !== undefined) return network;
     if (name === BRIDGE) return bridgeNetwork();
     const known = [...new Set([...networks.keys(), BRIDGE])].map(quoted).join(", ");
-    const where = this.#configurations ?? "a directory that --network-cni-config-dir names";
-    throw new MesarchError("invalid", [`this agent has no network ${quoted(name)}, only ${known}`, ...troubles].join("; "), {
-      remedy: `Configure it in ${where}, on each agent that is to have it.`,
+    const where = this.#configurations ?? "a directory set with --network-cni-config-dir";
+    throw new MesarchError("invalid", [`this agent has no network ${quoted(name)}; available networks: ${known}`, ...troubles].join("; "), {
+      remedy: `Configure it in ${where}, on every agent that needs it.`,
     });
   }
 

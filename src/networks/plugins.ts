@@ -145,7 +145,7 @@ function readResult(answer: string, plugin: PluginConfiguration, attachment: Att
     factsOf({ ...attachment, result });
     return result;
   } catch (cause) {
-    throw failure(plugin, attachment, answer === "" ? "it answered nothing" : `it answered what is no result: ${answer}`, { cause });
+    throw failure(plugin, attachment, answer === "" ? "it returned no output" : `it returned an invalid result: ${answer}`, { cause });
   }
 }
 
@@ -165,8 +165,7 @@ async function find(type: string, network: string, path: string): Promise<string
     if (await isThere(program, constants.X_OK)) return program;
   }
   throw new MesarchError("refused", `network ${shown(network)} needs the CNI plugin ${shown(type)}, which is not in ${path}`, {
-    remedy:
-      "Install it on the agent's host, from Debian's package containernetworking-plugins for instance, or name its directory with --network-cni-plugins-dir.",
+    remedy: "Install it on the agent's host (Debian package containernetworking-plugins), or specify its directory with --network-cni-plugins-dir.",
   });
 }
 

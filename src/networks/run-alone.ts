@@ -64,5 +64,5 @@ export async function runAlone({ lock, limitMs, environment = {}, input = "" }: 
 }
 
 function overdue(limitMs: number): DOMException {
-  return new DOMException(`it did not end within ${limitMs / 1000} s`, "TimeoutError");
+  return new DOMException(`it did not finish within ${limitMs / 1000} s`, "TimeoutError");
 }

@@ -67,8 +67,8 @@ export function grpcRefusal(error: ServiceError, address: string): MesarchError 
 /** The same of an answer over HTTP. */
 export function httpRefusal(code: number, text: string, address: string): MesarchError | undefined {
   if (code === 400 && text.startsWith(HTTPS_ONLY)) {
-    return new MesarchError("invalid", `the master at ${address} takes HTTPS only`, {
-      remedy: "Write https:// before the addresses of masters, not http://.",
+    return new MesarchError("invalid", `the master at ${address} accepts only HTTPS`, {
+      remedy: "Use https:// instead of http:// in the masters' addresses.",
     });
   }
   return code === 401 || code === 403

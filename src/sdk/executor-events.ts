@@ -24,7 +24,7 @@ export function executorEvents({ type, launch, launchGroup, kill, message }: Eve
     case EventType.MESSAGE:
       return [{ type: "message", data: message?.data ?? new Uint8Array() }];
     case EventType.SHUTDOWN:
-      return [{ type: "shutdown", reason: "the agent asked for it" }];
+      return [{ type: "shutdown", reason: "the agent requested it" }];
     default:
       return [];
   }

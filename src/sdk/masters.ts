@@ -35,8 +35,8 @@ export function parseHttpMasters(masters: string | readonly string[]): HttpMaste
     return { addresses: parse(parts, (text) => readAddress(text, defaultPorts.http, [scheme])), isSecure: scheme === "https" };
   }
   if (schemes.size <= 1) return undefined;
-  throw new MesarchError("invalid", `${parts.join(", ")}: the masters begin differently`, {
-    remedy: "Write http:// or https:// before each address to use the HTTP API, or neither before any to use gRPC.",
+  throw new MesarchError("invalid", `${parts.join(", ")}: the masters' addresses use different schemes`, {
+    remedy: "Prefix every address with http:// or https:// to use the HTTP API, or none of them to use gRPC.",
   });
 }
 

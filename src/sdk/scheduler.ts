@@ -92,12 +92,12 @@ export async function connectScheduler(options: SchedulerOptions): Promise<Sched
   const { authorization, identity, credentials } = options;
   const overHttp = parseHttpMasters(options.masters);
   if (overHttp === undefined) {
-    if (authorization !== undefined) throw misplaced("authorization is for HTTP, and the masters do not begin with https://");
+    if (authorization !== undefined) throw misplaced("the authorization option requires masters with https:// addresses");
     return openSession(options, { transport: new GrpcTransport(new Channels(ownCredentials(options).toMasters)), random: systemRandom });
   }
   const { addresses, isSecure } = overHttp;
-  if (credentials !== undefined) throw misplaced(`credentials are for gRPC, and the masters begin with ${isSecure ? "https" : "http"}://`);
-  if (identity !== undefined && !isSecure) throw misplaced("an identity is shown over TLS only, and the masters begin with http://");
+  if (credentials !== undefined) throw misplaced(`the credentials option applies only to gRPC, but the masters' addresses begin with ${isSecure ? "https" : "http"}://`);
+  if (identity !== undefined && !isSecure) throw misplaced("the identity option requires TLS, but the masters' addresses begin with http://");
   // Certificates are given out over gRPC only.
   const renewedBy = addresses.map((address) => hostPort(hostOf(address), defaultPorts.master));
   const material = identity === undefined ? undefined : new KeptIdentity({ path: identity, masters: () => renewedBy }).material;
@@ -107,7 +107,7 @@ export async function connectScheduler(options: SchedulerOptions): Promise<Sched
 
 /** What would be ignored, so that the framework is nobody without knowing. */
 function misplaced(why: string): MesarchError {
-  return new MesarchError("invalid", why, { remedy: "Leave out one of the two." });
+  return new MesarchError("invalid", why, { remedy: "Remove the option, or change the addresses." });
 }
 
 /** @internal The same over any transport, which ends with the session. */

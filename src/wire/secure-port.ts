@@ -163,7 +163,7 @@ function distrustOf(socket: TLSSocket): string | undefined {
     ? "it has expired"
     : code === "CERT_NOT_YET_VALID"
       ? "it is not valid yet: compare the clocks"
-      : `no authority of this cluster vouches for it (${code})`;
+      : `it was not issued by a CA of this cluster (${code})`;
 }
 
 /** Whether a process of this host is at the other end. */

@@ -55,7 +55,7 @@ test("what cannot be had, or cannot be read, is refused by its name", (t) => {
   for (const [parameter, message] of [
     ["volume-driver rexray", /volume-driver of DockerInfo is not supported/],
     ["constructor x", /constructor of DockerInfo is not supported/],
-    ["volume data:/srv", /volume of DockerInfo does not take the value "data:\/srv"/],
+    ["volume data:/srv", /volume of DockerInfo does not accept the value "data:\/srv"/],
     ["ulimit nofile", /ulimit/],
     ["shm-size much", /shm-size/],
   ])

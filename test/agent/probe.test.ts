@@ -73,5 +73,5 @@ test("a task without any network is asked by commands only", (t) => {
     task: { ...accepted.task!, healthCheck: { type: HealthType.TCP, tcp: { port: 80, protocol: Protocol.IPv6 } } },
   } as object);
   const asked = probeOf({ ...order, which: "health", task: byIPv6 }, "/sandbox", "a", [{ ...ownLoopback[0]!, name: "bridge" }]);
-  t.like(asked, { kind: "none", reason: "its task has no network that others reach by IPv6: let a command check it" }, "not the host's own address");
+  t.like(asked, { kind: "none", reason: "the task has no network reachable over IPv6: use a command check instead" }, "not the host's own address");
 });

@@ -34,12 +34,12 @@ test("Mesos 20.3: calls come at the rate of their principal; what is beyond its 
   const pass = (principal: string, bytes = 1) => throttle.pass(principal, bytes, () => void begun.push(principal));
   const passAll = (...principals: string[]) => principals.map((each) => pass(each) === undefined);
   t.deepEqual(passAll("foo", "foo", "foo", "foo", "foo"), [true, true, true, true, false]);
-  t.is(pass("foo"), "principal 'foo' may make 10 calls a second (--rate-limits), and too many wait already (3); call less often");
+  t.is(pass("foo"), "principal 'foo' may make 10 calls per second (--rate-limits), and too many are already queued (3); call less often");
   t.deepEqual(begun.splice(0), ["foo"]);
   t.deepEqual(passAll("baz", "baz", "baz", "bar"), [true, true, true, true]);
   t.deepEqual(begun.splice(0), ["baz", "baz", "baz", "bar"]);
   t.deepEqual(passAll("qux", "", "quux"), [true, true, false], "all others share one rate");
-  t.regex(pass("quux")!, /^all frameworks without a rate of their own/);
+  t.regex(pass("quux")!, /^all frameworks without their own rate limit/);
   t.deepEqual(begun.splice(0), ["qux"]);
   clock.advance(100);
   t.deepEqual(begun.splice(0), ["foo"]);
@@ -115,7 +115,7 @@ test("Mesos 20.3: a framework is refused with 429, and what waits when the leade
 test("what is wrong with rate limits is said with its place", (t) => {
   const wrong: readonly (readonly [unknown, string])[] = [
     [{ limits: [{ qps: 1 }] }, "limits[0]: principal is missing"],
-    [{ limits: [{ principal: "a" }, { principal: "a" }] }, "limits[1]: an entry before it has the same principal"],
+    [{ limits: [{ principal: "a" }, { principal: "a" }] }, "limits[1]: an earlier entry has the same principal"],
     [{ limits: [{ principal: "a", qps: 0 }] }, "limits[0].qps: must be a number greater than 0"],
     [{ aggregate_default_qps: "many" }, "aggregate_default_qps: must be a number greater than 0"],
     [{ aggregate_default_pqs: 1 }, 'there is no member "aggregate_default_pqs" (did you mean aggregate_default_qps?)'],

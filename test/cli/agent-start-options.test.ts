@@ -9,5 +9,5 @@ test("GPUs that are declared without devices are counted; a device that is named
   const { gpus, resources } = await compile({ resources: "gpus:500" });
   t.deepEqual([gpus?.areThere, resources.scalar("gpus")], [false, 500_000]);
   await t.throwsAsync(compile({ gpuDevices: [999] }), { code: "invalid", message: /no GPU 999/ });
-  await t.throwsAsync(compile({ resources: "gpus:1", gpuDevices: [] }), { code: "invalid", message: /has 1 gpus, and --nvidia-gpu-devices names 0/ });
+  await t.throwsAsync(compile({ resources: "gpus:1", gpuDevices: [] }), { code: "invalid", message: /has 1 gpus, but --nvidia-gpu-devices lists 0/ });
 });

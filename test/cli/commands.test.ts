@@ -77,7 +77,7 @@ test("why a framework gets no offers: in words, and by names for scripts", async
       ? { $case: "offerExplanations", value: OfferExplanations.fromPartial({ explanations: call.value.after === undefined ? explanations : [], next: undefined }) }
       : { $case: "frameworks", value: Frameworks.fromPartial({ frameworks: [{ id: "F1" }] }) };
   const { out } = await mesarch(master, "framework", "offers", "F");
-  t.regex(out, /^S1 +host1 +\* +the framework declined as much of the agent, for another 4s$/m);
+  t.regex(out, /^S1 +host1 +\* +the framework declined these resources of the agent, for another 4s$/m);
   t.regex(out, /^S2 +host2 +\* +of a newer master$/m);
   const { items } = JSON.parse((await mesarch(master, "framework", "offers", "F1", "-o", "json")).out);
   t.like(items[0], { agentId: "S1", reason: "filtered", forMs: 4_000 });

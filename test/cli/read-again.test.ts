@@ -29,7 +29,7 @@ test("what changes counts, after ten seconds or at SIGHUP", async (t) => {
   clock.advance(10_000);
   await lines.until("more news", ({ length }) => length === 2);
   t.is(current().text, "c");
-  t.deepEqual([...new Set(lines.items)], ["the files changed; what they say now counts"]);
+  t.deepEqual([...new Set(lines.items)], ["the files changed and were reloaded"]);
 });
 
 test("what cannot be used is told once, and what was before still counts", async (t) => {
@@ -46,7 +46,7 @@ test("what cannot be used is told once, and what was before still counts", async
   await taken.until("the news", ({ length }) => length === 1);
   t.is(current().text, "b");
   t.deepEqual(lines.items, [
-    "the files changed and cannot be used, so what they said before still counts: they are empty",
-    "the files changed; what they say now counts",
+    "the files changed and cannot be used, so the previous version stays in effect: they are empty",
+    "the files changed and were reloaded",
   ]);
 });

@@ -21,14 +21,14 @@ test("a task is reached at the HTTP port of its agent, which older masters tell 
 
 test("a task that cannot be reached is told with what is in the way", async (t) => {
   await t.throwsAsync(placeOf(operator({ shownState: TaskState.TASK_FAILED }), "web"), { message: "task web-1 has ended (TASK_FAILED)" });
-  await t.throwsAsync(placeOf(operator({ agentAddress: "" }), "web"), { message: /does not run yet/ });
-  await t.throwsAsync(placeOf(operator({ agentHttpPort: 0 }), "web"), { message: /agent S1 serves no HTTP API/ });
+  await t.throwsAsync(placeOf(operator({ agentAddress: "" }), "web"), { message: /is not running yet/ });
+  await t.throwsAsync(placeOf(operator({ agentHttpPort: 0 }), "web"), { message: /agent S1 has its HTTP API disabled/ });
 });
 
 test("without a terminal here there is none there, which is said before anything runs", async (t) => {
   const place = { taskId: "web-1", agent: "invalid.invalid:1", containerId };
   await t.throwsAsync(
     execIn(place, async () => t.fail() as never, { words: ["sh"], interactive: true, tty: true }, memoryIo()),
-    { message: /standard input is none/ },
+    { message: /requires standard input to be a terminal/ },
   );
 });

@@ -67,7 +67,7 @@ test("what tasks use of processors is that between two samples; an agent that ca
   t.like(web, { id: "web", cpus: 1.5, throttled: 0.25, memoryBytes: 2 ** 20, diskBytes: 4096, processes: 2, memoryPeakBytes: undefined });
   t.deepEqual([lost, others], [{ id: "lost", agentId: "S1", containerId: "" }, []]);
   t.regex(io.out(), /^web +1\.50 +25% +1MiB +- +- +4KiB +- +2$/m);
-  t.regex(io.err(), /^agent S1 serves no HTTP API.+\n$/);
+  t.regex(io.err(), /^agent S1 has its HTTP API disabled.+\n$/);
 });
 
 test("a task that is named has to run", async (t) => {

@@ -58,7 +58,7 @@ test("each is for one run at a time, also for the next agent", async (t) => {
   t.deepEqual(names(await gpus.give(B, join(runs, B), 1)), ["nvidia1 nvidiactl", "nvidia0"]);
   t.deepEqual(names(await gpus.give(A, join(runs, A), 1)), ["nvidia0 nvidiactl", "nvidia1"], "asked again");
   t.deepEqual(names(await gpus.give(C, join(runs, C), 0)), ["", "nvidia0 nvidia1"]);
-  await t.throwsAsync(gpus.give(C, join(runs, C), 1), { message: /needs 1 GPUs, and only 0/ });
+  await t.throwsAsync(gpus.give(C, join(runs, C), 1), { message: /needs 1 GPUs, but only 0/ });
   gpus.release(A);
   const next = new Gpus(found);
   t.deepEqual([await next.recover(B, join(runs, B)), await next.recover(C, join(runs, C))], [true, false]);
@@ -95,7 +95,7 @@ test("where devices can be withheld: a task opens its own, and no other; one tha
   t.is(await run({}), "");
   // Another agent over the same runs.
   await using next = await ProcessContainers.open({ directory: host.runs, controlGroups, gpus: new Gpus(found) });
-  await t.throwsAsync(next.start(host.shell(open, { limits: { gpus: 2 } })), { code: "refused", message: /only 1 of this host/ });
+  await t.throwsAsync(next.start(host.shell(open, { limits: { gpus: 2 } })), { code: "refused", message: /only 1 are free on this host/ });
   for (const runId of await containers.list()) {
     await containers.kill(runId, 0);
     await runs.until(runId, "exited");

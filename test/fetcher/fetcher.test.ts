@@ -99,7 +99,7 @@ test("a log that is a link is no log", async (t) => {
   await using w = await FetchWorld.make();
   const victim = await w.put("victim", "unharmed");
   await t.throwsAsync(w.fetch([{ value: await w.pack("log.tar", `ln -s ${victim} stdout`) }]), {
-    message: "what was fetched as stdout is not a file",
+    message: "the fetched stdout is not a file",
   });
   t.is(await readFile(victim, "utf8"), "unharmed");
 });
@@ -116,7 +116,7 @@ test.runIf(FetchWorld.hasUsers)("everything is done with the rights of the task'
   for (const name of await readdir(order.sandbox, { recursive: true })) t.is((await lstat(join(order.sandbox, name))).uid, uid, name);
   await writeFile(w.file("secret"), "", { mode: 0o600 });
   const error = await t.throwsAsync<MesarchError>(w.fetch([{ value: w.file("secret") }], "nobody"), { message: /secret: cat: .*Permission denied/ });
-  t.regex(error!.remedy!, /user of the task may read/);
+  t.regex(error!.remedy!, /task's user can read/);
 });
 
 test("a failure names the URI without its secrets, says why and what to do, and leaves only that in the sandbox", async (t) => {
@@ -149,7 +149,7 @@ test("whatever stands still is given up, though nobody says so", async (t) => {
     isWaiting = true;
     return endOf(connection);
   });
-  await t.throwsAsync(fetching, { message: /slow: it stands still/, code: "unavailable" });
+  await t.throwsAsync(fetching, { message: /slow: the fetch has stalled/, code: "unavailable" });
   await closed;
 });
 

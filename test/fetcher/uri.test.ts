@@ -36,16 +36,16 @@ test("archives are known by the name of the file, and in the cache by that of th
 test("what cannot be fetched is refused with what to do", (t) => {
   for (const [uri, message, remedy] of [
     [{ value: "" }, /relative/, /absolute/],
-    [{ value: "http://h" }, /name of a file/, /output_file/],
-    [{ value: "http://h/a/" }, /name of a file/, /output_file/],
-    [{ value: "/a/.." }, /name of a file/, /output_file/],
+    [{ value: "http://h" }, /end with a file name/, /output_file/],
+    [{ value: "http://h/a/" }, /end with a file name/, /output_file/],
+    [{ value: "/a/.." }, /end with a file name/, /output_file/],
     [{ value: `http://h/${"x".repeat(256)}` }, /longer than 255/, /output_file/],
     [{ value: "file://other/a" }, /another host/, /file:\/\/\/path/],
     [{ value: "a" }, /relative/, /absolute/],
     [{ value: "/a\nb" }, /characters/, undefined],
     [{ value: "/a", outputFile: "../a" }, /not a path in the sandbox/, /relative/],
     [{ value: "/a", outputFile: "/a" }, /not a path in the sandbox/, /relative/],
-    [{ value: "/a", outputFile: "" }, /name of a file/, /output_file/],
+    [{ value: "/a", outputFile: "" }, /end with a file name/, /output_file/],
   ] as const) {
     const error = t.throws(() => readUri(uri, undefined), { code: "invalid", message }, JSON.stringify(uri)) as Error & { remedy?: string };
     if (remedy === undefined) t.is(error.remedy, undefined);

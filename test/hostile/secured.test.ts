@@ -63,9 +63,9 @@ test.serial("who cannot show who it is hears why, at each door", async (t) => {
   const doors = [(way: Way) => new RawScheduler(way, "f-framework"), (way: Way) => new RawAgent(way, "agent")];
   for (const [way, why] of [
     [plainly(), /takes TLS only/],
-    [cluster.person("anybody").at(cluster.leader), /wants to know who asks/],
+    [cluster.person("anybody").at(cluster.leader), /requires authentication/],
     [expired.at(cluster.leader), /has expired/],
-    [foreign.at(cluster.leader), /no authority of this cluster vouches for it/],
+    [foreign.at(cluster.leader), /not issued by a CA of this cluster/],
   ] as const) {
     for (const open of doors) {
       const stream = open(way);

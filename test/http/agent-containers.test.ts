@@ -415,7 +415,7 @@ test("Mesos 13.2: a container is killed while files are fetched for it, and a se
   t.is(await wait(id("n")), 404);
   const refused = await ask({ type: "LAUNCH_NESTED_CONTAINER_SESSION", launch_nested_container_session: { container_id: id("s"), command } });
   t.is(refused.status, 400);
-  t.regex(refused.text, /works in the sandbox of its container/);
+  t.regex(refused.text, /shares the sandbox of its parent container/);
   t.true(existsSync(join(sandbox, "stdout")));
 });
 

@@ -188,7 +188,7 @@ test("Mesos 15.1 an executor shows the token of its own container, and nobody el
     t.is(await status(shown, subscribing), expected, shown);
   }
   const env = { MESOS_AGENT_ENDPOINT: `127.0.0.1:${port}`, MESOS_FRAMEWORK_ID: "framework-1", MESOS_EXECUTOR_ID: "e" };
-  await t.throwsAsync(connectExecutor({ env }), { message: /has to show the token/ });
+  await t.throwsAsync(connectExecutor({ env }), { message: /must authenticate with the token/ });
   await using session = await connectExecutor({ env: { ...env, MESOS_EXECUTOR_AUTHENTICATION_TOKEN: own } });
   await session.update("task-1", TaskState.TASK_RUNNING);
   t.is(world.machine.state.tasks.get(launchId(1))!.updates.at(-1)!.status!.state, TaskState.TASK_RUNNING);

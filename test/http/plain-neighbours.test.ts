@@ -22,7 +22,7 @@ test("a framework that writes http:// to masters that take HTTPS only hears that
   t.teardown(close);
   // Without an end: whoever would wait for it never comes back.
   const connected = connectScheduler({ masters: `http://127.0.0.1:${port}`, framework: { name: "hello" }, connectTimeoutMs: 3_600_000 });
-  await t.throwsAsync(connected, { code: "invalid", message: /takes HTTPS only/ });
+  await t.throwsAsync(connected, { code: "invalid", message: /accepts only HTTPS/ });
 });
 
 test("a plain request to a port for gRPC that takes TLS only ends at once", async (t) => {

@@ -203,7 +203,7 @@ test("a long answer comes as it is made; what fails is 500, and says nothing of 
   const answer = await ask(server.port, "GET /bug");
   t.is(status(answer), 500);
   t.false(answer.includes("secret"));
-  t.true(server.telemetry.lines.some(({ message }) => message.includes("over HTTP failed")));
+  t.true(server.telemetry.lines.some(({ message }) => message.includes("HTTP request failed")));
 });
 
 test("an answer that cannot be finished ends before its last chunk, and the log says why", async (t) => {
@@ -211,7 +211,7 @@ test("an answer that cannot be finished ends before its last chunk, and the log 
   const text = await ask(server.port, "GET /abandoned");
   t.false(text.endsWith("0\r\n\r\n"), text);
   const [line] = server.telemetry.lines;
-  t.like(line, { level: "warn", message: "an answer over HTTP broke off", fields: { path: "/abandoned" } });
+  t.like(line, { level: "warn", message: "an HTTP response was cut short", fields: { path: "/abandoned" } });
   t.regex(String(line?.fields["error"]), /another master leads now/);
 });
 

@@ -54,10 +54,10 @@ test("certificates say who their owner is, and open the door of a master only to
   const agent = { kind: "agent", principal: "h1", roles: ["ads"] } as const;
   const client = await identityOf(authority, agent);
   t.deepEqual(await meet(master, client), agent);
-  t.regex(String(await meet(client, master)), /is no master/);
+  t.regex(String(await meet(client, master)), /kind master was expected/);
   const stranger = await Authority.open(await Authority.next(undefined, KEY_FILE, Date.now()), KEY_FILE);
   t.is(typeof (await meet(master, await identityOf(stranger, agent))), "string");
-  await t.throwsAsync(Authority.open(record, "another file"), { message: /does not open the authority/ });
+  await t.throwsAsync(Authority.open(record, "another file"), { message: /does not unlock the CA/ });
 });
 
 test("a certificate's limits hold whatever its owner is called, and no other name in it passes for a grant", async (t) => {

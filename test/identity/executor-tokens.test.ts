@@ -17,7 +17,7 @@ test("executors go on with their tokens when their agent is restarted", async (t
   const next = await ExecutorTokens.open(path, false);
   t.deepEqual(next!.grantOf(`Bearer ${token}`), { kind: "executor", principal: "c" });
   writeFileSync(path, "damaged");
-  await t.throwsAsync(ExecutorTokens.open(path, true), { message: /is not the key/ });
+  await t.throwsAsync(ExecutorTokens.open(path, true), { message: /is not a valid signing key/ });
 });
 
 test("a token with other claims, another key or another algorithm is none", (t) => {

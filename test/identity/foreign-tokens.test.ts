@@ -37,11 +37,11 @@ test("the subject is the principal, and the claim mesarch says what it is", asyn
     isGuest: true,
   });
   const refused: readonly (readonly [JWTPayload, RegExp])[] = [
-    [{ aud: "another" }, /its claim aud is another/],
+    [{ aud: "another" }, /its claim aud is not valid/],
     [{ aud: undefined }, /its claim aud is missing/],
     [{ exp: undefined }, /its claim exp is missing/],
     [{ exp: 1 }, /it has expired/],
-    [{ sub: "" }, /its sub is empty/],
+    [{ sub: "" }, /its sub claim is empty/],
     [{ mesarch: { kind: "master" } }, /kind: must be one of/],
     [{ mesarch: { role: "x" } }, /no member "role"/],
   ];
@@ -79,7 +79,7 @@ test("a server of keys that hangs holds up nobody whose key is known; a new key 
     ["ads", "web"],
   );
   t.is(asked, 2, "they waited for one answer");
-  await t.throwsAsync(tokens.read(await old.token({})), { message: /no known key has signed it/ });
+  await t.throwsAsync(tokens.read(await old.token({})), { message: /not signed by a known key/ });
   t.is(asked, 2, "and strangers do not make it ask again and again");
   const gone = Promise.reject(new Error("gone"));
   gone.catch(() => {});
@@ -87,7 +87,7 @@ test("a server of keys that hangs holds up nobody whose key is known; a new key 
   clock.advance(5 * 60_000);
   await said.until("a warning", ({ length }) => length === 1);
   t.is((await tokens.read(await next.token({})))?.principal, "ads");
-  t.deepEqual(said.items, ["the keys for tokens of others cannot be read; those that are known still count: gone"]);
+  t.deepEqual(said.items, ["cannot load the keys of --jwt-keys; previously loaded keys stay in use: gone"]);
   tokens[Symbol.dispose]();
 });
 

@@ -41,10 +41,10 @@ test("what is wrong with the file is said with its place, and without any passwo
           { principal: "a", secret: "t" },
         ],
       }),
-      "credentials[1]: an entry before it has the same principal",
+      "credentials[1]: an earlier entry has the same principal",
     ],
     [readCredentials({ credential: [] }), 'there is no member "credential" (did you mean credentials?)'],
-    [readCredentialLines("a b\nads my secret"), "line 2: must be a principal and its secret, with a blank between them"],
+    [readCredentialLines("a b\nads my secret"), "line 2: must be a principal and its secret, separated by a space"],
   ];
   for (const [read, error] of wrong) t.is(read.ok ? "" : read.error, error);
 });

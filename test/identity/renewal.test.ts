@@ -246,7 +246,7 @@ test("an agent whose disk is full goes on with a renewed certificate, and keeps 
   rmSync(path);
   mkdirSync(path);
   await said.until("a warning", ({ length }) => length === 1);
-  t.regex(said.items[0]!, /the new certificate could not be kept: the identity cannot be written/);
+  t.regex(said.items[0]!, /cannot save the new certificate: the identity cannot be written/);
   t.not(kept.material()!.cert, old.chain);
   await rm(path, { recursive: true });
   clock.advance(60 * 60_000);
@@ -261,7 +261,7 @@ test("one principal that asks for certificates again and again does not keep oth
   const other = authority.enroll({ kind: "agent", principal: "h1" }, request, "");
   const settled = await Promise.allSettled(outcomes);
   t.is(settled.filter(({ status }) => status === "fulfilled").length, 20);
-  t.regex(String((settled.at(-1) as PromiseRejectedResult).reason), /too many ask for certificates/);
+  t.regex(String((settled.at(-1) as PromiseRejectedResult).reason), /too many concurrent certificate requests/);
   t.regex((await other).certificates, /CERTIFICATE/);
   await t.notThrowsAsync(authority.enroll({ kind: "framework", principal: "ads" }, request, ""));
 });
@@ -285,7 +285,7 @@ test("a master with another key file says so once, however often it tries", asyn
     clock.advance(1_000);
     return looks >= 4;
   });
-  t.deepEqual(said.items, ["this master has no certificate: the key file does not open the authority of this cluster"]);
+  t.deepEqual(said.items, ["this master has no certificate: the key file does not unlock the CA of this cluster"]);
 });
 
 test("where the key file is lost another one begins a new authority; an agent joins it with a token, as who it was", async (t) => {

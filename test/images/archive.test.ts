@@ -83,7 +83,7 @@ test("what holds no image says why", async (t) => {
   await run("gzip", [path]);
   await fails(`${path}.gz`, "invalid", /x.tar.gz: it is compressed$/);
   await writeFile(path, "x".repeat(10_000));
-  await fails(path, "invalid", /x.tar: it is no tar file, or damaged$/);
+  await fails(path, "invalid", /x.tar: it is not a tar file, or it is damaged$/);
   await run("mkfifo", [`${path}.fifo`]);
   await fails(`${path}.fifo`, "invalid", /it is not a file$/);
 });

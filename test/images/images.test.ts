@@ -214,7 +214,7 @@ test("a full disk is told, and harms no image that is there", async (t) => {
   await using other = await SmallRegistry.serve(buildImage([large]));
   await using w = await ImageWorld.make({ containerd: host.socket });
   await w.rootFor(someRun(), `${registry.address}/app`);
-  const message = /^image 127\.0\.0\.1:\d+\/app: the disk on which containerd keeps images is full$/;
+  const message = /^image 127\.0\.0\.1:\d+\/app: the disk on which containerd stores images is full$/;
   await t.throwsAsync(w.rootFor(someRun(), `${other.address}/app`), { code: "exhausted", message });
   await w.images.prune([]);
   t.truthy(await w.rootFor(someRun(), `${registry.address}/app`));

@@ -23,7 +23,7 @@ test("of several platforms that of this host is chosen, in its simplest variant"
   t.is(at("arm", ["arm", "v5"], ["arm", "v7"]), "1");
   t.throws(() => at("x64", ["arm64"], ["unknown", undefined, "unknown"], ["arm", "v7"]), {
     code: "invalid",
-    message: "it is not made for linux/amd64, but for linux/arm64, linux/arm",
+    message: "it is not built for linux/amd64; available platforms: linux/arm64, linux/arm",
   });
   t.is(
     choose(readDocument(bytes({ manifests: [{ digest: digest("a"), size: 1 }] })) as Extract<Document, { kind: "index" }>, ownPlatform("x64")).digest,
@@ -68,15 +68,15 @@ test("an entry point of one empty word is none, as Docker has it", (t) => {
 
 for (const [what, document, message] of [
   ["no JSON", "<html>", /it is not JSON/],
-  ["null", "null", /a part of it is missing/],
-  ["an old manifest", '{"schemaVersion": 1, "fsLayers": []}', /neither a manifest nor an index/],
+  ["null", "null", /a required field is missing/],
+  ["an old manifest", '{"schemaVersion": 1, "fsLayers": []}', /neither an image manifest nor an image index/],
   [
     "a chart",
     JSON.stringify({
       config: { digest: digest("a"), size: 1 },
       layers: [{ mediaType: "application/vnd.cncf.helm.chart", digest: digest("a"), size: 1 }],
     }),
-    /a part of type application\/vnd.cncf/,
+    /contains media type application\/vnd.cncf/,
   ],
   ["a path for a digest", JSON.stringify({ config: { digest: "sha256:../../x", size: 1 }, layers: [] }), /no digest or size/],
   ["a negative size", JSON.stringify({ config: { digest: digest("a"), size: -1 }, layers: [] }), /no digest or size/],

@@ -44,12 +44,12 @@ for (const text of [
   "host:5000/a?b",
 ]) {
   test(`${JSON.stringify(text).slice(0, 40)} names no image`, (t) => {
-    t.throws(() => parseReference(text), { code: "invalid", message: /names no image/ });
+    t.throws(() => parseReference(text), { code: "invalid", message: /is not a valid image reference/ });
     t.throws(() => parseReference(text, "/images"), { code: "invalid" });
   });
 }
 
 test("capital letters are named as the cause", (t) => {
-  t.throws(() => parseReference("host:5000/App:V1"), { message: /"host:5000\/App:V1" names no image: its name has capital letters/ });
+  t.throws(() => parseReference("host:5000/App:V1"), { message: /"host:5000\/App:V1" is not a valid image reference: uppercase letters/ });
   t.is(nameOf(parseReference("app:V1")), "docker.io/library/app:V1");
 });

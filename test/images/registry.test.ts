@@ -95,7 +95,7 @@ test("the credentials of a task come before those of the agent, and are told onl
   t.deepEqual(seen, [undefined]);
   const refused = await open(registry, { credentials: agents });
   const error = await t.throwsAsync(refused.document(undefined, never), { code: "refused" });
-  t.is(error.message, `${registry.address} does not give out team/app with these credentials (who are you?)`);
+  t.is(error.message, `${registry.address} denied access to team/app with these credentials (who are you?)`);
 });
 
 test("where a registry keeps its files nobody learns who we are, not even by asking", async (t) => {
@@ -111,7 +111,7 @@ test("where a registry keeps its files nobody learns who we are, not even by ask
     return true;
   };
   const source = await open(registry, { credentials: config(registry, { username: "me", password: "x" }) });
-  await t.throwsAsync(bytesOf(source), { message: `${registry.address} leads to ${store.address}, which asks who we are` });
+  await t.throwsAsync(bytesOf(source), { message: `${registry.address} redirects to ${store.address}, which requires authentication` });
   t.deepEqual(seen, [undefined]);
 });
 
@@ -168,19 +168,19 @@ test("a registry that lies is named", async (t) => {
     t.true(error.message.startsWith(registry.address));
   };
   const document = (source: Source): Promise<unknown> => source.document(undefined, never);
-  await says(200, "x", /sent another manifest than sha256:/, document, `app@${digestOf(image.manifest)}`);
-  await says(200, "x".repeat(5 * 1024 ** 2), /sent a manifest of more than 4 MiB/, document);
+  await says(200, "x", /sent a manifest that does not match sha256:/, document, `app@${digestOf(image.manifest)}`);
+  await says(200, "x".repeat(5 * 1024 ** 2), /sent a manifest larger than 4 MiB/, document);
   await says(200, "x".repeat(4 * 1024 ** 2), /sent more than the \d+ bytes of sha256:/, bytesOf);
   await says(200, "x", /sent only 1 of the \d+ bytes of sha256:/, bytesOf);
-  await says(500, "\u001b[31m", /answers with status 500$/, document);
-  await says(429, '{"errors": [{"message": "slow\\u001b down"}]}', /has been asked too often \(slow\? down\)/, document);
+  await says(500, "\u001b[31m", /responded with status 500$/, document);
+  await says(429, '{"errors": [{"message": "slow\\u001b down"}]}', /is rate limiting requests \(slow\? down\)/, document);
   await says(404, "", /has no team\/app latest/, document);
 });
 
 test("an image that calls its description larger than any is refused before it comes", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   const endless = { ...blob, size: 2 ** 40 };
-  await t.throwsAsync(readWhole(await open(registry), endless, never), { code: "invalid", message: /more than 4 MiB$/ });
+  await t.throwsAsync(readWhole(await open(registry), endless, never), { code: "invalid", message: /larger than 4 MiB$/ });
   t.deepEqual(registry.asked, []);
 });
 
@@ -190,7 +190,7 @@ test("a registry leads to no place without TLS unless it has none itself, and to
     response.writeHead(302, { location: "/v2/x" }).end();
     return true;
   };
-  await t.throwsAsync((await open(registry)).document(undefined, never), { message: /leads from one address to the next/ });
+  await t.throwsAsync((await open(registry)).document(undefined, never), { message: /redirects too many times/ });
   const secure = await open(registry, { registry: `https://${registry.address}` });
   await t.throwsAsync(secure.document(undefined, never), { message: `${registry.address} does not speak TLS` });
 });

@@ -19,9 +19,9 @@ test("what is none is refused with the reason", (t) => {
   t.is(parsed("{"), "it is not JSON");
   t.is(parsed("[]"), "it is not a JSON object");
   t.is(parsed({ type: "ptp" }), "it has no name");
-  t.is(parsed({ name: "a", cniVersion: 1, type: "ptp" }), "its cniVersion is not text");
+  t.is(parsed({ name: "a", cniVersion: 1, type: "ptp" }), "its cniVersion is not a string");
   for (const plugins of [[], {}, [{}], [{ type: "" }], [{ type: ".." }], [{ type: "../bin/sh" }]])
-    t.is(parsed({ name: "a", plugins }), "a plugin in it has no type");
+    t.is(parsed({ name: "a", plugins }), "one of its plugins has no type");
 });
 
 test("ports are mapped by the network's own plugin for that, else by one that is added", (t) => {

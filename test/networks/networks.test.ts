@@ -102,10 +102,10 @@ test.runIf(OwnHost.possible)("a plugin that fails, hangs, or says what nobody un
   const plugins = {
     fails: [`echo '{"code": 11, "msg": "no address", "details": "ask\\\\nlater"}'; exit 1`, "no address: ask later"],
     dies: ["echo out of luck >&2; exit 3", "out of luck (status 3)"],
-    hangs: ["sleep 1000 & wait", "it did not end within 4 s"],
-    babbles: ["echo hello", "it answered what is no result: hello"],
-    lies: [`echo '{"ips": [{"address": 7}]}'`, 'it answered what is no result: {"ips": [{"address": 7}]}'],
-    silent: ["", "it answered nothing"],
+    hangs: ["sleep 1000 & wait", "it did not finish within 4 s"],
+    babbles: ["echo hello", "it returned an invalid result: hello"],
+    lies: [`echo '{"ips": [{"address": 7}]}'`, 'it returned an invalid result: {"ips": [{"address": 7}]}'],
+    silent: ["", "it returned no output"],
   } as const;
   for (const [name, [add, complaint]] of Object.entries(plugins)) {
     await host.plugin(name, script(add));
@@ -137,7 +137,7 @@ test.runIf(OwnHost.possible)("networks are those of the directory, as it is now"
   await host.configure("10.conf", "{");
   const missing = (name: string): Promise<unknown> => t.throwsAsync(agent.join(A, [{ name, ports: [] }]), { code: "invalid" });
   const error = await missing("web");
-  t.regex(String(error), /this agent has no network "web", only "bridge"; .*10.conf cannot be used: it is not JSON/);
+  t.regex(String(error), /this agent has no network "web"; available networks: "bridge"; .*10.conf cannot be used: it is not JSON/);
   // As Mesos' manual has it, with its own mapper of ports.
   const ipam = { type: "host-local", subnet: "10.20.0.0/24", routes: [{ dst: "0.0.0.0/0" }] };
   await host.configure("20.conf", {

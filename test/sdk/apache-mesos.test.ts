@@ -128,12 +128,14 @@ for (const { masters, ...shown } of [
 ]) {
   test(`who would not be shown to ${masters} as it asks for is told so: ${Object.keys(shown).join()}`, async (t) => {
     const connecting = connectScheduler({ masters, ...shown, framework: { name: "test" }, connectTimeoutMs: 1 });
-    t.like(await t.throwsAsync(connecting, { message: /and the masters/ }), { code: "invalid" });
+    t.like(await t.throwsAsync(connecting, { message: /option (requires|applies)/ }), { code: "invalid" });
   });
 }
 
 for (const masters of ["http://m1.example,m2.example", "http://m1.example,https://m2.example"]) {
   test(`masters are all over HTTP, all over HTTPS, or none: ${masters}`, async (t) => {
-    t.like(await t.throwsAsync(connectScheduler({ masters, framework: { name: "test" } }), { message: /begin differently/ }), { code: "invalid" });
+    t.like(await t.throwsAsync(connectScheduler({ masters, framework: { name: "test" } }), { message: /use different schemes/ }), {
+      code: "invalid",
+    });
   });
 }

@@ -73,7 +73,7 @@ for (const isOptional of [true, false]) {
     const plain = await call(credentials.createInsecure());
     if (isOptional) t.is(plain, "done");
     else t.regex(plain, /takes TLS only/);
-    t.regex(await call(identityCredentials({ material: () => admin, server: "agent" })), /which is no agent/);
+    t.regex(await call(identityCredentials({ material: () => admin, server: "agent" })), /kind agent was expected/);
     door.close();
   });
 }

@@ -120,7 +120,7 @@ export class Held {
     const input = await this.streams.input(this.runId).catch(() => undefined);
     if (input === undefined) {
       this.#hasWriter = false;
-      throw new MesarchError("unavailable", `Container ${this.name} reads no input any more`);
+      throw new MesarchError("unavailable", `Container ${this.name} no longer accepts input`);
     }
     return {
       isTerminal: this.hasTerminal,

@@ -148,7 +148,7 @@ export class NestedContainers implements LaunchedContainers {
     if (this.#isRemoved(this.#nameOf(name))) return;
     const held = this.#find(name);
     if (!held.isOver) throw new MesarchError("conflict", `container ${name} has not ended yet`);
-    if (held.isTask) throw new MesarchError("refused", `container ${name} is that of a task, which the agent removes`);
+    if (held.isTask) throw new MesarchError("refused", `container ${name} belongs to a task, and is removed by the agent`);
     void this.#forget(held);
     if (!held.kept.isSession) await this.#options.sandboxes.remove(held.runId, held.kept.place);
   }
@@ -197,7 +197,7 @@ export class NestedContainers implements LaunchedContainers {
   /** Undefined if one of that name goes on. It is about to run. */
   async #start(order: ContainerOrder, isSession: boolean): Promise<Held | undefined> {
     const { command, container } = order;
-    if (this.#isLeaving) throw new MesarchError("unavailable", "this agent is gone by an operator's order, and launches nothing any more");
+    if (this.#isLeaving) throw new MesarchError("unavailable", "this agent was marked gone by an operator, and no longer launches containers");
     const name = this.#nameOf(order.name);
     const before = this.#held.get(name);
     const isTaken = before !== undefined && (before.isTask || !before.isOver);
@@ -206,11 +206,14 @@ export class NestedContainers implements LaunchedContainers {
     const inside = parentName(name);
     const parent = inside === undefined ? undefined : this.#parent(inside);
     if (this.#held.size - this.#ended.size >= limits.launchedContainers) {
-      throw new MesarchError("exhausted", `${limits.launchedContainers} containers run that were launched by operators, and no more can: end some`);
+      throw new MesarchError(
+        "exhausted",
+        `the limit of ${limits.launchedContainers} running containers launched by operators has been reached: kill some first`,
+      );
     }
     // What is fetched comes into an empty sandbox, and a session is in that of its container.
     if (isSession && command.uris.length > 0) {
-      throw new MesarchError("invalid", "nothing is fetched for a session, which works in the sandbox of its container", {
+      throw new MesarchError("invalid", "a session cannot fetch URIs, because it shares the sandbox of its parent container", {
         remedy: "Launch it without uris.",
       });
     }
@@ -281,11 +284,11 @@ export class NestedContainers implements LaunchedContainers {
     const held = this.#held.get(name);
     if (held !== undefined && !held.isTask && !held.isOver) return held.kept;
     const task = this.#options.taskOf(name);
-    if (task?.isRunning !== true) throw new MesarchError("invalid", `container ${name} does not run, so that nothing can be launched in it`);
+    if (task?.isRunning !== true) throw new MesarchError("invalid", `container ${name} is not running, so nothing can be launched in it`);
     if (task.members !== undefined) {
       throw new MesarchError(
         "invalid",
-        `container ${name} is that of a group's executor, which has no process: launch it in that of a task of the group`,
+        `container ${name} belongs to a task group's executor, which has no process: use the container of one of the group's tasks as the parent`,
       );
     }
     const { sandbox, environment, user } = task;

@@ -123,7 +123,7 @@ export class Canaries implements AsyncDisposable {
       if (signal.aborted || !deadline.signal.aborted) throw error;
       const running = [...this.#perAgent.values()].reduce((sum, n) => sum + n, 0);
       throw new MesarchError("timed_out", `only ${running} of ${count} canaries were running within ${PLACING_MS / 1_000} s`, {
-        remedy: "Look for free resources with mesarch agent list, or ask for less with --canaries or another --role.",
+        remedy: "Look for free resources with mesarch agent list, lower --canaries, or use another --role.",
       });
     } finally {
       clearTimeout(anywhere);
@@ -147,7 +147,7 @@ export class Canaries implements AsyncDisposable {
   /** Tears the framework down: no canary outlives it. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#session.teardown({ timeoutMs: TEARDOWN_MS }).catch(async (error: unknown) => {
-      this.#options.note(`the canaries could not be killed, and end by themselves in ${FAILOVER_SECONDS} s: ${(error as Error).message}`);
+      this.#options.note(`the canaries could not be killed, and will be removed automatically in ${FAILOVER_SECONDS} s: ${(error as Error).message}`);
       await this.#session.close({ timeoutMs: 0 });
     });
     await this.#over;

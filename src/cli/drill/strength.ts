@@ -35,7 +35,7 @@ export async function whenWhole(operator: OperatorClient, strength: Strength, si
   } catch (error) {
     if (signal.aborted || !deadline.signal.aborted) throw error;
     throw new MesarchError("timed_out", `the cluster did not recover within ${WHOLE_MS / 1_000} s: ${missing}`, {
-      remedy: "Does a supervisor start again what dies? See: mesarch master list, mesarch agent list",
+      remedy: "Does a supervisor restart processes that die? See: mesarch master list, mesarch agent list",
     });
   }
 }

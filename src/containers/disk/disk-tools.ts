@@ -14,6 +14,6 @@ export async function useTools(script: string, variables: Readonly<Record<string
     const { stderr = "", message } = cause as { stderr?: string; message: string };
     const said = printable(stderr.trim().split("\n").at(-1)!) || message;
     const isFull = /no space left on device|quota exceeded/i.test(stderr);
-    throw new MesarchError(isFull ? "exhausted" : "unavailable", isFull ? "there is no room for it on the disk" : said, { cause });
+    throw new MesarchError(isFull ? "exhausted" : "unavailable", isFull ? "there is not enough free disk space" : said, { cause });
   }
 }

@@ -124,9 +124,9 @@ export class OwnDisks implements DiskLimiter {
       await mount(image, place);
       await remove(image, place);
     } catch (cause) {
-      throw new MesarchError("refused", `this host cannot give sandboxes file systems of their own: ${toMesarchError(cause).message}`, {
+      throw new MesarchError("refused", `this host cannot create a file system per sandbox: ${toMesarchError(cause).message}`, {
         remedy:
-          "The agent needs root, loop devices, mkfs.ext4 (package e2fsprogs), and a disk that can set room aside. Or leave out --disk-limits=loop.",
+          "The agent needs root, loop devices, mkfs.ext4 (package e2fsprogs), and a file system that supports preallocation. Otherwise omit --disk-limits=loop.",
         cause,
       });
     }

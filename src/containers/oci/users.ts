@@ -29,7 +29,7 @@ export async function findContainerUser(user: string | undefined, layers: readon
   if (uid === undefined) throw new MesarchError("invalid", `the image has no user ${JSON.stringify(name)}`);
   const gid = group === "" ? Number(account?.[3] ?? 0) : Number(groups.find(([called]) => called === group)?.[2] ?? numberOf(group));
   if (group !== "" && Number.isNaN(gid)) throw new MesarchError("invalid", `the image has no group ${JSON.stringify(group)}`);
-  if (!isId(uid) || !isId(gid)) throw new MesarchError("invalid", `the image has a user ${JSON.stringify(user)} whose numbers no system takes`);
+  if (!isId(uid) || !isId(gid)) throw new MesarchError("invalid", `user ${JSON.stringify(user)} in the image has an invalid uid or gid`);
   const isMember = ([, , , members = ""]: readonly string[]): boolean => account !== undefined && members.split(",").includes(account[0]!);
   const others = groups.filter(isMember).map(([, , id]) => Number(id));
   return { uid, gid, groups: group === "" ? others.filter(isId) : [] };

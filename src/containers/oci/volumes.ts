@@ -64,7 +64,7 @@ export async function readySecrets(
 
 /** What a task asks for in vain says nothing of how its host is. */
 function refuse(source: string, cause: unknown): never {
-  throw new MesarchError("refused", `volume ${JSON.stringify(source)} cannot be made on the host: ${fileTrouble(cause)}`, { cause });
+  throw new MesarchError("refused", `volume ${JSON.stringify(source)} cannot be created on the host: ${fileTrouble(cause)}`, { cause });
 }
 
 /** For a container that has the root of its host: a path that is made there would stay, and mean something to others. */
@@ -72,11 +72,15 @@ async function checkPlace(target: string, sandbox: string, user: ContainerUser):
   const isOnHost = target.startsWith("/");
   if (isOnHost && existsSync(target)) return;
   if (isOnHost) {
-    throw new MesarchError("invalid", `volume ${JSON.stringify(target)}: a task without an image sees its host, which has no such path`, {
-      remedy: "Make it there, name a path below the task's directory, or use an image.",
-    });
+    throw new MesarchError(
+      "invalid",
+      `volume ${JSON.stringify(target)}: the mount point does not exist on the host, whose file system a task without an image uses`,
+      {
+        remedy: "Create it on the host, use a path inside the task's sandbox, or use an image.",
+      },
+    );
   }
   const place = join(await makeWithin(sandbox, dirname(target), user), basename(target));
   const found = await lstat(place).catch(() => undefined);
-  if (found?.isSymbolicLink() === true) throw new MesarchError("invalid", `volume ${JSON.stringify(target)} is a link`);
+  if (found?.isSymbolicLink() === true) throw new MesarchError("invalid", `volume ${JSON.stringify(target)} is a symbolic link`);
 }

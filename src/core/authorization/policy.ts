@@ -89,7 +89,7 @@ function covers(listed: string, role: string): boolean {
 }
 
 function nameOf({ principal, kind }: Caller): string {
-  if (principal === "") return "somebody who did not say who it is";
+  if (principal === "") return "an unauthenticated caller";
   return `${kind ?? "principal"} '${printable(principal)}'`;
 }
 

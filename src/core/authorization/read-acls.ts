@@ -27,7 +27,7 @@ function aclOf(name: AclName, entry: Written): Acl {
   if (objects.type === "some") {
     if (about === undefined) given[member]!.wrong("must have the type ANY or NONE: Mesos does not tell them apart");
     const foreign = member === "paths" ? objects.values.find((path) => !ENDPOINTS.includes(path)) : undefined;
-    if (foreign !== undefined) given[member]!.wrong(`"${printable(foreign)}" is none of ${ENDPOINTS.join(", ")}`);
+    if (foreign !== undefined) given[member]!.wrong(`"${printable(foreign)}" must be one of ${ENDPOINTS.join(", ")}`);
   }
   return { principals, objects };
 }

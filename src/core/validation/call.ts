@@ -56,7 +56,7 @@ function lengthError({ accept, decline, reconcile, reconcileOperations, revive, 
     ["suppress.roles", suppress?.roles.length, limits.rolesPerFramework],
   ];
   const long = lists.find(([, length = 0, most]) => length > most);
-  return long === undefined ? undefined : `'${long[0]}' has ${long[1]} entries; at most ${long[2]} are taken`;
+  return long === undefined ? undefined : `'${long[0]}' has ${long[1]} entries; at most ${long[2]} are allowed`;
 }
 
 function requiredFieldError(call: Call): string | undefined {

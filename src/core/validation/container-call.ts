@@ -66,7 +66,7 @@ export function containerCallError(call: Call): string | undefined {
   if (isNested && containerId.parent === undefined) return `Expecting '${part}.container_id.parent' to be present`;
   if (launch === undefined) return undefined;
   const { command, container, resources = [], limits = {} } = launch;
-  const unfit = command === undefined ? "there is no command, and no image that would have one" : commandError(command, "Container");
+  const unfit = command === undefined ? "there is no command, and no image to provide one" : commandError(command, "Container");
   if (unfit !== undefined) return `'${part}.command' is invalid: ${unfit}`;
   const depth = containerName(containerId).split(".").length;
   // Of one right in a task's container Mesos allows it.

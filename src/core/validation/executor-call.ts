@@ -45,6 +45,6 @@ function statusError(status: TaskStatus | undefined, executorId: string | undefi
   if (status.uuid.length !== UUID_BYTES) return "Not a valid UUID";
   if (status.source !== Source.SOURCE_EXECUTOR) return "Received Call from executor with invalid source; expecting 'SOURCE_EXECUTOR'";
   if (status.executorId !== undefined && status.executorId.value !== executorId) return "ExecutorID in Call does not match ExecutorID in TaskStatus";
-  if (!isTerminal(status.state) && !LIVING.includes(status.state)) return "Received a task state that an executor cannot tell";
+  if (!isTerminal(status.state) && !LIVING.includes(status.state)) return "Received a task state that an executor is not allowed to report";
   return status.checkStatus && checkStatusError(status.checkStatus);
 }

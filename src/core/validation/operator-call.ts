@@ -34,6 +34,6 @@ const types: ReadonlySet<number | undefined> = new Set(Object.values(CallType).f
 export function operatorCallError(call: Call): string | undefined {
   const weights = call.updateWeights?.weightInfos.length ?? 0;
   if (types.has(call.type) && weights > limits.rolesPerFramework)
-    return `${INVALID} master::Call: 'update_weights.weight_infos' has ${weights} entries; at most ${limits.rolesPerFramework} are taken`;
+    return `${INVALID} master::Call: 'update_weights.weight_infos' has ${weights} entries; at most ${limits.rolesPerFramework} are allowed`;
   return shapeError("master", types, needed, call);
 }

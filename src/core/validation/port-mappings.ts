@@ -14,16 +14,16 @@ export function portMappingError({ type, docker, networkInfos }: ContainerInfo, 
   const mappings =
     type === ContainerType.DOCKER ? (docker?.portMappings ?? []) : networkInfos.flatMap(({ name, portMappings }) => (name ? portMappings : []));
   if (type === ContainerType.DOCKER && mappings.length > 0 && docker?.network !== DockerNetwork.BRIDGE && docker?.network !== DockerNetwork.USER) {
-    return "Port mappings are only possible in Docker's networks BRIDGE and USER";
+    return "Port mappings are supported only with the Docker network modes BRIDGE and USER";
   }
   const mapped = new Set<string>();
   for (const { hostPort = 0, containerPort = 0, protocol } of mappings) {
     const kind = (protocol ?? "tcp").toLowerCase();
     const name = `${hostPort}/${kind}`;
     if (!PROTOCOLS.includes(kind)) return `Port mapping ${hostPort} must have protocol tcp or udp`;
-    if (containerPort < 1 || containerPort > MAX_PORT) return `Port mapping ${name} must lead to a container_port from 1 to ${MAX_PORT}`;
+    if (containerPort < 1 || containerPort > MAX_PORT) return `Port mapping ${name} must have a container_port from 1 to ${MAX_PORT}`;
     if (mapped.has(name)) return `Port ${name} is mapped twice`;
-    if (!holds(resources, hostPort)) return `Port ${name} is mapped, but not among the resources`;
+    if (!holds(resources, hostPort)) return `Port ${name} is mapped, but is not among the allocated resources`;
     mapped.add(name);
   }
   return undefined;

@@ -48,7 +48,7 @@ export function taskError(info: TaskInfo, resources: Resources, site: Site): str
 
 /** The same for one that is launched with others. */
 export function groupTaskError(info: TaskInfo, resources: Resources, site: Site): string | undefined {
-  return contentError(info, resources, site) ?? (info.command === undefined ? "a task of a group has a command" : undefined);
+  return contentError(info, resources, site) ?? (info.command === undefined ? "a task in a task group must have a command" : undefined);
 }
 
 function contentError(info: TaskInfo, resources: Resources, site: Site): string | undefined {
@@ -100,11 +100,11 @@ export function commandError(command: CommandInfo, whose = "Task", hasImage = fa
   }
   if (hasImage && command.value === undefined && command.shell === false) return undefined;
   if (command.value === undefined && (command.shell ?? true)) return `${whose}'s command has no value`;
-  if (command.value === undefined && command.arguments.length === 0) return `${whose}'s command names nothing to run`;
+  if (command.value === undefined && command.arguments.length === 0) return `${whose}'s command specifies nothing to run`;
   return undefined;
 }
 
-const TOO_MANY_SECRETS = `No more than ${limits.secrets} secrets can be in one environment, or in the volumes of one container`;
+const TOO_MANY_SECRETS = `No more than ${limits.secrets} secrets are allowed in one environment, or in the volumes of one container`;
 
 function areTooMany<T>(holders: readonly T[], holdsSecret: (holder: T) => boolean): boolean {
   return holders.length > limits.secrets && holders.filter(holdsSecret).length > limits.secrets;
@@ -113,16 +113,16 @@ function areTooMany<T>(holders: readonly T[], holdsSecret: (holder: T) => boolea
 function secretVariableError({ secret, value }: Environment_Variable): string | undefined {
   if (secret === undefined) return "its type is SECRET, so it must have a secret set";
   if (value !== undefined) return "its type is SECRET, so it must not have a value set";
-  return secretError(secret) ?? (textOfSecret(secret) === undefined ? "its secret is not text in UTF-8, or has NUL bytes" : undefined);
+  return secretError(secret) ?? (textOfSecret(secret) === undefined ? "its secret is not valid UTF-8, or contains NUL bytes" : undefined);
 }
 
 export function containerError(container: ContainerInfo): string | undefined {
   const { type, docker, mesos, volumes, networkInfos, linuxInfo } = container;
   if (type === ContainerType.DOCKER) {
     if (docker === undefined) return "DockerInfo is not set for DOCKER typed ContainerInfo";
-    if (docker.image === "") return "DockerInfo names no image";
+    if (docker.image === "") return "DockerInfo does not specify an image";
     if (docker.network === DockerNetwork.USER && networkInfos[0]?.name === undefined)
-      return "A container in Docker's network USER must name it in 'network_infos'";
+      return "A container with the Docker network mode USER must specify a network name in 'network_infos'";
     // With a driver such a path is the name of a volume, and without one a directory in the sandbox.
     if (docker.volumeDriver !== undefined && volumes.some(({ hostPath }) => hostPath?.startsWith("/") === false))
       return "Volumes of a 'volume_driver' are not supported by this version";
@@ -137,7 +137,7 @@ export function containerError(container: ContainerInfo): string | undefined {
 
 function imageError({ type, docker }: Image): string | undefined {
   if (type !== ImageType.DOCKER) return "Only images of type DOCKER are supported by this version";
-  return (docker?.name ?? "") === "" ? "Image names nothing" : undefined;
+  return (docker?.name ?? "") === "" ? "Image has no name" : undefined;
 }
 
 /** Whether its container brings programs of its own. */
@@ -147,13 +147,13 @@ export function hasImage(container: ContainerInfo | undefined): boolean {
 
 function volumeError({ containerPath = "", hostPath, image, source }: Volume): string | undefined {
   const what = `Volume '${containerPath}'`;
-  if (containerPath === "") return "A volume names no path in its container";
-  if (containerPath.split("/").includes("..")) return `${what} must not lead upwards`;
+  if (containerPath === "") return "A volume has no 'container_path'";
+  if (containerPath.split("/").includes("..")) return `${what} must not contain '..'`;
   if ([hostPath, image, source].filter((from) => from !== undefined).length !== 1)
     return `${what} must have exactly one of host_path, image or source`;
   if (image !== undefined) return imageError(image);
   if (source === undefined)
-    return hostPath!.startsWith("/") || !hostPath!.split("/").includes("..") ? undefined : `${what}: its source must not lead upwards`;
+    return hostPath!.startsWith("/") || !hostPath!.split("/").includes("..") ? undefined : `${what}: its source must not contain '..'`;
   switch (source.type) {
     case SourceType.HOST_PATH:
       if (source.hostPath?.path?.startsWith("/") !== true) return `${what}: 'host_path' must be an absolute path`;
@@ -173,8 +173,8 @@ function volumeError({ containerPath = "", hostPath, image, source }: Volume): s
 
 function sandboxPathError(what: string, source: Volume_Source_SandboxPath | undefined): string | undefined {
   const path = source?.path ?? "";
-  if (path === "") return `${what}: 'sandbox_path' names no path`;
-  if (path.startsWith("/") || path.split("/").includes("..")) return `${what}: 'sandbox_path' must lie below the sandbox`;
+  if (path === "") return `${what}: 'sandbox_path' has no path`;
+  if (path.startsWith("/") || path.split("/").includes("..")) return `${what}: 'sandbox_path' must be inside the sandbox`;
   return undefined;
 }
 
@@ -194,7 +194,7 @@ function limitsError(info: TaskInfo, resources: Resources): string | undefined {
 /** Of one that is launched by itself. */
 function runnerError({ command, executor, container }: TaskInfo): string | undefined {
   if (container?.volumes.some(({ source }) => source?.sandboxPath?.type === SandboxPathType.PARENT) === true) {
-    return "A volume from the sandbox of the parent is for tasks of a task group";
+    return "A volume from the parent's sandbox is allowed only for tasks in a task group";
   }
   if (container?.linuxInfo?.shareCgroups === false) return "'share_cgroups' must not be false for a task that is not in a task group";
   if ((command === undefined) === (executor === undefined)) return "Task should have exactly one of command or executor set";

@@ -78,7 +78,7 @@ export function statusView(tables: Tables, live?: LiveFacts): StatusFacts {
   const doubts = [...(live?.agents.confirmed ?? [])].flatMap(([id, { certificateDoubt }]) =>
     certificateDoubt === undefined ? [] : [`${tables.agents.get(id)?.info?.hostname ?? id}: ${certificateDoubt}`],
   );
-  if (doubts.length > 0) warnings.push(`agents with a certificate that expires: ${doubts.length}, such as ${doubts[0]}`);
+  if (doubts.length > 0) warnings.push(`agents with an expiring certificate: ${doubts.length}, such as ${doubts[0]}`);
   return {
     clusterId: tables.meta?.clusterId ?? "",
     agentsIn: tables.agentsIn,

@@ -33,7 +33,7 @@ test("a user is who the image says, by name or number, with its groups", async (
 test("numbers that cannot be a user's are the image's fault, not the host's", async (t) => {
   const odd = await layer(t, "high:x:4294967296:1::/:\nword:x:one:1::/:\n");
   for (const user of ["high", "word", "5000000000", "1:5000000000"])
-    await t.throwsAsync(findContainerUser(user, [odd]), { code: "invalid", message: /no system takes/ });
+    await t.throwsAsync(findContainerUser(user, [odd]), { code: "invalid", message: /invalid uid or gid/ });
 });
 
 test("what is no plain file in the place of a list holds nobody up, and names nobody", async (t) => {

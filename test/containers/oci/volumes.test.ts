@@ -22,10 +22,10 @@ test("a task that sees its host puts volumes where there is a path, or into its 
   await ready("deep/er");
   t.true(existsSync(join(sandbox, "deep")));
   const missing = join(host, "new");
-  await t.throwsAsync(ready(missing), { code: "invalid", message: /sees its host, which has no such path/ });
+  await t.throwsAsync(ready(missing), { code: "invalid", message: /mount point does not exist on the host/ });
   await t.throwsAsync(ready(host, { images: [{ target: missing, mounts: [], isReadOnly: true }] }), { code: "invalid" });
   await symlink(host, join(sandbox, "link"));
-  for (const target of ["link", "link/new"]) await t.throwsAsync(ready(target), { code: "invalid", message: /is a link/ });
+  for (const target of ["link", "link/new"]) await t.throwsAsync(ready(target), { code: "invalid", message: /is a symbolic link/ });
   await t.notThrowsAsync(ready(missing, { root: { mounts: [], layers: [] } }), "an image has its own root");
 });
 
@@ -39,7 +39,7 @@ test("a path of the host is made where that is asked for", async (t) => {
   await ready({ isMade: true });
   t.true(existsSync(source));
   await writeFile(join(host, "file"), "");
-  await t.throwsAsync(ready({ isMade: true, source: join(host, "file/x") }), { code: "refused", message: /cannot be made on the host/ });
+  await t.throwsAsync(ready({ isMade: true, source: join(host, "file/x") }), { code: "refused", message: /cannot be created on the host/ });
 });
 
 test("a path of the sandbox that leads through a file is the task's fault, not the host's", async (t) => {
@@ -47,7 +47,7 @@ test("a path of the sandbox that leads through a file is the task's fault, not t
   await writeFile(join(sandbox, "file"), "");
   const volume = { source: "file/x", target: "/data", isReadOnly: false };
   const ready = readyVolumes({ root: { mounts: [], layers: [] }, volumes: [volume] }, sandbox, user);
-  await t.throwsAsync(ready, { code: "invalid", message: /a part of its path is a file/ });
+  await t.throwsAsync(ready, { code: "invalid", message: /a component of its path is a file/ });
 });
 
 test("an image that is a volume is mounted as that of a root is, and seen from there", async (t) => {

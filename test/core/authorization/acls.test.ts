@@ -305,7 +305,7 @@ test("Mesos 20.2: what is wrong with a file is said with its place", (t) => {
     ],
     [{ run_tasks: [{ principals: { values: [{}] }, users: ANY }] }, "run_tasks[0].principals.values[0]: must be a text"],
     [{ view_flags: [{ principals: ANY, flags: some("zk") }] }, "view_flags[0].flags: must have the type ANY or NONE: Mesos does not tell them apart"],
-    [{ get_endpoints: [{ principals: ANY, paths: some("/state") }] }, /get_endpoints\[0\]\.paths: "\/state" is none of \/containerizer/] as never,
+    [{ get_endpoints: [{ principals: ANY, paths: some("/state") }] }, /get_endpoints\[0\]\.paths: "\/state" must be one of \/containerizer/] as never,
   ];
   for (const [value, error] of wrong) {
     const acls = readAcls(value);

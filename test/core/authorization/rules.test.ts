@@ -42,7 +42,8 @@ test.before(async () => {
 });
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
 
-const REFUSED = /may not |wants to know who asks|does not match the framework's principal|Changing framework's principal|only an admin/;
+const REFUSED =
+  /may not |requires authentication|does not match the framework's principal|Changing framework's principal|only an authenticated admin/;
 
 function isThrough({ code, text }: Heard): boolean {
   if (code === 500) throw new Error(text);

@@ -119,7 +119,7 @@ test("the networks of an executor lead only to ports that it holds, or a task th
   const container = { type: ContainerType.MESOS, volumes: [], networkInfos };
   const pod = { ...DEFAULT, resources: [...DEFAULT.resources, port(31000)], container };
   framework.operate([groupOf([task("a", agent.id)], pod)], [framework.offer().id!.value!], 0);
-  t.like(framework.update(), { state: TaskState.TASK_ERROR, message: "Port 31001/tcp is mapped, but not among the resources" });
+  t.like(framework.update(), { state: TaskState.TASK_ERROR, message: "Port 31001/tcp is mapped, but is not among the allocated resources" });
   const b = task("b", agent.id);
   s.advance(1_000);
   framework.operate([groupOf([{ ...b, resources: [...b.resources, port(31001)] }], pod)], [framework.offer().id!.value!]);

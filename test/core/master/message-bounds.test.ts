@@ -98,7 +98,7 @@ for (const [name, bound, call] of lists) {
     const framework = cluster.framework();
     const long = call(bound + 1);
     const operations = operationsOf(() => framework.call(long));
-    t.deepEqual(replies(cluster), [`400 Failed to validate scheduler::Call: '${name}' has ${bound + 1} entries; at most ${bound} are taken`]);
+    t.deepEqual(replies(cluster), [`400 Failed to validate scheduler::Call: '${name}' has ${bound + 1} entries; at most ${bound} are allowed`]);
     t.true(operations < 1_000, `${operations}`);
   });
 }

@@ -24,7 +24,7 @@ test("Mesos 20.2: a framework is who it says, in its roles and as its users", (t
   const s = new Scenario({ settings: { policy: { acls: acls.ok ? acls.value : undefined } } });
   const agent = s.agent();
   t.regex(errorOf(s.subscribe({ principal: "web", role: "ads" })), /^Not authorized: principal 'web' may not subscribe in these roles \(ads\)/);
-  t.regex(errorOf(s.subscribe({ role: "ads" })), /^Not authorized: somebody/);
+  t.regex(errorOf(s.subscribe({ role: "ads" })), /^Not authorized: an unauthenticated caller/);
   const framework = s.subscribe({ principal: "ads", role: "ads", user: "web" });
   t.is(errorOf(framework), "");
   const command = { value: "true", shell: true, arguments: [], uris: [] };

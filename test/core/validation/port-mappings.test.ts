@@ -25,19 +25,19 @@ const docker = (network: DockerNetwork | undefined, ...mappings: readonly Mappin
 
 test("a task maps ports of the host that it holds, each once", (t) => {
   t.is(joined([31000, 80], [31000, 80, "UDP"], [31001, 80, "tcp"], [31005, 443]), undefined);
-  t.is(joined([22, 80]), "Port 22/tcp is mapped, but not among the resources");
-  t.is(joined([0, 80]), "Port 0/tcp is mapped, but not among the resources");
+  t.is(joined([22, 80]), "Port 22/tcp is mapped, but is not among the allocated resources");
+  t.is(joined([0, 80]), "Port 0/tcp is mapped, but is not among the allocated resources");
   t.is(joined([31000, 80], [31000, 81]), "Port 31000/tcp is mapped twice");
-  t.is(joined([31000, 0]), "Port mapping 31000/tcp must lead to a container_port from 1 to 65535");
+  t.is(joined([31000, 0]), "Port mapping 31000/tcp must have a container_port from 1 to 65535");
   t.is(joined([31000, 80, "sctp"]), "Port mapping 31000 must have protocol tcp or udp");
 });
 
 test("containers of Docker map ports where they have addresses of their own", (t) => {
   t.is(docker(DockerNetwork.BRIDGE, [31000, 80]), undefined);
   t.is(docker(DockerNetwork.USER, [31000, 80]), undefined);
-  t.is(docker(DockerNetwork.BRIDGE, [31002, 80]), "Port 31002/tcp is mapped, but not among the resources");
+  t.is(docker(DockerNetwork.BRIDGE, [31002, 80]), "Port 31002/tcp is mapped, but is not among the allocated resources");
   for (const network of [undefined, DockerNetwork.HOST, DockerNetwork.NONE]) {
     t.is(docker(network), undefined);
-    t.is(docker(network, [31000, 80]), "Port mappings are only possible in Docker's networks BRIDGE and USER");
+    t.is(docker(network, [31000, 80]), "Port mappings are supported only with the Docker network modes BRIDGE and USER");
   }
 });
