@@ -6,7 +6,7 @@ import type { Epoch } from "../base/epoch.ts";
 import type { Input, SessionId } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
 import type { Policy } from "../core/authorization/policy.ts";
-import type { Caller } from "../model/caller.ts";
+import { type EdgeCaller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
 import { acceptOrigin } from "./call-traces.ts";
 import type { AgentMessage, Greeting, MasterBatch, MasterList, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
@@ -33,7 +33,7 @@ export interface AgentStreamHandle {
 
 interface Stream {
   readonly sink: AgentSink;
-  readonly caller: Caller;
+  readonly caller: EdgeCaller;
   greeting: Greeting | undefined;
   /** Number under the present leadership; 0 while there is none. */
   session: SessionId;
@@ -65,7 +65,7 @@ export class AgentSessions {
   }
 
   /** Throws for who may be no agent at all; which one it is shows when it reports. */
-  open(sink: AgentSink, caller: Caller): AgentStreamHandle {
+  open(sink: AgentSink, caller: EdgeCaller): AgentStreamHandle {
     admit(this.#policy, caller, "registerAgent", { owner: caller.principal });
     const stream: Stream = {
       sink,
@@ -193,7 +193,7 @@ export class AgentSessions {
     const { generation, revision } = leadership.epoch;
     stream.fence = { clusterId: leadership.clusterId, epoch: { generation, revision }, session: stream.session };
     this.#bySession.set(stream.session, stream);
-    leadership.deliver({ kind: "agentOpened", session: stream.session, caller: stream.caller, greeting });
+    leadership.deliver({ kind: "agentOpened", session: stream.session, caller: plainCaller(stream.caller), greeting });
   }
 
   #tellStandby(): void {

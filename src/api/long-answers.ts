@@ -12,7 +12,7 @@ import type { Output } from "../core/master/step/output.ts";
 import type { Question, Row } from "../core/views/mesos/questions.ts";
 import { toldTo } from "./permission.ts";
 import { sightKey } from "../core/views/sight.ts";
-import type { Caller } from "../model/caller.ts";
+import { type Caller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
 
@@ -163,7 +163,7 @@ export class LongAnswers {
     pass.cancelWait();
     const { token, caller, question } = pass;
     this.#begun.set(pass.key, { pass, at: this.#clock.now() });
-    if (this.#leadership?.submit({ kind: "rowsWanted", token, caller, question }) === true) return;
+    if (this.#leadership?.submit({ kind: "rowsWanted", token, caller: plainCaller(caller), question }) === true) return;
     this.#fail(pass, new MesarchError("unavailable", "the master is overloaded or handing over leadership; try again"));
   }
 

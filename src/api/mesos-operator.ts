@@ -7,7 +7,7 @@ import type { Output } from "../core/master/step/output.ts";
 import type { Question, Row } from "../core/views/mesos/questions.ts";
 import { sees } from "../core/views/sight.ts";
 import { operatorCallError } from "../core/validation/operator-call.ts";
-import type { Caller } from "../model/caller.ts";
+import { type Caller, type EdgeCaller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
 import {
   type Call,
@@ -155,7 +155,7 @@ export class MesosOperator {
   }
 
   /** Any call but SUBSCRIBE. */
-  async call(call: Call, caller: Caller, origin = NO_ORIGIN): Promise<OperatorOutcome> {
+  async call(call: Call, caller: EdgeCaller, origin = NO_ORIGIN): Promise<OperatorOutcome> {
     const outcome = await this.#outcome(call, caller, origin);
     const isChange = orders.has(call.type!) || call.type === CallType.SET_LOGGING_LEVEL;
     if (outcome.kind === "status" && (isChange || outcome.code === 403)) {
@@ -320,7 +320,7 @@ export class MesosOperator {
     const token = this.#numbers.take();
     const { promise, resolve } = Promise.withResolvers<OperatorOutcome>();
     this.#pending.set(token, resolve);
-    if (this.#leadership?.submit({ kind: "mesosOrder", token, caller, call }) === true) return promise;
+    if (this.#leadership?.submit({ kind: "mesosOrder", token, caller: plainCaller(caller), call }) === true) return promise;
     this.#pending.delete(token);
     throw new MesarchError("unavailable", "The master is overloaded or handing over leadership; try again");
   }

@@ -7,7 +7,7 @@ import type { Output } from "../core/master/step/output.ts";
 import type { RefusalCode, SnapshotCursor } from "../core/views/queries.ts";
 import { sees } from "../core/views/sight.ts";
 import type { Token } from "../core/master/step/input.ts";
-import type { Caller } from "../model/caller.ts";
+import { type Caller, type EdgeCaller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
 import type { DrillFaults } from "../ports/drill-faults.ts";
 import type { OperatorEvent, OperatorRequest, OperatorResponse } from "../wire/gen/mesarch/v1/operator.ts";
@@ -122,7 +122,7 @@ export class OperatorCalls {
   }
 
   /** Orders are traced, questions are not. */
-  async call(request: OperatorRequest, caller: Caller, origin = NO_ORIGIN): Promise<OperatorResponse> {
+  async call(request: OperatorRequest, caller: EdgeCaller, origin = NO_ORIGIN): Promise<OperatorResponse> {
     const { call } = request;
     const tell = call !== undefined && orders.has(call.$case) ? caller.audit : undefined;
     try {
@@ -136,7 +136,7 @@ export class OperatorCalls {
     }
   }
 
-  async #answer(request: OperatorRequest, caller: Caller, origin: typeof NO_ORIGIN): Promise<OperatorResponse> {
+  async #answer(request: OperatorRequest, caller: EdgeCaller, origin: typeof NO_ORIGIN): Promise<OperatorResponse> {
     if (request.call === undefined) throw new MesarchError("invalid", "the request contains no call");
     const { $case } = request.call;
     if (!orders.has($case) || this.#leadership === undefined) return this.#call(request, request.call.$case, caller, undefined);
@@ -153,7 +153,7 @@ export class OperatorCalls {
     }
   }
 
-  async #call(request: OperatorRequest, $case: OperatorCall["$case"], caller: Caller, traceparent: string | undefined): Promise<OperatorResponse> {
+  async #call(request: OperatorRequest, $case: OperatorCall["$case"], caller: EdgeCaller, traceparent: string | undefined): Promise<OperatorResponse> {
     const leadership = this.#leadership;
     if (leadership === undefined) {
       const answer = request.allowStale ? this.#facts.answerStale(request, caller) : undefined;
@@ -167,7 +167,7 @@ export class OperatorCalls {
     const token = this.#numbers.take();
     const { promise, resolve, reject } = Promise.withResolvers<OperatorResponse>();
     this.#pending.set(token, { resolve, reject, traceparent });
-    if (!leadership.submit({ kind: "operator", token, caller, request, traceparent })) {
+    if (!leadership.submit({ kind: "operator", token, caller: plainCaller(caller), request, traceparent })) {
       this.#pending.delete(token);
       throw new MesarchError("unavailable", "the master is overloaded or handing over leadership; try again");
     }
@@ -184,7 +184,7 @@ export class OperatorCalls {
   }
 
   /** Not for the machine: it strikes the process, and nothing of the cluster's books. */
-  async #drill(fault: "crashLeader" | "hangLeader", { audit }: Caller): Promise<OperatorResponse> {
+  async #drill(fault: "crashLeader" | "hangLeader", { audit }: EdgeCaller): Promise<OperatorResponse> {
     const { drills } = this.#facts;
     if (drills === undefined) {
       throw new MesarchError("refused", "this master does not allow drills: it was started without --allow-drills", {
@@ -245,7 +245,7 @@ export class OperatorCalls {
   #wantPage(token: Token, from: SnapshotCursor | "end" | undefined): void {
     const subscriber = this.#subscribers.get(token);
     if (subscriber === undefined) return;
-    if (this.#leadership?.submit({ kind: "snapshotWanted", token, caller: subscriber.caller, from }) === true) return;
+    if (this.#leadership?.submit({ kind: "snapshotWanted", token, caller: plainCaller(subscriber.caller), from }) === true) return;
     // Handing over: the next leader has the whole of it.
     this.#unsubscribe(token);
     subscriber.sink.close();

@@ -7,7 +7,7 @@ import { compareEpochs, type Epoch, epochText } from "../base/epoch.ts";
 import type { Random } from "../base/random.ts";
 import type { SubscriptionId, Token } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
-import type { Caller } from "../model/caller.ts";
+import { type EdgeCaller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
 import type { RateLimits } from "../model/rate-limits.ts";
 import { failure, type Span, type Telemetry } from "../telemetry/telemetry.ts";
@@ -66,7 +66,7 @@ export type Answer =
 interface Subscription {
   readonly id: SubscriptionId;
   readonly sink: EventSink;
-  readonly caller: Caller;
+  readonly caller: EdgeCaller;
   /** The principal that it names itself. */
   readonly claimed: string;
   /** The leadership has it. */
@@ -121,7 +121,7 @@ export class SchedulerSessions {
   }
 
   /** `bytes`: what the call took on the wire. */
-  subscribe(asked: Subscribe, caller: Caller, sink: EventSink, bytes = 0): OpenSubscription {
+  subscribe(asked: Subscribe, caller: EdgeCaller, sink: EventSink, bytes = 0): OpenSubscription {
     const subscription: Subscription = {
       id: uuid(this.#random),
       sink,
@@ -140,7 +140,7 @@ export class SchedulerSessions {
   }
 
   /** Any call but SUBSCRIBE. `answer` is called once, unless the caller is gone by then. */
-  call({ call, subscription, ...given }: SchedulerCall, caller: Caller, bytes: number, answer: (answer: Answer) => void): void {
+  call({ call, subscription, ...given }: SchedulerCall, caller: EdgeCaller, bytes: number, answer: (answer: Answer) => void): void {
     const leadership = this.#leadership;
     if (leadership === undefined) return answer({ kind: "notLeading", leaderAddress: this.#hint?.address ?? "" });
     if (acceptItems(call) > limits.acceptItems) {
@@ -158,7 +158,8 @@ export class SchedulerSessions {
     };
     const submit = (): void => {
       const { traceparent } = traced;
-      const input = { kind: "call", subscription: this.#known(subscription), caller, call, token, ...origin, traceparent, receivedAt } as const;
+      const known = this.#known(subscription);
+      const input = { kind: "call", subscription: known, caller: plainCaller(caller), call, token, ...origin, traceparent, receivedAt } as const;
       if (!leadership.submit(input, bytes)) refuse(503, HANDING_OVER);
     };
     if (this.#throttle === undefined) return submit();
@@ -276,7 +277,8 @@ export class SchedulerSessions {
     if (asked.epoch !== undefined && compareEpochs(asked.epoch, leadership.epoch) < 0) return this.#close(subscription);
     subscription.subscribed = true;
     const { id, caller } = subscription;
-    if (!leadership.submit({ kind: "subscribe", subscription: id, caller, call: asked.call, told: asked.told }, bytes)) this.#refuse(subscription);
+    const input = { kind: "subscribe", subscription: id, caller: plainCaller(caller), call: asked.call, told: asked.told } as const;
+    if (!leadership.submit(input, bytes)) this.#refuse(subscription);
   }
 
   #hold(subscription: Subscription, asked: Subscribe, bytes: number): void {
@@ -339,7 +341,7 @@ const UNAUTHORIZED: ReadonlySet<Reason | undefined> = new Set([Reason.REASON_TAS
 /** As other calls are answered then. */
 const CUT_OFF = { code: 503, message: "the leader changed before the call was answered; it may have taken effect" };
 
-function audited(call: Call, { audit }: Caller, answer: (answer: Answer) => void): typeof answer {
+function audited(call: Call, { audit }: EdgeCaller, answer: (answer: Answer) => void): typeof answer {
   if (audit === undefined) return answer;
   return (given) => {
     const isChange = CHANGES.has(call.type) && call.accept?.operations.length !== 0;

@@ -11,26 +11,26 @@ import {
 import { assert } from "../base/assert.ts";
 import { MesarchError } from "../base/errors.ts";
 import { NAMELESS } from "../model/nameless.ts";
-import { type Audit, type Caller, STRANGER } from "../model/caller.ts";
+import { type Audit, type EdgeCaller, STRANGER } from "../model/caller.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
 import type { SecurePort } from "../wire/secure-port.ts";
 import { endWithError, type EndingStream } from "./end-stream.ts";
 import { toStatus } from "./status.ts";
 
 /** What the interceptor and the handler of a call have in common is its metadata. */
-const callers = new WeakMap<Metadata, Caller>();
+const callers = new WeakMap<Metadata, EdgeCaller>();
 
 type Asked = { readonly metadata: Metadata };
 
 /** Of a call that a server with `authenticating` took. Throws `unauthenticated` where who calls should have said who it is. */
-export function callerOf(call: Asked): Caller {
+export function callerOf(call: Asked): EdgeCaller {
   const caller = anybodyOf(call);
   if (caller.kind === "anybody") throw new MesarchError("unauthenticated", NAMELESS.message, { remedy: NAMELESS.remedy });
   return caller;
 }
 
 /** The same for what strangers may be allowed. */
-export function anybodyOf({ metadata }: Asked): Caller {
+export function anybodyOf({ metadata }: Asked): EdgeCaller {
   const caller = callers.get(metadata);
   assert(caller !== undefined, "nobody asked who makes a call");
   return caller;
@@ -67,7 +67,7 @@ export const authenticating =
     };
     const listener = new ServerListenerBuilder()
       .withOnReceiveMetadata((metadata, next) => {
-        const admit = (caller: Caller): void => {
+        const admit = (caller: EdgeCaller): void => {
           if (caller.kind !== "anybody") port()?.identified(call.getPeer());
           const own = (told = audit?.(caller, call.getPeer()));
           const tell: Audit = (...of) => {

@@ -3,7 +3,7 @@
  * that it may have. It knows no gRPC itself, so that the same protocol also runs over simulated connections.
  */
 import type { Answer, EventSink, OpenSubscription, SchedulerSessions } from "../api/scheduler-sessions.ts";
-import type { Caller } from "../model/caller.ts";
+import type { EdgeCaller } from "../model/caller.ts";
 import type { BatchMark } from "../wire/gen/mesarch/v1/registry.ts";
 import type { NumberedCall, SchedulerItem } from "../wire/gen/mesarch/v1/scheduler.ts";
 import { Call_Type, Event_Type } from "../wire/gen/mesos/v1/scheduler/scheduler.ts";
@@ -21,7 +21,7 @@ export type ReceivedCall = NumberedCall | { readonly number: number; readonly co
 export class SchedulerStream {
   readonly #schedulers: SchedulerSessions;
   readonly #sink: ItemSink;
-  readonly #caller: Caller;
+  readonly #caller: EdgeCaller;
   readonly #events: EventSink = {
     event: (event) => {
       const names = event.type === Event_Type.SUBSCRIBED ? { subscription: this.#subscription?.id } : {};
@@ -35,7 +35,7 @@ export class SchedulerStream {
   #mark: BatchMark | undefined;
   #ended = false;
 
-  constructor(schedulers: SchedulerSessions, sink: ItemSink, caller: Caller) {
+  constructor(schedulers: SchedulerSessions, sink: ItemSink, caller: EdgeCaller) {
     this.#schedulers = schedulers;
     this.#sink = sink;
     this.#caller = caller;

@@ -5,7 +5,7 @@ import { TLSSocket } from "node:tls";
 import { type Origin, originOf } from "../api/call-traces.ts";
 import { systemClock } from "../async/clock.ts";
 import { assert } from "../base/assert.ts";
-import { type Audit, type Caller, STRANGER } from "../model/caller.ts";
+import { type Audit, type EdgeCaller, STRANGER } from "../model/caller.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
 import { isFromHere, peerOf } from "../wire/secure-port.ts";
 import { limits } from "../model/limits.ts";
@@ -34,7 +34,7 @@ export class Exchange {
   readonly target: Target;
   /** Of the path, what follows its route: "ads" of `/weights/ads`. */
   rest = "";
-  #caller: Caller | undefined;
+  #caller: EdgeCaller | undefined;
   #isFromHere = false;
   /** For a refusal that no call has told by itself. */
   #audit: Audit | undefined;
@@ -73,7 +73,7 @@ export class Exchange {
     const { socket } = this.#request;
     this.#isFromHere = this.#shared.isUnix || isFromHere(socket, isNeighbour);
     const certificate = socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : undefined;
-    const use = (caller: Caller): void => {
+    const use = (caller: EdgeCaller): void => {
       const own = (this.#audit = audit?.(caller, this.peer));
       const tell: Audit = (...of) => {
         this.#audit = undefined;
@@ -99,7 +99,7 @@ export class Exchange {
     return this.#isFromHere;
   }
 
-  get caller(): Caller {
+  get caller(): EdgeCaller {
     assert(this.#caller !== undefined, "nobody asked who sent a request");
     return this.#caller;
   }

@@ -1,7 +1,7 @@
 /** From what a caller shows to who it is: a certificate, a password, or a token. */
 import { createHash, timingSafeEqual } from "node:crypto";
 import { MesarchError } from "../base/errors.ts";
-import { ANONYMOUS, type Caller, type Grant, readGrant, type Standing, STRANGER } from "../model/caller.ts";
+import { ANONYMOUS, type EdgeCaller, type Grant, readGrant, type Standing, STRANGER } from "../model/caller.ts";
 import type { DoorSecurity, Presented } from "../ports/door-security.ts";
 import { grantOf } from "./certificate-grants.ts";
 
@@ -11,7 +11,7 @@ export interface Credential {
 }
 
 /** Whoever can read a kind of token. Resolves with undefined for what is none of its kind; rejects with `unauthenticated`. */
-export type ReadToken = (token: string) => Promise<Grant | undefined>;
+export type ReadToken = (token: string) => Promise<(Grant & EdgeCaller) | undefined>;
 
 export interface AuthenticationOptions {
   /** Who does not say who it is may do nothing; otherwise it may do everything. */
@@ -33,8 +33,8 @@ export function authentication({
   standingOf,
   tokens = [],
 }: AuthenticationOptions): DoorSecurity["callerOf"] {
-  const known = new Map<string, { readonly at: number; readonly caller: Promise<Caller> }>();
-  const bearer = (token: string): Promise<Caller> => {
+  const known = new Map<string, { readonly at: number; readonly caller: Promise<EdgeCaller> }>();
+  const bearer = (token: string): Promise<EdgeCaller> => {
     const before = known.get(token);
     const now = performance.now();
     if (before !== undefined && now - before.at < KNOWN_MS) {
@@ -72,7 +72,7 @@ function refuseNameless(): never {
   throw unknown("its certificate does not say what it is: OU has to be framework, viewer, operator, admin or agent, and CN its name");
 }
 
-async function readFirst(readers: readonly ReadToken[], token: string): Promise<Caller> {
+async function readFirst(readers: readonly ReadToken[], token: string): Promise<EdgeCaller> {
   for (const read of readers) {
     const grant = await read(token);
     if (grant !== undefined) return grant;
@@ -80,7 +80,7 @@ async function readFirst(readers: readonly ReadToken[], token: string): Promise<
   throw unknown("its token is not of this cluster");
 }
 
-function byPassword(credentials: ReadonlyMap<string, Credential>, encoded: string): Caller {
+function byPassword(credentials: ReadonlyMap<string, Credential>, encoded: string): EdgeCaller {
   const text = Buffer.from(encoded, "base64").toString();
   const colon = text.indexOf(":");
   const found = credentials.get(text.slice(0, colon));

@@ -6,7 +6,7 @@ import { delay } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
-import { type Caller, type Grant, type Kind, readGrant, TOKEN_LIFE_MS } from "../model/caller.ts";
+import { type Caller, type EdgeCaller, type Grant, type Kind, readGrant, TOKEN_LIFE_MS } from "../model/caller.ts";
 import type { Identities } from "../ports/identities.ts";
 import type { TlsMaterial } from "../ports/door-security.ts";
 import { ChangeAuthorityRequest_Change as Change, type EnrollResponse } from "../wire/gen/mesarch/v1/identity.ts";
@@ -105,7 +105,7 @@ export class ClusterAuthority implements Identities, Disposable {
   }
 
   /** Undefined for what is no token of this cluster. */
-  async read(token: string): Promise<Grant | undefined> {
+  async read(token: string): Promise<(Grant & EdgeCaller) | undefined> {
     if (this.#tokens === undefined) throw new MesarchError("unavailable", "this master has not read the registry yet");
     const standing = this.#standings.of(String(this.#record!.tokenGeneration));
     const grant = await this.#tokens.read(token, this.#options.clock.wall());

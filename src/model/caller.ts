@@ -1,4 +1,5 @@
 /** Who asks, as the edge that took the call could tell: it comes with every call, question and subscription. */
+import { memoized } from "../base/memoized.ts";
 
 /** For how long a token may be good. */
 export const TOKEN_LIFE_MS = { min: 60_000, max: 3_650 * 86_400_000 };
@@ -18,6 +19,7 @@ export interface Standing {
   onTrouble(act: (why: string) => void): () => void;
 }
 
+/** Everything that permissions are decided by. */
 export interface Caller {
   /** Empty: it has not said who it is. */
   readonly principal: string;
@@ -29,16 +31,32 @@ export interface Caller {
   readonly users?: readonly string[] | undefined;
   /** Known by a password or by a token of others: it gets no certificate of this cluster, which would outlive them. */
   readonly isGuest?: boolean;
+}
+
+/** A caller as the servers and `api` know it, with live links to its credentials and to the audit log. */
+export interface EdgeCaller extends Caller {
   /** Absent: it is who it is for as long as its stream lasts. */
   readonly standing?: Standing | undefined;
   /** Absent: nobody wants to know. */
   readonly audit?: Audit | undefined;
 }
 
+declare const PLAIN: unique symbol;
+
+/** A caller in a machine's input. Any `Caller` may be an `EdgeCaller` at run time, so only `plainCaller` makes one of these. */
+export type PlainCaller = Caller & { readonly [PLAIN]: true };
+
+const withoutLinks = memoized(({ standing: _standing, audit: _audit, ...caller }: EdgeCaller): Caller => caller);
+
+/** Drops the live links. A caller that has any is copied once, however many calls it makes. */
+export function plainCaller(caller: EdgeCaller): PlainCaller {
+  return (caller.standing === undefined && caller.audit === undefined ? caller : withoutLinks(caller)) as PlainCaller;
+}
+
 export const ANONYMOUS: Caller = Object.freeze({ principal: "" });
 export const STRANGER: Caller = Object.freeze({ principal: "", kind: "anybody" });
 /** For what a process does by its own configuration. */
-export const ITSELF: Caller = Object.freeze({ principal: "", kind: "itself" });
+export const ITSELF = plainCaller(Object.freeze({ principal: "", kind: "itself" }));
 
 /** What an authority says of a principal. */
 export type Grant = Caller & { readonly kind: Kind };

@@ -1,5 +1,5 @@
 /** What a door is given to prove who it is, and to find out who calls. */
-import type { Audit, Caller } from "../model/caller.ts";
+import type { Audit, Caller, EdgeCaller } from "../model/caller.ts";
 
 /** In PEM. */
 export interface TlsMaterial {
@@ -54,5 +54,5 @@ export interface DoorSecurity {
   /** For what a caller does from this address. Absent: nothing is kept. */
   readonly audit?: ((caller: Caller, from: string) => Audit) | undefined;
   /** Throws or rejects with `unauthenticated`. */
-  callerOf(presented: Presented): Caller | Promise<Caller>;
+  callerOf(presented: Presented): EdgeCaller | Promise<EdgeCaller>;
 }

@@ -3,7 +3,7 @@
  * folded tables, stepping down throws it away. Inputs are plain data: they can be logged, sent, recorded and replayed.
  */
 import type { Greeting, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
-import type { Caller } from "../../../model/caller.ts";
+import type { PlainCaller } from "../../../model/caller.ts";
 import type { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { BatchMark, CallSpan, LeaderRecord, TaskRecord, TraceBaggage } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Offer_Operation, OfferID, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
@@ -45,7 +45,7 @@ export type Input =
   | {
       readonly kind: "subscribe";
       readonly subscription: SubscriptionId;
-      readonly caller: Caller;
+      readonly caller: PlainCaller;
       readonly call: Call;
       /** Names the newest batch of which the client was told (9.6). */
       readonly told?: BatchMark | undefined;
@@ -54,7 +54,7 @@ export type Input =
   | {
       readonly kind: "call";
       readonly subscription: SubscriptionId;
-      readonly caller: Caller;
+      readonly caller: PlainCaller;
       readonly call: Call;
       readonly token: Token;
       readonly traceparent: string;
@@ -78,7 +78,7 @@ export type Input =
   /** The stream of events of a subscription ended. `ours`: we closed it or were mute (10.5). */
   | { readonly kind: "schedulerClosed"; readonly subscription: SubscriptionId; readonly ours: boolean }
   /** An agent's stream is open (or was, when this leadership began) and greeted. */
-  | { readonly kind: "agentOpened"; readonly session: SessionId; readonly caller: Caller; readonly greeting: Greeting }
+  | { readonly kind: "agentOpened"; readonly session: SessionId; readonly caller: PlainCaller; readonly greeting: Greeting }
   | { readonly kind: "agentReport"; readonly session: SessionId; readonly report: Report }
   | { readonly kind: "agentUpdate"; readonly session: SessionId; readonly update: TaskUpdate }
   | { readonly kind: "agentForgot"; readonly session: SessionId; readonly launchIds: readonly string[] }
@@ -104,18 +104,18 @@ export type Input =
   | {
       readonly kind: "operator";
       readonly token: Token;
-      readonly caller: Caller;
+      readonly caller: PlainCaller;
       readonly request: OperatorRequest;
       readonly traceparent?: string | undefined;
     }
   /** The next page of the snapshot that a subscriber of events begins with; `from`: where the last page ended, or the end if it wants none. */
-  | { readonly kind: "snapshotWanted"; readonly token: Token; readonly caller: Caller; readonly from: SnapshotCursor | "end" | undefined }
+  | { readonly kind: "snapshotWanted"; readonly token: Token; readonly caller: PlainCaller; readonly from: SnapshotCursor | "end" | undefined }
   /** Operators begin to listen to events, or nobody listens any more: then none are made. Ours unless `mesos`. */
   | { readonly kind: "watched"; readonly on: boolean; readonly mesos?: boolean }
   /** An order by Mesos' operator API. */
-  | { readonly kind: "mesosOrder"; readonly token: Token; readonly caller: Caller; readonly call: MesosOrder }
+  | { readonly kind: "mesosOrder"; readonly token: Token; readonly caller: PlainCaller; readonly call: MesosOrder }
   /** A question about the whole cluster, answered by `rows`. For each `rowsTaken` comes one more part. */
-  | { readonly kind: "rowsWanted"; readonly token: Token; readonly caller: Caller; readonly question: Question }
+  | { readonly kind: "rowsWanted"; readonly token: Token; readonly caller: PlainCaller; readonly question: Question }
   | { readonly kind: "rowsTaken"; readonly token: Token; readonly isEnough: boolean }
   /** The clock reached `nextDeadline()`. */
   | { readonly kind: "deadline" }
