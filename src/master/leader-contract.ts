@@ -3,6 +3,7 @@ import type { Clock } from "../async/clock.ts";
 import type { Input } from "../core/master/step/input.ts";
 import type { MachineOptions } from "../core/master/machine.ts";
 import type { Output } from "../core/master/step/output.ts";
+import type { Compatibility } from "../core/master/step/settings.ts";
 import type { Fence, RegistryPort } from "../ports/registry.ts";
 import type { TaskSeal } from "../ports/task-seal.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
@@ -28,7 +29,9 @@ export interface Speaker {
 }
 
 export interface LeaderLoopOptions {
-  readonly machine: Omit<MachineOptions, "tables">;
+  readonly machine: Omit<MachineOptions, "tables" | "compatibility">;
+  /** Read before every step, so it must be cheap, and return the same object until something changes. */
+  readonly compatibility?: () => Compatibility;
   readonly fence: Fence;
   readonly follower: Follower;
   readonly registry: RegistryPort;

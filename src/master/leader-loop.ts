@@ -202,7 +202,8 @@ export class LeaderLoop {
   }
 
   #newMachine(now: number): MasterMachine {
-    return new MasterMachine({ ...this.#options.machine, tables: this.#options.follower.tables, wallMs: this.#options.clock.wall() }, now);
+    const { machine, follower, clock, compatibility } = this.#options;
+    return new MasterMachine({ ...machine, tables: follower.tables, wallMs: clock.wall(), compatibility: compatibility?.() }, now);
   }
 
   #turn(): void {
@@ -229,7 +230,17 @@ export class LeaderLoop {
     this.#pump();
   }
 
+  /** Changes of the candidate queue and of the ACLs bypass the mailbox: they also apply to the calls that already wait there. */
   #step(input: Input, now: number): void {
+    const { state } = this.#machine;
+    const compatibility = this.#options.compatibility?.() ?? state.compatibility;
+    if (compatibility !== state.compatibility) this.#handle({ kind: "compatibility", compatibility }, now);
+    const { acls } = this.#options.machine.settings.policy;
+    if (acls !== state.policy.acls) this.#handle({ kind: "acls", acls }, now);
+    this.#handle(input, now);
+  }
+
+  #handle(input: Input, now: number): void {
     let step: Step;
     try {
       step = tracedStep(this.#options.telemetry, this.#machine, input, now, this.#options.clock.wall());

@@ -10,9 +10,12 @@ import type { MesosOperator } from "../api/mesos-operator.ts";
 import type { OperatorCalls } from "../api/operator-calls.ts";
 import type { SchedulerSessions } from "../api/scheduler-sessions.ts";
 import { epochText } from "../base/epoch.ts";
+import { memoized } from "../base/memoized.ts";
 import type { Random } from "../base/random.ts";
 import { ITSELF } from "../model/caller.ts";
 import type { Output } from "../core/master/step/output.ts";
+import type { Compatibility } from "../core/master/step/settings.ts";
+import { NEWEST_FORMAT } from "../core/registry/formats.ts";
 import type { Fence, Store } from "../ports/registry.ts";
 import type { TaskSeal } from "../ports/task-seal.ts";
 import type { HandoverOrder } from "../telemetry/handover.ts";
@@ -35,7 +38,7 @@ import { isOutreached, REACH_LOOK_MS } from "./reach.ts";
 import { UpdateTraces } from "./task-traces.ts";
 import { startWatchdog } from "./watchdog.ts";
 import { TraceRelay } from "./trace-relay.ts";
-import type { Watchtower } from "./watchtower.ts";
+import type { KnownCandidate, Watchtower } from "./watchtower.ts";
 
 /** What clients of every kind come through; they outlive leaderships. */
 export interface Doors {
@@ -95,9 +98,8 @@ export class Leadership {
     this.#deps = { ...deps, telemetry };
     this.#marks = new BatchMarks(follower.tables);
     this.#updates = telemetry.enabled ? new UpdateTraces(telemetry, follower.tables, () => clock.wall(), epoch) : undefined;
-    // A successor that cannot open them would deliver tasks without their secrets.
-    const seal = (): TaskSeal | undefined =>
-      deps.watchtower.candidates.every(({ record }) => record.seal === deps.seal?.id) ? deps.seal : undefined;
+    const ofQueue = memoized((candidates: readonly KnownCandidate[]) => compatibilityOf(candidates, deps.seal));
+    const compatibility = (): Compatibility => ofQueue(deps.watchtower.candidates);
     this.loop = new LeaderLoop({
       machine: {
         leadership: {
@@ -112,16 +114,17 @@ export class Leadership {
         },
         settings: options.machine,
         random,
-        sizeOf: (change) => sizeOfChange(change, seal()),
+        sizeOf: sizeOfChange,
+        sealedSizeOf: (change) => sizeOfChange(change, deps.seal),
         watched: false,
         reign: random.hex(8),
         proves: (mark) => this.#marks.proves(mark),
-        commonFormat: () => Math.min(...deps.watchtower.candidates.map(({ record }) => Math.max(...record.formats))),
       },
+      compatibility,
       fence,
       follower,
       registry: store,
-      seal,
+      seal: () => (compatibility().canSeal ? deps.seal : undefined),
       speaker: { say: (output, revision) => this.#say(output, revision), restart: () => this.#restartStreams() },
       clock,
       telemetry,
@@ -365,6 +368,14 @@ export class Leadership {
       this.loop.deliver({ kind: "operator", token: numbers.take(), caller: ITSELF, request });
     }
   }
+}
+
+function compatibilityOf(candidates: readonly KnownCandidate[], seal: TaskSeal | undefined): Compatibility {
+  return {
+    format: Math.min(NEWEST_FORMAT, ...candidates.map(({ record }) => Math.max(0, ...record.formats))),
+    // A successor that cannot open them would deliver tasks without their secrets.
+    canSeal: seal !== undefined && candidates.every(({ record }) => record.seal === seal.id),
+  };
 }
 
 function logEnd({ log }: Telemetry, end: LeadershipEnd): void {

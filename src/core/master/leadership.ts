@@ -39,6 +39,15 @@ export function nearlyFull(state: MasterState, _tx: Tx, { reason }: Of<"nearlyFu
   state.nearlyFull = reason;
 }
 
+export function compatibility(state: MasterState, _tx: Tx, input: Of<"compatibility">): void {
+  state.compatibility = input.compatibility;
+}
+
+/** Changes the policy in place, so that long answers that are under way follow the new ACLs, too. */
+export function acls(state: MasterState, _tx: Tx, input: Of<"acls">): void {
+  state.policy.acls = input.acls;
+}
+
 /** 3.5: what was pending has been undone, so the books are made anew and the offers that rested on them are void. */
 export function readOnly(state: MasterState, tx: Tx, { on, reason }: Of<"readOnly">): void {
   state.readOnly = on ? reason || "etcd accepts no writes" : "";

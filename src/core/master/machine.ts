@@ -34,7 +34,7 @@ import * as operator from "./operator/dispatch.ts";
 import * as schedulerCalls from "./scheduler/dispatch.ts";
 import * as updates from "./tasks/updates.ts";
 import type { Input } from "./step/input.ts";
-import type { Leadership, MasterSettings } from "./step/settings.ts";
+import type { Compatibility, Leadership, MasterSettings } from "./step/settings.ts";
 import type { MasterState } from "./state/state.ts";
 import { type Step, Tx } from "./step/tx.ts";
 
@@ -66,9 +66,12 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   mute: leadership.mute,
   readOnly: leadership.readOnly,
   nearlyFull: leadership.nearlyFull,
+  compatibility: leadership.compatibility,
+  acls: leadership.acls,
   leaderRecord: leadership.record,
 };
 
+/** The functions here depend only on their arguments and the tables. Anything else that can change comes in as an input. */
 export interface MachineOptions {
   readonly leadership: Leadership;
   readonly settings: MasterSettings;
@@ -76,6 +79,8 @@ export interface MachineOptions {
   readonly random: Random;
   /** Encoded size of a change in bytes, for batching. */
   readonly sizeOf: (change: Change) => number;
+  /** The same with the secrets of tasks sealed. Absent: this master has no key. */
+  readonly sealedSizeOf?: (change: Change) => number;
   /** Whether operators listen to events from the beginning on. Absent: they do. */
   readonly watched?: boolean;
   /**
@@ -87,8 +92,8 @@ export interface MachineOptions {
   readonly wallMs?: number;
   /** Whether a leader of this cluster made this mark (9.6). Absent: nobody can tell. */
   readonly proves?: (mark: BatchMark) => boolean;
-  /** The newest format of the registry that all masters read now. Absent: the newest there is. */
-  readonly commonFormat?: () => number;
+  /** The initial value. Absent: the newest format, and no sealing. */
+  readonly compatibility?: Compatibility | undefined;
 }
 
 export class MasterMachine {
@@ -96,13 +101,14 @@ export class MasterMachine {
   readonly #sizeOf: (change: Change) => number;
 
   constructor(options: MachineOptions, now: number) {
-    const { leadership: led, settings, tables, random } = options;
-    this.#sizeOf = options.sizeOf;
+    const { leadership: led, settings, tables, random, sizeOf, sealedSizeOf = sizeOf } = options;
+    this.#sizeOf = (change) => (this.#state.compatibility.canSeal ? sealedSizeOf(change) : sizeOf(change));
     const idNonce = random.hex(4);
     this.#state = {
       leadership: led,
       epoch: { generation: led.generation, revision: led.revision },
       settings,
+      policy: { ...settings.policy },
       tables,
       allocator: new Allocator({ filterGpuResources: settings.filterGpuResources, region: settings.domain?.faultDomain?.region?.name }),
       deadlines: new Deadlines(),
@@ -111,7 +117,7 @@ export class MasterMachine {
       tallies: { allocations: 0, ended: new Map(), agents: new Map(), messages: new Map() },
       answers: new Map(),
       proves: options.proves ?? (() => false),
-      commonFormat: options.commonFormat ?? (() => NEWEST_FORMAT),
+      compatibility: options.compatibility ?? { format: NEWEST_FORMAT, canSeal: false },
       idNonce,
       reign: options.reign ?? random.hex(8),
       counters: { framework: 0, agent: 0, offer: 0, leader: 0, message: 0 },

@@ -438,12 +438,11 @@ test("operators and frameworks see executors, and no list of tasks has them", (t
 
 test("13.1 executors wait until all masters know them, and from the first one on no older master may lead", (t) => {
   const { s, agent, framework } = started();
-  let common = 1;
-  (s.state as { commonFormat: () => number }).commonFormat = () => common;
+  s.step({ kind: "compatibility", compatibility: { format: 1, canSeal: false } });
   framework.accept([executorTask("a", agent.id)], undefined, 0);
   t.regex(framework.update().message!, /upgrade all masters/);
   t.is(s.tables.meta!.format, 1);
-  common = 2;
+  s.step({ kind: "compatibility", compatibility: { format: 2, canSeal: false } });
   s.advance(1_000);
   framework.accept([executorTask("b", agent.id)], undefined, 0);
   t.is(s.tables.meta!.format, 2);

@@ -222,7 +222,7 @@ function ownerOf({ tables }: MasterState, { caller }: AgentStream, agentId: stri
 
 /** Why who opened this stream may not be this agent. */
 function whyNot(state: MasterState, stream: AgentStream, agentId: string): string | undefined {
-  return denial(state.settings.policy, stream.caller, "registerAgent", { owner: ownerOf(state, stream, agentId) });
+  return denial(state.policy, stream.caller, "registerAgent", { owner: ownerOf(state, stream, agentId) });
 }
 
 /** Contestants whose rival is gone are judged anew. */

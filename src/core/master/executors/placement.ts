@@ -32,7 +32,7 @@ export function place(
   if ((confirmedStream(state, agentId)?.greeting.protocol ?? 0) < RUNS_EXECUTORS) {
     return refused("The agent is of an older version, which runs no executors: upgrade it, or use another");
   }
-  if (state.commonFormat() < EXECUTORS_FORMAT) {
+  if (state.compatibility.format < EXECUTORS_FORMAT) {
     return refused("A master of an older version is in the cluster, which cannot keep executors: upgrade all masters first");
   }
   const known = tables.executorOn(agentId, frameworkId, id);

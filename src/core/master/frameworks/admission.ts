@@ -42,7 +42,7 @@ export function admit(state: MasterState, tx: Tx, input: Extract<Input, { kind: 
   if (known !== undefined && known.principal !== owner && (known.principal !== "" || caller.kind === undefined)) {
     return refused("Changing framework's principal is not allowed");
   }
-  const { policy } = state.settings;
+  const { policy } = state;
   const taken = known === undefined || known.principal === owner ? [] : rolesOf(known.info);
   const about = { owner, user: info.user, roles: [...new Set([...rolesOf(info), ...taken])] };
   const denied = denial(policy, asFramework(caller, owner), "registerFramework", about) ?? (info.user ? rootDenial(policy, info.user) : undefined);

@@ -25,7 +25,7 @@ export function updateFramework(state: MasterState, tx: Tx, subscription: Subscr
   if (immutable !== undefined) return refused(`FrameworkInfo update is not valid: ${immutable}`);
   const suppressed = suppressedRolesError(info, call.suppressedRoles);
   if (suppressed !== undefined) return refused(`'UpdateFramework' call is not valid: ${suppressed}`);
-  const denied = denial(state.settings.policy, subscription.caller, "registerFramework", {
+  const denied = denial(state.policy, subscription.caller, "registerFramework", {
     owner: before.principal,
     user: info.user,
     roles: rolesOf(info),

@@ -15,7 +15,7 @@ const BYTES = 128 * 1024;
 const LOOKS = 1_000;
 
 export function begin(state: MasterState, tx: Tx, { token, caller, question }: Extract<Input, { kind: "rowsWanted" }>): void {
-  const sight = sightOf(state.tables, state.settings.policy, caller);
+  const sight = sightOf(state.tables, state.policy, caller);
   state.answers.set(token, visible(answerTo(state.tables, state, question, sight), sight));
   sayNext(state, tx, token, FIRST_ROWS);
 }

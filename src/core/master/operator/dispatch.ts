@@ -24,7 +24,7 @@ export function call(state: MasterState, tx: Tx, input: Extract<Input, { kind: "
   const outcome: OperatorAnswer | Refusal | undefined =
     asked === undefined
       ? { refused: "invalid", message: "the request is empty" }
-      : answerTo(state, tx, asked, { policy: state.settings.policy, caller }, input.traceparent);
+      : answerTo(state, tx, asked, { policy: state.policy, caller }, input.traceparent);
   if (outcome === undefined) {
     tx.say({ kind: "handOver", token });
   } else if ("refused" in outcome) {
@@ -39,9 +39,7 @@ export function call(state: MasterState, tx: Tx, input: Extract<Input, { kind: "
 /** In the order of the news: what was said of a row before is older, and what is said later newer. */
 export function snapshotPage(state: MasterState, tx: Tx, { token, from, caller }: Extract<Input, { kind: "snapshotWanted" }>): void {
   const page =
-    from === "end"
-      ? { events: [], next: undefined }
-      : snapshotEvents(state.tables, state, from, SNAPSHOT_PAGE, { policy: state.settings.policy, caller });
+    from === "end" ? { events: [], next: undefined } : snapshotEvents(state.tables, state, from, SNAPSHOT_PAGE, { policy: state.policy, caller });
   tx.say({ kind: "snapshot", token, ...page });
 }
 

@@ -14,7 +14,7 @@ import { isWeight, setWeights, weightedRoleError } from "./weights.ts";
 const DONE: Answer = { code: 200, message: "" };
 
 export function call(state: MasterState, tx: Tx, { token, caller, call: asked }: Extract<Input, { kind: "mesosOrder" }>): void {
-  const denied = mesosOrderDenial(state.tables, asked, { policy: state.settings.policy, caller });
+  const denied = mesosOrderDenial(state.tables, asked, { policy: state.policy, caller });
   const { code, message } =
     denied !== undefined
       ? { code: 403, message: denied }

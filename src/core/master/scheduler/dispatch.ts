@@ -80,7 +80,7 @@ function callerOf(state: MasterState, { call: asked, caller, subscription: named
     const message = `Authenticated principal '${principal}' does not match the framework's principal`;
     return { code: 400, message };
   }
-  const denied = denial(state.settings.policy, caller, "useTasks", { owner: record.principal });
+  const denied = denial(state.policy, caller, "useTasks", { owner: record.principal });
   if (denied !== undefined) return { code: 403, message: denied };
   const subscription = state.subscriptions.byFramework.get(frameworkId);
   if (subscription === undefined) return { code: 403, message: "Framework is not subscribed" };

@@ -10,6 +10,8 @@ import type { Resources } from "../../../model/resources.ts";
 import type { BatchMark } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { MasterInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Allocator } from "../../allocator/allocator.ts";
+import type { Acls } from "../../authorization/acls.ts";
+import type { Policy } from "../../authorization/policy.ts";
 import type { Deadlines } from "../../deadlines.ts";
 import type { Tables } from "../../registry/tables.ts";
 import type { AgentStream, AgentStreams } from "./agent-streams.ts";
@@ -22,7 +24,7 @@ import type { Newcomers } from "./newcomers.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 import type { Tallies } from "./tallies.ts";
 import type { UnaccountedTasks } from "./unaccounted-tasks.ts";
-import type { Leadership, MasterSettings } from "../step/settings.ts";
+import type { Compatibility, Leadership, MasterSettings } from "../step/settings.ts";
 
 export { type AgentPhase, type AgentStream, wasLed } from "./agent-streams.ts";
 export type { Subscription } from "./subscriptions.ts";
@@ -89,7 +91,9 @@ export interface Milestones {
 export interface MasterState {
   readonly leadership: Leadership;
   readonly epoch: Epoch;
-  readonly settings: MasterSettings;
+  readonly settings: Omit<MasterSettings, "policy">;
+  /** The machine's own copy: only an input changes its ACLs. */
+  readonly policy: Omit<Policy, "acls"> & { acls?: Acls | undefined };
   readonly tables: Tables;
   readonly allocator: Allocator;
   readonly deadlines: Deadlines<DeadlineKey>;
@@ -101,8 +105,7 @@ export interface MasterState {
   readonly answers: Map<Token, MesosAnswer>;
   /** Whether a leader of this cluster made this mark (9.6). */
   readonly proves: (mark: BatchMark) => boolean;
-  /** The newest format of the registry that all masters read now (13.1). */
-  readonly commonFormat: () => number;
+  compatibility: Compatibility;
   /** Random part of ids made by this leadership (1.4). */
   readonly idNonce: string;
   /** Names this leadership in marks (9.6). */

@@ -9,9 +9,11 @@ import type { BatchMark, CallSpan, LeaderRecord, TaskRecord, TraceBaggage } from
 import type { Offer_Operation, OfferID, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Call as MesosOrder } from "../../../wire/gen/mesos/v1/master/master.ts";
+import type { Acls } from "../../authorization/acls.ts";
 import type { Question } from "../../views/mesos/questions.ts";
 import type { SnapshotCursor } from "../../views/queries.ts";
 import type { Output } from "./output.ts";
+import type { Compatibility } from "./settings.ts";
 
 /** Numbers an agent's stream to this process; never used twice. */
 export type SessionId = number;
@@ -125,5 +127,9 @@ export type Input =
   | { readonly kind: "readOnly"; readonly on: boolean; readonly reason: string }
   /** The registry's store is filling up: no launches until there is room, so that what runs can still be booked (13.3). */
   | { readonly kind: "nearlyFull"; readonly reason: string }
+  /** The candidate queue changed (13.1). */
+  | { readonly kind: "compatibility"; readonly compatibility: Compatibility }
+  /** The ACL file changed. */
+  | { readonly kind: "acls"; readonly acls: Acls | undefined }
   /** The leadership's own record with the phases known so far (5.2). */
   | { readonly kind: "leaderRecord"; readonly record: LeaderRecord };

@@ -50,6 +50,14 @@ export const defaultMasterSettings: MasterSettings = Object.freeze({
   policy: Object.freeze({}),
 });
 
+/** What every master in the candidate queue can read. A leader writes nothing that a successor would misread. */
+export interface Compatibility {
+  /** The newest registry format (13.1). */
+  readonly format: number;
+  /** Whether they all have this master's key for sealing the secrets of tasks. */
+  readonly canSeal: boolean;
+}
+
 /** Which leadership a machine serves. */
 export interface Leadership {
   readonly generation: number;

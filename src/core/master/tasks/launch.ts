@@ -75,7 +75,7 @@ export function launch(
 }
 
 /** Why the framework may not run this as whom it names, if so. */
-export function runDenial({ tables, settings: { policy } }: MasterState, { caller, frameworkId }: Subscription, { command, executor }: TaskInfo): string | undefined {
+export function runDenial({ tables, policy }: MasterState, { caller, frameworkId }: Subscription, { command, executor }: TaskInfo): string | undefined {
   const { info, principal: owner } = tables.frameworks.get(frameworkId)!;
   for (const named of [command, executor?.command].filter((each) => each !== undefined)) {
     const user = named.user || (info?.user ?? "");
