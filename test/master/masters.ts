@@ -1,6 +1,6 @@
 /** Several masters in one process, over the in-memory store and network, on a clock that the test moves. */
 import { SchedulerStream } from "../../src/grpc/scheduler-stream.ts";
-import { ANONYMOUS } from "../../src/model/caller.ts";
+import { ANONYMOUS, type EdgeCaller } from "../../src/model/caller.ts";
 import { setImmediate as turn } from "node:timers/promises";
 import { ManualClock } from "../../src/async/manual-clock.ts";
 import { seededRandom } from "../../src/base/random.ts";
@@ -170,9 +170,9 @@ export class SchedulerClient {
   #number = 0;
   readonly frameworkId: string;
 
-  constructor(node: Node, frameworkId: string) {
+  constructor(node: Node, frameworkId: string, caller: EdgeCaller = ANONYMOUS) {
     this.frameworkId = frameworkId;
-    this.#stream = new SchedulerStream(node.master.schedulers, { send: (item) => void this.items.push(item), close: () => (this.closed = true) }, ANONYMOUS);
+    this.#stream = new SchedulerStream(node.master.schedulers, { send: (item) => void this.items.push(item), close: () => (this.closed = true) }, caller);
     const id = { value: frameworkId };
     this.call({
       type: Call_Type.SUBSCRIBE,
@@ -212,7 +212,7 @@ export class AgentClient {
   closed = false;
   readonly #stream;
 
-  constructor(node: Node) {
+  constructor(node: Node, caller: EdgeCaller = ANONYMOUS) {
     this.#stream = node.master.agents.open({
       send: (message, { session, mark }) => {
         this.messages.push(message);
@@ -220,7 +220,7 @@ export class AgentClient {
         this.mark = mark;
       },
       close: () => (this.closed = true),
-    }, ANONYMOUS);
+    }, caller);
   }
 
   say(message: AgentMessage): void {
@@ -237,10 +237,10 @@ export class AgentClient {
 }
 
 /** An agent with an empty work directory that this master has taken in. `name` tells it from others. */
-export async function confirmedAgent(masters: Masters, name = "a", amounts = "cpus:2000;mem:100000", master = "m1"): Promise<AgentClient> {
-  const agent = new AgentClient(masters.node(master));
+export async function confirmedAgent(masters: Masters, name = "a", amounts = "cpus:2000;mem:100000", master = "m1", { caller = ANONYMOUS, protocol = 1 } = {}): Promise<AgentClient> {
+  const agent = new AgentClient(masters.node(master), caller);
   const incarnation = { starts: 1, nonce: `n-${name}` };
-  const greeting = { protocol: 1, agentId: "", incarnation, clusterId: "", storedEpoch: undefined, address: `${name}:1` };
+  const greeting = { protocol, agentId: "", incarnation, clusterId: "", storedEpoch: undefined, address: `${name}:1` };
   agent.say({ session: 0, body: { $case: "greeting", value: greeting } });
   await masters.run(50);
   const resources = Resources.parse(amounts);

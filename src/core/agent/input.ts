@@ -1,4 +1,5 @@
 /** Everything that can happen to an agent. One machine lives as long as the agent's process. */
+import type { AssertAssignable, WithoutFunctions } from "../../base/plain-data.ts";
 import type { Storage } from "../../ports/checkpoint.ts";
 import type { Finding } from "../../ports/checks.ts";
 import type { RunState } from "../../ports/containers.ts";
@@ -41,3 +42,6 @@ export type Input =
   | { readonly kind: "storage"; readonly storage: Storage }
   /** The clock reached `nextDeadline()`. */
   | { readonly kind: "deadline" };
+
+/** Does not compile if an input contains a function. */
+export type InputsArePlainData = AssertAssignable<Input, WithoutFunctions<Input>>;

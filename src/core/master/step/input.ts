@@ -2,6 +2,7 @@
  * Everything that can happen to a leading master. One machine lives for one leadership: promotion makes it over the
  * folded tables, stepping down throws it away. Inputs are plain data: they can be logged, sent, recorded and replayed.
  */
+import type { AssertAssignable, WithoutFunctions } from "../../../base/plain-data.ts";
 import type { Greeting, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { PlainCaller } from "../../../model/caller.ts";
 import type { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
@@ -133,3 +134,6 @@ export type Input =
   | { readonly kind: "acls"; readonly acls: Acls | undefined }
   /** The leadership's own record with the phases known so far (5.2). */
   | { readonly kind: "leaderRecord"; readonly record: LeaderRecord };
+
+/** Does not compile if an input contains a function. */
+export type InputsArePlainData = AssertAssignable<Input, WithoutFunctions<Input>>;
