@@ -122,7 +122,7 @@ function checkStreams(state: MasterState, report: Report): void {
   const contests = [...agents.open.values()].filter(({ contest }) => contest !== undefined);
   for (const { session, agentId } of contests) report("8.6 a contest for an id ends some time", deadlines.has(`probe/${session}`), agentId);
   report("5.3 no more agents than allowed are led at once", pacing.led.size <= limits.unconfirmedAgents + contests.length, "");
-  for (const launchId of endingsTold.keys()) {
+  for (const launchId of endingsTold.waiting.keys()) {
     const record = tables.tasks.get(launchId);
     report("4.5 only what a master ended waits for its framework", record === undefined || isEndedByMaster(tables, record), launchId);
   }

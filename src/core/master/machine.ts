@@ -21,7 +21,10 @@ import * as leadership from "./leadership.ts";
 import * as lineage from "./state/lineage.ts";
 import * as liveness from "./agents/liveness.ts";
 import { AgentStreams } from "./state/agent-streams.ts";
+import { EndingsTold } from "./state/endings-told.ts";
 import { ListeningTime } from "./state/listening-time.ts";
+import { Milestones } from "./state/milestones.ts";
+import { Pings } from "./state/pings.ts";
 import { Subscriptions } from "./state/subscriptions.ts";
 import { countChanges, countMessage } from "./state/tallies.ts";
 import { UnaccountedTasks } from "./state/unaccounted-tasks.ts";
@@ -132,15 +135,15 @@ export class MasterMachine {
       agents: new AgentStreams(),
       listening: new ListeningTime(now),
       pacing: { withOrders: new FairQueue(), others: new FairQueue(), led: new Set() },
-      pings: { last: 0, turn: -1, left: undefined },
+      pings: new Pings(),
       losses: [],
       unaccounted: new UnaccountedTasks(),
-      endingsTold: new Map(),
+      endingsTold: new EndingsTold(),
       toResend: new Map(),
       forgottenMeanwhile: new Map(),
       refusedMeanwhile: new Map(),
       pruning: { found: [], look: undefined },
-      milestones: { firstLaunches: new Set(), allConfirmedSaid: false },
+      milestones: new Milestones(),
       newcomers: new Map(),
       idleBytes: new Map(),
       mute: false,

@@ -17,7 +17,7 @@ test("4.5 an end told on a stream that breaks soon after is told again on the ne
   t.true(cluster.task("t1")!.settled);
   cluster.advance(2_000);
   t.is(cluster.task("t1"), undefined);
-  t.is(cluster.machine.state.endingsTold.size, 0);
+  t.is(cluster.machine.state.endingsTold.waiting.size, 0);
 });
 
 test("4.5 the same when a newer subscription takes the place of a stream that nobody saw break", (t) => {

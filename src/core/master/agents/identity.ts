@@ -50,7 +50,7 @@ export function answered(state: MasterState, tx: Tx, stream: AgentStream, sequen
     if (contestant.contest?.report === undefined) {
       // Not led yet, so there is nothing to refuse: it may be of use when the other one ends.
       state.deadlines.clear(`probe/${contestant.session}`);
-      contestant.contest = undefined;
+      state.agents.keepAsSpare(contestant);
       if (stream.phase === "led" || stream.phase === "listing") tell(tx, stream, { $case: "listWanted", value: { withInfos: false } });
       continue;
     }
@@ -108,11 +108,9 @@ function sessionsOf(state: MasterState, stream: AgentStream, incarnation: Incarn
 export function probe(state: MasterState, tx: Tx, stream: AgentStream, rival: AgentStream, report?: Report): void {
   // Only in a session of ours does an agent answer.
   if (!wasLed(rival)) pacing.lead(state, tx, rival);
-  state.pings.last += 1;
-  const sequence = state.pings.last;
+  const sequence = state.pings.nextSequence();
   tell(tx, rival, { $case: "ping", value: { sequence } });
-  stream.phase = report === undefined ? "spare" : "contested";
-  stream.contest = { report, asked: rival.session, probe: sequence, since: state.listening.at(tx.now) };
+  state.agents.contest(stream, { report, asked: rival.session, probe: sequence, since: state.listening.at(tx.now) });
   state.deadlines.set(`probe/${stream.session}`, tx.now + PROBE_PATIENCE_MS);
 }
 

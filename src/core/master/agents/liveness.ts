@@ -7,6 +7,7 @@ import * as frameworks from "../outbound/to-framework.ts";
 import * as identity from "./identity.ts";
 import type { Input } from "../step/input.ts";
 import { afterwards, inSteps } from "../state/in-steps.ts";
+import { PING_TURNS } from "../state/pings.ts";
 import * as mesosEvents from "../outbound/mesos-events.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
@@ -18,8 +19,6 @@ import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 
 const MINUTE_MS = 60_000;
-/** Agents are pinged in so many turns within an interval, so that their answers do not come all at once. */
-const PING_TURNS = 15;
 /** What a ping costs, in items of a step: it is sent at once. */
 const PING_COST = 2;
 /** Up to this many agents may be away without the brake asking which share of all they are. */
@@ -44,11 +43,7 @@ export function pingDue(state: MasterState, tx: Tx): void {
   state.deadlines.set("ping", tx.now + state.settings.agentPingIntervalMs / PING_TURNS);
   if (state.mute) return;
   const { pings, listening } = state;
-  pings.turn = (pings.turn + 1) % PING_TURNS;
-  pings.last += 1;
-  const sequence = pings.last;
-  if (pings.turn === 0) pings.left = state.agents.open.values();
-  const share = Math.ceil(state.agents.open.size / PING_TURNS);
+  const sequence = pings.nextSequence();
   const deaf = new Map<string, AgentStream["deaf"]>();
   const ping = (next: Tx, stream: AgentStream): void => {
     if (!wasLed(stream)) return;
@@ -57,7 +52,7 @@ export function pingDue(state: MasterState, tx: Tx): void {
     stream.heardAt = listening.at(next.now);
     deaf.set(stream.deaf.cause, stream.deaf);
   };
-  inSteps(state, tx, pings.left?.take(share) ?? [], ping, PING_COST);
+  inSteps(state, tx, pings.nextTurn(state.agents.open), ping, PING_COST);
   // Again, as it still holds: one for all of a kind.
   afterwards(state, tx, (last) => {
     for (const problem of deaf.values()) last.say({ kind: "alarm", ...problem! });
@@ -151,7 +146,5 @@ export function tellLoss(state: MasterState, tx: Tx, agentId: string, message: s
 /** Says, once, that no member is left unconfirmed. */
 export function noteConfirmed(state: MasterState, tx: Tx): void {
   const { milestones, agents, tables } = state;
-  if (milestones.allConfirmedSaid || agents.confirmed.size < tables.agentsIn) return;
-  milestones.allConfirmedSaid = true;
-  tx.say({ kind: "milestone", name: "agentsConfirmed" });
+  if (milestones.reachAllConfirmed(agents.confirmed.size, tables.agentsIn)) tx.say({ kind: "milestone", name: "agentsConfirmed" });
 }

@@ -25,7 +25,7 @@ export function lead(state: MasterState, tx: Tx, stream: AgentStream): void {
   pacing.withOrders.delete(stream.caller.principal, stream.session);
   pacing.others.delete(stream.caller.principal, stream.session);
   pacing.led.add(stream.session);
-  stream.phase = "led";
+  state.agents.lead(stream);
   deadlines.set(`report/${stream.session}`, tx.now + REPORT_PATIENCE_MS);
   tell(tx, stream, { $case: "lead", value: { pingTimeoutMs: settings.agentPingTimeoutMs } });
 }

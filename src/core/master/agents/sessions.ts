@@ -192,7 +192,7 @@ function consider(state: MasterState, tx: Tx, stream: AgentStream, report: Repor
   // Asked once: what it still does not describe cannot be adopted, and is left alone.
   const isAnswer = stream.phase === "listing" && report.listed;
   if (need !== "nothing" && !isAnswer) {
-    stream.phase = "listing";
+    state.agents.awaitList(stream);
     return tell(tx, stream, { $case: "listWanted", value: { withInfos: need === "infos" } });
   }
   const impossible = report.listed ? whyImpossible(state, agentId, before, report) : undefined;
@@ -232,10 +232,8 @@ function resumeContests(state: MasterState, tx: Tx, agentId: string): void {
 
 /** Judged anew: there may be one more to be asked. */
 function resume(state: MasterState, tx: Tx, stream: AgentStream): void {
-  const report = stream.contest?.report;
   state.deadlines.clear(`probe/${stream.session}`);
-  stream.contest = undefined;
-  stream.phase = report === undefined ? "greeted" : "led";
+  const report = state.agents.resume(stream);
   if (report === undefined) welcome(state, tx, stream);
   else consider(state, tx, stream, report);
 }

@@ -95,7 +95,7 @@ export function remove(state: MasterState, tx: Tx, frameworkId: string): void {
   const unregisteredMs = Math.floor(wallClock(state, tx.now));
   tx.put({ table: "frameworks", id: frameworkId, record: { ...record, standing, lostByMaster: false, unregisteredMs } });
   state.deadlines.clear(`framework/${frameworkId}`);
-  state.subscriptions.unwritten.delete(frameworkId);
+  state.subscriptions.forgetWrite(frameworkId);
   const subscription = state.subscriptions.byFramework.get(frameworkId);
   if (subscription !== undefined) {
     offers.dropAll(state, tx, subscription);
@@ -128,7 +128,7 @@ export function writeMeanwhile(state: MasterState, tx: Tx, id: string): void {
   const record = state.subscriptions.unwritten.get(id);
   if (record === undefined || state.readOnly !== "") return;
   tx.put({ table: "frameworks", id, record });
-  state.subscriptions.unwritten.delete(id);
+  state.subscriptions.forgetWrite(id);
   notices.framework(state, tx, id);
 }
 

@@ -42,9 +42,9 @@ export function subscribe(state: MasterState, tx: Tx, input: Extract<Input, { ki
   const known = state.tables.frameworks.get(frameworkId);
   const isNews = record !== known;
   // What it says of itself holds at once; a full store takes it later (3.5).
-  state.subscriptions.unwritten.delete(frameworkId);
+  state.subscriptions.forgetWrite(frameworkId);
   if (isNews && state.readOnly === "") tx.put({ table: "frameworks", id: frameworkId, record });
-  else if (isNews) state.subscriptions.unwritten.set(frameworkId, record);
+  else if (isNews) state.subscriptions.deferWrite(frameworkId, record);
   state.deadlines.clear(`framework/${frameworkId}`);
   const capabilities = capabilitiesOf(record.info);
   const subscription: Subscription = {

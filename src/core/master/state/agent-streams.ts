@@ -27,7 +27,7 @@ export interface AgentStream {
   readonly caller: Caller;
   /** The id it claims; empty until the agent has one. */
   agentId: string;
-  phase: AgentPhase;
+  readonly phase: AgentPhase;
   /** When anything was last heard on it, in listening time. */
   heardAt: number;
   /** When its agent was taken in, monotonic milliseconds; 0 before. */
@@ -44,12 +44,19 @@ export interface AgentStream {
   /** Its tasks may be adopted: the registry is new to this agent, or of a younger generation (9.3). */
   adopting: boolean;
   /** While another stream is asked whether it lives. */
-  contest: Contest | undefined;
+  readonly contest: Contest | undefined;
 }
 
 /** It was told to lead, so that it hears what else is said. */
 export function wasLed({ phase }: AgentStream): boolean {
   return phase !== "greeted" && phase !== "spare";
+}
+
+/** Only this file changes the phase of a stream, and its contest. */
+function move(stream: AgentStream, phase: AgentPhase, contest: Contest | undefined): void {
+  const own: { phase: AgentPhase; contest: Contest | undefined } = stream;
+  own.phase = phase;
+  own.contest = contest;
 }
 
 export class AgentStreams {
@@ -99,8 +106,34 @@ export class AgentStreams {
     else streams.add(stream);
   }
 
+  /** It was told to lead; its report is awaited. */
+  lead(stream: AgentStream): void {
+    move(stream, "led", stream.contest);
+  }
+
+  awaitList(stream: AgentStream): void {
+    move(stream, "listing", stream.contest);
+  }
+
+  /** It waits while another stream with its id is asked whether it is alive (8.6). */
+  contest(stream: AgentStream, contest: Contest): void {
+    move(stream, contest.report === undefined ? "spare" : "contested", contest);
+  }
+
+  /** The other stream answered before this one had reported: it stays open, in case the other one ends. */
+  keepAsSpare(stream: AgentStream): void {
+    move(stream, stream.phase, undefined);
+  }
+
+  /** Its rival is gone, so it goes back to the phase before the contest. Returns the report that was waiting, if any. */
+  resume(stream: AgentStream): Report | undefined {
+    const report = stream.contest?.report;
+    move(stream, report === undefined ? "greeted" : "led", undefined);
+    return report;
+  }
+
   settle(stream: AgentStream): void {
-    stream.phase = "settling";
+    move(stream, "settling", stream.contest);
     this.#settling.add(stream.agentId);
   }
 
@@ -111,7 +144,7 @@ export class AgentStreams {
   }
 
   confirm(stream: AgentStream, now: number): void {
-    stream.phase = "confirmed";
+    move(stream, "confirmed", stream.contest);
     stream.confirmedAt = now;
     stream.adopting = false;
     this.#confirmed.set(stream.agentId, stream);
@@ -120,15 +153,14 @@ export class AgentStreams {
 
   /** It stays open. True if it was the confirmed one of its agent. */
   refuse(stream: AgentStream): boolean {
-    stream.phase = "refused";
-    stream.contest = undefined;
+    move(stream, "refused", undefined);
     return this.#withdraw(stream);
   }
 
   /** It is closed. `isMember`: the registry knows its agent; anybody may greet by any name, and of others nothing is kept. */
   remove(stream: AgentStream, isMember: boolean): boolean {
     const { agentId, session, heardAt } = stream;
-    stream.contest = undefined;
+    move(stream, stream.phase, undefined);
     this.#open.delete(session);
     if (agentId === "") return false;
     const streams = this.#claims.get(agentId);

@@ -16,11 +16,14 @@ import type { Deadlines } from "../../deadlines.ts";
 import type { Tables } from "../../registry/tables.ts";
 import type { AgentStream, AgentStreams } from "./agent-streams.ts";
 import type { DeadlineKey } from "./deadline-keys.ts";
+import type { EndingsTold } from "./endings-told.ts";
 import type { Unfinished } from "./in-steps.ts";
 import type { Answer as MesosAnswer } from "../../views/mesos/questions.ts";
 import type { SessionId, SubscriptionId, Token } from "../step/input.ts";
 import type { ListeningTime } from "./listening-time.ts";
+import type { Milestones } from "./milestones.ts";
 import type { Newcomers } from "./newcomers.ts";
+import type { Pings } from "./pings.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 import type { Tallies } from "./tallies.ts";
 import type { UnaccountedTasks } from "./unaccounted-tasks.ts";
@@ -57,15 +60,6 @@ export interface Pacing {
   readonly led: Set<SessionId>;
 }
 
-export interface Pings {
-  /** Number of the last ping or probe. */
-  last: number;
-  /** Which turn of a round was the last; a round begins with 0. */
-  turn: number;
-  /** The open streams still to be pinged in this round. */
-  left: MapIterator<AgentStream> | undefined;
-}
-
 /** What was found to be over and still has to leave the registry (4.2). */
 export interface Pruning {
   /** Last first. */
@@ -80,12 +74,6 @@ export interface Prunable {
   readonly id: string;
   /** Its own row goes, too, once those that hang on it are gone. */
   readonly wholly: boolean;
-}
-
-export interface Milestones {
-  /** New launches without word yet, until the first one runs; then undefined. */
-  firstLaunches: Set<string> | undefined;
-  allConfirmedSaid: boolean;
 }
 
 export interface MasterState {
@@ -135,8 +123,7 @@ export interface MasterState {
   /** Listening times at which agents were declared unreachable in the last minute, oldest first (5.5). */
   losses: readonly number[];
   readonly unaccounted: UnaccountedTasks;
-  /** Rows that a master ended, by launch id: in which subscription that was told (4.5), and at what listening time; oldest first. */
-  readonly endingsTold: Map<string, { readonly subscription: SubscriptionId; readonly at: number }>;
+  readonly endingsTold: EndingsTold;
   /** Agents still to be asked for updates again, by framework. */
   readonly toResend: Map<string, string[]>;
   /** Launches that were forgotten while the registry took no writes, and the stream that said so. */

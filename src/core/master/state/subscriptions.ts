@@ -20,8 +20,7 @@ export interface Subscription {
 }
 
 export class Subscriptions {
-  /** Rows of frameworks that came while the registry took no writes, as they are to be (3.5); also of those that left since. */
-  readonly unwritten = new Map<string, FrameworkRecord>();
+  readonly #unwritten = new Map<string, FrameworkRecord>();
   readonly #byId = new Map<SubscriptionId, Subscription>();
   readonly #byFramework = new Map<string, Subscription>();
 
@@ -31,6 +30,21 @@ export class Subscriptions {
 
   get byFramework(): ReadonlyMap<string, Subscription> {
     return this.#byFramework;
+  }
+
+  /** Rows of frameworks that came while the registry took no writes, as they are to be (3.5); also of those that left since. */
+  get unwritten(): ReadonlyMap<string, FrameworkRecord> {
+    return this.#unwritten;
+  }
+
+  /** Keeps a framework's row until the registry takes writes again. */
+  deferWrite(frameworkId: string, record: FrameworkRecord): void {
+    this.#unwritten.set(frameworkId, record);
+  }
+
+  /** The deferred row was written, or a newer one replaces it. */
+  forgetWrite(frameworkId: string): void {
+    this.#unwritten.delete(frameworkId);
   }
 
   /** Also in place of one with the same ids. */

@@ -18,15 +18,12 @@ import type { Tx } from "../step/tx.ts";
 
 /** Version of the session's messages from which on agents remember the FrameworkInfo of launches (8.14). */
 const REMEMBERS_FRAMEWORKS = 2;
-/** Launches watched for the milestone of the first one at most; later ones cannot be the first. */
-const FIRST_LAUNCHES = 1_000;
 /** What giving an order costs, in items of a step: its row is measured. */
 const ORDER_COST = 5;
 
 /** A new launch: delivered now if its agent is confirmed, else when it is (6.2). */
 export function launch(state: MasterState, tx: Tx, record: TaskRecord): void {
-  const { firstLaunches } = state.milestones;
-  if (firstLaunches !== undefined && firstLaunches.size < FIRST_LAUNCHES) firstLaunches.add(record.launchId);
+  state.milestones.launched(record.launchId);
   const stream = confirmedStream(state, record.agentId);
   if (stream !== undefined) order(state, tx, stream, record);
 }

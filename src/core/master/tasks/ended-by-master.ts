@@ -78,14 +78,9 @@ export function end(state: MasterState, tx: Tx, before: TaskRecord, ending: Endi
  */
 export function told(state: MasterState, tx: Tx, record: TaskRecord): void {
   if (!isEndedByMaster(state.tables, record)) return;
-  const { endingsTold: waiting } = state;
   const subscription = state.subscriptions.byFramework.get(record.frameworkId)?.id;
   if (subscription === undefined) return;
-  // Of several times on one stream the first counts, or who asks often would keep the rows for ever.
-  if (waiting.get(record.launchId)?.subscription !== subscription) {
-    waiting.delete(record.launchId);
-    waiting.set(record.launchId, { subscription, at: state.listening.at(tx.now) });
-  }
+  state.endingsTold.note(record.launchId, subscription, state.listening.at(tx.now));
   state.deadlines.setEarlier("told", tx.now + RECEIVED_AFTER_MS);
 }
 
@@ -98,11 +93,11 @@ export function isEndedByMaster({ agents }: Tables, { settled, agentId }: TaskRe
 export function retireTold(state: MasterState, tx: Tx): void {
   if (state.readOnly !== "") return state.deadlines.setEarlier("told", tx.now + RECEIVED_AFTER_MS);
   let count = 0;
-  for (const [launchId, { subscription, at }] of state.endingsTold) {
+  for (const [launchId, { subscription, at }] of state.endingsTold.waiting) {
     const left = at + RECEIVED_AFTER_MS - state.listening.at(tx.now);
     if (left > 0 || count === RETIRE_AT_ONCE) return state.deadlines.setEarlier("told", tx.now + Math.max(left, PAUSE_MS));
     count += 1;
-    state.endingsTold.delete(launchId);
+    state.endingsTold.forget(launchId);
     // With its stream what was told on it last may be lost, and is told on the next one.
     const record = state.subscriptions.byId.has(subscription) ? state.tables.tasks.get(launchId) : undefined;
     if (record !== undefined) history.retireShown(state, tx, record, true);

@@ -17,7 +17,7 @@ export function retireShown(state: MasterState, tx: Tx, record: TaskRecord, sett
 /** Deletes a task's row and keeps `last` in history, as one atom (3.8). An executor has none. */
 export function retire(state: MasterState, tx: Tx, last: TaskRecord): void {
   state.deadlines.clear(`launch/${last.launchId}`);
-  state.endingsTold.delete(last.launchId);
+  state.endingsTold.forget(last.launchId);
   if (isExecutor(last)) {
     tx.put({ table: "tasks", id: last.launchId, record: undefined });
     return executors.lookAtItsTasks(state, tx, last);

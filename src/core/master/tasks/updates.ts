@@ -226,19 +226,8 @@ function commit(state: MasterState, tx: Tx, before: TaskRecord, record: TaskReco
   if (isTerminal(record.latestState) && !isTerminal(before.latestState)) {
     allocation.taskFreed(state, tx, record);
   }
-  noteFirstLaunch(state, tx, record);
+  if (state.milestones.reachFirstLaunch(record)) tx.say({ kind: "milestone", name: "firstLaunch" });
   notices.task(state, tx, record);
-}
-
-function noteFirstLaunch(state: MasterState, tx: Tx, record: TaskRecord): void {
-  const { milestones } = state;
-  if (milestones.firstLaunches?.has(record.launchId) !== true) return;
-  if (record.state === TaskState.TASK_RUNNING) {
-    milestones.firstLaunches = undefined;
-    tx.say({ kind: "milestone", name: "firstLaunch" });
-  } else if (isTerminal(record.latestState)) {
-    milestones.firstLaunches.delete(record.launchId);
-  }
 }
 
 /** History says that it ended, or nobody knows it: nobody waits for it, so the agent may go on and forget it (7.2). */
