@@ -1,7 +1,7 @@
 /** ACCEPT (Mesos 6): offers are used up, operations run in their order on what is left, the rest is declined. */
 import { Resources } from "../../../model/resources.ts";
 import { Offer_Operation_Type as OperationType } from "../../../wire/gen/mesos/v1/mesos.ts";
-import type { Offer_Operation, Offer_Operation_LaunchGroup as LaunchGroup, OfferID } from "../../../wire/gen/mesos/v1/mesos.ts";
+import type { Offer_Operation, OfferID } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call_Accept } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { AcceptItem, AcceptRest, LaunchTrace } from "../step/input.ts";
 import * as launch from "../tasks/launch.ts";
@@ -57,7 +57,7 @@ export function goOn(
   const claim: Grant | Denial =
     denied === undefined ? claimOffers(state, subscription, offerIds, tx.now) : { kind: "denied", message: denied };
   const count = countAtOnce(asked.items);
-  for (const item of asked.items.slice(0, count)) run(state, tx, subscription, item, claim, trace);
+  for (const item of asked.items.slice(0, count)) handlerOf(item.operation)(state, tx, subscription, item, claim, trace);
   const items = asked.items.slice(count);
   if (items.length === 0) {
     if (claim.kind === "granted") offers.giveBack(state, claim, refuseSeconds, tx.now);
@@ -87,26 +87,46 @@ function itemsOf(operation: Offer_Operation): readonly AcceptItem[] {
   }
 }
 
-function run(
-  state: MasterState,
-  tx: Tx,
-  subscription: Subscription,
-  { operation: { id: operationId, type, launchGroup }, task }: AcceptItem,
-  claim: Grant | Denial,
-  trace: LaunchTrace,
-): void {
-  const id = operationId?.value;
-  if (type === OperationType.LAUNCH_GROUP) runGroup(state, tx, subscription, launchGroup, claim, trace);
-  else if (task === undefined) operations.drop(tx, subscription, id, claim.kind === "denied" ? claim.message : `The operation ${UNSUPPORTED}`);
-  else if (type === OperationType.LAUNCH && id !== undefined) launch.refuse(state, tx, subscription, task, "An operation id on LAUNCH is not allowed");
+type Run = (state: MasterState, tx: Tx, subscription: Subscription, item: AcceptItem, claim: Grant | Denial, trace: LaunchTrace) => void;
+
+/** An operation type without a handler does not compile. */
+const handlers: { readonly [T in OperationType]: Run } = {
+  [OperationType.LAUNCH]: runTask,
+  [OperationType.LAUNCH_GROUP]: runGroup,
+  [OperationType.RESERVE]: dropUnsupported,
+  [OperationType.UNRESERVE]: dropUnsupported,
+  [OperationType.CREATE]: dropUnsupported,
+  [OperationType.DESTROY]: dropUnsupported,
+  [OperationType.GROW_VOLUME]: dropUnsupported,
+  [OperationType.SHRINK_VOLUME]: dropUnsupported,
+  [OperationType.CREATE_DISK]: dropUnsupported,
+  [OperationType.DESTROY_DISK]: dropUnsupported,
+  [OperationType.UNKNOWN]: dropUnsupported,
+  [OperationType.UNRECOGNIZED]: dropUnsupported,
+};
+
+/** On the wire the type may be missing, or a number that this version does not know. */
+function handlerOf({ type = OperationType.UNKNOWN }: Offer_Operation): Run {
+  return handlers[type] ?? dropUnsupported;
+}
+
+function runTask(state: MasterState, tx: Tx, subscription: Subscription, item: AcceptItem, claim: Grant | Denial, trace: LaunchTrace): void {
+  // `itemsOf` gives every item of a LAUNCH its task.
+  const task = item.task!;
+  if (item.operation.id?.value !== undefined) launch.refuse(state, tx, subscription, task, "An operation id on LAUNCH is not allowed");
   else if (claim.kind === "denied") launch.launchWithoutOffer(state, tx, subscription, task, claim.message);
   else launch.launch(state, tx, subscription, task, claim, trace);
 }
 
-function runGroup(state: MasterState, tx: Tx, subscription: Subscription, asked: LaunchGroup | undefined, claim: Grant | Denial, trace: LaunchTrace): void {
+function runGroup(state: MasterState, tx: Tx, subscription: Subscription, item: AcceptItem, claim: Grant | Denial, trace: LaunchTrace): void {
+  const asked = item.operation.launchGroup;
   if (asked === undefined) return;
   if (claim.kind === "granted") return groups.launchGroup(state, tx, subscription, asked, claim, trace);
   for (const task of asked.taskGroup?.tasks ?? []) launch.launchWithoutOffer(state, tx, subscription, { ...task, executor: asked.executor }, claim.message);
+}
+
+function dropUnsupported(_state: MasterState, tx: Tx, subscription: Subscription, item: AcceptItem, claim: Grant | Denial): void {
+  operations.drop(tx, subscription, item.operation.id?.value, claim.kind === "denied" ? claim.message : `The operation ${UNSUPPORTED}`);
 }
 
 /** Takes the offers out of the books; if they are not valid together, all of them end without a filter (10.2). */
