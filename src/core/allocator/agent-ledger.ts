@@ -4,19 +4,16 @@
  */
 import { assert } from "../../base/assert.ts";
 import { type AgentFacts, factsOf } from "../../model/offer-constraints.ts";
-import { ResourceBag } from "../../model/resource-bag.ts";
+import { ResourceUse } from "../../model/resource-use.ts";
 import { Resources } from "../../model/resources.ts";
 import type { Client } from "./share-tree.ts";
 
 /** What one client holds here. */
-export class HoldingOf {
-  used: Resources = Resources.none;
+export class HoldingOf extends ResourceUse {
   offered: Resources = Resources.none;
-  /** Used a second time: ports or set items already in `used`. Only after an agent brought clashing tasks. */
-  readonly clashing = new ResourceBag();
 
-  get isEmpty(): boolean {
-    return this.used.isEmpty && this.offered.isEmpty && this.clashing.isEmpty;
+  override get isEmpty(): boolean {
+    return super.isEmpty && this.offered.isEmpty;
   }
 }
 
@@ -80,23 +77,19 @@ export class AgentLedger {
     const offered = holding?.offered.subtract(resources);
     assert(holding && offered, () => `agent ${this.id}: used more than was offered to ${client.name}`);
     holding.offered = offered;
-    this.#hold(holding, resources);
+    holding.use(resources);
   }
 
   /** Used without an offer: found at start, or reported by the agent. May over-commit. */
   charge(client: Client, resources: Resources): void {
-    this.#hold(this.#holdingOf(client), resources);
+    this.#holdingOf(client).use(resources);
     if (this.#rest !== "short") this.#rest = this.#rest?.subtract(resources);
   }
 
   release(client: Client, resources: Resources): void {
     const holding = this.holdings.get(client);
-    assert(holding !== undefined, () => `agent ${this.id}: released more than ${client.name} uses`);
-    if (!holding.clashing.take(resources)) {
-      const used = holding.used.subtract(resources);
-      assert(used !== undefined, () => `agent ${this.id}: released more than ${client.name} uses`);
-      holding.used = used;
-    }
+    const wasUsed = holding?.release(resources);
+    assert(holding && wasUsed, () => `agent ${this.id}: released more than ${client.name} uses`);
     this.#gainFree(client, holding, resources);
   }
 
@@ -108,11 +101,6 @@ export class AgentLedger {
       rest = rest?.subtract(used)?.subtract(offered);
     }
     return rest;
-  }
-
-  #hold(holding: HoldingOf, resources: Resources): void {
-    if (holding.used.meets(resources)) holding.clashing.add(resources);
-    else holding.used = holding.used.add(resources);
   }
 
   #gainFree(client: Client, holding: HoldingOf, resources: Resources): void {

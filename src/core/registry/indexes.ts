@@ -1,7 +1,7 @@
 /** What follows from the rows, kept up to date with each change so that nobody ever has to count tasks. */
 import { assert } from "../../base/assert.ts";
 import { Digest } from "../../model/digest.ts";
-import { ResourceBag } from "../../model/resource-bag.ts";
+import { ResourceUse } from "../../model/resource-use.ts";
 import { Resources } from "../../model/resources.ts";
 import { isTerminal } from "../../model/task-state.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -11,12 +11,15 @@ import { count, countScalars } from "./count.ts";
 const NOBODY: ReadonlySet<string> = new Set();
 
 /** What one framework uses of an agent in one role. */
-export interface Holding {
+export class Holding extends ResourceUse {
   readonly frameworkId: string;
   readonly role: string;
-  used: Resources;
-  /** Used a second time: ports or set items already in `used`. Only after an agent brought clashing tasks. */
-  readonly clashing: ResourceBag;
+
+  constructor({ frameworkId, role }: TaskRecord) {
+    super();
+    this.frameworkId = frameworkId;
+    this.role = role;
+  }
 }
 
 /** An agent's books, to be read. */
@@ -87,8 +90,7 @@ export class AgentIndex {
     if (isTerminal(task.latestState)) return;
     if (task.runId !== undefined) count(this.runningIn, task.runId, 1);
     const holding = this.#holdingOf(task);
-    if (holding.used.meets(resources)) holding.clashing.add(resources);
-    else holding.used = holding.used.add(resources);
+    holding.use(resources);
     this.#holdings.set(holdingKey(task), holding);
   }
 
@@ -104,12 +106,9 @@ export class AgentIndex {
     if (isTerminal(task.latestState)) return;
     if (task.runId !== undefined) count(this.runningIn, task.runId, -1);
     const holding = this.#holdingOf(task);
-    if (!holding.clashing.take(resources)) {
-      const left = holding.used.subtract(resources);
-      assert(left !== undefined, () => `agent ${task.agentId} used less than its tasks take`);
-      holding.used = left;
-    }
-    if (holding.used.isEmpty && holding.clashing.isEmpty) this.#holdings.delete(holdingKey(task));
+    const wasUsed = holding.release(resources);
+    assert(wasUsed, () => `agent ${task.agentId} used less than its tasks take`);
+    if (holding.isEmpty) this.#holdings.delete(holdingKey(task));
   }
 
   #join(id: string, launchId: string): void {
@@ -125,8 +124,7 @@ export class AgentIndex {
   }
 
   #holdingOf(task: TaskRecord): Holding {
-    const { frameworkId, role } = task;
-    return this.#holdings.get(holdingKey(task)) ?? { frameworkId, role, used: Resources.none, clashing: new ResourceBag() };
+    return this.#holdings.get(holdingKey(task)) ?? new Holding(task);
   }
 }
 
