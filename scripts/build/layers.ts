@@ -63,7 +63,7 @@ export const rooms: readonly Room[] = [
   // Every way to dial, with its limits.
   { path: "wire/channel", imports: ["model", "wire/uncompressed"] },
   // What all who make files need, and node lacks.
-  { path: "files", imports: ["base", "wire/gen"] },
+  { path: "files", imports: ["base", "model", "wire/gen"] },
   { path: "core/pipeline", imports: ["base"] },
   { path: "core/deadlines", imports: ["base"] },
   // Who may do what: decided wherever it is known what it is about.

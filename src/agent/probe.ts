@@ -2,6 +2,7 @@
 import { reachedAt } from "../core/agent/networks.ts";
 import type { Output } from "../core/agent/output.ts";
 import type { CheckKind } from "../core/agent/state.ts";
+import { hostPort } from "../model/host-port.ts";
 import { valueOf } from "../model/secrets.ts";
 import type { Probe } from "../ports/checks.ts";
 import {
@@ -42,7 +43,7 @@ export function probeOf(
     }
     if (type === Type.TCP) return { kind: "tcp", host, port: tcp?.port ?? 0 };
     const { scheme = "http", port = 0, path = "" } = http ?? {};
-    return { kind: "http", url: `${scheme}://${host.includes(":") ? `[${host}]` : host}:${port}${path}` };
+    return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}` };
   }
   const { runId, user, environment } = runSpecOf(task, sandbox, agentId, undefined, { MESOS_CONTAINER_IP: reachedAt(networks, hostIp) });
   const own = command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? [];

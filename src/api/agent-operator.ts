@@ -18,9 +18,10 @@ import {
   Response_Type as ResponseType,
 } from "../wire/gen/mesos/v1/agent/agent.ts";
 import type { AgentInfo, AgentInfo_Capability, ResourceStatistics, Task } from "../wire/gen/mesos/v1/mesos.ts";
-import { type AgentOutcome, status } from "./agent-outcome.ts";
+import type { AgentOutcome } from "./agent-outcome.ts";
 import { answerContainerCall, attachInput } from "./container-calls.ts";
 import { type DaemonFacts, daemonCalls, setVerbosity } from "./daemon-calls.ts";
+import { status } from "./status.ts";
 
 export type { ExecutorOnAgent };
 

@@ -16,8 +16,9 @@ import {
   ProcessIO_Type as ProcessIOType,
   Response_Type as ResponseType,
 } from "../wire/gen/mesos/v1/agent/agent.ts";
-import { type AgentOutcome, status } from "./agent-outcome.ts";
+import type { AgentOutcome } from "./agent-outcome.ts";
 import { Denied } from "./permission.ts";
+import { status } from "./status.ts";
 
 const NOT_ALLOWED = "Operators may not use the containers of this agent: see --allow-exec";
 const SIGKILL = 9;

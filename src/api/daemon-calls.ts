@@ -1,5 +1,6 @@
 /** What masters and agents answer alike to operators who speak Mesos (Mesos 12.1, 13.2). */
 import { MesarchError } from "../base/errors.ts";
+import { exactMillisecondsOf } from "../model/duration.ts";
 import type { VirtualFiles } from "../ports/virtual-files.ts";
 import type { Call, Response } from "../wire/gen/mesos/v1/master/master.ts";
 import type { Flag, Metric, VersionInfo } from "../wire/gen/mesos/v1/mesos.ts";
@@ -50,7 +51,7 @@ export function daemonCalls<T extends number>(
 
 export function setVerbosity({ verbosity }: DaemonFacts, { setLoggingLevel }: Asked): void {
   const { level, duration } = setLoggingLevel!;
-  verbosity.set(level!, Number(duration!.nanoseconds ?? 0) / 1e6);
+  verbosity.set(level!, exactMillisecondsOf(duration));
 }
 
 /** Of a process that shows none. */

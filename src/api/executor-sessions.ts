@@ -9,17 +9,12 @@ import type { ConnectionId } from "../core/agent/state.ts";
 import { executorCallError } from "../core/validation/executor-call.ts";
 import type { Caller } from "../model/caller.ts";
 import { type Call, Call_Type as CallType, type Event } from "../wire/gen/mesos/v1/executor/executor.ts";
-
-export interface Answer {
-  /** An HTTP status. */
-  readonly code: number;
-  readonly message: string;
-}
+import type { Status } from "./status.ts";
 
 export interface ExecutorSink {
   event(event: Event): void;
   /** The last word. `refusal`: there was none before. */
-  close(refusal?: Answer): void;
+  close(refusal?: Status): void;
 }
 
 /** Who speaks for an executor. */
@@ -34,7 +29,7 @@ type RunOf = (call: Call) => { readonly id: string; readonly hasToken: boolean }
 
 type Said = Extract<Output, { kind: "toExecutor" | "closeExecutor" | "executorReply" }>;
 
-const ACCEPTED: Answer = { code: 202, message: "" };
+const ACCEPTED: Status = { code: 202, message: "" };
 
 export class ExecutorSessions {
   /** False: there is no room for it now. */
@@ -42,7 +37,7 @@ export class ExecutorSessions {
   readonly #deliver: (input: Input) => void;
   readonly #runOf: RunOf;
   readonly #sinks = new Map<ConnectionId, ExecutorSink>();
-  readonly #unanswered = new Map<number, (answer: Answer) => void>();
+  readonly #unanswered = new Map<number, (answer: Status) => void>();
   #last = 0;
 
   /** `runOf`: default: nobody is asked for a token. */
@@ -65,7 +60,7 @@ export class ExecutorSessions {
   }
 
   /** Any other call. */
-  call(call: Call, peer: Peer): Promise<Answer> {
+  call(call: Call, peer: Peer): Promise<Status> {
     const malformed = executorCallError(call);
     if (malformed !== undefined) return Promise.resolve({ code: 400, message: malformed });
     // Answered before anybody looks who it is, as by Mesos.
@@ -93,7 +88,7 @@ export class ExecutorSessions {
   }
 
   /** Whoever has no token may speak for an executor that was given none, from the same host. One that is not known is refused as such. */
-  #denial(call: Call, { caller, isFromHere }: Peer): Answer | undefined {
+  #denial(call: Call, { caller, isFromHere }: Peer): Status | undefined {
     const run = this.#runOf(call);
     if (run === undefined && caller.kind === "executor") return undefined;
     const why = denial({}, caller, "serveExecutor", { owner: run?.id });
@@ -102,13 +97,13 @@ export class ExecutorSessions {
     return run?.hasToken !== true && isFromHere ? undefined : { code: 401, message: NO_TOKEN };
   }
 
-  #close(connection: ConnectionId, refusal?: Answer): void {
+  #close(connection: ConnectionId, refusal?: Status): void {
     const sink = this.#sinks.get(connection);
     this.#sinks.delete(connection);
     sink?.close(refusal);
   }
 
-  #answer(token: number, { code, message }: Answer): void {
+  #answer(token: number, { code, message }: Status): void {
     const answer = this.#unanswered.get(token);
     this.#unanswered.delete(token);
     answer?.({ code, message });
@@ -116,4 +111,4 @@ export class ExecutorSessions {
 }
 
 const NO_TOKEN = "This executor has to show the token in MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
-const BUSY: Answer = { code: 503, message: "The agent has too much to do, or is ending; try again" };
+const BUSY: Status = { code: 503, message: "The agent has too much to do, or is ending; try again" };

@@ -26,6 +26,7 @@ import { LongAnswers } from "./long-answers.ts";
 import { refuse, toldTo } from "./permission.ts";
 import { PermittedDaemon } from "./permitted-daemon.ts";
 import { type Asked, responseOf } from "./mesos-responses.ts";
+import { status, type StatusOutcome } from "./status.ts";
 
 export type { ListOf, Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/questions.ts";
 
@@ -38,7 +39,7 @@ const common = daemonCalls(CallType, ResponseType);
 
 export type OperatorOutcome =
   /** Done, or refused: an HTTP status and a text. */
-  | { readonly kind: "status"; readonly code: number; readonly message: string }
+  | StatusOutcome
   /** 200: messages that merge into the answer, by the rules of protobuf. It throws where the answer breaks off. */
   | { readonly kind: "response"; readonly parts: AsyncIterable<Response> }
   | { readonly kind: "notLeading" };
@@ -336,10 +337,6 @@ export class MesosOperator {
     await this.#answers.ask({ about: "leadership" }, caller).next();
     return { type: ResponseType.GET_MASTER, getMaster: this.#facts.master() };
   }
-}
-
-function status(code: number, message: string): OperatorOutcome {
-  return { kind: "status", code, message };
 }
 
 /** With its first part there: what cannot be answered at all is refused before anything is said. */

@@ -4,7 +4,7 @@ import { MesarchError } from "../base/errors.ts";
 import { idError, newNameError } from "../model/ids.ts";
 import type { RestorePort } from "../ports/registry.ts";
 import { HeadRecord, MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";
-import { FIRST_FORMAT, REGISTRY_FORMAT } from "../wire/registry-codec.ts";
+import { FIRST_FORMAT, NEWEST_FORMAT } from "../wire/registry-codec.ts";
 
 export interface RestoreOptions {
   /** There is no backup: begin empty under this cluster id; everything is adopted from the agents. */
@@ -27,8 +27,8 @@ export async function restoreRegistry(port: RestorePort, options: RestoreOptions
     });
   }
   const present = found === undefined ? undefined : MetaRecord.decode(found.meta);
-  if (present !== undefined && present.format > REGISTRY_FORMAT) {
-    throw new MesarchError("refused", `the registry has format ${present.format}, and this version of mesarch writes formats up to ${REGISTRY_FORMAT}`, {
+  if (present !== undefined && present.format > NEWEST_FORMAT) {
+    throw new MesarchError("refused", `the registry has format ${present.format}, and this version of mesarch writes formats up to ${NEWEST_FORMAT}`, {
       remedy: "Run the newer version of mesarch that wrote it.",
     });
   }

@@ -11,7 +11,7 @@ import { openMasterHttp } from "../http/master-door.ts";
 import { Master } from "../master/master.ts";
 import type { OwnFacts } from "../master/mesos-report.ts";
 import type { MasterOptions } from "../master/options.ts";
-import { hostPort } from "../model/host-port.ts";
+import { hostPort, splitListenAddress } from "../model/host-port.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
 import { identityCredentials, toMaster } from "../identity/channel-credentials.ts";
 import type { MasterSecurity } from "./master-security.ts";
@@ -109,7 +109,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
     throw error;
   }
   const [grpcDoor, httpDoor] = doors;
-  const host = options.master.advertiseHost ?? options.listen.slice(0, options.listen.lastIndexOf(":"));
+  const host = options.master.advertiseHost ?? splitListenAddress(options.listen).host;
   const address = hostPort(host, grpcDoor!.port);
   const http = httpDoor && { hostname: options.http!.hostname, ip: options.http!.ip, port: httpDoor.port };
   const mesos = options.mesos && http ? { ...options.mesos, flags: [...options.mesos.flags, { name: "port", value: String(http.port) }] } : options.mesos;

@@ -6,6 +6,7 @@ import { constants, type Stats } from "node:fs";
 import { type FileHandle, lstat, open, opendir, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { MesarchError } from "../base/errors.ts";
+import { fromMilliseconds } from "../model/duration.ts";
 import type { FileInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { mountOf, O_PATH, realNameOf, wayTo } from "./open-path.ts";
 
@@ -61,7 +62,7 @@ export class AttachedFiles {
     const look = async (name: string): Promise<FileInfo> => {
       const { nlink, size, mtimeMs, mode, uid, gid } = await this.#look(join(real, name), join(path, name));
       const owner = { uid: users.get(String(uid)) ?? String(uid), gid: groups.get(String(gid)) ?? String(gid) };
-      return { path: join(path, name), nlink, size: BigInt(size), mtime: { nanoseconds: BigInt(Math.floor(mtimeMs)) * 1_000_000n }, mode, ...owner };
+      return { path: join(path, name), nlink, size: BigInt(size), mtime: fromMilliseconds(Math.floor(mtimeMs)), mode, ...owner };
     };
     // What is gone by now is left out.
     const files = await Promise.all(names.map((name) => look(name).catch(() => undefined)));

@@ -3,7 +3,7 @@ import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { MesarchError } from "../base/errors.ts";
 import { openFilesAllowed } from "../files/open-files.ts";
 import { ANONYMOUS } from "../model/caller.ts";
-import { hostOf } from "../model/host-port.ts";
+import { splitListenAddress } from "../model/host-port.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
 import { openSecurePort, type SecurePort } from "../wire/secure-port.ts";
 import { limits } from "../model/limits.ts";
@@ -26,12 +26,10 @@ export async function openServer(listen: string, security: DoorSecurity = OPEN, 
   addServices(server);
   const { tls } = security;
   if (tls === undefined) return bindServer(server, listen, ServerCredentials.createInsecure());
-  const colon = listen.lastIndexOf(":");
-  const address = { host: hostOf(listen.slice(0, colon)), port: Number(listen.slice(colon + 1)) };
   const { injectConnection } = server.createConnectionInjector(ServerCredentials.createInsecure());
   try {
     port = await openSecurePort({
-      listen: address,
+      listen: splitListenAddress(listen),
       tls,
       protocol: "h2",
       maxConnections: mostConnections(),

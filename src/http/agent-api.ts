@@ -3,6 +3,7 @@ import type { AgentOperator } from "../api/agent-operator.ts";
 import type { AgentOutcome } from "../api/agent-outcome.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
 import { withBeats } from "../async/with-beats.ts";
+import { fromMilliseconds } from "../model/duration.ts";
 import { limits } from "../model/limits.ts";
 import {
   Call,
@@ -106,7 +107,7 @@ async function* callsIn(chunks: AsyncIterable<Buffer>, form: MessageForm): Async
 const HEARTBEAT_MS = 20_000;
 const HEARTBEAT: ProcessIO = {
   type: ProcessIOType.CONTROL,
-  control: { type: ControlType.HEARTBEAT, heartbeat: { interval: { nanoseconds: BigInt(HEARTBEAT_MS) * 1_000_000n } } },
+  control: { type: ControlType.HEARTBEAT, heartbeat: { interval: fromMilliseconds(HEARTBEAT_MS) } },
 };
 
 export async function* recordsOf(output: AsyncIterable<ProcessIO>, form: MessageForm, clock: Clock = systemClock): AsyncGenerator<Uint8Array, void> {

@@ -1,5 +1,6 @@
 /** `/api/v1/executor` of an agent: the executor API of Mesos over the transport that it comes with (Mesos 11). */
-import type { Answer, ExecutorSessions, ExecutorSink } from "../api/executor-sessions.ts";
+import type { ExecutorSessions, ExecutorSink } from "../api/executor-sessions.ts";
+import type { Status } from "../api/status.ts";
 import { systemClock } from "../async/clock.ts";
 import { executorCallError } from "../core/validation/executor-call.ts";
 import type { Logger } from "../telemetry/logger.ts";
@@ -20,8 +21,8 @@ export async function executorCall(exchange: Exchange, executors: ExecutorSessio
 }
 
 /** In the order in which calls came on a connection: some executors do not wait for the answers. Undefined: it is a stream now. */
-async function handOver(exchange: Exchange, executors: ExecutorSessions, log: Logger): Promise<Answer | undefined> {
-  let answer: Promise<Answer>;
+async function handOver(exchange: Exchange, executors: ExecutorSessions, log: Logger): Promise<Status | undefined> {
+  let answer: Promise<Status>;
   {
     using turn = exchange.takeTurn();
     const call = await decodeMessage(Call, formOfBody(exchange.header("content-type")), await exchange.body());
@@ -49,7 +50,7 @@ function subscribe(exchange: Exchange, call: Call, executors: ExecutorSessions, 
     };
     const sink: ExecutorSink = {
       event: (event) => (stream ??= begin()).send(event),
-      close: ({ code, message }: Answer = LOST) => (stream === undefined ? refused(new Refusal(code, message)) : stream.close()),
+      close: ({ code, message }: Status = LOST) => (stream === undefined ? refused(new Refusal(code, message)) : stream.close()),
     };
     const ended = executors.subscribe(call, sink, exchange);
     const heartbeat = (): (() => void) =>
@@ -65,4 +66,4 @@ function subscribe(exchange: Exchange, call: Call, executors: ExecutorSessions, 
   });
 }
 
-const LOST: Answer = { code: 503, message: "The agent is ending; try again" };
+const LOST: Status = { code: 503, message: "The agent is ending; try again" };

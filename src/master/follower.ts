@@ -9,12 +9,13 @@ import type { Logger } from "../telemetry/logger.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { MesarchError } from "../base/errors.ts";
 import { type FoldPosition, fold } from "../core/registry/fold.ts";
+import { NEWEST_FORMAT } from "../core/registry/formats.ts";
 import { Tables } from "../core/registry/tables.ts";
 import type { Change } from "../core/registry/change.ts";
 import { afterLoss } from "../core/master/state/set-back.ts";
 import type { RegistryPort, RevisionChanges, RowWrite } from "../ports/registry.ts";
 import type { TaskSeal } from "../ports/task-seal.ts";
-import { decodeRow, REGISTRY_FORMAT } from "../wire/registry-codec.ts";
+import { decodeRow } from "../wire/registry-codec.ts";
 
 /** Rows are taken for so long, then heartbeats get their turn: who catches up is not to look dead (3.14). */
 const TURN_MS = 20;
@@ -76,8 +77,8 @@ export class Follower {
     // A leadership may have been won meanwhile: its tables are not to be replaced.
     signal.throwIfAborted();
     const format = tables.meta?.format ?? 0;
-    if (format > REGISTRY_FORMAT) {
-      throw new MesarchError("refused", `the registry has format ${format}, and this version of mesarch reads formats up to ${REGISTRY_FORMAT}`, {
+    if (format > NEWEST_FORMAT) {
+      throw new MesarchError("refused", `the registry has format ${format}, and this version of mesarch reads formats up to ${NEWEST_FORMAT}`, {
         remedy: "Run the newer version of mesarch that wrote it.",
       });
     }

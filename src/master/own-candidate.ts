@@ -4,12 +4,12 @@ import type { Candidate, Fence, Store } from "../ports/registry.ts";
 import { LeaseLost } from "../ports/store-errors.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { CandidateRecord } from "../wire/gen/mesarch/v1/registry.ts";
-import { REGISTRY_FORMAT } from "../wire/registry-codec.ts";
 import { removeKey } from "./leadership.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
+import { NEWEST_FORMAT } from "../core/registry/formats.ts";
 
 /** All that this version reads. */
-const FORMATS = Array.from({ length: REGISTRY_FORMAT }, (_, i) => i + 1);
+const FORMATS = Array.from({ length: NEWEST_FORMAT }, (_, i) => i + 1);
 /** Deposals older than this no longer count (2.12). */
 const DEPOSAL_MEMORY_MS = 10 * 60_000;
 

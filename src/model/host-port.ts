@@ -42,6 +42,12 @@ export function parseHostPort(address: string): HostPort | undefined {
   return { host: BRACKETED.exec(host)?.[1] ?? host, port };
 }
 
+/** Splits a `host:port` to listen on. Unlike `parseHostPort` it checks nothing: port 0 is any free port. */
+export function splitListenAddress(address: string): HostPort {
+  const colon = address.lastIndexOf(":");
+  return { host: hostOf(address.slice(0, colon)), port: Number(address.slice(colon + 1)) };
+}
+
 /** Of an address that may name no port; without brackets. */
 export function hostOf(address: string): string {
   return parseHostPort(address)?.host ?? BRACKETED.exec(address)?.[1] ?? address;

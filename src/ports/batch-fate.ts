@@ -1,3 +1,4 @@
+import { sameBytes } from "../base/same-content.ts";
 import type { Batch, BatchResult } from "./registry.ts";
 
 /** What the store shows, at one moment, of the two rows that a batch compares. */
@@ -14,11 +15,7 @@ export interface Sight {
 export function fateOf({ fence, after, head }: Batch, seen: Sight): BatchResult | undefined {
   if (seen.own !== fence.createRevision) return { kind: "deposed" };
   if ((seen.head?.modRevision ?? 0) === after.modRevision) return undefined;
-  if (seen.head !== undefined && isSame(seen.head.value, head)) return { kind: "committed", revision: seen.head.modRevision };
+  if (seen.head !== undefined && sameBytes(seen.head.value, head)) return { kind: "committed", revision: seen.head.modRevision };
   const where = seen.head === undefined ? "is gone" : `was written at revision ${seen.head.modRevision}`;
   return { kind: "intruder", detail: `the registry's head ${where}, by somebody else` };
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }

@@ -1,4 +1,5 @@
 /** What an executor is told. */
+import { exactMillisecondsOf } from "../model/duration.ts";
 import type { TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { type Event, Event_Type as EventType } from "../wire/gen/mesos/v1/executor/executor.ts";
 
@@ -18,8 +19,10 @@ export function executorEvents({ type, launch, launchGroup, kill, message }: Eve
     case EventType.LAUNCH_GROUP:
       return [launch?.task, ...(launchGroup?.taskGroup?.tasks ?? [])].flatMap((task) => (task === undefined ? [] : { type: "launch", task }));
     case EventType.KILL: {
-      const grace = kill?.killPolicy?.gracePeriod?.nanoseconds;
-      return [{ type: "kill", taskId: kill?.taskId?.value ?? "", graceMs: grace === undefined ? undefined : Number(grace) / 1e6 }];
+      const grace = kill?.killPolicy?.gracePeriod;
+      return [
+        { type: "kill", taskId: kill?.taskId?.value ?? "", graceMs: grace?.nanoseconds === undefined ? undefined : exactMillisecondsOf(grace) },
+      ];
     }
     case EventType.MESSAGE:
       return [{ type: "message", data: message?.data ?? new Uint8Array() }];

@@ -1,5 +1,6 @@
 /** Tasks, offers and states in plain values. */
 import { randomUUID } from "node:crypto";
+import { fromMilliseconds } from "../model/duration.ts";
 import { exitStatusOf } from "../model/exit-status.ts";
 import { coalesce, includesRanges, NO_RANGES, type Ranges, unionOf } from "../model/ranges.ts";
 import {
@@ -111,7 +112,7 @@ export function scalarResource(name: string, amount: number): Resource {
 
 /** The wire form of a length of time. */
 export function duration(ms: number): DurationInfo {
-  return { nanoseconds: BigInt(Math.round(ms)) * 1_000_000n };
+  return fromMilliseconds(Math.round(ms));
 }
 
 interface WithResources {

@@ -19,10 +19,8 @@ import {
   WeightRecord,
 } from "./gen/mesarch/v1/registry.ts";
 
-export { FIRST_FORMAT };
+export { FIRST_FORMAT, NEWEST_FORMAT };
 
-/** The newest registry format that this version reads and writes (13.1). */
-export const REGISTRY_FORMAT = NEWEST_FORMAT;
 export const HEAD_KEY = "head";
 
 interface Codec<T> extends Encoder<T> {

@@ -1,6 +1,7 @@
 /** The updates an agent makes: what each end, and each sign of life, is called (7.1, 8.9). */
 import type { Random } from "../../base/random.ts";
 import { containerIdError, containerName } from "../../model/container-ids.ts";
+import { exactMillisecondsOf } from "../../model/duration.ts";
 import { EXIT_STATUS_LABEL } from "../../model/labels.ts";
 import type { RunState } from "../../ports/containers.ts";
 import type { CheckInfo, CheckStatusInfo, ContainerID, ContainerStatus, Label, Resource, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -268,7 +269,7 @@ function mebibytes({ limitBytes }: Exceeded): number {
 
 /** What it has to end, in milliseconds. Undefined: as long as it likes, which is also said as 0. */
 export function completionMsOf({ accepted }: AgentTask): number | undefined {
-  return Number(accepted.task?.maxCompletionTime?.nanoseconds ?? 0) / 1e6 || undefined;
+  return exactMillisecondsOf(accepted.task?.maxCompletionTime) || undefined;
 }
 
 /** A task with a check has a check status from its first update on. */

@@ -1,4 +1,5 @@
 /** What follows for a task from the rows of its agent and framework: derived, never written per task (4.1). */
+import { fromMilliseconds } from "../../model/duration.ts";
 import { isTerminal } from "../../model/task-state.ts";
 import type { AgentRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState, type TaskStatus_Reason, TaskStatus_Reason as Reason, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -73,7 +74,7 @@ export function concluded(tables: AgentRows, record: TaskRecord): TaskRecord {
     timestamp: since ? since / 1000 : status?.timestamp,
     executorId: status?.executorId,
     containerStatus: status?.containerStatus,
-    ...(unreachableTimeMs && { unreachableTime: { nanoseconds: BigInt(unreachableTimeMs) * 1_000_000n } }),
+    ...(unreachableTimeMs && { unreachableTime: fromMilliseconds(unreachableTimeMs) }),
   };
   return { ...record, status: conclusion, past: pastStates(record, state) };
 }

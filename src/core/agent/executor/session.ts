@@ -3,6 +3,7 @@
  * stream it says what it has, and is given what it lacks.
  */
 import { sameBytes } from "../../../base/same-content.ts";
+import { fromMilliseconds } from "../../../model/duration.ts";
 import type { ExecutorMessage } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { type Call, type Event, Event_Type as EventType } from "../../../wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskStatus, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
@@ -226,7 +227,7 @@ function tellKill(step: Step, run: Run, task: AgentTask): void {
   const { killGraceMs, ownGrace, accepted } = task;
   // As in Mesos it is told only if it was named: an executor knows what its task asks for.
   const isNamed = killGraceMs !== undefined && ownGrace !== true;
-  const gracePeriod = isNamed ? { nanoseconds: BigInt(Math.round(killGraceMs * 1e6)) } : undefined;
+  const gracePeriod = isNamed ? fromMilliseconds(killGraceMs) : undefined;
   tell(step, run, { type: EventType.KILL, kill: { taskId: accepted.task?.taskId, killPolicy: gracePeriod && { gracePeriod } } });
 }
 

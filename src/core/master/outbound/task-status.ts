@@ -1,4 +1,5 @@
 /** Builds the statuses that only a master says: without uuid, so nobody acknowledges them (Mesos 8.2). */
+import { fromMilliseconds } from "../../../model/duration.ts";
 import { stateFor } from "../../../model/task-state.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import {
@@ -35,9 +36,7 @@ export function masterStatus(
     ...(verdict.reason === undefined ? {} : { reason: verdict.reason }),
     message: verdict.message,
     timestamp: wallClock(state, now) / 1000,
-    ...(verdict.unreachableTimeMs === undefined
-      ? {}
-      : { unreachableTime: { nanoseconds: BigInt(Math.floor(verdict.unreachableTimeMs / 1000)) * 1_000_000_000n } }),
+    ...(verdict.unreachableTimeMs === undefined ? {} : { unreachableTime: fromMilliseconds(Math.floor(verdict.unreachableTimeMs / 1000) * 1000) }),
   };
 }
 

@@ -1,10 +1,11 @@
 /** Moments as Mesos' messages have them: wall clock, since 1970. */
+import { fromMilliseconds } from "../../../model/duration.ts";
 import type { TimeInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { LiveFacts } from "../live-facts.ts";
 
 /** Undefined for what an older master did not keep. */
 export function timeInfo(ms: number | undefined): TimeInfo | undefined {
-  return ms === undefined ? undefined : { nanoseconds: BigInt(Math.floor(ms)) * 1_000_000n };
+  return ms === undefined ? undefined : fromMilliseconds(Math.floor(ms));
 }
 
 /** Milliseconds since 1970 of a moment of this leadership. */
