@@ -110,8 +110,6 @@ export const rooms: readonly Room[] = [
       "wire",
       "wire/gen",
       "wire/encoded",
-      "wire/json",
-      "wire/recordio",
       "telemetry",
       "core/validation",
       "core/authorization",

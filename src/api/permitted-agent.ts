@@ -12,9 +12,6 @@ import { refuse, toldTo } from "./permission.ts";
 import { PermittedContainers } from "./permitted-containers.ts";
 import { type Ask, PermittedDaemon } from "./permitted-daemon.ts";
 
-/** To whom a run belongs, and as whom it runs. */
-export type OwnerOf = (run: string) => About | undefined;
-
 export class PermittedAgent extends PermittedDaemon implements AgentFacts {
   readonly launched: LaunchedContainers | undefined;
   readonly images: AgentFacts["images"];

@@ -1,4 +1,4 @@
-import { type ProcessFields, parseFields, processTable } from "./process-table.ts";
+import { type ProcessFields, processTable } from "./process-table.ts";
 import { SuspendedTime } from "./suspended-time.ts";
 
 export { TICKS_PER_SECOND } from "./process-table.ts";
@@ -24,12 +24,8 @@ export function identify(pid: number): ProcessIdentity | undefined {
   return identityOf(pid, processTable.fieldsOf(pid));
 }
 
-/** Reads a line of /proc/PID/stat. Undefined for a zombie. */
-export function parseStat(stat: string): ProcessIdentity | undefined {
-  return identityOf(Number.parseInt(stat, 10), parseFields(stat));
-}
-
-function identityOf(pid: number, { state, threads = "1", startTime }: ProcessFields): ProcessIdentity | undefined {
+/** Undefined for a zombie. */
+export function identityOf(pid: number, { state, threads = "1", startTime }: ProcessFields): ProcessIdentity | undefined {
   if (startTime === undefined) return undefined;
   // Only the first thread may have ended; then the process still runs.
   if (state === "X" || (state === "Z" && Number(threads) <= 1)) return undefined;

@@ -63,11 +63,6 @@ export function attributeValueText(attribute: AttributeValue): string {
   }
 }
 
-/** The text that `parseAttributes` reads. */
-export function attributesText(attributes: readonly Attribute[]): string {
-  return attributes.map((attribute) => `${attribute.name}:${attributeValueText(attribute)}`).join(";");
-}
-
 /** Reads Mesos messages; a text that looks like another type stays a text. */
 export function attributesFromMesos(attributes: readonly MesosAttribute[]): Checked<Attribute[]> {
   if (attributes.length > MAX_ATTRIBUTES) return refuse(`there are more than ${MAX_ATTRIBUTES} attributes`);

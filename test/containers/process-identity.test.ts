@@ -2,7 +2,8 @@ import test from "ava";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { bootId, identify, isRunning, parseStat, signalGroup, signalProcess, signalRemains, startedAt } from "../../src/containers/process-identity.ts";
+import { bootId, identify, identityOf, isRunning, signalGroup, signalProcess, signalRemains, startedAt } from "../../src/containers/process-identity.ts";
+import { parseFields } from "../../src/containers/process-table.ts";
 import { SuspendedTime } from "../../src/containers/suspended-time.ts";
 import { eventually } from "./observed-runs.ts";
 
@@ -12,6 +13,8 @@ function stat(name: string, state: string, threads = 1): string {
   [fields[0], fields[17], fields[19]] = [state, String(threads), "4711"];
   return `42 (${name}) ${fields.join(" ")}\n`;
 }
+
+const parseStat = (line: string) => identityOf(42, parseFields(line));
 
 test("a name may hold spaces and parentheses", (t) => {
   for (const name of ["sh", "a b", "a) R 1 (b", ") Z", ""]) t.deepEqual(parseStat(stat(name, "S")), { pid: 42, startTime: "4711" }, name);

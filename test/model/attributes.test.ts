@@ -1,8 +1,8 @@
 import test from "ava";
 import {
   attributesFromMesos,
-  attributesText,
   attributesToMesos,
+  attributeValueText,
   parseAttributes,
 } from "../../src/model/attributes.ts";
 import { parseConstraint, satisfies } from "../../src/model/constraints.ts";
@@ -23,7 +23,7 @@ test("attributes take their type from the value", (t) => {
     { name: "ports", kind: "ranges", value: [[1, 9]] },
     { name: "tags", kind: "set", value: ["a", "b"] },
   ]);
-  t.is(attributesText(attributes(text)), text);
+  t.deepEqual(attributes(text).map(attributeValueText), ["r1", "eu:west", "16.5", "[1-9]", "{a,b}"]);
 });
 
 test("attributes go through Mesos messages unchanged", (t) => {

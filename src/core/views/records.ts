@@ -30,7 +30,7 @@ export function taskView(tables: Tables, record: TaskRecord, past = false): Task
 
 export function agentView(tables: Tables, id: string, record: AgentRecord, live?: LiveFacts): AgentView {
   const total = totalOf(record);
-  const books = tables.agentIndex(id);
+  const index = tables.agentIndex(id);
   const stream = live?.agents.confirmed.get(id);
   return {
     id,
@@ -38,23 +38,23 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
     connected: stream !== undefined,
     confirmed: stream !== undefined,
     total: (total.ok ? total.value.resources : Resources.none).toMesos(),
-    used: books.used.toMesos(),
+    used: index.used.toMesos(),
     offered: offered(live, live?.offersByAgent.get(id)).toMesos(),
-    tasks: books.launches.size - books.executors.size,
+    tasks: index.launches.size - index.executors.size,
     certificateDoubt: stream?.certificateDoubt,
   };
 }
 
 export function frameworkView(tables: Tables, id: string, record: FrameworkRecord, live?: LiveFacts): FrameworkView {
-  const books = tables.frameworkIndex(id);
+  const index = tables.frameworkIndex(id);
   const stream = live?.subscriptions.byFramework.get(id);
   return {
     id,
     record: frameworkDetails(record),
     connected: stream !== undefined,
-    used: scalarsOf(books.used).toMesos(),
+    used: scalarsOf(index.used).toMesos(),
     offered: scalarsOf(offeredQuantities(live, id)).toMesos(),
-    tasks: books.live.size,
+    tasks: index.live.size,
   };
 }
 

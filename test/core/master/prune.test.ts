@@ -143,7 +143,7 @@ test("4.2 an agent that comes back while its rows are being pruned keeps what is
   agent.disconnect();
   cluster.advance(80_000);
   t.is(cluster.agentRow(agent).standing!.$case, "unreachableAt");
-  cluster.machine.state.pruning.found.push({ kind: "a", id: agent.id, wholly: true });
+  cluster.machine.state.pruning.found.push({ kind: "agent", id: agent.id, wholly: true });
   agent.reconnect();
   cluster.advance(61_000);
   t.true(cluster.tables.agents.has(agent.id));

@@ -70,7 +70,7 @@ export interface Pruning {
 
 /** An agent or framework whose rows may go; `ended`: those tasks of a framework that have ended. */
 export interface Prunable {
-  readonly kind: "a" | "f" | "ended" | "over";
+  readonly kind: "agent" | "framework" | "ended" | "over";
   readonly id: string;
   /** Its own row goes, too, once those that hang on it are gone. */
   readonly wholly: boolean;

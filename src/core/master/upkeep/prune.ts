@@ -107,12 +107,12 @@ function* agents(state: MasterState, now: number): Look {
     // All its tasks are looked at, though their frameworks may be away, and wait for them.
     const tasks = isGone || wholly ? tables.agentIndex(id).launches.size : 0;
     for (let looked = 0; looked < tasks; looked += TASKS_PER_LOOK) yield undefined;
-    yield isGone || wholly ? { kind: "a", id, wholly } : undefined;
+    yield isGone || wholly ? { kind: "agent", id, wholly } : undefined;
   }
   const isOld = beyond(limits.tombstones, tombstones);
-  for (const one of tombstones) yield isOld(one) ? { kind: "a", id: one.id, wholly: true } : undefined;
+  for (const one of tombstones) yield isOld(one) ? { kind: "agent", id: one.id, wholly: true } : undefined;
   const isBeyond = beyond(limits.idleAgents, idle);
-  for (const one of idle) yield isBeyond(one) ? { kind: "a", id: one.id, wholly: true } : undefined;
+  for (const one of idle) yield isBeyond(one) ? { kind: "agent", id: one.id, wholly: true } : undefined;
 }
 
 /**
@@ -134,7 +134,7 @@ function* frameworks(state: MasterState, now: number): Look {
   }
   const [isOver, isOld] = [beyond(limits.removedFrameworks, removed), beyond(limits.tombstones, removed)];
   for (const one of removed) {
-    yield isOver(one) ? { kind: "f", id: one.id, wholly: isOld(one) || needsNoTombstone(state, one.id) } : undefined;
+    yield isOver(one) ? { kind: "framework", id: one.id, wholly: isOld(one) || needsNoTombstone(state, one.id) } : undefined;
   }
 }
 
@@ -148,7 +148,7 @@ function needsNoTombstone(state: MasterState, id: string): boolean {
 }
 
 /** Each returns how many of `rows` are left to be written; 0: look at it again. */
-const prune = { a: pruneAgent, f: pruneFramework, ended: pruneEnded, over: endDetached };
+const prune = { agent: pruneAgent, framework: pruneFramework, ended: pruneEnded, over: endDetached };
 
 function pruneAgent(state: MasterState, tx: Tx, { id, wholly }: Prunable, rows: number): number {
   const { tables } = state;
@@ -202,9 +202,9 @@ function* settledOf({ tables }: MasterState, frameworkId: string): Generator<Tas
 
 /** The same for a framework. Once removed it stays removed. */
 function pruneFramework(state: MasterState, tx: Tx, { id, wholly }: Prunable, rows: number): number {
-  const books = state.tables.frameworkIndex(id);
-  if (books.live.size > 0) return rows;
-  for (const key of [...books.slots.keys()]) {
+  const index = state.tables.frameworkIndex(id);
+  if (index.live.size > 0) return rows;
+  for (const key of [...index.slots.keys()]) {
     tx.put({ table: "history", id: key, record: undefined });
     rows -= 1;
     if (rows === 0) return 0;
