@@ -241,6 +241,15 @@ test("operations other than launches are refused with a clear text", (t) => {
   t.deepEqual(operations.map(({ operationId, state }) => [operationId?.value, state]), [["op1", OperationState.OPERATION_ERROR]]);
 });
 
+test("an operation without a type, or of a type that this version does not know, is dropped", (t) => {
+  const s = new Scenario();
+  s.agent();
+  const framework = s.subscribe();
+  framework.operate([{ id: { value: "none" } }, { type: 99 as never, id: { value: "new" } }], [framework.offer().id!.value!]);
+  const operations = framework.of(Event_Type.UPDATE_OPERATION_STATUS).map((event) => event.updateOperationStatus!.status!);
+  t.deepEqual(operations.map(({ state }) => state), [OperationState.OPERATION_ERROR, OperationState.OPERATION_ERROR]);
+});
+
 test("3.9 a task larger than a batch is refused at the door", (t) => {
   const s = new Scenario();
   const agent = s.agent();
