@@ -7,7 +7,7 @@ import type { Output } from "../core/master/step/output.ts";
 import type { Question, Row } from "../core/views/mesos/questions.ts";
 import { sees } from "../core/views/sight.ts";
 import { operatorCallError } from "../core/validation/operator-call.ts";
-import type { Caller } from "../model/caller.ts";
+import { type Caller, type EdgeCaller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
 import {
   type Call,
@@ -26,6 +26,7 @@ import { LongAnswers } from "./long-answers.ts";
 import { refuse, toldTo } from "./permission.ts";
 import { PermittedDaemon } from "./permitted-daemon.ts";
 import { type Asked, responseOf } from "./mesos-responses.ts";
+import { status, type StatusOutcome } from "./status.ts";
 
 export type { ListOf, Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/questions.ts";
 
@@ -38,7 +39,7 @@ const common = daemonCalls(CallType, ResponseType);
 
 export type OperatorOutcome =
   /** Done, or refused: an HTTP status and a text. */
-  | { readonly kind: "status"; readonly code: number; readonly message: string }
+  | StatusOutcome
   /** 200: messages that merge into the answer, by the rules of protobuf. It throws where the answer breaks off. */
   | { readonly kind: "response"; readonly parts: AsyncIterable<Response> }
   | { readonly kind: "notLeading" };
@@ -155,7 +156,7 @@ export class MesosOperator {
   }
 
   /** Any call but SUBSCRIBE. */
-  async call(call: Call, caller: Caller, origin = NO_ORIGIN): Promise<OperatorOutcome> {
+  async call(call: Call, caller: EdgeCaller, origin = NO_ORIGIN): Promise<OperatorOutcome> {
     const outcome = await this.#outcome(call, caller, origin);
     const isChange = orders.has(call.type!) || call.type === CallType.SET_LOGGING_LEVEL;
     if (outcome.kind === "status" && (isChange || outcome.code === 403)) {
@@ -320,7 +321,7 @@ export class MesosOperator {
     const token = this.#numbers.take();
     const { promise, resolve } = Promise.withResolvers<OperatorOutcome>();
     this.#pending.set(token, resolve);
-    if (this.#leadership?.submit({ kind: "mesosOrder", token, caller, call }) === true) return promise;
+    if (this.#leadership?.submit({ kind: "mesosOrder", token, caller: plainCaller(caller), call }) === true) return promise;
     this.#pending.delete(token);
     throw new MesarchError("unavailable", "The master is overloaded or handing over leadership; try again");
   }
@@ -336,10 +337,6 @@ export class MesosOperator {
     await this.#answers.ask({ about: "leadership" }, caller).next();
     return { type: ResponseType.GET_MASTER, getMaster: this.#facts.master() };
   }
-}
-
-function status(code: number, message: string): OperatorOutcome {
-  return { kind: "status", code, message };
 }
 
 /** With its first part there: what cannot be answered at all is refused before anything is said. */

@@ -10,19 +10,24 @@ import type { Resources } from "../../../model/resources.ts";
 import type { BatchMark } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { MasterInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Allocator } from "../../allocator/allocator.ts";
+import type { Acls } from "../../authorization/acls.ts";
+import type { Policy } from "../../authorization/policy.ts";
 import type { Deadlines } from "../../deadlines.ts";
 import type { Tables } from "../../registry/tables.ts";
 import type { AgentStream, AgentStreams } from "./agent-streams.ts";
 import type { DeadlineKey } from "./deadline-keys.ts";
+import type { EndingsTold } from "./endings-told.ts";
 import type { Unfinished } from "./in-steps.ts";
 import type { Answer as MesosAnswer } from "../../views/mesos/questions.ts";
 import type { SessionId, SubscriptionId, Token } from "../step/input.ts";
 import type { ListeningTime } from "./listening-time.ts";
+import type { Milestones } from "./milestones.ts";
 import type { Newcomers } from "./newcomers.ts";
+import type { Pings } from "./pings.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 import type { Tallies } from "./tallies.ts";
 import type { UnaccountedTasks } from "./unaccounted-tasks.ts";
-import type { Leadership, MasterSettings } from "../step/settings.ts";
+import type { Compatibility, Leadership, MasterSettings } from "../step/settings.ts";
 
 export { type AgentPhase, type AgentStream, wasLed } from "./agent-streams.ts";
 export type { Subscription } from "./subscriptions.ts";
@@ -55,15 +60,6 @@ export interface Pacing {
   readonly led: Set<SessionId>;
 }
 
-export interface Pings {
-  /** Number of the last ping or probe. */
-  last: number;
-  /** Which turn of a round was the last; a round begins with 0. */
-  turn: number;
-  /** The open streams still to be pinged in this round. */
-  left: MapIterator<AgentStream> | undefined;
-}
-
 /** What was found to be over and still has to leave the registry (4.2). */
 export interface Pruning {
   /** Last first. */
@@ -74,22 +70,18 @@ export interface Pruning {
 
 /** An agent or framework whose rows may go; `ended`: those tasks of a framework that have ended. */
 export interface Prunable {
-  readonly kind: "a" | "f" | "ended" | "over";
+  readonly kind: "agent" | "framework" | "ended" | "over";
   readonly id: string;
   /** Its own row goes, too, once those that hang on it are gone. */
   readonly wholly: boolean;
 }
 
-export interface Milestones {
-  /** New launches without word yet, until the first one runs; then undefined. */
-  firstLaunches: Set<string> | undefined;
-  allConfirmedSaid: boolean;
-}
-
 export interface MasterState {
   readonly leadership: Leadership;
   readonly epoch: Epoch;
-  readonly settings: MasterSettings;
+  readonly settings: Omit<MasterSettings, "policy">;
+  /** The machine's own copy: only an input changes its ACLs. */
+  readonly policy: Omit<Policy, "acls"> & { acls?: Acls | undefined };
   readonly tables: Tables;
   readonly allocator: Allocator;
   readonly deadlines: Deadlines<DeadlineKey>;
@@ -101,8 +93,7 @@ export interface MasterState {
   readonly answers: Map<Token, MesosAnswer>;
   /** Whether a leader of this cluster made this mark (9.6). */
   readonly proves: (mark: BatchMark) => boolean;
-  /** The newest format of the registry that all masters read now (13.1). */
-  readonly commonFormat: () => number;
+  compatibility: Compatibility;
   /** Random part of ids made by this leadership (1.4). */
   readonly idNonce: string;
   /** Names this leadership in marks (9.6). */
@@ -132,8 +123,7 @@ export interface MasterState {
   /** Listening times at which agents were declared unreachable in the last minute, oldest first (5.5). */
   losses: readonly number[];
   readonly unaccounted: UnaccountedTasks;
-  /** Rows that a master ended, by launch id: in which subscription that was told (4.5), and at what listening time; oldest first. */
-  readonly endingsTold: Map<string, { readonly subscription: SubscriptionId; readonly at: number }>;
+  readonly endingsTold: EndingsTold;
   /** Agents still to be asked for updates again, by framework. */
   readonly toResend: Map<string, string[]>;
   /** Launches that were forgotten while the registry took no writes, and the stream that said so. */

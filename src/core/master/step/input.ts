@@ -2,16 +2,19 @@
  * Everything that can happen to a leading master. One machine lives for one leadership: promotion makes it over the
  * folded tables, stepping down throws it away. Inputs are plain data: they can be logged, sent, recorded and replayed.
  */
+import type { AssertAssignable, WithoutFunctions } from "../../../base/plain-data.ts";
 import type { Greeting, Report, TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
-import type { Caller } from "../../../model/caller.ts";
+import type { PlainCaller } from "../../../model/caller.ts";
 import type { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { BatchMark, CallSpan, LeaderRecord, TaskRecord, TraceBaggage } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Offer_Operation, OfferID, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Call as MesosOrder } from "../../../wire/gen/mesos/v1/master/master.ts";
+import type { Acls } from "../../authorization/acls.ts";
 import type { Question } from "../../views/mesos/questions.ts";
 import type { SnapshotCursor } from "../../views/queries.ts";
 import type { Output } from "./output.ts";
+import type { Compatibility } from "./settings.ts";
 
 /** Numbers an agent's stream to this process; never used twice. */
 export type SessionId = number;
@@ -45,7 +48,7 @@ export type Input =
   | {
       readonly kind: "subscribe";
       readonly subscription: SubscriptionId;
-      readonly caller: Caller;
+      readonly caller: PlainCaller;
       readonly call: Call;
       /** Names the newest batch of which the client was told (9.6). */
       readonly told?: BatchMark | undefined;
@@ -54,7 +57,7 @@ export type Input =
   | {
       readonly kind: "call";
       readonly subscription: SubscriptionId;
-      readonly caller: Caller;
+      readonly caller: PlainCaller;
       readonly call: Call;
       readonly token: Token;
       readonly traceparent: string;
@@ -78,7 +81,7 @@ export type Input =
   /** The stream of events of a subscription ended. `ours`: we closed it or were mute (10.5). */
   | { readonly kind: "schedulerClosed"; readonly subscription: SubscriptionId; readonly ours: boolean }
   /** An agent's stream is open (or was, when this leadership began) and greeted. */
-  | { readonly kind: "agentOpened"; readonly session: SessionId; readonly caller: Caller; readonly greeting: Greeting }
+  | { readonly kind: "agentOpened"; readonly session: SessionId; readonly caller: PlainCaller; readonly greeting: Greeting }
   | { readonly kind: "agentReport"; readonly session: SessionId; readonly report: Report }
   | { readonly kind: "agentUpdate"; readonly session: SessionId; readonly update: TaskUpdate }
   | { readonly kind: "agentForgot"; readonly session: SessionId; readonly launchIds: readonly string[] }
@@ -104,18 +107,18 @@ export type Input =
   | {
       readonly kind: "operator";
       readonly token: Token;
-      readonly caller: Caller;
+      readonly caller: PlainCaller;
       readonly request: OperatorRequest;
       readonly traceparent?: string | undefined;
     }
   /** The next page of the snapshot that a subscriber of events begins with; `from`: where the last page ended, or the end if it wants none. */
-  | { readonly kind: "snapshotWanted"; readonly token: Token; readonly caller: Caller; readonly from: SnapshotCursor | "end" | undefined }
+  | { readonly kind: "snapshotWanted"; readonly token: Token; readonly caller: PlainCaller; readonly from: SnapshotCursor | "end" | undefined }
   /** Operators begin to listen to events, or nobody listens any more: then none are made. Ours unless `mesos`. */
   | { readonly kind: "watched"; readonly on: boolean; readonly mesos?: boolean }
   /** An order by Mesos' operator API. */
-  | { readonly kind: "mesosOrder"; readonly token: Token; readonly caller: Caller; readonly call: MesosOrder }
+  | { readonly kind: "mesosOrder"; readonly token: Token; readonly caller: PlainCaller; readonly call: MesosOrder }
   /** A question about the whole cluster, answered by `rows`. For each `rowsTaken` comes one more part. */
-  | { readonly kind: "rowsWanted"; readonly token: Token; readonly caller: Caller; readonly question: Question }
+  | { readonly kind: "rowsWanted"; readonly token: Token; readonly caller: PlainCaller; readonly question: Question }
   | { readonly kind: "rowsTaken"; readonly token: Token; readonly isEnough: boolean }
   /** The clock reached `nextDeadline()`. */
   | { readonly kind: "deadline" }
@@ -125,5 +128,12 @@ export type Input =
   | { readonly kind: "readOnly"; readonly on: boolean; readonly reason: string }
   /** The registry's store is filling up: no launches until there is room, so that what runs can still be booked (13.3). */
   | { readonly kind: "nearlyFull"; readonly reason: string }
+  /** The candidate queue changed (13.1). */
+  | { readonly kind: "compatibility"; readonly compatibility: Compatibility }
+  /** The ACL file changed. */
+  | { readonly kind: "acls"; readonly acls: Acls | undefined }
   /** The leadership's own record with the phases known so far (5.2). */
   | { readonly kind: "leaderRecord"; readonly record: LeaderRecord };
+
+/** Does not compile if an input contains a function. */
+export type InputsArePlainData = AssertAssignable<Input, WithoutFunctions<Input>>;
