@@ -10,7 +10,7 @@ const { ava } = JSON.parse(readFileSync(new URL("package.json", import.meta.url)
 const MOST_AT_ONCE = 12;
 const FIRST = [
   "test/e2e/telemetry",
-  "scripts/build/together",
+  "scripts/runner/together",
   "test/e2e/on-one-cluster",
   "test/e2e/faults",
   "test/e2e/restore",

@@ -1,14 +1,14 @@
-/** The checks of `scripts/build` find what they should, and nothing in the source as it is. */
+/** The checks of `scripts/check` find what they should, and nothing in the source as it is. */
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import test from "ava";
-import { rooms } from "../scripts/build/layers.ts";
-import { anchorsIn, deadEnds, linksIn, pathsIn, unlinkedIn } from "../scripts/build/pages.ts";
-import { citedIn, readCitations, readRules, ruleIndex, ruleText, rulesIn } from "../scripts/build/rules-cited.ts";
-import { cruiseTree, filesIn, read } from "../scripts/build/source.ts";
-import { codecImports, disabledTests, enumsIn, impurities, testTitles } from "../scripts/build/tidy.ts";
-import { root } from "../scripts/build/tools.ts";
+import { rooms } from "../scripts/check/layers.ts";
+import { anchorsIn, deadEnds, linksIn, pathsIn, unlinkedIn } from "../scripts/check/pages.ts";
+import { citedIn, readCitations, readRules, ruleIndex, ruleText, rulesIn } from "../scripts/check/rules-cited.ts";
+import { cruiseTree, filesIn, read } from "../scripts/check/source.ts";
+import { codecImports, disabledTests, enumsIn, impurities, testTitles } from "../scripts/check/tidy.ts";
+import { root } from "../scripts/install/tools.ts";
 
 test("layers: each room comes after those it imports", (t) => {
   const above = new Set<string>();
@@ -38,7 +38,7 @@ test("CI ends with the test command that the README names", (t) => {
 
 test("docs/protocol/README.md lists all rules", (t) => {
   const listed = read("docs/protocol/README.md").split("\n").filter((line) => /^- \[\d/.test(line));
-  t.deepEqual(listed, ruleIndex(), "node scripts/build/rules-cited.ts --index prints the list as it should be");
+  t.deepEqual(listed, ruleIndex(), "node scripts/check/rules-cited.ts --index prints the list as it should be");
 });
 
 test("ARCHITECTURE.md has a row for each layer and each kind of deadline", (t) => {

@@ -8,13 +8,13 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, wri
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { type Image, schemaModule } from "./schema.ts";
-import { root, withTools } from "./tools.ts";
+import { root, withTools } from "../install/tools.ts";
 
 const committed = join(root, "src/wire/gen");
 /** As `sha256sum` writes and checks it. */
 const list = join(import.meta.dirname, "generated.sha256");
 /** What decides on the code, beside `proto/`. */
-const GENERATORS = ["scripts/build/generate.ts", "scripts/build/schema.ts", "tools/package.json"];
+const GENERATORS = ["scripts/build/generate.ts", "scripts/build/schema.ts", "tools/generators/package.json"];
 
 if (process.argv.includes("--check")) check();
 else generate();
@@ -54,7 +54,7 @@ function generate(): void {
 }
 
 function generateInto(fresh: string): void {
-  const env = withTools();
+  const env = withTools("generators");
   // Mesos last: the generator also emits what our own packages import, in their style; its own style must win.
   for (const [template, path] of [
     ["buf.gen.mesarch.yaml", "containerd"],

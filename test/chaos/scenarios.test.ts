@@ -6,8 +6,8 @@ import { allFaults } from "../../chaos/real/nemesis/catalogue.ts";
 import { parseOrder } from "../../chaos/real/orders.ts";
 import { faultNames } from "../../chaos/sim/plan.ts";
 import { plantedBugs } from "../../chaos/sim/planted-bugs.ts";
-import { citedIn, readRules } from "../../scripts/build/rules-cited.ts";
-import { testTitles } from "../../scripts/build/tidy.ts";
+import { citedIn, readRules } from "../../scripts/check/rules-cited.ts";
+import { testTitles } from "../../scripts/check/tidy.ts";
 
 const PROBLEMS = 40;
 const root = join(import.meta.dirname, "../..");

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
 import { parse } from "yaml";
-import { anchorsIn } from "../../scripts/build/pages.ts";
+import { anchorsIn } from "../../scripts/check/pages.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { declarations } from "../../src/telemetry/instruments.ts";
 import { Metrics } from "../../src/telemetry/metrics.ts";

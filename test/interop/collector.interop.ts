@@ -11,7 +11,7 @@ import { startCollector } from "./otel-collector.ts";
 
 class Host {
   static readonly isReady = isEquipped("OpenTelemetry's collector", {
-    "run scripts/build/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
+    "run scripts/install/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
   });
 }
 

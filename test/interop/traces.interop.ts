@@ -11,8 +11,8 @@ import { startCollector, startJaeger } from "./otel-collector.ts";
 
 class Host {
   static readonly isReady = isEquipped("Jaeger behind OpenTelemetry's collector", {
-    "run scripts/build/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
-    "run scripts/build/jaeger-from-source.sh .tools/jaeger": Jaeger.isBuilt,
+    "run scripts/install/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
+    "run scripts/install/jaeger-from-source.sh .tools/jaeger": Jaeger.isBuilt,
   });
 }
 

@@ -12,7 +12,8 @@ import { inOneGo } from "../support/in-one-go.ts";
 
 /** As the SDK sends it. */
 function launch(taskInfos: readonly TaskInfo[]): NumberedCall {
-  const call = Call.fromPartial({ type: Call_Type.ACCEPT, accept: { operations: [{ type: 1, launch: { taskInfos } }] } } as never);
+  const call = Call.fromPartial({ type: Call_Type.ACCEPT, accept: { operations: [{ type: 1, launch: {} }] } } as never);
+  call.accept!.operations[0]!.launch!.taskInfos = [...taskInfos];
   return { number: 1, call, traceparent: "00-aa-bb-01" };
 }
 

@@ -1,4 +1,4 @@
-<!-- Clients made for Apache Mesos in Java; scripts/interop brings them (scripts/build/interop-clients.sh). -->
+<!-- Clients made for Apache Mesos in Java; scripts/interop brings them (scripts/install/interop-clients.sh). -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>mesarch</groupId>

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds Jaeger, without its pages, from its Go module: what traces look like to it is tried with its own API.
-#   scripts/build/jaeger-from-source.sh DIRECTORY
+#   scripts/install/jaeger-from-source.sh DIRECTORY
 # Leaves DIRECTORY/jaeger; needs Go, a quarter of an hour and 5 GB. scripts/interop looks for it in .tools/jaeger.
 set -eu
 

@@ -21,9 +21,11 @@ const SHARES = [
   /./,
 ];
 /** Where they are loaded, in the same order. */
-const SHARED = ["", "-2", "-3", "-4", "-5"].map((number) => `scripts/build/together${number}.ts`);
+const SHARED = ["", "-2", "-3", "-4", "-5"].map((number) => `scripts/runner/together${number}.ts`);
 /** What AVA puts before a title, where the file's own name does not follow from it. */
-const PREFIX = /^(scripts › build › )?together(-\d)? › |^test › /;
+const PREFIX = /^(scripts › runner › )?together(-\d)? › |^test › /;
+/** In TAP, where what tests log is a comment, too, but indented. */
+const PASSED_HOOK = /^# \S.* › /;
 /** Files that took less are not worth a line. */
 const SLOW_SECONDS = 10;
 /** Of one failure, when it is told again. */
@@ -95,7 +97,7 @@ async function run({ args, env }: Run): Promise<number> {
     const [, not, whole = "", skip] = /^(not )?ok \d+ - (.*?)( # SKIP)?$/.exec(line) ?? [];
     const title = whole.replace(PREFIX, "");
     if (title === "") {
-      if (failing || line.startsWith("#")) console.log(line);
+      if (line.startsWith("#") ? !PASSED_HOOK.test(line) : failing) console.log(line);
       if (failing && !line.startsWith("#")) failures.at(-1)!.push(line);
       continue;
     }

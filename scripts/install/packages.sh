@@ -1,9 +1,11 @@
 #!/bin/sh
 # Installs what the lock file of a folder says, unless it is there: what only contributors need, so that users do without.
-#   scripts/build/packages.sh FOLDER
+#   scripts/install/packages.sh FOLDER
 set -eu
 cd "$(dirname "$0")/../../$1"
 cmp -s package-lock.json node_modules/.installed-lock && exit 0
 echo "installing packages into $1/node_modules" >&2
-npm install --ignore-scripts --no-save --no-audit --no-fund >&2 || { echo "npm install failed in $1; is the npm registry reachable?" >&2; exit 1; }
+npm_install() { npm install --ignore-scripts --no-save --no-audit --no-fund "$@" >&2; }
+# As in scripts/setup.
+npm_install --prefer-offline || npm_install || { echo "npm install failed in $1; is the npm registry reachable?" >&2; exit 1; }
 cp package-lock.json node_modules/.installed-lock

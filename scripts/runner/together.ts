@@ -1,11 +1,11 @@
 /**
  * Runs many test files in this one process, one test after the other: starting a process and loading the same modules
- * takes longer than most of them do. `run-tests.ts` says which, in a list for each process.
+ * takes longer than most of them do. `main.ts` says which, in a list for each process.
  */
-import { registerHooks } from "node:module";
+import { flushCompileCache, registerHooks } from "node:module";
 import { basename, join } from "node:path";
 import test from "ava";
-import { root } from "./tools.ts";
+import { root } from "../install/tools.ts";
 import { declareAll, nameFile } from "./titled-test.ts";
 
 const titled = new URL("titled-test.ts", import.meta.url).href;
@@ -17,4 +17,6 @@ for (const file of lists[Number(number) - 1]!.split("\n")) {
   nameFile(file.replace(/^test\/|\.test\.ts$/g, "").replaceAll("/", " › "));
   await import(join(root, file));
 }
+// Node would write it when this process ends: too late for the processes that its tests start from the same modules.
+flushCompileCache();
 declareAll();

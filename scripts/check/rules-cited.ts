@@ -1,5 +1,5 @@
 /**
- * The rules of docs/protocol, and who cites them: `node scripts/build/rules-cited.ts [RULE … | --missing | --index]`.
+ * The rules of docs/protocol, and who cites them: `node scripts/check/rules-cited.ts [RULE … | --missing | --index]`.
  *
  *   (nothing)   each rule with the tests whose titles cite it
  *   RULE …      what a rule or an invariant says (6.2, I8), and the code and the tests that cite it

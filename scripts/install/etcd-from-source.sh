@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds a newer etcd than the system's from its Go module, for running the store's contract on it.
-#   scripts/build/etcd-from-source.sh DIRECTORY [VERSION]
+#   scripts/install/etcd-from-source.sh DIRECTORY [VERSION]
 # Leaves DIRECTORY/etcd; needs go. Point MESARCH_ETCD at it. VERSION is one like v3.6.17, or 3.5 for the oldest that masters
 # take, or 3.6 (default) for a current one.
 set -eu

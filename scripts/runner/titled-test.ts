@@ -45,7 +45,7 @@ function titled<T extends object>(chain: T): T {
       if (key === "after") return Object.assign(hook(loading.after), { always: hook(loading.after) });
       if (/Each$/.test(String(key)))
         throw new Error(
-          `${loading.name}: beforeEach and afterEach would be for the tests of other files, too; name the file in APART of run-tests.ts`,
+          `${loading.name}: beforeEach and afterEach would be for the tests of other files, too; name the file in APART of scripts/runner/main.ts`,
         );
       const value = Reflect.get(target, key) as unknown;
       if (typeof value !== "function" || key === "macro") return value;

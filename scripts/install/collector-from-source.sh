@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds OpenTelemetry's collector from its Go modules, with the parts that examples/monitoring/collector.yaml and the tests use.
-#   scripts/build/collector-from-source.sh DIRECTORY
+#   scripts/install/collector-from-source.sh DIRECTORY
 # Leaves DIRECTORY/otelcol; needs Go, a quarter of an hour and 4 GB. scripts/interop looks for it in .tools/otelcol.
 set -eu
 

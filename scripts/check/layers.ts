@@ -315,7 +315,7 @@ const generalRules: readonly Rule[] = [
   },
   {
     name: "known-rooms",
-    comment: "every file of src belongs to a room of scripts/build/layers.ts",
+    comment: "every file of src belongs to a room of scripts/check/layers.ts",
     severity: "error",
     from: { path: "^src/", pathNot: rooms.map(({ path }) => pattern(path)) },
     to: {},

@@ -1,4 +1,4 @@
-/** How long test files take: each process adds lines to one list, which run-tests.ts shows the longest of. */
+/** How long test files take: each process adds lines to one list, which main.ts shows the longest of. */
 import { appendFileSync, readFileSync } from "node:fs";
 
 const list = process.env["TEST_TIMES"];

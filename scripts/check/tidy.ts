@@ -14,6 +14,8 @@ const IMPURE_NAMES = new Set([
 ]);
 /** Results that depend on the host's language. */
 const IMPURE_MEMBERS = new Set(["Math.random", "localeCompare", "toLocaleString", "toLocaleLowerCase", "toLocaleUpperCase"]);
+/** What AVA has to leave tests out. */
+const SWITCHES = ["skip", "skipIf", "only", "failing", "todo", "runIf"];
 
 /** Where and what, as `line: what`. */
 export type Finding = string;
@@ -92,12 +94,14 @@ export function enumsIn(file: string, text: string): Set<string> {
  * host, by its name (`SmallDisk.possible`): where it is not there, the test is reported as skipped.
  */
 export function disabledTests(file: string, text: string): Finding[] {
+  // Most files need not be parsed.
+  if (!SWITCHES.some((word) => text.includes(`.${word}`))) return [];
   const source = parse(file, text);
   const found: Finding[] = [];
   walk(source, (node) => {
     if (!ts.isPropertyAccessExpression(node) || !/^test(\.\w+)*$/.test(node.getText(source))) return;
     const word = node.name.text;
-    if (!["skip", "skipIf", "only", "failing", "todo", "runIf"].includes(word)) return;
+    if (!SWITCHES.includes(word)) return;
     const condition = ts.isCallExpression(node.parent) ? node.parent.arguments[0] : undefined;
     if (word === "runIf" && condition !== undefined && /^[A-Z]\w+\.\w+$/.test(condition.getText(source))) return;
     found.push(`${lineOf(source, node)}: test.${word}`);

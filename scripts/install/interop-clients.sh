@@ -17,7 +17,7 @@ bring() { # FOLDER FILE PROGRAM ARGUMENT ...
 }
 
 # What pymesos needs besides.
-scripts/build/unpack-debian.sh python3-http-parser python3-kazoo python3-six
+scripts/install/unpack-debian.sh python3-http-parser python3-kazoo python3-six
 list=tools/clients/requirements.txt
 bring python $list python3 -m pip install --quiet --no-deps --requirement $list --target "$clients/python"
 list=tools/clients/pom.xml

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Unpacks packages of Debian into .tools, if they are not there: nothing is installed system-wide, and no service is started.
-#   scripts/build/unpack-debian.sh PACKAGE ...
+#   scripts/install/unpack-debian.sh PACKAGE ...
 # Those that can be had are there afterwards; the status says whether all are.
 set -eu
 cd "$(dirname "$0")/../.."

@@ -5,10 +5,10 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { root, withTools } from "./tools.ts";
+import { root, withTools } from "../install/tools.ts";
 
 const LIST = join(root, ".prettierignore");
-const env = withTools();
+const env = withTools("lint");
 const args = process.argv.slice(2);
 const check = args.includes("--check");
 const files = args.filter((arg) => arg !== "--check");

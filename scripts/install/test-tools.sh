@@ -2,11 +2,11 @@
 # Brings what some tests take into .tools, as far as it can be had; the tests that lack something are skipped.
 set -u
 cd "$(dirname "$0")/../.."
-scripts/build/unpack-debian.sh busybox-static btrfs-progs etcd-client containerd runc docker-registry prometheus
+scripts/install/unpack-debian.sh busybox-static btrfs-progs etcd-client containerd runc docker-registry prometheus
 if ! command -v iptables || ! [ -d /usr/lib/cni ]; then
   libraries="libip4tc2 libip6tc2 libxtables12 libmnl0 libnetfilter-conntrack3 libnfnetlink0 libnftnl11"
   # shellcheck disable=SC2086
-  scripts/build/unpack-debian.sh containernetworking-plugins iptables $libraries
+  scripts/install/unpack-debian.sh containernetworking-plugins iptables $libraries
 fi >/dev/null
-scripts/build/packages.sh tools/clients
+scripts/install/packages.sh tools/clients
 exit 0

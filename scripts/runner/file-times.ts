@@ -1,4 +1,4 @@
-/** Loaded by AVA into the process of each test file: tells run-tests.ts how long the file took, and ends one that stays. */
+/** Loaded by AVA into the process of each test file: tells main.ts how long the file took, and ends one that stays. */
 import { setSourceMapsSupport } from "node:module";
 import { relative } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";
 import { lintConfiguration, pureRooms, roomOf, rooms } from "./layers.ts";
 import { codecImports, disabledTests, enumsIn, impurities } from "./tidy.ts";
-import { root } from "./tools.ts";
+import { root } from "../install/tools.ts";
 
 /** Far fewer than there are: with a TypeScript it does not know, dependency-cruiser reads nothing and finds nothing wrong. */
 const MODULES_MIN = 200;
@@ -25,10 +25,10 @@ export async function sourceFindings(): Promise<string[]> {
   return [
     ...rooms
       .filter(({ path }) => !existsSync(join(root, "src", path)) && !existsSync(join(root, "src", `${path}.ts`)))
-      .map(({ path }) => `scripts/build/layers.ts: there is no src/${path}`),
-    ...summary.violations.map(({ rule, from, to }) => `${from}: imports ${to} (${rule.name}, see scripts/build/layers.ts)`),
+      .map(({ path }) => `scripts/check/layers.ts: there is no src/${path}`),
+    ...summary.violations.map(({ rule, from, to }) => `${from}: imports ${to} (${rule.name}, see scripts/check/layers.ts)`),
     ...sources.filter((file) => !reached.has(file)).map((file) => `${file}: imported by nothing in src`),
-    ...[...ENTRY_POINTS, ...FOR_TESTS].filter((file) => !sources.includes(file)).map((file) => `scripts/build/source.ts: there is no ${file}`),
+    ...[...ENTRY_POINTS, ...FOR_TESTS].filter((file) => !sources.includes(file)).map((file) => `scripts/check/source.ts: there is no ${file}`),
     ...findings(pure, impurities),
     ...findings(pure, (file, text) => codecImports(file, text, enumsOf)),
     ...findings(filesIn("test"), disabledTests),
