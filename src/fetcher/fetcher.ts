@@ -11,6 +11,7 @@ import { append, readLedger } from "../containers/ledger.ts";
 import { makeSandbox, openOutput, prepareLedger } from "../containers/prepare-run.ts";
 import { checkRoom } from "../files/free-room.ts";
 import { removeTree } from "../files/remove-tree.ts";
+import { uriWithoutSecrets } from "../model/secrets.ts";
 import type { DiskLimits } from "../ports/disk-limits.ts";
 import type { FetchCounts, Fetcher, FetchOrder } from "../ports/fetcher.ts";
 import { FetchCache, type Load } from "./cache.ts";
@@ -187,6 +188,5 @@ function inOneLine(error: unknown): string {
 
 /** Without what may be secret in it. */
 function shownAs(uri: string): string {
-  const plain = uri.includes("://") ? uri.replace(/:\/\/[^/]*@/, "://").replace(/\?.*/s, "?…") : uri;
-  return printable(plain.trim()).slice(0, MAX_SHOWN);
+  return printable(uriWithoutSecrets(uri).trim()).slice(0, MAX_SHOWN);
 }

@@ -35,3 +35,8 @@ export function textOfSecret({ value }: Secret): string | undefined {
 export function valueOf({ value, secret }: Environment_Variable): string {
   return value ?? (secret && textOfSecret(secret)) ?? "";
 }
+
+/** Without its user, password and query, where signed links carry their key. A plain path stays as it is. */
+export function uriWithoutSecrets(uri: string): string {
+  return uri.includes("://") ? uri.replace(/:\/\/[^/]*@/, "://").replace(/\?.*/s, "?…") : uri;
+}

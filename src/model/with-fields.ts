@@ -1,7 +1,7 @@
 /** Changes what may be secret in a message, wherever in it that is: it is found by the names of fields. */
 
 /** In which there is nothing secret, and much else. */
-const PLAIN: ReadonlySet<string> = new Set(["resources", "labels", "limits", "status", "statuses", "discovery", "uris", "arguments"]);
+const PLAIN: ReadonlySet<string> = new Set(["resources", "labels", "limits", "status", "statuses", "discovery", "arguments"]);
 
 /** The same message with fields as `of` gives them, asked for in the order of their names; a copy only where something differs. */
 export function withFields<T>(message: T, of: (name: string, value: unknown) => unknown): T {

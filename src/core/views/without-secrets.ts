@@ -1,9 +1,12 @@
-/** What is given to tasks may be secret, whatever it should be given in: variables, files, and credentials for their images. */
+/** What is given to tasks may be secret, whatever it should be given in: variables, files, URIs, and credentials for their images. */
+import { uriWithoutSecrets } from "../../model/secrets.ts";
 import { withFields } from "../../model/with-fields.ts";
-import type { Environment, Parameter } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { CommandInfo_URI, Environment, Parameter } from "../../wire/gen/mesos/v1/mesos.ts";
 
 const without: Readonly<Record<string, (value: never) => unknown>> = {
   environment: ({ variables }: Environment) => ({ variables: variables.map(({ name }) => ({ name })) }),
+  uris: (all: readonly CommandInfo_URI[]) =>
+    all.length === 0 ? all : all.map((uri) => ({ ...uri, value: uri.value && uriWithoutSecrets(uri.value) })),
   // Of a volume.
   secret: () => undefined,
   // Of an image.
