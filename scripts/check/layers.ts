@@ -209,7 +209,7 @@ export const fences: readonly Fence[] = [
   { name: "protobuf", modules: ["@bufbuild/protobuf"], rooms: ["wire", "wire/gen", "grpc", "http", "sdk"] },
   // The SDK knows the API alone, as users' programs do.
   { name: "telemetry-sdk", modules: ["@opentelemetry", "pino"], rooms: ["telemetry", "sdk/tracing"] },
-  { name: "option-syntax", modules: ["smol-toml", "zod"], rooms: ["config"] },
+  { name: "option-syntax", modules: ["smol-toml"], rooms: ["config"] },
   { name: "command-line", modules: ["commander", "picocolors"], rooms: ["cli"] },
   { name: "yaml", modules: ["yaml"], rooms: ["config", "cli"] },
   // Files are the business of some adapters, of configuration, of the log's own file, and of programs that set things up.

@@ -4,7 +4,7 @@ import { duration } from "./tasks.ts";
 import { Offer_Operation_Type, type Filters, type Offer_Operation, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
 
 export interface FilterOptions {
-  /** Seconds during which the resources left over are not offered again. Default 5; 0 means: no filter. */
+  /** Seconds during which the resources left over are not offered again. Default 5; masters of mesarch use at least 1. */
   readonly refuseSeconds?: number | undefined;
 }
 
