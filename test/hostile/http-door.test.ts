@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import test from "ava";
 import { limits } from "../../src/model/limits.ts";
+import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { FrameworkRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { encodeJson } from "../../src/wire/json/index.ts";
@@ -67,20 +68,19 @@ test("deep nesting, huge numbers, half characters, NUL and names that objects ha
 });
 
 test("13.4 a call of too many elements is refused, in either form", async (t) => {
+  const task = TaskInfo.fromPartial({ name: "", taskId: { value: "t" }, agentId: { value: "a" }, command: { value: "" } } as never);
+  const call = Call.fromPartial({ type: Call_Type.ACCEPT, frameworkId: { value: "f" }, accept: { operations: [{ launch: {} }] } } as never);
+  const count = limits.callWords / 8;
+  // As text it is written once, and repeated.
+  const json = encodeJson(Call, call).replace(
+    /"launch":\{.*?\}/,
+    `"launch":{"task_infos":[${Array(count).fill(encodeJson(TaskInfo, task)).join()}]}`,
+  );
+  call.accept!.operations[0]!.launch!.taskInfos = Array(count).fill(task);
+  const bytes = Buffer.from(Call.encode(call).finish());
   await using rig = await Rig.start();
-  const taskInfos = Array.from({ length: limits.callWords / 8 }, (_, i) => ({
-    name: "",
-    taskId: { value: `${i}` },
-    agentId: { value: "a" },
-    command: { value: "" },
-  }));
-  const call = Call.fromPartial({
-    type: Call_Type.ACCEPT,
-    frameworkId: { value: "f" },
-    accept: { operations: [{ launch: { taskInfos } }] },
-  } as never);
-  t.is(await send(rig, "application/x-protobuf", Buffer.from(Call.encode(call).finish())), 400);
-  t.is(await send(rig, "application/json", encodeJson(Call, call)), 400);
+  t.is(await send(rig, "application/x-protobuf", bytes), 400);
+  t.is(await send(rig, "application/json", json), 400);
   t.is(await rig.trouble(), undefined);
 });
 

@@ -38,6 +38,29 @@ export interface Way {
   client(): Client;
 }
 
+/**
+ * The master shares its process with the test, and the processors with others: by the clock it may stand still for longer than
+ * a usual lease, through no fault of its own. So its lease is long, and `Stalls` tells whether it would have lost a usual one.
+ */
+const LEASE_SECONDS = 600;
+
+/** How long this thread has worked without a break. That is processor time, to which other processes add nothing. */
+class Stalls implements Disposable {
+  #longestMs = 0;
+  #before = process.threadCpuUsage();
+  readonly #timer = setInterval(() => this.longestMs(), 250).unref();
+
+  longestMs(): number {
+    const { user, system } = process.threadCpuUsage(this.#before);
+    this.#before = process.threadCpuUsage();
+    return (this.#longestMs = Math.max(this.#longestMs, (user + system) / 1000));
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer);
+  }
+}
+
 export class Rig implements AsyncDisposable, Way {
   readonly server: MemoryStoreServer;
   readonly store: MemoryStore;
@@ -54,6 +77,7 @@ export class Rig implements AsyncDisposable, Way {
   http = 0;
   #closeDoors: () => void = () => {};
   #epoch = 0;
+  readonly #stalls = new Stalls();
 
   private constructor({ server = new MemoryStoreServer(), credentials: own }: RigDoors) {
     this.server = server;
@@ -76,7 +100,7 @@ export class Rig implements AsyncDisposable, Way {
     rig.http = httpDoor.port;
     const http = { hostname: "127.0.0.1", ip: "127.0.0.1", port: rig.http };
     rig.master = new Master(
-      { ...defaultMasterOptions, rehearsals: 0, name: "m1", address: rig.address, http, ...options },
+      { ...defaultMasterOptions, rehearsals: 0, leaseTtlSeconds: LEASE_SECONDS, name: "m1", address: rig.address, http, ...options },
       { store: rig.store, peers, clock: systemClock, random: seededRandom(1), telemetry: rig.telemetry, mesos: { flags: rig.flags, files: rig.files, build: {} } },
     );
     rig.master.start();
@@ -98,6 +122,8 @@ export class Rig implements AsyncDisposable, Way {
     const bugs = this.telemetry.lines.filter(({ message }) => message.includes("internal error"));
     if (bugs.length > 0) return `a bug: ${String((bugs[0]!.fields as { error?: unknown }).error)}`;
     if (!this.master.leading || this.epoch !== this.#epoch) return "the leadership ended";
+    const stalledMs = this.#stalls.longestMs();
+    if (stalledMs >= defaultMasterOptions.leaseTtlSeconds * 1000) return `it was busy for ${stalledMs} ms on end, which costs a leader its lease`;
     const stranger = new RawScheduler(way, `stranger-${this.clients.length}`);
     stranger.subscribe();
     await until(() => stranger.subscribed || stranger.ended, "a stranger's subscription");
@@ -139,6 +165,7 @@ export class Rig implements AsyncDisposable, Way {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#stalls[Symbol.dispose]();
     for (const client of this.clients) client.close();
     await this.master.stop();
     this.#closeDoors();

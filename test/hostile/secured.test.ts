@@ -38,13 +38,16 @@ for (const { who, open, own } of [
     const way = open();
     let isOver = false;
     const programs = [garbledCalls, nestedGroups, emptyCalls, garbledReports, greetings].map((program) => program(way));
-    const done = Promise.all(programs).finally(() => (isOver = true));
+    void Promise.allSettled(programs).then(() => (isOver = true));
     let answers = 0;
+    // Judged afterwards: a failure must not leave the programs running when the cluster is closed.
+    const codes = new Set<number>();
     while (!isOver) {
-      t.is((await cluster.person("viewer").order(leader, { $case: "getStatus", value: {} })).code, 200);
+      codes.add((await cluster.person("viewer").order(leader, { $case: "getStatus", value: {} })).code);
       if (!isOver) answers += 1;
     }
-    await done;
+    await Promise.all(programs);
+    t.deepEqual([...codes], [200]);
     t.true(answers > 0);
     const after = leader.rows();
     t.deepEqual(

@@ -3,8 +3,10 @@
  * each of them owns was left by an earlier leader, since most kinds could not make it themselves.
  */
 import { Agent, type IncomingMessage, request, type RequestOptions } from "node:https";
+import { createSecureContext } from "node:tls";
 import type { Client, ServiceError } from "@grpc/grpc-js";
 import { systemClock } from "../../src/async/clock.ts";
+import { defaultSuspicionSettings } from "../../src/core/election/suspicion.ts";
 import type { Change } from "../../src/core/registry/change.ts";
 import { authentication } from "../../src/identity/authentication.ts";
 import { Authority } from "../../src/identity/authority.ts";
@@ -27,6 +29,9 @@ import { Rig, task } from "../hostile/rig.ts";
 import { merged } from "./merged.ts";
 
 const KEY_FILE = "a file of many random digits";
+const PATIENCE_MS = 600_000;
+/** Both masters stand still whenever this process does. That is no reason for one of them to fall silent, or to depose the other. */
+const PATIENT = { muteAfterMs: PATIENCE_MS, suspicion: { ...defaultSuspicionSettings, silenceMs: PATIENCE_MS, stuckMs: PATIENCE_MS } };
 
 /** What came back, whichever way: codes are those of HTTP. */
 export interface Heard {
@@ -67,7 +72,8 @@ export class Person {
     const credentials = identityCredentials({ material: () => this.#material, server: "master" });
     const client = openClient(rig.address, { kind: "client", credentials });
     const { key, cert, ca } = this.#material;
-    const agent = new Agent({ keepAlive: true, ca, ...(key === "" ? {} : { key, cert }), checkServerIdentity: expectServer("master") });
+    const secureContext = createSecureContext({ ca, ...(key === "" ? {} : { key, cert }) });
+    const agent = new Agent({ keepAlive: true, secureContext, checkServerIdentity: expectServer("master") });
     this.#clients.push(client, { close: () => agent.destroy() });
     this.#open.set(rig, { client, agent });
     return { client, agent };
@@ -192,8 +198,8 @@ export class Secured implements AsyncDisposable {
       callerOf: authentication({ isRequired: true, tokens: [(token) => identities.read(token)] }),
     };
     const doors = { security, identities, credentials: identityCredentials({ material, server: "master" }), toMaster: toMaster(material) };
-    const leader = await Rig.start({ name: "m1" }, leftOvers(), doors);
-    const standby = await Rig.start({ name: "m2" }, [], { ...doors, server: leader.server });
+    const leader = await Rig.start({ ...PATIENT, name: "m1" }, leftOvers(), doors);
+    const standby = await Rig.start({ ...PATIENT, name: "m2" }, [], { ...doors, server: leader.server });
 
     const authority = await Authority.open(record, KEY_FILE);
     const clients: { close(): void }[] = [];
