@@ -60,8 +60,18 @@ async function serve(t: ExecutionContext, task: Partial<RunSpec> = {}) {
   await tasks.start(spec);
   await states.until("a task", () => states.last?.kind === "running");
   const fetching = Promise.withResolvers<void>();
+  // An agent removes its sessions in the background. It must be done with that when the host clears the same directory.
+  const removals: Promise<void>[] = [];
+  let isEnded = false;
   const open = async (): Promise<Opened> => {
     const containers = await others.open();
+    const remove = containers.remove.bind(containers);
+    containers.remove = async (runId) => {
+      if (isEnded) return;
+      const removal = remove(runId);
+      removals.push(removal);
+      await removal;
+    };
     const launched = await NestedContainers.open({
       containers,
       streams: containers.streams,
@@ -103,8 +113,10 @@ async function serve(t: ExecutionContext, task: Partial<RunSpec> = {}) {
   };
   agent = await open();
   resources.defer(async () => {
+    isEnded = true;
     agent!.server.close();
     await agent!.containers[Symbol.asyncDispose]();
+    await Promise.allSettled(removals);
   });
   const id = (...names: string[]): object => names.reduce((parent, value) => ({ value, parent }), { value: spec.runId } as object);
   const send = (headers: Record<string, string>) => request({ port: agent!.server.port, path: "/api/v1", method: "POST", headers });
