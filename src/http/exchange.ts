@@ -5,6 +5,7 @@ import { TLSSocket } from "node:tls";
 import { type Origin, originOf } from "../api/call-traces.ts";
 import { systemClock } from "../async/clock.ts";
 import { assert } from "../base/assert.ts";
+import { memoized } from "../base/memoized.ts";
 import { type Audit, type EdgeCaller, STRANGER } from "../model/caller.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
 import { isFromHere, peerOf } from "../wire/secure-port.ts";
@@ -72,7 +73,7 @@ export class Exchange {
   identify({ callerOf, audit, isNeighbour }: DoorSecurity, distrust: (peer: string) => string | undefined): Promise<void> | undefined {
     const { socket } = this.#request;
     this.#isFromHere = this.#shared.isUnix || isFromHere(socket, isNeighbour);
-    const certificate = socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : undefined;
+    const certificate = socket instanceof TLSSocket && socket.authorized ? certificateOf(socket) : undefined;
     const use = (caller: EdgeCaller): void => {
       const own = (this.#audit = audit?.(caller, this.peer));
       const tell: Audit = (...of) => {
@@ -247,3 +248,6 @@ export class Exchange {
     for (const callback of this.#onEnd.splice(0)) callback(this.#isBrokenOff || this.#response.writableEnded);
   }
 }
+
+/** Read once for all requests of a connection: that takes longer than most of them. */
+const certificateOf = memoized((socket: TLSSocket) => socket.getPeerCertificate());

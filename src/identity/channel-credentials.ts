@@ -29,14 +29,15 @@ type Of = Parameters<ChannelCredentials["_createSecureConnector"]>;
 export function identityCredentials({ material, server, isOptional = () => false }: IdentityCredentials): ChannelCredentials {
   const check = { checkServerIdentity: expectServer(server) };
   const plain = ChannelCredentials.createInsecure();
-  let [used, secure] = [undefined as TlsMaterial | undefined, ChannelCredentials.createSsl(null, null, null, check)];
+  let used: TlsMaterial | undefined;
+  let secure: ChannelCredentials | undefined;
   const newest = (): ChannelCredentials => {
     const now = material();
     if (now !== undefined && now !== used) {
       secure = ChannelCredentials.createSsl(Buffer.from(now.ca), bytesOf(now.key), bytesOf(now.cert), check);
       used = now;
     }
-    return secure;
+    return (secure ??= ChannelCredentials.createSsl(null, null, null, check));
   };
   const create = (...of: Of): object => {
     let isPlainNext = false;
@@ -53,7 +54,9 @@ export function identityCredentials({ material, server, isOptional = () => false
     };
     return Object.assign(newest()._createSecureConnector(...of), { connect });
   };
-  return Object.create(secure, { _createSecureConnector: { value: create } }) as ChannelCredentials;
+  // Nothing connects by these, so they trust nobody: the host's authorities would take long to read.
+  const base = ChannelCredentials.createSsl(Buffer.alloc(0), null, null, check);
+  return Object.create(base, { _createSecureConnector: { value: create } }) as ChannelCredentials;
 }
 
 /** The same for connections that are no channels. */
