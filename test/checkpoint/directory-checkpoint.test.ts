@@ -11,8 +11,8 @@ import { workPaths } from "../../src/checkpoint/paths.ts";
 import type { JournalRecord } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { checkpointContract, launchIds, record } from "./contract.ts";
 
-async function temporaryDirectory(): Promise<{ path: string } & AsyncDisposable> {
-  const path = await mkdtemp(join(tmpdir(), "mesarch-checkpoint-"));
+async function temporaryDirectory(parent = tmpdir()): Promise<{ path: string } & AsyncDisposable> {
+  const path = await mkdtemp(join(parent, "mesarch-checkpoint-"));
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
 }
 
@@ -153,7 +153,8 @@ test("8.3: a large journal leaves the disk to the tasks, and is not written anew
 });
 
 test("8.3: a journal of more than 2 GiB is read to its end", async (t) => {
-  await using directory = await temporaryDirectory();
+  // On a disk each page of a hole that is read takes a page of the cache; in a file system in memory it takes nothing.
+  await using directory = await temporaryDirectory("/dev/shm").catch(() => temporaryDirectory());
   const { journal } = workPaths(directory.path);
   const { bytes, begin, end } = await threeGroups(directory.path, "c");
   {

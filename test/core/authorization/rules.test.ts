@@ -3,6 +3,7 @@
  * A thing is tried on what belongs to the caller, in its role or as its user, and on what is another's.
  */
 import { X509Certificate } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import test from "ava";
 import type { ServiceError } from "@grpc/grpc-js";
 import { type Action, type Rule, rules, type Scope } from "../../../src/core/authorization/rules.ts";
@@ -52,29 +53,37 @@ function isThrough({ code, text }: Heard): boolean {
 
 const isShown = ({ code, text }: Heard, word: string): boolean => code === 200 && text.includes(`"${word}"`);
 
-/** An order or a question of our own API. */
-const order =
-  (call: (name: string) => object, judge: (heard: Heard, name: string) => boolean = isThrough, at: "leader" | "standby" = "leader"): Try =>
-  async (by, name) =>
-    judge(await by.order(cluster[at], call(name) as never, at === "standby"), name);
+type Judge = (heard: Heard, name: string) => boolean;
 
-const get =
-  (path: string, judge: (heard: Heard, name: string) => boolean = isThrough): Try =>
-  async (by, name) =>
-    judge(await by.http(cluster.leader, "GET", path), name);
+/** A call that is the same whomever it is about is made once by each caller, and its answer is judged for both. */
+function asking<Call>(callFor: (name: string) => Call, send: (by: Person, call: Call) => Promise<Heard>, judge: Judge): Try {
+  let last: { readonly by: Person; readonly call: Call; readonly heard: Heard } | undefined;
+  return async (by, name) => {
+    const call = callFor(name);
+    if (last?.by !== by || !isDeepStrictEqual(last.call, call)) last = { by, call, heard: await send(by, call) };
+    return judge(last.heard, name);
+  };
+}
+
+/** An order or a question of our own API. */
+const order = (callFor: (name: string) => object, judge: Judge = isThrough, at: "leader" | "standby" = "leader"): Try =>
+  asking(callFor, (by, call) => by.order(cluster[at], call as never, at === "standby"), judge);
+
+const get = (path: string, judge: Judge = isThrough): Try => asking(() => path, (by) => by.http(cluster.leader, "GET", path), judge);
 
 /** A call of Mesos' operator API, which there is either way. */
 function mesos(
   type: Mesos,
   more: (name: string) => Partial<MesosCall> = () => ({}),
-  judge: (heard: Heard, name: string) => boolean = isThrough,
+  judge: Judge = isThrough,
 ): Tries {
   const title = Object.entries(Mesos).find(([, value]) => value === type)![0];
+  const callFor = (name: string): Partial<MesosCall> => ({ type, ...more(name) });
   return {
-    grpc: { [title]: async (by, name) => judge(await by.mesos(cluster.leader, { type, ...more(name) }), name) },
+    grpc: { [title]: asking(callFor, (by, call) => by.mesos(cluster.leader, call), judge) },
     http: {
-      [title]: async (by, name) => judge(await by.mesosHttp(cluster.leader, { type, ...more(name) }), name),
-      [`${title}, by a standby`]: async (by, name) => judge(await by.mesosHttp(cluster.standby, { type, ...more(name) }), name),
+      [title]: asking(callFor, (by, call) => by.mesosHttp(cluster.leader, call), judge),
+      [`${title}, by a standby`]: asking(callFor, (by, call) => by.mesosHttp(cluster.standby, call), judge),
     },
   };
 }
