@@ -13,6 +13,7 @@ import {
   X509Certificate,
   X509CertificateGenerator,
 } from "@peculiar/x509";
+import { memoized } from "../base/memoized.ts";
 import { type Grant, grantText } from "../model/caller.ts";
 import { isIp } from "../model/host-port.ts";
 
@@ -103,10 +104,11 @@ async function pairOf(pem: string): Promise<webcrypto.CryptoKeyPair> {
   };
 }
 
-async function signerOf({ certificate, key }: Issuer): Promise<{ readonly issuer: string; readonly signingKey: webcrypto.CryptoKey }> {
+/** Read once for all certificates that it issues. */
+const signerOf = memoized(async ({ certificate, key }: Issuer): Promise<{ readonly issuer: string; readonly signingKey: webcrypto.CryptoKey }> => {
   const signingKey = await webcrypto.subtle.importKey("pkcs8", new Uint8Array(key), ALGORITHM, false, ["sign"]);
   return { issuer: new X509Certificate(new Uint8Array(certificate)).subject, signingKey };
-}
+});
 
 function validity(now: number, days: number): { readonly notBefore: Date; readonly notAfter: Date } {
   return { notBefore: new Date(now - SLACK_MS), notAfter: new Date(now + days * DAY_MS) };
