@@ -1,8 +1,11 @@
 /** An agent in a process of its own, for tests that kill it: options as JSON in the first argument. */
+import { flushCompileCache } from "node:module";
 import { startAgent } from "../../src/cli/start-agent.ts";
 import { createLogger } from "../../src/telemetry/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";
 
+// Node would do that as it exits, but this process is killed.
+flushCompileCache();
 const log = createLogger({ service: "mesarch-agent", role: "agent", name: "test", level: "error" });
 try {
   const agent = await startAgent(JSON.parse(process.argv[2]!), { telemetry: telemetryOff(log) });

@@ -1,6 +1,6 @@
 /** The cluster's authority while its leader dies or the store is away: there is one, and nobody has a certificate of another. */
 import test from "ava";
-import { setImmediate as turn } from "node:timers/promises";
+import { setTimeout as delay } from "node:timers/promises";
 import { useAuthority } from "../../src/cli/use-authority.ts";
 import { systemClock } from "../../src/async/clock.ts";
 import { makeRequest } from "../../src/identity/certificates.ts";
@@ -11,6 +11,8 @@ import { Masters } from "../master/masters.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 
 const ADMIN = { kind: "admin", principal: "ann" } as const;
+/** Between two looks: keys are made in other threads meanwhile, which need the processor. */
+const LOOK_MS = 5;
 
 /** Masters that give out certificates; making one takes time in which theirs stands still unless it is let pass. */
 class Issuers extends Masters {
@@ -47,6 +49,7 @@ class Issuers extends Masters {
   /** Lets time pass until it is so. */
   async until(isSo: () => boolean): Promise<void> {
     while (!isSo()) {
+      await delay(LOOK_MS);
       await this.run(10);
       for (const authority of this.authorities.values()) this.shown.add(authority.material()?.ca ?? "none");
     }
@@ -58,7 +61,7 @@ class Issuers extends Masters {
     void promise.finally(() => (isOver = true)).catch(() => {});
     while (!isOver) {
       await this.calm();
-      await turn();
+      await delay(LOOK_MS);
     }
     return promise;
   }

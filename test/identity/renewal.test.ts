@@ -32,6 +32,10 @@ const DAY = 86_400_000;
 const ADMIN = { kind: "admin", principal: "ann" } as const;
 const quiet = { info: () => {}, warn: () => {} };
 
+const KEY_FILE = "a key file";
+/** Made once: its key is expensive on purpose. */
+let usualRecord: Promise<Authorities> | undefined;
+
 /** A master as far as identities go. Its clock may be wrong, which also makes old certificates. */
 class AuthorityDouble {
   behindMs = 0;
@@ -45,9 +49,9 @@ class AuthorityDouble {
     this.authority.attach({ current: () => this.record, isLeading: true, write: async (next) => void (this.record = next) });
   }
 
-  static async open(t: ExecutionContext, keyFile = "a key file", record?: Authorities): Promise<AuthorityDouble> {
+  static async open(t: ExecutionContext, keyFile = KEY_FILE, record?: Authorities): Promise<AuthorityDouble> {
     const master = new AuthorityDouble(keyFile);
-    master.record = record;
+    master.record = record ?? (await (usualRecord ??= Authority.next(undefined, KEY_FILE, Date.now())));
     await master.look();
     const { authority } = master;
     const security = {

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { memoized } from "../../src/base/memoized.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { endOwnContainerd } from "../../src/images/end-own-containerd.ts";
 import { digestOf } from "../../src/images/manifest.ts";
@@ -24,6 +25,9 @@ export const lacking =
   process.getuid?.() !== 0
     ? "it takes root"
     : (["containerd", "docker-registry"].find((program) => !hasProgram(program)) ?? (busybox === undefined ? "busybox" : undefined));
+
+/** Each blob is hashed once, however many images and registries have it. */
+export const digestOfBlob = memoized((bytes: Buffer) => digestOf(bytes));
 
 export interface Layer {
   readonly bytes: Buffer;
@@ -50,9 +54,11 @@ export async function makeLayer(script: string, compression: "" | "gzip" | "zstd
   }
 }
 
-/** A root with a shell. */
-export const shellLayer = (compression?: "gzip" | "zstd"): Promise<Layer> =>
-  makeLayer("mkdir bin etc tmp proc; cp $BUSYBOX bin/busybox; ln -s busybox bin/sh; echo root:x:0:0::/:/bin/sh > etc/passwd", compression);
+const SHELL = "mkdir bin etc tmp proc; cp $BUSYBOX bin/busybox; ln -s busybox bin/sh; echo root:x:0:0::/:/bin/sh > etc/passwd";
+const shells: { gzip?: Promise<Layer>; zstd?: Promise<Layer> } = {};
+
+/** A root with a shell. It is packed once. */
+export const shellLayer = (compression: "gzip" | "zstd" = "gzip"): Promise<Layer> => (shells[compression] ??= makeLayer(SHELL, compression));
 
 export interface BuiltImage {
   readonly manifest: Buffer;
@@ -67,7 +73,7 @@ export function buildImage(
   const file = Buffer.from(
     JSON.stringify({ architecture, os: "linux", config, rootfs: { type: "layers", diff_ids: layers.map(({ diffId }) => diffId) } }),
   );
-  const describe = (mediaType: string, bytes: Buffer) => ({ mediaType, digest: digestOf(bytes), size: bytes.length });
+  const describe = (mediaType: string, bytes: Buffer) => ({ mediaType, digest: digestOfBlob(bytes), size: bytes.length });
   const manifest = {
     schemaVersion: 2,
     mediaType: "application/vnd.oci.image.manifest.v1+json",
@@ -111,7 +117,7 @@ export class TestRegistry implements AsyncDisposable {
     for (const blob of blobs) {
       const begun = await fetch(`http://${this.address}/v2/${repository}/blobs/uploads/`, { method: "POST" });
       const target = new URL(begun.headers.get("location")!, `http://${this.address}`);
-      target.searchParams.set("digest", digestOf(blob));
+      target.searchParams.set("digest", digestOfBlob(blob));
       await accepted(await fetch(target, { method: "PUT", body: new Uint8Array(blob) }));
     }
     const headers = { "content-type": mediaType };

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { digestOf } from "../../src/images/manifest.ts";
 import { Arrivals } from "../support/arrivals.ts";
-import type { BuiltImage } from "./image-world.ts";
+import { type BuiltImage, digestOfBlob } from "./image-world.ts";
 
 /** True: it has answered, or will. */
 type Answer = (request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
@@ -28,7 +28,7 @@ export class SmallRegistry implements AsyncDisposable {
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const registry = new SmallRegistry(server);
     registry.#content.set("manifests/latest", manifest).set(`manifests/${digestOf(manifest)}`, manifest);
-    for (const blob of blobs) registry.#content.set(`blobs/${digestOf(blob)}`, blob);
+    for (const blob of blobs) registry.#content.set(`blobs/${digestOfBlob(blob)}`, blob);
     return registry;
   }
 

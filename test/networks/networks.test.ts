@@ -107,10 +107,11 @@ test.runIf(OwnHost.possible)("a plugin that fails, hangs, or says what nobody un
     lies: [`echo '{"ips": [{"address": 7}]}'`, 'it returned an invalid result: {"ips": [{"address": 7}]}'],
     silent: ["", "it returned no output"],
   } as const;
+  const [usual, impatient] = [host.agent(), host.agent({ limitMs: 4_000 })];
   for (const [name, [add, complaint]] of Object.entries(plugins)) {
     await host.plugin(name, script(add));
     await host.configure(`${name}.conf`, { name, type: name });
-    const agent = host.agent(name === "hangs" ? { limitMs: 4_000 } : {});
+    const agent = name === "hangs" ? impatient : usual;
     const message = `network ${name}: CNI plugin ${name}: ${complaint}`;
     await t.throwsAsync(agent.join(A, [{ name, ports: [] }]), { code: "unavailable", message });
     t.false(host.has("begun"), name);

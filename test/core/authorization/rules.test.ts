@@ -69,14 +69,15 @@ function asking<Call>(callFor: (name: string) => Call, send: (by: Person, call: 
 const order = (callFor: (name: string) => object, judge: Judge = isThrough, at: "leader" | "standby" = "leader"): Try =>
   asking(callFor, (by, call) => by.order(cluster[at], call as never, at === "standby"), judge);
 
-const get = (path: string, judge: Judge = isThrough): Try => asking(() => path, (by) => by.http(cluster.leader, "GET", path), judge);
+const get = (path: string, judge: Judge = isThrough): Try =>
+  asking(
+    () => path,
+    (by) => by.http(cluster.leader, "GET", path),
+    judge,
+  );
 
 /** A call of Mesos' operator API, which there is either way. */
-function mesos(
-  type: Mesos,
-  more: (name: string) => Partial<MesosCall> = () => ({}),
-  judge: Judge = isThrough,
-): Tries {
+function mesos(type: Mesos, more: (name: string) => Partial<MesosCall> = () => ({}), judge: Judge = isThrough): Tries {
   const title = Object.entries(Mesos).find(([, value]) => value === type)![0];
   const callFor = (name: string): Partial<MesosCall> => ({ type, ...more(name) });
   return {
