@@ -18,7 +18,7 @@ const FRAMEWORKS_SPAN = "b7ad6b7169203331";
 const collector = await Collector.start();
 const httpPorts = await freePorts(2);
 // Spans are sent as by default.
-const env = { OTEL_EXPORTER_OTLP_ENDPOINT: collector.url("http/protobuf"), OTEL_METRIC_EXPORT_INTERVAL: "1000" };
+const env: Record<string, string> = { OTEL_EXPORTER_OTLP_ENDPOINT: collector.url("http/protobuf"), OTEL_METRIC_EXPORT_INTERVAL: "3000" };
 const shared = sharedCluster({ masters: 2, agents: 1, etcd: { members: 1 }, env, httpPorts });
 test.after.always("the collector's end", () => collector[Symbol.asyncDispose]());
 
@@ -41,6 +41,8 @@ async function arrived(name: string, matches: (span: ReceivedSpan) => boolean = 
 // The first one: it counts from the start of the cluster.
 test.serial("metrics tell what the cluster is and does, and go on under the next leader; a handover is a trace", async (t) => {
   const cluster = shared();
+  // No other test waits for metrics: masters that start from now on send them as by default.
+  delete env["OTEL_METRIC_EXPORT_INTERVAL"];
   await using scheduler = await cluster.scheduler();
   const ids = await services(cluster, scheduler, 3);
   const leader = await cluster.leader();

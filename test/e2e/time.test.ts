@@ -14,7 +14,7 @@ import { flaws, jobs, newIds, services } from "./traffic.ts";
 const PING_TIMEOUT_MS = 3_000;
 const DAY_MS = 86_400_000;
 
-const etcd = await EtcdCluster.start({ members: 1 });
+const etcd = await EtcdCluster.start({ members: 1, heartbeatMs: 100 });
 const store = await TcpProxy.start(Number(new URL(etcd.endpoints[0]!).port));
 /** By how much the clocks of the daemons are off, in milliseconds: see wall-clock-shift.ts. */
 const clockFile = join(mkdtempSync(join(tmpdir(), "mesarch-clocks-")), "shift");

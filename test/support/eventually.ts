@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 
 const LOOK_MS = 25;
-const LOOK_MAX_MS = 200;
+const LOOK_MAX_MS = 300;
 
 /**
  * For what nobody announces (files, processes, answers): asks again until the answer is neither undefined nor false, and
@@ -20,6 +20,6 @@ export async function eventually<T>(reason: string, ask: () => T | Promise<T>, t
     const waited = performance.now() - start;
     if (waited > timeoutMs) throw new Error(`not within ${timeoutMs} ms: ${reason}`, { cause: failure });
     // Questions to a cluster take processor time: what takes long is asked for less often.
-    await delay(Math.min(Math.max(LOOK_MS, waited / 10), LOOK_MAX_MS));
+    await delay(Math.min(Math.max(LOOK_MS, waited / 4), LOOK_MAX_MS));
   }
 }

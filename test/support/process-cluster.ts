@@ -59,6 +59,9 @@ export class Agent extends Member {
 const END_TIMEOUT_MS = 10_000;
 const RESOURCES = "--resources=cpus:4;mem:4096;disk:4096;ports:[31000-31999]";
 
+/** A member that is alone has nobody to send heartbeats to, and wakes for each all the same. */
+const thrifty = (etcd: EtcdClusterOptions = {}): EtcdClusterOptions => (etcd.members === 1 ? { heartbeatMs: 100, ...etcd } : etcd);
+
 export class ProcessCluster implements AsyncDisposable {
   readonly directory: string;
   readonly etcd: EtcdCluster;
@@ -92,7 +95,7 @@ export class ProcessCluster implements AsyncDisposable {
   static async start(options: ProcessClusterOptions = {}): Promise<ProcessCluster> {
     const { masters = 3, agents = 2, wait = true } = options;
     const directory = await mkdtemp(join(tmpdir(), "mesarch-e2e-"));
-    const etcd = options.etcd instanceof EtcdCluster ? options.etcd : await EtcdCluster.start(options.etcd).catch(async (error: unknown) => {
+    const etcd = options.etcd instanceof EtcdCluster ? options.etcd : await EtcdCluster.start(thrifty(options.etcd)).catch(async (error: unknown) => {
       await rm(directory, { recursive: true, force: true });
       throw error;
     });

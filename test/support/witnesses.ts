@@ -1,8 +1,9 @@
 /**
  * Tasks that keep their own evidence, outside every book of the cluster: a line for each start, for each signal, and
- * heartbeats. What truly ran is read from there, and from the processes.
+ * heartbeats. What truly ran is read from there, and from the processes. They sleep until their bell, a FIFO, is rung: a loop
+ * with `sleep` in it would start a process for each turn.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { closeSync, constants, existsSync, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { isRunning, type ProcessIdentity } from "../../src/containers/process-identity.ts";
 import { commandTask, type CommandTaskOptions, type TaskInfo } from "../../src/sdk/index.ts";
@@ -13,9 +14,12 @@ const program = (onTerm: string): string =>
   [
     // Before it says that it runs: a test may signal it from then on.
     `trap 'echo TERM >> "$EVIDENCE.signals"${onTerm}' TERM HUP INT`,
-    'echo "$$ $(cut -d" " -f22 /proc/$$/stat) ${TRACEPARENT:--}" >> "$EVIDENCE.starts"',
-    'until [ -s "$EVIDENCE.end" ]; do echo >> "$EVIDENCE.beats"; sleep 0.2; done',
-    'exit "$(cat "$EVIDENCE.end")"',
+    "read -r stat < /proc/$$/stat; set -- $stat",
+    'echo "$$ ${22} ${TRACEPARENT:--}" >> "$EVIDENCE.starts"',
+    // It looks for its end again once the bell is open, so none is missed.
+    '[ -s "$EVIDENCE.end" ] || { [ -p "$EVIDENCE.bell" ] || mkfifo "$EVIDENCE.bell" || exit; exec 3<> "$EVIDENCE.bell"; }',
+    'until [ -s "$EVIDENCE.end" ]; do echo >> "$EVIDENCE.beats"; read -r rung <&3; done',
+    'read -r code < "$EVIDENCE.end"; exit "$code"',
   ].join("; ");
 
 export interface WitnessOptions extends Omit<CommandTaskOptions, "id" | "command" | "env"> {
@@ -51,8 +55,11 @@ export class Witnesses {
     return this.#lines(id, "signals").length;
   }
 
+  /** So far; and asks for one more. */
   beats(id: string): number {
-    return this.#lines(id, "beats").length;
+    const { length } = this.#lines(id, "beats");
+    this.#ring(id);
+    return length;
   }
 
   /** By the processes themselves, whatever a master believes. */
@@ -68,6 +75,7 @@ export class Witnesses {
   /** Lets it end with this exit code. */
   end(id: string, code = 0): void {
     writeFileSync(`${this.#file(id)}.end`, `${code}\n`);
+    this.#ring(id);
   }
 
   /** What happened to running ones that should have noticed nothing (I8, I9). Waits for a heartbeat of each. */
@@ -92,6 +100,19 @@ export class Witnesses {
 
   async started(ids: readonly string[]): Promise<void> {
     await eventually(`the start of ${ids.join(", ")}`, () => ids.every((id) => this.runs(id)));
+  }
+
+  #ring(id: string): void {
+    let bell: number | undefined;
+    try {
+      bell = openSync(`${this.#file(id)}.bell`, constants.O_WRONLY | constants.O_NONBLOCK);
+      writeSync(bell, "\n");
+    } catch (error) {
+      // It does not listen yet, or not any more.
+      if (!["ENOENT", "ENXIO", "EPIPE"].includes((error as NodeJS.ErrnoException).code!)) throw error;
+    } finally {
+      if (bell !== undefined) closeSync(bell);
+    }
   }
 
   #file(id: string): string {
