@@ -2,7 +2,7 @@
 import { Agent } from "../../src/agent/agent.ts";
 import { type Epoch, epochText, NO_EPOCH } from "../../src/base/epoch.ts";
 import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
-import { Resources } from "../../src/model/resources.ts";
+import { Resources } from "../../src/model/resources/resources.ts";
 import { stateName } from "../../src/model/task-state.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
 import type { JournalRecord, TaskAccepted } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";

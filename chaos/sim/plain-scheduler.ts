@@ -4,9 +4,9 @@
  */
 import { MesarchError, type Offer, type TaskInfo, type TaskStatus } from "../../src/sdk/index.ts";
 import { epochText } from "../../src/base/epoch.ts";
-import * as calls from "../../src/sdk/calls.ts";
+import * as calls from "../../src/sdk/scheduler/calls.ts";
 import { replyError } from "../../src/sdk/errors.ts";
-import { schedulerEvent } from "../../src/sdk/events.ts";
+import { schedulerEvent } from "../../src/sdk/scheduler/events.ts";
 import { encoded } from "../../src/wire/encoded.ts";
 import { NumberedCall, SchedulerItem, type Reply } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { type ExecutorInfo, FrameworkInfo, FrameworkInfo_Capability_Type as Capability } from "../../src/wire/gen/mesos/v1/mesos.ts";

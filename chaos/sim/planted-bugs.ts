@@ -19,7 +19,7 @@ export interface PlantedBug extends SourceBug {
 export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a deposed leader speaks on",
-    file: "src/master/leader-loop.ts",
+    file: "src/master/leading/leader-loop.ts",
     find: 'return this.end({ kind: "deposed" });',
     replace: "break;",
     breaks: ["I3", "I4", "I24"],
@@ -27,7 +27,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "answers before the commit",
-    file: "src/master/leader-loop.ts",
+    file: "src/master/leading/leader-loop.ts",
     find: "for (const word of this.#uncommitted.take(step)) this.#options",
     replace: "this.#uncommitted.take(step);\n    for (const word of step.words) this.#options",
     breaks: ["I3", "I6"],
@@ -35,7 +35,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "what was not committed is not undone",
-    file: "src/master/uncommitted.ts",
+    file: "src/master/leading/uncommitted.ts",
     find: "    this.#apply(this.#undo);",
     replace: "",
     breaks: ["I3"],
@@ -192,7 +192,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a leader hands over to peers that reach no more than it does",
-    file: "src/master/reach.ts",
+    file: "src/master/election/reach.ts",
     find: "if (heard !== undefined && heard >= 2 && own.agents * 2 < heard) return true;",
     replace: "if (heard !== undefined && heard >= 2 && own.agents <= heard) return true;",
     breaks: ["I29"],
@@ -200,7 +200,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a leader that nobody reaches stays for good",
-    file: "src/master/reach.ts",
+    file: "src/master/election/reach.ts",
     find: "return agents > 0 || (own.clients === 0 && told.some(({ clients }) => clients > 0));",
     replace: "return false;",
     breaks: ["end"],
@@ -232,7 +232,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a session does not tell which offers went with their leader",
-    file: "src/sdk/connection.ts",
+    file: "src/sdk/scheduler/connection.ts",
     find: 'if (offerIds.length > 0) this.events.deliver({ type: "rescinded", offerIds, cause: "leader" });',
     replace: "",
     breaks: ["complaints"],
@@ -240,7 +240,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a session forgets with its leader that it wants no offers",
-    file: "src/sdk/connection.ts",
+    file: "src/sdk/scheduler/connection.ts",
     find: "subscribeCall(this.#presence(this.#framework))",
     replace: "subscribeCall({ ...this.#presence(this.#framework), suppressedRoles: [] })",
     breaks: ["complaints"],
@@ -248,7 +248,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a session leaves its own leader when it hears that it leads anew",
-    file: "src/sdk/connection.ts",
+    file: "src/sdk/scheduler/connection.ts",
     find: "if (next.name === leader.name && subscription.isConnected) {",
     replace: 'if (next.name === "") {',
     breaks: ["I20", "I21", "complaints"],
@@ -273,7 +273,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a leader knows the age of its own revisions only",
-    file: "src/master/housekeeping.ts",
+    file: "src/master/leading/housekeeping.ts",
     find: "this.#samples = beginnings(options.tables, options.clock.now())",
     replace: "this.#samples = beginnings(options.tables, options.clock.now()).slice(1_000)",
     breaks: ["end"],

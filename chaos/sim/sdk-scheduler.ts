@@ -1,7 +1,7 @@
 /** A scheduler that leaves it all to a session of the SDK, as users do. */
 import { epochText } from "../../src/base/epoch.ts";
 import { FrameworkRemovedError, MesarchError, type Offer, type SchedulerEvent, type SchedulerSession, type TaskInfo, type TaskStatus } from "../../src/sdk/index.ts";
-import { openSession } from "../../src/sdk/scheduler.ts";
+import { openSession } from "../../src/sdk/scheduler/scheduler.ts";
 import type { ExecutorInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Standpoint } from "../history/recorder.ts";
 import { Chance } from "./chance.ts";

@@ -1,6 +1,6 @@
 /** The SDK's transport over the simulated network: one connection per master, to what it serves behind its gRPC doors. */
 import { epochText } from "../../src/base/epoch.ts";
-import type { SchedulerStream, StreamHandlers, Transport } from "../../src/sdk/transport.ts";
+import type { SchedulerStream, StreamHandlers, Transport } from "../../src/sdk/transport/transport.ts";
 import { LeaderView } from "../../src/wire/gen/mesarch/v1/cluster.ts";
 import { SchedulerItem } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

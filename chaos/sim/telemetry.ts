@@ -1,5 +1,5 @@
 /** What processes of the simulation log: errors are complaints, rare branches are marks, everything else is silence. */
-import type { Logger } from "../../src/telemetry/logger.ts";
+import type { Logger } from "../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";
 import type { Telemetry } from "../../src/telemetry/telemetry.ts";
 import type { Unrecorded } from "../history/event.ts";

@@ -8,7 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { agentFlags } from "../../src/dev/daemon-flags.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { LocalProcess } from "../../src/dev/local-process.ts";
-import { AgentContainers } from "../../src/sdk/agent-containers.ts";
+import { AgentContainers } from "../../src/sdk/operator/agent-containers.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { spread, summarize } from "./samples.ts";
 

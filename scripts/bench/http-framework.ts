@@ -1,6 +1,6 @@
 /** A framework over Mesos' HTTP API that is as small as can be: what is measured is the master. */
 import { type ClientRequest, request } from "node:http";
-import { HttpPipeline } from "../../src/sdk/http-pipeline.ts";
+import { HttpPipeline } from "../../src/sdk/transport/http-pipeline.ts";
 import { newFrameworkId } from "../../src/sdk/index.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { encodeJson } from "../../src/wire/json/index.ts";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { asContainer } from "../../src/agent/run-container.ts";
-import { ControlGroups } from "../../src/containers/control-groups.ts";
+import { ControlGroups } from "../../src/containers/cgroups/control-groups.ts";
 import { ContainerRuntime } from "../../src/containers/oci/runtime.ts";
 import { ProcessContainers } from "../../src/containers/process-containers.ts";
 import { openImages } from "../../src/images/images.ts";

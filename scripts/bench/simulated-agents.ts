@@ -21,9 +21,9 @@ import { Deadlines } from "../../src/core/deadlines.ts";
 import { identityCredentials } from "../../src/identity/channel-credentials.ts";
 import { KeptIdentity } from "../../src/identity/kept-identity.ts";
 import { GrpcMasterDialer } from "../../src/grpc/agent-link.ts";
-import { Resources } from "../../src/model/resources.ts";
+import { Resources } from "../../src/model/resources/resources.ts";
 import type { RunState } from "../../src/ports/containers.ts";
-import { createLogger } from "../../src/telemetry/logger.ts";
+import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import type { TaskAccepted } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
 
 export interface SimulationOptions {

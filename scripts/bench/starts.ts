@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ControlGroups } from "../../src/containers/control-groups.ts";
+import { ControlGroups } from "../../src/containers/cgroups/control-groups.ts";
 import { ProcessContainers } from "../../src/containers/process-containers.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { processorSecondsOfAll } from "./processes.ts";

@@ -1,5 +1,5 @@
 /** What spans and their attributes mean to operators. A name without a meaning does not compile. */
-import type { AttributeName, spanKinds } from "../../src/telemetry/spans.ts";
+import type { AttributeName, spanKinds } from "../../src/telemetry/traces/spans.ts";
 
 export const spanMeanings: Readonly<Record<keyof typeof spanKinds, string>> = {
   "mesarch.call":

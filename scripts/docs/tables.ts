@@ -11,9 +11,9 @@ import { kebab, type Declarations, type Option } from "../../src/config/declare.
 import { masterOptions } from "../../src/config/master-options.ts";
 import { type Rule, rules, type Scope } from "../../src/core/authorization/rules.ts";
 import { KINDS } from "../../src/model/caller.ts";
-import { agentMetrics, daemonMetrics, type Declaration, masterMetrics, taskStates } from "../../src/telemetry/instruments.ts";
-import { prometheusName } from "../../src/telemetry/prometheus.ts";
-import { spanKinds } from "../../src/telemetry/spans.ts";
+import { agentMetrics, daemonMetrics, type Declaration, masterMetrics, taskStates } from "../../src/telemetry/metrics/instruments.ts";
+import { prometheusName } from "../../src/telemetry/metrics/prometheus.ts";
+import { spanKinds } from "../../src/telemetry/traces/spans.ts";
 import { attributeMeanings, spanMeanings } from "./meanings.ts";
 
 /** Options whose default is the name of the host that the page is written on. */

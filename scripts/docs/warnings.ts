@@ -6,8 +6,8 @@ const CALLS = /\b(log|base)\??\.(warn|error)|alarm|warnings\.push|problems\.(not
 const WARNS = new RegExp(`(${CALLS.source})$`, "i");
 /** Functions and constants that put warnings into words for others to give. */
 export const speakers: Readonly<Record<string, readonly string[]>> = {
-  "src/cli/etcd-troubles.ts": ["describe"],
-  "src/containers/host-tools.ts": ["shortcomingsOf"],
+  "src/cli/daemons/etcd-troubles.ts": ["describe"],
+  "src/containers/host/host-tools.ts": ["shortcomingsOf"],
   "src/core/master/agents/sessions.ts": ["epochRefused"],
   "src/core/master/agents/settlement/impossible-list.ts": ["whyImpossible"],
   "src/core/master/agents/settlement/table.ts": ["vanished", "ranOn", "twice", "untold"],
@@ -15,8 +15,8 @@ export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/core/master/state/set-back.ts": ["isShown"],
   "src/etcd/expiry.ts": ["expiryDoubts"],
   "src/etcd/membership.ts": ["doubtsOf"],
-  "src/master/master-report.ts": ["#outage"],
-  "src/master/watchtower.ts": ["doubts"],
+  "src/master/reporting/master-report.ts": ["#outage"],
+  "src/master/election/watchtower.ts": ["doubts"],
 };
 /** Shorter texts are names and parts of sentences. */
 const SENTENCE_LENGTH = 12;

@@ -10,8 +10,8 @@ import type { Random } from "../base/random.ts";
 import type { Input, LinkId } from "../core/agent/input.ts";
 import { MasterBook } from "../model/master-book.ts";
 import type { KnownMasters, MasterDialer, MasterLink } from "../ports/master-links.ts";
-import type { Logger } from "../telemetry/logger.ts";
-import { acceptTraceparent } from "../telemetry/traceparent.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
+import { acceptTraceparent } from "../telemetry/traces/traceparent.ts";
 import type { AgentMessage, MasterBatch, MasterList } from "../wire/gen/mesarch/v1/agents.ts";
 
 export interface MasterLinksOptions {

@@ -3,7 +3,7 @@ import type { ExecutorOnAgent } from "../core/agent/executors.ts";
 import { type AgentState, type AgentTask, isExecutor } from "../core/agent/state.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { FetchCounts } from "../ports/fetcher.ts";
-import { type HostLoad, hostMetrics } from "../telemetry/host.ts";
+import { type HostLoad, hostMetrics } from "../telemetry/metrics/host.ts";
 import { TaskState, TaskStatus_Reason as Reason, type TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
 
 const ACTIVE_STATES = {

@@ -5,7 +5,7 @@ import type { Output } from "../core/agent/output.ts";
 import type { Write } from "../core/agent/step.ts";
 import { isTerminal, stateName } from "../model/task-state.ts";
 import { type Attributes, failure, type Span, type Telemetry } from "../telemetry/telemetry.ts";
-import { acceptTraceparent } from "../telemetry/traceparent.ts";
+import { acceptTraceparent } from "../telemetry/traces/traceparent.ts";
 import type { TaskUpdate } from "../wire/gen/mesarch/v1/agents.ts";
 import type { KillOrdered, TaskAccepted } from "../wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../wire/gen/mesos/v1/mesos.ts";

@@ -5,7 +5,7 @@ import { portsNotHeld } from "../core/agent/ports.ts";
 import type { AgentState } from "../core/agent/state.ts";
 import { aboutRun } from "./about-run.ts";
 import type { Containers } from "../ports/containers.ts";
-import type { Logger } from "../telemetry/logger.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
 
 export interface PortBounds {
   /** Time between two looks, in milliseconds. */

@@ -1,6 +1,6 @@
 /** What all tasks of an agent use together, as metrics: their number does not grow with that of the tasks. */
 import type { RunUsage } from "../ports/containers.ts";
-import type { Instruments } from "../telemetry/instruments.ts";
+import type { Instruments } from "../telemetry/metrics/instruments.ts";
 
 /** Gauges that are read within this time of one another share a sample. */
 const SHARED_MS = 1_000;

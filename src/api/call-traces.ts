@@ -1,7 +1,7 @@
 /** What the doors know of traces: where a call comes from, and the spans of calls that their answers end. */
 import type { Attributes, Span, Telemetry } from "../telemetry/telemetry.ts";
 import { failure } from "../telemetry/telemetry.ts";
-import { acceptBaggage, acceptTraceparent } from "../telemetry/traceparent.ts";
+import { acceptBaggage, acceptTraceparent } from "../telemetry/traces/traceparent.ts";
 import type { TraceBaggage } from "../wire/gen/mesarch/v1/registry.ts";
 
 /** A call as W3C's headers place it: nothing in here needs to be checked again. */

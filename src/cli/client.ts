@@ -3,13 +3,13 @@ import type { Command } from "commander";
 import { abortable } from "../async/abort.ts";
 import { answerOptions, checkClient, clientOptions, type ClientConfig } from "../config/client-options.ts";
 import type { Declarations, Values } from "../config/declare.ts";
-import { OperatorClient } from "../sdk/operator.ts";
+import { OperatorClient } from "../sdk/operator/operator.ts";
 import { traceOfEnvironment } from "../sdk/tracing.ts";
 import type { Io } from "./io.ts";
 import { mastersCache } from "./user-cache.ts";
 import { addOptions, compileOptions } from "./options.ts";
-import { userIdentity } from "./user-identity.ts";
-import { renderDocument, renderList, type Kind } from "./render.ts";
+import { userIdentity } from "./security/user-identity.ts";
+import { renderDocument, renderList, type Kind } from "./output/render.ts";
 
 export interface Client {
   readonly config: ClientConfig;

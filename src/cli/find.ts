@@ -3,7 +3,7 @@ import { cleanText } from "../base/clean-text.ts";
 import { MesarchError } from "../base/errors.ts";
 import { idsNamed } from "../model/ids.ts";
 import type { AgentView, FrameworkView } from "../wire/gen/mesarch/v1/operator.ts";
-import { agentRow, frameworkRow, type AgentRow, type FrameworkRow } from "./views.ts";
+import { agentRow, frameworkRow, type AgentRow, type FrameworkRow } from "./output/views.ts";
 
 /** A list of this many says what is meant as well as a longer one. */
 const EXAMPLES = 5;

@@ -2,8 +2,8 @@
 import { cleanText } from "../base/clean-text.ts";
 import { parseAttributes } from "../model/attributes.ts";
 import { type Checked, accept, refuse } from "../model/checked.ts";
-import { entryText, parseEntries } from "../model/parse-resources.ts";
-import { type ResourceEntry, UNRESERVED, valueText } from "../model/resource-entries.ts";
+import { entryText, parseEntries } from "../model/resources/parse-resources.ts";
+import { type ResourceEntry, UNRESERVED, valueText } from "../model/resources/resource-entries.ts";
 import { editDistance } from "../base/suggest.ts";
 import { parseCores, parseMebibytes } from "./units.ts";
 

@@ -4,14 +4,14 @@ import { once } from "node:events";
 import { anySignal, onAbort } from "../async/abort.ts";
 import { MesarchError } from "../base/errors.ts";
 import type { InnerCommand, InnerEnd } from "../ports/containers.ts";
-import { type Account, findAccount } from "./account.ts";
-import type { ControlGroups } from "./control-groups.ts";
-import type { HostTools } from "./host-tools.ts";
-import { DEFAULT_PATH, joining, launcher, launchScript } from "./launch-script.ts";
+import { type Account, findAccount } from "./host/account.ts";
+import type { ControlGroups } from "./cgroups/control-groups.ts";
+import type { HostTools } from "./host/host-tools.ts";
+import { DEFAULT_PATH, joining, launcher, launchScript } from "./monitor/launch-script.ts";
 import { marked } from "./left-commands.ts";
-import { openOutput } from "./prepare-run.ts";
+import { openOutput } from "./monitor/prepare-run.ts";
 import type { ContainerRuntime } from "./oci/runtime.ts";
-import { identify, signalRemains, signalTree } from "./process-identity.ts";
+import { identify, signalRemains, signalTree } from "./host/process-identity.ts";
 
 export class InnerProcesses {
   readonly #tools: HostTools;

@@ -4,8 +4,8 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import type { InnerCommand } from "../ports/containers.ts";
-import { identify, signalProcess } from "./process-identity.ts";
-import { hasProcessFiles } from "./process-table.ts";
+import { identify, signalProcess } from "./host/process-identity.ts";
+import { hasProcessFiles } from "./host/process-table.ts";
 
 /** Holds whose it is: the directory of the runs. All that such a command starts has it, too. */
 const MARK = "MESOS_BESIDE_RUN_IN";

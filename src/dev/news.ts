@@ -1,6 +1,6 @@
 /** What a person who kills things wants to see: who leads, after how long, and which agents are there. */
 import { compareEpochs, epochText } from "../base/epoch.ts";
-import type { Leader, LeaderTracker } from "../sdk/leader.ts";
+import type { Leader, LeaderTracker } from "../sdk/discovery/leader.ts";
 
 export interface ClusterNewsOptions {
   readonly tracker: LeaderTracker;

@@ -1,5 +1,5 @@
 import { MesarchError } from "../base/errors.ts";
-import { turnsOf } from "../containers/usage.ts";
+import { turnsOf } from "../containers/statistics/usage.ts";
 
 /** Finds processes that wait for a disk or a file server that does not answer. It counts looks: time may pass while this process stands still itself. */
 export class StandstillWatch {

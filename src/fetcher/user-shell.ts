@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { onAbort } from "../async/abort.ts";
-import type { Account } from "../containers/account.ts";
-import type { HostTools } from "../containers/host-tools.ts";
-import { DEFAULT_PATH, launcher, quote } from "../containers/launch-script.ts";
+import type { Account } from "../containers/host/account.ts";
+import type { HostTools } from "../containers/host/host-tools.ts";
+import { DEFAULT_PATH, launcher, quote } from "../containers/monitor/launch-script.ts";
 
 const SCRIPT = readFileSync(new URL("./fetch.sh", import.meta.url), "utf8");
 /** What curl(1) and the client of Hadoop are told by their surroundings: the agent's are those of the host. */

@@ -9,7 +9,7 @@ import type { SchedulerSessions } from "../api/scheduler-sessions.ts";
 import { MesarchError } from "../base/errors.ts";
 import type { Identities } from "../ports/identities.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
-import type { Logger } from "../telemetry/logger.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
 import { encoded } from "../wire/encoded.ts";
 import { AgentMessage, AgentServiceService, MasterBatch, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
 import { ClusterServiceService, type ClusterServiceServer, WatchRequest } from "../wire/gen/mesarch/v1/cluster.ts";

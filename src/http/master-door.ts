@@ -5,16 +5,16 @@ import type { SchedulerSessions } from "../api/scheduler-sessions.ts";
 import type { HostPort } from "../model/host-port.ts";
 import { LEADER_PATH } from "../model/sdk-http.ts";
 import type { DoorSecurity, ToMaster } from "../ports/door-security.ts";
-import type { Logger } from "../telemetry/logger.ts";
-import { daemonRoutes, healthRoute } from "./daemon-routes.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
+import { daemonRoutes, healthRoute } from "./endpoints/daemon-routes.ts";
 import type { Exchange } from "./exchange.ts";
 import { ForLeader, redirect } from "./leader.ts";
-import { watchLeader } from "./leader-watch.ts";
+import { watchLeader } from "./endpoints/leader-watch.ts";
 import { legacyRoutes } from "./legacy/master-routes.ts";
-import { operatorCall } from "./operator-api.ts";
+import { operatorCall } from "./endpoints/operator-api.ts";
 import { NotLeading, Refusal } from "./refusal.ts";
 import { Relay } from "./relay.ts";
-import { schedulerCall } from "./scheduler-api.ts";
+import { schedulerCall } from "./endpoints/scheduler-api.ts";
 import { type HttpServer, openHttpServer } from "./server.ts";
 
 export interface MasterServices {

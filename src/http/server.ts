@@ -11,7 +11,7 @@ import { HTTPS_ONLY } from "../model/sdk-http.ts";
 import { ANONYMOUS } from "../model/caller.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
 import { openSecurePort, type SecurePort } from "../wire/secure-port.ts";
-import type { Logger } from "../telemetry/logger.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
 import { Bodies } from "./body.ts";
 import { Connections } from "./connections.ts";
 import { Exchange } from "./exchange.ts";

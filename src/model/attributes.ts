@@ -2,10 +2,10 @@
 import type { Attribute as MesosAttribute } from "../wire/gen/mesos/v1/mesos.ts";
 import { Value_Type } from "../wire/gen/mesos/v1/mesos.ts";
 import { type Checked, accept, refuse } from "./checked.ts";
-import { type ItemSet, itemSetOf, itemSetText, parseItemSet } from "./item-sets.ts";
-import { rangesFromMesos, rangesToMesos } from "./mesos-values.ts";
-import { type Ranges, parseRanges, rangesText } from "./ranges.ts";
-import { MAX_SCALAR, looksLikeScalar, parseScalar, scalarText, thousandthsOf, unitsOf } from "./scalars.ts";
+import { type ItemSet, itemSetOf, itemSetText, parseItemSet } from "./resources/item-sets.ts";
+import { rangesFromMesos, rangesToMesos } from "./resources/mesos-values.ts";
+import { type Ranges, parseRanges, rangesText } from "./resources/ranges.ts";
+import { MAX_SCALAR, looksLikeScalar, parseScalar, scalarText, thousandthsOf, unitsOf } from "./resources/scalars.ts";
 
 /** Attributes of one agent. */
 export const MAX_ATTRIBUTES = 256;

@@ -3,7 +3,7 @@ import {
   type FrameworkInfo,
   FrameworkInfo_Capability_Type as CapabilityType,
 } from "../wire/gen/mesos/v1/mesos.ts";
-import { UNRESERVED } from "./resource-entries.ts";
+import { UNRESERVED } from "./resources/resource-entries.ts";
 
 const CAPABILITY_NAMES = new Map<number, string>(Object.entries(CapabilityType).map(([name, type]) => [type, name]));
 

@@ -13,7 +13,7 @@ import {
 } from "../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { type Checked, accept, refuse } from "./checked.ts";
 import { limits } from "./limits.ts";
-import { readPattern } from "./pattern.ts";
+import { readPattern } from "./patterns/pattern.ts";
 
 /** What offers are decided by, beside resources. Never changed: an agent that has become another gets new ones. */
 export interface AgentFacts {

@@ -2,7 +2,7 @@
 import type { FrameworkInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { type Checked, accept, refuse } from "./checked.ts";
 import { limits } from "./limits.ts";
-import { THOUSANDTHS } from "./scalars.ts";
+import { THOUSANDTHS } from "./resources/scalars.ts";
 
 /** All of any one of these, in thousandths by name. Without any, everything will do. */
 export type Minimum = readonly (readonly (readonly [name: string, amount: number])[])[];

@@ -6,14 +6,14 @@
  */
 import "./node-version.ts";
 
-export { connectScheduler, SchedulerSession, type OfferLike, type SchedulerOptions } from "./scheduler.ts";
-export type { SchedulerEvent } from "./events.ts";
-export { connectExecutor, ExecutorSession, type ExecutorOptions, type UpdateOptions } from "./executor.ts";
-export type { ExecutorEvent } from "./executor-events.ts";
-export type { FilterOptions, TaskReference } from "./calls.ts";
-export type { CallOptions } from "./pending-calls.ts";
-export { newFrameworkId, type FrameworkCapability, type FrameworkChanges, type FrameworkOptions } from "./framework.ts";
-export type { AgentCondition, OfferConstraints } from "./offer-constraints.ts";
+export { connectScheduler, SchedulerSession, type OfferLike, type SchedulerOptions } from "./scheduler/scheduler.ts";
+export type { SchedulerEvent } from "./scheduler/events.ts";
+export { connectExecutor, ExecutorSession, type ExecutorOptions, type UpdateOptions } from "./executor/executor.ts";
+export type { ExecutorEvent } from "./executor/executor-events.ts";
+export type { FilterOptions, TaskReference } from "./scheduler/calls.ts";
+export type { CallOptions } from "./scheduler/pending-calls.ts";
+export { newFrameworkId, type FrameworkCapability, type FrameworkChanges, type FrameworkOptions } from "./scheduler/framework.ts";
+export type { AgentCondition, OfferConstraints } from "./scheduler/offer-constraints.ts";
 export {
   amounts,
   commandTask,
@@ -24,15 +24,15 @@ export {
   taskStateName,
   type CommandTaskOptions,
   type TaskStateName,
-} from "./tasks.ts";
+} from "./tasks/tasks.ts";
 
-export type { ContainerOptions } from "./container.ts";
-export type { HealthCheckOptions } from "./health.ts";
-export { OperatorClient, type OperatorOptions, type ReadOptions, type Succession, type TaskFilter } from "./operator.ts";
-export type { EventOptions, OperatorNews } from "./operator-events.ts";
-export type { LogOptions, LogPart } from "./logs.ts";
-export { LeaderTracker, type Leader, type LeaderTrackerOptions } from "./leader.ts";
-export { DEFAULT_MASTER_PORT, parseMasters } from "./masters.ts";
+export type { ContainerOptions } from "./tasks/container.ts";
+export type { HealthCheckOptions } from "./tasks/health.ts";
+export { OperatorClient, type OperatorOptions, type ReadOptions, type Succession, type TaskFilter } from "./operator/operator.ts";
+export type { EventOptions, OperatorNews } from "./operator/operator-events.ts";
+export type { LogOptions, LogPart } from "./operator/logs.ts";
+export { LeaderTracker, type Leader, type LeaderTrackerOptions } from "./discovery/leader.ts";
+export { DEFAULT_MASTER_PORT, parseMasters } from "./discovery/masters.ts";
 
 export { errorTable, FrameworkFailedOverError, FrameworkRemovedError, MesarchError } from "./errors.ts";
 export type { ErrorCode } from "./errors.ts";

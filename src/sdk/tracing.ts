@@ -4,7 +4,7 @@
  */
 import { createRequire } from "node:module";
 import type { Attributes, Context, Span, SpanContext } from "@opentelemetry/api";
-import { isTerminal, taskStateName } from "./tasks.ts";
+import { isTerminal, taskStateName } from "./tasks/tasks.ts";
 import type { TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
 
 type Api = typeof import("@opentelemetry/api");

@@ -1,5 +1,5 @@
-import { buildInstruments, type Instruments } from "./instruments.ts";
-import type { Logger } from "./logger.ts";
+import { buildInstruments, type Instruments } from "./metrics/instruments.ts";
+import type { Logger } from "./logs/logger.ts";
 import { runInSpan, type Span, type SpanOptions, type Telemetry } from "./telemetry.ts";
 
 /** A span that records nothing and passes its parent's trace on. */

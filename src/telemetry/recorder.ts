@@ -1,10 +1,10 @@
 /** Telemetry kept in memory, for tests: spans, log lines and measurements as plain values, with predictable ids. */
 
-import { buildInstruments, type Gauge, type Instruments } from "./instruments.ts";
-import type { LogFields, LogLevel, Logger } from "./logger.ts";
-import type { EventName, SpanName } from "./spans.ts";
+import { buildInstruments, type Gauge, type Instruments } from "./metrics/instruments.ts";
+import type { LogFields, LogLevel, Logger } from "./logs/logger.ts";
+import type { EventName, SpanName } from "./traces/spans.ts";
 import { runInSpan, type Attributes, type Span, type SpanOptions, type Telemetry } from "./telemetry.ts";
-import { formatTraceparent, parseTraceparent } from "./traceparent.ts";
+import { formatTraceparent, parseTraceparent } from "./traces/traceparent.ts";
 
 export interface RecordedSpan {
   readonly name: SpanName;

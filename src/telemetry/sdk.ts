@@ -9,11 +9,11 @@ import { errorChain, MesarchError } from "../base/errors.ts";
 import type { TelemetryConfiguration } from "./configuration.ts";
 import { createExporters, logExporters, metricExporters, spanExporters } from "./exporters.ts";
 import type { Identity } from "./identity.ts";
-import type { Logger } from "./logger.ts";
-import type { Metric } from "./metrics.ts";
+import type { Logger } from "./logs/logger.ts";
+import type { Metric } from "./metrics/metrics.ts";
 import { type Measured, telemetryOff } from "./off.ts";
 import { createResource } from "./resource.ts";
-import type { SpanName } from "./spans.ts";
+import type { SpanName } from "./traces/spans.ts";
 import { runInSpan, type Span, type SpanOptions, type Telemetry } from "./telemetry.ts";
 
 /** The longest a shutdown waits for the collector, in milliseconds. */
@@ -106,9 +106,9 @@ async function startTracing(
   if (exporters.length === 0) return undefined;
   const [{ BatchSpanProcessor, ConsoleSpanExporter }, { createSampler }, { createTracer }, { Receipts }] = await Promise.all([
     import("@opentelemetry/sdk-trace"),
-    import("./sampler.ts"),
-    import("./tracing.ts"),
-    import("./receipts.ts"),
+    import("./traces/sampler.ts"),
+    import("./traces/tracing.ts"),
+    import("./traces/receipts.ts"),
   ]);
   // What is printed has reached no collector.
   const collector = exporters.find((exporter) => !(exporter instanceof ConsoleSpanExporter));
@@ -144,7 +144,7 @@ async function startMetrics(
 ): Promise<Pipeline<MeterProvider> | undefined> {
   const exporters = await createExporters(metricExporters, configuration.metrics, {}, complainer("metrics", log));
   if (exporters.length === 0) return undefined;
-  const [sdk, { exportMetrics }] = await Promise.all([import("@opentelemetry/sdk-metrics"), import("./metering.ts")]);
+  const [sdk, { exportMetrics }] = await Promise.all([import("@opentelemetry/sdk-metrics"), import("./metrics/metering.ts")]);
   const readers = exporters.map((exporter) => new sdk.PeriodicExportingMetricReader({ exporter, ...configuration.metricInterval }));
   const provider = new sdk.MeterProvider({ resource, readers });
   exportMetrics(provider.getMeter("mesarch", version), metrics);
@@ -157,7 +157,7 @@ async function startLogs(
 ): Promise<Pipeline<void> | undefined> {
   const exporters = await createExporters(logExporters, configuration.logs, { ...observed }, complainer("logs", log));
   if (exporters.length === 0) return undefined;
-  const [{ BatchLogRecordProcessor, LoggerProvider }, { exportLine }] = await Promise.all([import("@opentelemetry/sdk-logs"), import("./log-export.ts")]);
+  const [{ BatchLogRecordProcessor, LoggerProvider }, { exportLine }] = await Promise.all([import("@opentelemetry/sdk-logs"), import("./logs/log-export.ts")]);
   const processors = exporters.map((exporter) => new BatchLogRecordProcessor({ exporter, ...configuration.logBatch, ...observed }));
   const provider = new LoggerProvider({ resource, logRecordLimits: configuration.logLimits, processors });
   const logger = provider.getLogger("mesarch", version);

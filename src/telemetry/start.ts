@@ -2,11 +2,11 @@ import { cleanText } from "../base/clean-text.ts";
 import { errorChain } from "../base/errors.ts";
 import { type Exporter, isForeign, readConfiguration, withoutSecrets } from "./configuration.ts";
 import { type Facts, Identity } from "./identity.ts";
-import { agentMetrics, daemonMetrics, masterMetrics } from "./instruments.ts";
-import type { Logger } from "./logger.ts";
-import { Metrics } from "./metrics.ts";
+import { agentMetrics, daemonMetrics, masterMetrics } from "./metrics/instruments.ts";
+import type { Logger } from "./logs/logger.ts";
+import { Metrics } from "./metrics/metrics.ts";
 import { type Measured, telemetryOff } from "./off.ts";
-import { observeRuntime } from "./runtime.ts";
+import { observeRuntime } from "./metrics/runtime.ts";
 import type { SdkOptions } from "./sdk.ts";
 import type { Telemetry } from "./telemetry.ts";
 
@@ -28,7 +28,7 @@ export async function startTelemetry({ role, log, ...facts }: TelemetryOptions):
   const measured: Measured = {
     instruments: metrics.instruments,
     clusterIs: (id) => identity.clusterIs(id),
-    metricsPage: async () => (await import("./prometheus.ts")).prometheusPage(metrics.all, identity.attributes),
+    metricsPage: async () => (await import("./metrics/prometheus.ts")).prometheusPage(metrics.all, identity.attributes),
   };
   tidy(process.env);
   await obeyFile(process.env, log);
@@ -65,7 +65,7 @@ async function startExporters(options: SdkOptions): Promise<Telemetry> {
   const { configuration, measured, log } = options;
   const { traces, metrics, logs } = configuration;
   if (metrics.includes("prometheus")) {
-    const { servePage } = await import("./prometheus-server.ts");
+    const { servePage } = await import("./metrics/prometheus-server.ts");
     servePage(configuration.prometheus, measured.metricsPage, log);
   }
   if (![...traces, ...metrics, ...logs].some((exporter) => exporter !== "prometheus")) return telemetryOff(log, measured);

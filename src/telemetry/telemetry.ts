@@ -6,9 +6,9 @@
  * process that traces nothing itself.
  */
 
-import type { Instruments } from "./instruments.ts";
-import type { Logger } from "./logger.ts";
-import type { AttributeName, EventName, SpanName } from "./spans.ts";
+import type { Instruments } from "./metrics/instruments.ts";
+import type { Logger } from "./logs/logger.ts";
+import type { AttributeName, EventName, SpanName } from "./traces/spans.ts";
 
 export type AttributeValue = string | number | boolean | readonly string[];
 

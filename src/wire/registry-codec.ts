@@ -2,7 +2,7 @@
 import { type Change, keyPrefixes, type RecordOf, rowKey, type TableName } from "../core/registry/change.ts";
 import { FIRST_FORMAT, NEWEST_FORMAT } from "../core/registry/formats.ts";
 import { isLaunchId } from "../model/ids.ts";
-import { taskResources } from "../model/task-resources.ts";
+import { taskResources } from "../model/resources/task-resources.ts";
 import type { RowWrite } from "../ports/registry.ts";
 import type { TaskSeal } from "../ports/task-seal.ts";
 import { CopyingReader } from "./counting-reader.ts";

@@ -10,7 +10,7 @@ import { NO_EPOCH } from "../base/epoch.ts";
 import type { Random } from "../base/random.ts";
 import { masterInfo } from "../model/master-info.ts";
 import type { ZooKeeperAccess } from "../model/zookeeper-url.ts";
-import type { Logger } from "../telemetry/logger.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
 import { type Address, MasterInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { encodeJson } from "../wire/json/index.ts";
 import { Connection, SessionExpired } from "./connection.ts";

@@ -3,7 +3,7 @@ import type { Clock } from "../async/clock.ts";
 import { connectionTrouble } from "../base/connection-trouble.ts";
 import { errorChain, MesarchError } from "../base/errors.ts";
 import type { ZooKeeperAccess } from "../model/zookeeper-url.ts";
-import type { Logger } from "../telemetry/logger.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
 
 /** What lasts is told again after this; another kind of trouble at once. */
 const REMIND_MS = 10 * 60_000;

@@ -1,7 +1,7 @@
 /** An agent in a process of its own, for tests that kill it: options as JSON in the first argument. */
 import { flushCompileCache } from "node:module";
-import { startAgent } from "../../src/cli/start-agent.ts";
-import { createLogger } from "../../src/telemetry/logger.ts";
+import { startAgent } from "../../src/cli/daemons/start-agent.ts";
+import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";
 
 // Node would do that as it exits, but this process is killed.

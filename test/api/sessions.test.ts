@@ -9,7 +9,7 @@ import { seededRandom } from "../../src/base/random.ts";
 import { SchedulerStream } from "../../src/grpc/scheduler-stream.ts";
 import { ANONYMOUS } from "../../src/model/caller.ts";
 import { limits } from "../../src/model/limits.ts";
-import { createLogger } from "../../src/telemetry/logger.ts";
+import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { AgentMessage, type MasterMessage } from "../../src/wire/gen/mesarch/v1/agents.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
 import { ManualClock } from "../../src/async/manual-clock.ts";
-import { rotateLog } from "../../src/containers/log-rotation.ts";
+import { rotateLog } from "../../src/containers/io/log-rotation.ts";
 import { SandboxLogs } from "../../src/checkpoint/sandbox-logs.ts";
 
 const LAUNCH = "a".repeat(32);

@@ -1,6 +1,6 @@
 import test from "ava";
 import { endAbandonedRuns, killAbandonedRuns } from "../../src/cli/abandoned-runs.ts";
-import { identify, isRunning } from "../../src/containers/process-identity.ts";
+import { identify, isRunning } from "../../src/containers/host/process-identity.ts";
 import { eventually, ObservedRuns } from "../containers/observed-runs.ts";
 import { ProcessHost } from "../containers/process-host.ts";
 

@@ -1,7 +1,7 @@
 import test from "ava";
 import { watchPlaces, whyWaiting } from "../../src/cli/run/waiting.ts";
-import { parseConstraint } from "../../src/model/constraints.ts";
-import { commandTask, scalarResource } from "../../src/sdk/tasks.ts";
+import { parseConstraint } from "../../src/cli/run/constraints.ts";
+import { commandTask, scalarResource } from "../../src/sdk/tasks/tasks.ts";
 import { AgentView } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { Value_Type } from "../../src/wire/gen/mesos/v1/mesos.ts";
 

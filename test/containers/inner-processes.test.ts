@@ -2,9 +2,9 @@
 import test from "ava";
 import { mkdir, rm, rmdir } from "node:fs/promises";
 import { join } from "node:path";
-import { ControlGroups } from "../../src/containers/control-groups.ts";
+import { ControlGroups } from "../../src/containers/cgroups/control-groups.ts";
 import type { ProcessContainers } from "../../src/containers/process-containers.ts";
-import { identify } from "../../src/containers/process-identity.ts";
+import { identify } from "../../src/containers/host/process-identity.ts";
 import type { InnerCommand, RunSpec } from "../../src/ports/containers.ts";
 import { eventually, ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";

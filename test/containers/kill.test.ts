@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { isRunning, identify } from "../../src/containers/process-identity.ts";
+import { isRunning, identify } from "../../src/containers/host/process-identity.ts";
 import { eventually, ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";
 
@@ -124,7 +124,7 @@ test("without a control group, what has left the task's process group is found b
     }
     await writeFile(join(proc, `${pid}/stat`), `${pid} (a) b) S 1 ${group} 10 0\n`);
   }
-  const monitor = await readFile(new URL("../../src/containers/monitor.sh", import.meta.url), "utf8");
+  const monitor = await readFile(new URL("../../src/containers/monitor/monitor.sh", import.meta.url), "utf8");
   const script = monitor.replace(/\nmain "\$@"[^]*$/, "\nchild=10 cgroups=\nfind_strays\necho $strays\n").replaceAll("/proc/", `${proc}/`);
   t.is((await promisify(execFile)("/bin/sh", ["-c", script])).stdout, "12 14\n");
 });

@@ -2,9 +2,9 @@ import test from "ava";
 import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { tryTools } from "../../src/containers/host-tools.ts";
-import { DEFAULT_PATH } from "../../src/containers/launch-script.ts";
-import { prepareRun } from "../../src/containers/prepare-run.ts";
+import { tryTools } from "../../src/containers/host/host-tools.ts";
+import { DEFAULT_PATH } from "../../src/containers/monitor/launch-script.ts";
+import { prepareRun } from "../../src/containers/monitor/prepare-run.ts";
 
 test("13.10 no umask makes a run or a sandbox writable for others", async (t) => {
   const root = await mkdtemp(join(tmpdir(), "mesarch-modes-"));

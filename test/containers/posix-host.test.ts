@@ -2,8 +2,8 @@
 import "../support/without-proc.ts";
 import test from "ava";
 import { existsSync } from "node:fs";
-import { type HostTools, limitsKept, shortcomingsOf } from "../../src/containers/host-tools.ts";
-import { bootId, childrenOf, identify, signalRemains, startedAt } from "../../src/containers/process-identity.ts";
+import { type HostTools, limitsKept, shortcomingsOf } from "../../src/containers/host/host-tools.ts";
+import { bootId, childrenOf, identify, signalRemains, startedAt } from "../../src/containers/host/process-identity.ts";
 import { containersContract } from "./contract.ts";
 import { eventually, ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";

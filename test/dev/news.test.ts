@@ -1,8 +1,8 @@
 import test from "ava";
 import { share } from "../../src/dev/dev-cluster.ts";
 import { ClusterNews } from "../../src/dev/news.ts";
-import { parseEntries } from "../../src/model/parse-resources.ts";
-import { LeaderTracker } from "../../src/sdk/leader.ts";
+import { parseEntries } from "../../src/model/resources/parse-resources.ts";
+import { LeaderTracker } from "../../src/sdk/discovery/leader.ts";
 import { FakeMaster } from "../support/fake-master.ts";
 
 test("a new leader is told with the time since the death of the last one", async (t) => {

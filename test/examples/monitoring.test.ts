@@ -9,12 +9,12 @@ import test from "ava";
 import { parse } from "yaml";
 import { anchorsIn } from "../../scripts/check/pages.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
-import { declarations } from "../../src/telemetry/instruments.ts";
-import { Metrics } from "../../src/telemetry/metrics.ts";
-import { prometheusName, prometheusPage } from "../../src/telemetry/prometheus.ts";
-import { servePage } from "../../src/telemetry/prometheus-server.ts";
+import { declarations } from "../../src/telemetry/metrics/instruments.ts";
+import { Metrics } from "../../src/telemetry/metrics/metrics.ts";
+import { prometheusName, prometheusPage } from "../../src/telemetry/metrics/prometheus.ts";
+import { servePage } from "../../src/telemetry/metrics/prometheus-server.ts";
 import { LogRecorder } from "../../src/telemetry/recorder.ts";
-import { observeRuntime } from "../../src/telemetry/runtime.ts";
+import { observeRuntime } from "../../src/telemetry/metrics/runtime.ts";
 import { eventually } from "../support/eventually.ts";
 
 const root = join(import.meta.dirname, "../..");

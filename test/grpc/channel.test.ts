@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import test from "ava";
 import { GrpcMasterDialer } from "../../src/grpc/agent-link.ts";
-import { Channels } from "../../src/sdk/channels.ts";
-import { GrpcTransport } from "../../src/sdk/grpc-transport.ts";
+import { Channels } from "../../src/sdk/transport/channels.ts";
+import { GrpcTransport } from "../../src/sdk/transport/grpc-transport.ts";
 
 test("a connection that says nothing is given up after a while, and dialled anew", async (t) => {
   // As a host whose packets are dropped on their way: whoever waits for it waits for the system's own patience.

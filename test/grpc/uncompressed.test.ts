@@ -9,7 +9,7 @@ import { systemClock } from "../../src/async/clock.ts";
 import { GrpcMasterDialer } from "../../src/grpc/agent-link.ts";
 import { openMasterDoors } from "../../src/grpc/master-doors.ts";
 import { GrpcPeerLinks } from "../../src/grpc/peer-links.ts";
-import { Channels } from "../../src/sdk/channels.ts";
+import { Channels } from "../../src/sdk/transport/channels.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { OperatorRequest, OperatorServiceClient, OperatorServiceService } from "../../src/wire/gen/mesarch/v1/operator.ts";
 

@@ -13,7 +13,7 @@ import { systemRandom } from "../../src/async/system-random.ts";
 import { MesarchError } from "../../src/base/errors.ts";
 import { LaunchedSandboxLinks } from "../../src/checkpoint/launched-sandboxes.ts";
 import type { ProcessContainers } from "../../src/containers/process-containers.ts";
-import { identify } from "../../src/containers/process-identity.ts";
+import { identify } from "../../src/containers/host/process-identity.ts";
 import type { HttpServer } from "../../src/http/server.ts";
 import { openAgentHttp } from "../../src/http/agent-door.ts";
 import { NO_FILES } from "../../src/api/daemon-calls.ts";

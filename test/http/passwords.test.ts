@@ -5,7 +5,7 @@ import { join } from "node:path";
 import test from "ava";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { ManualClock } from "../../src/async/manual-clock.ts";
-import { givenGuests } from "../../src/cli/given-guests.ts";
+import { givenGuests } from "../../src/cli/security/given-guests.ts";
 import { openMasterHttp } from "../../src/http/master-door.ts";
 import { authentication } from "../../src/identity/authentication.ts";
 import { connectScheduler } from "../../src/sdk/index.ts";

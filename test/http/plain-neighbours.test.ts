@@ -5,7 +5,7 @@ import { openServer } from "../../src/grpc/listen.ts";
 import { openHttpServer } from "../../src/http/server.ts";
 import { ANONYMOUS } from "../../src/model/caller.ts";
 import { connectScheduler } from "../../src/sdk/index.ts";
-import { HttpClient, httpTrouble } from "../../src/sdk/http-client.ts";
+import { HttpClient, httpTrouble } from "../../src/sdk/transport/http-client.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 
 test("a framework that writes http:// to masters that take HTTPS only hears that at once", async (t) => {

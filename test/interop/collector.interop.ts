@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
-import { createLogger } from "../../src/telemetry/logger.ts";
+import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { startTelemetry } from "../../src/telemetry/start.ts";
 import { eventually } from "../support/eventually.ts";
 import { isEquipped, OtelCollector } from "./host.ts";

@@ -1,7 +1,7 @@
 /** What OpenTelemetry's collector and Jaeger get of launches, the leader dying among them. */
 import { randomBytes } from "node:crypto";
 import test from "ava";
-import { formatTraceparent } from "../../src/telemetry/traceparent.ts";
+import { formatTraceparent } from "../../src/telemetry/traces/traceparent.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
 import { newIds } from "../e2e/traffic.ts";
 import { eventually } from "../support/eventually.ts";

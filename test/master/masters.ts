@@ -6,7 +6,7 @@ import { ManualClock } from "../../src/async/manual-clock.ts";
 import { seededRandom } from "../../src/base/random.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";
 import { Master } from "../../src/master/master.ts";
-import { Resources } from "../../src/model/resources.ts";
+import { Resources } from "../../src/model/resources/resources.ts";
 import type { PeerLinks } from "../../src/ports/peers.ts";
 import type { TaskSeal } from "../../src/ports/task-seal.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";

@@ -1,7 +1,7 @@
 import fc from "fast-check";
-import { Resources } from "../../src/model/resources.ts";
-import type { ResourceEntry } from "../../src/model/resource-entries.ts";
-import { coalesce } from "../../src/model/ranges.ts";
+import { Resources } from "../../src/model/resources/resources.ts";
+import type { ResourceEntry } from "../../src/model/resources/resource-entries.ts";
+import { coalesce } from "../../src/model/resources/ranges.ts";
 
 const roles = fc.constantFrom("*", "a", "a/b", "c");
 

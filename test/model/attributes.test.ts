@@ -5,7 +5,7 @@ import {
   attributeValueText,
   parseAttributes,
 } from "../../src/model/attributes.ts";
-import { parseConstraint, satisfies } from "../../src/model/constraints.ts";
+import { parseConstraint, satisfies } from "../../src/cli/run/constraints.ts";
 
 const text = "rack:r1;zone:eu:west;cores:16.5;ports:[1-9];tags:{a,b}";
 

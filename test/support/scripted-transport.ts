@@ -1,5 +1,5 @@
 /** A transport in a test's hands: the leader by one or two addresses, whose streams say and end what the test wants, and no sooner. */
-import type { SchedulerStream, StreamHandlers, Transport } from "../../src/sdk/transport.ts";
+import type { SchedulerStream, StreamHandlers, Transport } from "../../src/sdk/transport/transport.ts";
 import type { LeaderView } from "../../src/wire/gen/mesarch/v1/cluster.ts";
 import { NumberedCall, type SchedulerItem } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

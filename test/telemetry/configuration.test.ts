@@ -1,7 +1,7 @@
 import test from "ava";
 
 import { readConfiguration, type Environment, type TelemetryConfiguration } from "../../src/telemetry/configuration.ts";
-import { acceptTraceparent, parseTraceparent } from "../../src/telemetry/traceparent.ts";
+import { acceptTraceparent, parseTraceparent } from "../../src/telemetry/traces/traceparent.ts";
 
 type Expected = Partial<Pick<TelemetryConfiguration, "traces" | "metrics" | "logs">>;
 

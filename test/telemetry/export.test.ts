@@ -7,12 +7,12 @@ import test from "ava";
 
 import { MesarchError } from "../../src/base/errors.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
-import { recordFailover } from "../../src/telemetry/failover.ts";
-import { createLogger } from "../../src/telemetry/logger.ts";
+import { recordFailover } from "../../src/telemetry/traces/failover.ts";
+import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { LogRecorder } from "../../src/telemetry/recorder.ts";
 import { startTelemetry } from "../../src/telemetry/start.ts";
 import type { Telemetry } from "../../src/telemetry/telemetry.ts";
-import { parseTraceparent } from "../../src/telemetry/traceparent.ts";
+import { parseTraceparent } from "../../src/telemetry/traces/traceparent.ts";
 import { Collector } from "./collector.ts";
 
 /** Serial tests, since the exporters read the process's own environment. */

@@ -23,7 +23,7 @@ async function packagesLoaded(variables: Record<string, string>): Promise<string
       return result;
     } });
     const { startTelemetry } = await import(${JSON.stringify(new URL("../../src/telemetry/start.ts", import.meta.url))});
-    const { createLogger } = await import(${JSON.stringify(new URL("../../src/telemetry/logger.ts", import.meta.url))});
+    const { createLogger } = await import(${JSON.stringify(new URL("../../src/telemetry/logs/logger.ts", import.meta.url))});
     const log = createLogger({ service: "s", role: "r", name: "n" });
     const telemetry = await startTelemetry({ role: "agent", version: "1", name: "n", log });
     await telemetry.span("mesarch.accept", {}, async () => telemetry.instruments.taskUpdates.add(1, { state: "TASK_RUNNING" }));

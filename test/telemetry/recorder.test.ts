@@ -1,7 +1,7 @@
 import test from "ava";
 
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
-import { recordFailover } from "../../src/telemetry/failover.ts";
+import { recordFailover } from "../../src/telemetry/traces/failover.ts";
 
 test("the recorder keeps spans with their relations and outcome", async (t) => {
   const telemetry = new TelemetryRecorder();

@@ -9,7 +9,7 @@ import { seededRandom } from "../../src/base/random.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import type { ClientTls } from "../../src/model/client-tls.ts";
 import { readZooKeeperUrl, type ZooKeeperAccess } from "../../src/model/zookeeper-url.ts";
-import { createLogger } from "../../src/telemetry/logger.ts";
+import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { Publisher } from "../../src/zookeeper/publisher.ts";
 import { eventually } from "../support/eventually.ts";
 import { FakeZooKeeper } from "../support/fake-zookeeper.ts";

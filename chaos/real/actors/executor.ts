@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { appendFileSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { connectExecutor } from "../../../src/sdk/executor.ts";
+import { connectExecutor } from "../../../src/sdk/executor/executor.ts";
 import { CommandInfo, type TaskInfo, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 const BEAT_MS = 200;

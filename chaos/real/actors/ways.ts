@@ -1,7 +1,7 @@
 /** The ways in which a framework has its tasks run: as mere commands, with checks, in an executor of its own, as a group. */
 import type { TaskInfo } from "../../../src/sdk/index.ts";
-import { healthCheckOf } from "../../../src/sdk/health.ts";
-import { scalarResource } from "../../../src/sdk/tasks.ts";
+import { healthCheckOf } from "../../../src/sdk/tasks/health.ts";
+import { scalarResource } from "../../../src/sdk/tasks/tasks.ts";
 import { CheckInfo_Type, CommandInfo, ExecutorInfo, ExecutorInfo_Type as ExecutorType, type Resource } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Chance } from "../../sim/chance.ts";
 import { executorCommand, nodeEnv } from "../cluster/programs.ts";

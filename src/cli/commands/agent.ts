@@ -1,7 +1,7 @@
 /** `mesarch agent`: runs an agent. Its subcommands: what the cluster knows of agents. */
 import { existsSync } from "node:fs";
 import { workPaths } from "../../checkpoint/paths.ts";
-import { leaveFirstPlace } from "../../containers/first-process.ts";
+import { leaveFirstPlace } from "../../containers/host/first-process.ts";
 import { agentOptions, checkAgent, type AgentConfig } from "../../config/agent-options.ts";
 import { ConfigError } from "../../config/compile.ts";
 import { unlikelyResources } from "../../config/resources.ts";
@@ -11,11 +11,11 @@ import type { Define } from "../commands.ts";
 import { findAgent } from "../find.ts";
 import { daemonSignals, type Io } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
-import { refuseUnwritable } from "../written-paths.ts";
-import { agentRow, agents } from "../views.ts";
+import { refuseUnwritable } from "../daemons/written-paths.ts";
+import { agentRow, agents } from "../output/views.ts";
 
 /** Loaded only to run one: the client commands start without it. */
-const daemon = () => import("../run-agent.ts");
+const daemon = () => import("../daemons/run-agent.ts");
 
 const sources = { file: true };
 

@@ -8,15 +8,15 @@ import { ownersOf } from "../../config/owners.ts";
 import { unlikelyResources } from "../../config/resources.ts";
 import { readRateLimits } from "../../model/rate-limits.ts";
 import type { Define } from "../commands.ts";
-import { readEtcdTls } from "../etcd-access.ts";
-import { givenGuests, type GivenGuests } from "../given-guests.ts";
-import { givenJson } from "../given-json.ts";
-import { givenPolicy, type GivenPolicy } from "../given-policy.ts";
-import { givenTls, type GivenTls } from "../given-tls.ts";
+import { readEtcdTls } from "../daemons/etcd-access.ts";
+import { givenGuests, type GivenGuests } from "../security/given-guests.ts";
+import { givenJson } from "../daemons/given-json.ts";
+import { givenPolicy, type GivenPolicy } from "../security/given-policy.ts";
+import { givenTls, type GivenTls } from "../security/given-tls.ts";
 import { configFile } from "../options.ts";
-import type { Reader } from "../read-again.ts";
-import { pathProblems } from "../written-paths.ts";
-import { readZooKeeper, readZooKeeperTls } from "../zookeeper-access.ts";
+import type { Reader } from "../daemons/read-again.ts";
+import { pathProblems } from "../daemons/written-paths.ts";
+import { readZooKeeper, readZooKeeperTls } from "../daemons/zookeeper-access.ts";
 
 /** What an option says, or names, and how a daemon reads that when it starts. */
 type Reading = readonly [given: string | undefined, read: () => Promise<unknown>];
@@ -48,7 +48,7 @@ const daemons: Readonly<Record<string, Daemon>> = {
     check: checkMaster,
     readings: (config: MasterConfig) => [
       ...securityReadings(config),
-      [config.authorityKey, async () => (await import("../master-security.ts")).readAuthorityKey(config.authorityKey!)],
+      [config.authorityKey, async () => (await import("../security/master-security.ts")).readAuthorityKey(config.authorityKey!)],
       [config.rateLimits, () => givenJson("rate-limits", config.rateLimits!, readRateLimits)],
     ],
     here: async (config: MasterConfig) => {

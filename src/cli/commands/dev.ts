@@ -3,18 +3,18 @@ import { Option as Flag } from "commander";
 import { delay, onAbort } from "../../async/abort.ts";
 import { removeTree } from "../../files/remove-tree.ts";
 import { integer, path } from "../../config/declare.ts";
-import { leaveFirstPlace } from "../../containers/first-process.ts";
+import { leaveFirstPlace } from "../../containers/host/first-process.ts";
 import { DevCluster } from "../../dev/dev-cluster.ts";
 import { ClusterNews } from "../../dev/news.ts";
-import { LeaderTracker } from "../../sdk/leader.ts";
-import { OperatorClient } from "../../sdk/operator.ts";
-import { isTerminal } from "../../sdk/tasks.ts";
+import { LeaderTracker } from "../../sdk/discovery/leader.ts";
+import { OperatorClient } from "../../sdk/operator/operator.ts";
+import { isTerminal } from "../../sdk/tasks/tasks.ts";
 import { endAbandonedRuns, killAbandonedRuns } from "../abandoned-runs.ts";
 import type { Define } from "../commands.ts";
 import { stopSignal } from "../io.ts";
 import { addOptions, compileOptions } from "../options.ts";
-import { counted, table } from "../render.ts";
-import { refuseUnwritable } from "../written-paths.ts";
+import { counted, table } from "../output/render.ts";
+import { refuseUnwritable } from "../daemons/written-paths.ts";
 
 const group = "Cluster";
 

@@ -6,7 +6,7 @@ import { answerOptions, checkClient } from "../../config/client-options.ts";
 import { choice, decimal, integer, path, text } from "../../config/declare.ts";
 import { formatDuration, parseDuration, parseNumber } from "../../config/units.ts";
 import { UsageError } from "../../config/usage-error.ts";
-import { OperatorClient } from "../../sdk/operator.ts";
+import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { traceOfEnvironment } from "../../sdk/tracing.ts";
 import type { Define } from "../commands.ts";
 import { runDrill } from "../drill/drill.ts";
@@ -16,11 +16,11 @@ import { drills, drillScreen } from "../drill/show.ts";
 import { Exit, EXIT_DRILL_MISSED, EXIT_NOT_MEASURED, exitCodeOf, explain } from "../exit-codes.ts";
 import { stopSignal, type Io } from "../io.ts";
 import { mastersCache } from "../user-cache.ts";
-import { frameworkCredentials } from "../framework-identity.ts";
-import { userIdentity } from "../user-identity.ts";
+import { frameworkCredentials } from "../security/framework-identity.ts";
+import { userIdentity } from "../security/user-identity.ts";
 import { addOptions, compileOptions } from "../options.ts";
-import { renderDocument, renderList, type Form } from "../render.ts";
-import { refuseUnwritable } from "../written-paths.ts";
+import { renderDocument, renderList, type Form } from "../output/render.ts";
+import { refuseUnwritable } from "../daemons/written-paths.ts";
 
 const group = "Drill";
 

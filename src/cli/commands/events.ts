@@ -5,8 +5,8 @@ import type { OperatorNews } from "../../sdk/index.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { stopSignal, writeOn } from "../io.ts";
-import { jsonLine, renderDocument } from "../render.ts";
-import { agentRow, frameworkRow, taskRow } from "../views.ts";
+import { jsonLine, renderDocument } from "../output/render.ts";
+import { agentRow, frameworkRow, taskRow } from "../output/views.ts";
 
 const MAX_TASKS = 100_000;
 

@@ -3,8 +3,8 @@ import { MesarchError } from "../../base/errors.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { findFramework } from "../find.ts";
-import { counted } from "../render.ts";
-import { frameworkRow, frameworks, offerExplanations } from "../views.ts";
+import { counted } from "../output/render.ts";
+import { frameworkRow, frameworks, offerExplanations } from "../output/views.ts";
 
 export const define: Define = (command, io) => {
   const list = command.command("list").alias("ls").description("list frameworks and the resources they use");

@@ -3,8 +3,8 @@ import { compareEpochs, epochText, NO_EPOCH } from "../../base/epoch.ts";
 import { integer } from "../../config/declare.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";
-import { measured } from "../render.ts";
-import { leaders } from "../views.ts";
+import { measured } from "../output/render.ts";
+import { leaders } from "../output/views.ts";
 
 const historyOptions = { limit: integer({ doc: "Maximum number of leaders, newest first", default: 20, min: 1, max: 999_999_999 }) };
 

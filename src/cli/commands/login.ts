@@ -5,7 +5,7 @@ import { clientCommand } from "../client.ts";
 import type { Define } from "../commands.ts";
 import type { Io } from "../io.ts";
 import { compileOptions } from "../options.ts";
-import { newUserIdentity } from "../user-identity.ts";
+import { newUserIdentity } from "../security/user-identity.ts";
 
 /** Of a token. */
 const MOST_CHARACTERS = 16_384;

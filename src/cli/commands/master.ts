@@ -4,11 +4,11 @@ import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { daemonSignals } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
-import { refuseUnwritable } from "../written-paths.ts";
-import { masters } from "../views.ts";
+import { refuseUnwritable } from "../daemons/written-paths.ts";
+import { masters } from "../output/views.ts";
 
 /** Loaded only to run one: the client commands start without it. */
-const daemon = () => import("../run-master.ts");
+const daemon = () => import("../daemons/run-master.ts");
 
 const sources = { file: true };
 

@@ -73,6 +73,6 @@ async function restoreNow(config: Parameters<typeof checkEtcd>[0] & { cluster?: 
 
 /** Loaded only when needed. */
 const modules = {
-  access: () => import("../etcd-access.ts"),
+  access: () => import("../daemons/etcd-access.ts"),
   restore: () => import("../restore-registry.ts"),
 };

@@ -5,11 +5,11 @@ import { printable } from "../../base/printable.ts";
 import { clientOptions } from "../../config/client-options.ts";
 import type { Status } from "../../sdk/index.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
-import { colors, type Colors } from "../color.ts";
+import { colors, type Colors } from "../output/color.ts";
 import type { Define } from "../commands.ts";
 import type { Io } from "../io.ts";
 import { Exit, exitCodeOf, explain } from "../exit-codes.ts";
-import { age, measuredSize } from "../render.ts";
+import { age, measuredSize } from "../output/render.ts";
 
 /** How long any master is asked for what it knows, when none leads. */
 const LAST_KNOWN_MS = 5_000;

@@ -3,17 +3,17 @@ import { MesarchError } from "../../base/errors.ts";
 import { connectionOptions } from "../../config/client-options.ts";
 import { duration, integer, isBlank, text } from "../../config/declare.ts";
 import { UsageError } from "../../config/usage-error.ts";
-import type { TaskFilter } from "../../sdk/operator.ts";
+import type { TaskFilter } from "../../sdk/operator/operator.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { Exit } from "../exit-codes.ts";
 import { findAgent, findFramework } from "../find.ts";
 import { stopSignal, writeOn } from "../io.ts";
-import { attachTo, execIn, placeOf } from "../task-session.ts";
-import { parseTail, startOf } from "../tail.ts";
-import { showStats, TaskStats } from "../task-stats.ts";
-import { taskRow, tasks } from "../views.ts";
+import { attachTo, execIn, placeOf } from "../task/task-session.ts";
+import { parseTail, startOf } from "../task/tail.ts";
+import { showStats, TaskStats } from "../task/task-stats.ts";
+import { taskRow, tasks } from "../output/views.ts";
 
 const filterOptions = {
   framework: text({ doc: "Only tasks of this framework, by id or id prefix", placeholder: "id" }),

@@ -60,10 +60,10 @@ type Options = Parameters<typeof checkEtcd>[0] & { readonly authorityKey?: strin
 
 async function createHere(options: Options, grant: Grant): Promise<string> {
   const [{ withRegistry }, { Authority }, { MetaRecord }, { readAuthorityKey }] = await Promise.all([
-    import("../etcd-access.ts"),
+    import("../daemons/etcd-access.ts"),
     import("../../identity/authority.ts"),
     import("../../wire/gen/mesarch/v1/registry.ts"),
-    import("../master-security.ts"),
+    import("../security/master-security.ts"),
   ]);
   const problems = checkEtcd(options);
   if (problems.length > 0) throw new UsageError(problems.join("; "));

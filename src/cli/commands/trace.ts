@@ -4,8 +4,8 @@ import { epochText, NO_EPOCH } from "../../base/epoch.ts";
 import { MesarchError } from "../../base/errors.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";
-import { table } from "../render.ts";
-import { failoverTrace, rowsOf, spans, taskTrace, type Trace } from "../trace-tree.ts";
+import { table } from "../output/render.ts";
+import { failoverTrace, rowsOf, spans, taskTrace, type Trace } from "../output/trace-tree.ts";
 
 /** As many as the registry keeps. */
 const LEADERSHIPS = 1_000;

@@ -1,8 +1,8 @@
 /** Counts the cluster's tasks around one round: who ran before it, and what became of each. */
 import { delay, withDeadline } from "../../async/abort.ts";
 import { MesarchError } from "../../base/errors.ts";
-import type { OperatorClient } from "../../sdk/operator.ts";
-import { isTerminal } from "../../sdk/tasks.ts";
+import type { OperatorClient } from "../../sdk/operator/operator.ts";
+import { isTerminal } from "../../sdk/tasks/tasks.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { firstWords, hasGoneOn, readCanaryLog, SPEAK_MS, type CanaryLog } from "./canary-log.ts";
 import type { TaskCounts } from "./report.ts";

@@ -1,9 +1,9 @@
 /** A drill: canaries, then round after round a fault, a measurement, and a count of what became of every task. */
 import { withDeadline } from "../../async/abort.ts";
 import { errorChain, MesarchError } from "../../base/errors.ts";
-import type { SchedulerOptions } from "../../sdk/scheduler.ts";
-import type { OperatorClient } from "../../sdk/operator.ts";
-import { counted, measured } from "../render.ts";
+import type { SchedulerOptions } from "../../sdk/scheduler/scheduler.ts";
+import type { OperatorClient } from "../../sdk/operator/operator.ts";
+import { counted, measured } from "../output/render.ts";
 import { version } from "../version.ts";
 import { Canaries, type Placed } from "./canaries.ts";
 import { Census } from "./census.ts";

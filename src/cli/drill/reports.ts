@@ -6,7 +6,7 @@ import { MesarchError } from "../../base/errors.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
 import { replaceFile } from "../../files/replace-file.ts";
 import { idsNamed } from "../../model/ids.ts";
-import { API_VERSION } from "../render.ts";
+import { API_VERSION } from "../output/render.ts";
 import type { DrillKind, DrillReport } from "./report.ts";
 
 /** The latest are kept. */

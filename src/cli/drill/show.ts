@@ -1,5 +1,5 @@
 /** Drills for people. */
-import { measured, table, type Column, type Kind } from "../render.ts";
+import { measured, table, type Column, type Kind } from "../output/render.ts";
 import type { DrillReport, RoundReport, TaskCounts } from "./report.ts";
 
 export const drills: Kind<DrillReport> = {

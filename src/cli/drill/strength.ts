@@ -1,7 +1,7 @@
 /** How many masters and agents play their part, and waiting until as many do again. */
 import { delay, withDeadline } from "../../async/abort.ts";
 import { MesarchError } from "../../base/errors.ts";
-import type { OperatorClient } from "../../sdk/operator.ts";
+import type { OperatorClient } from "../../sdk/operator/operator.ts";
 
 export interface Strength {
   readonly masters: number;

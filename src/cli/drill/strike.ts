@@ -2,7 +2,7 @@
 import { delay } from "../../async/abort.ts";
 import { compareEpochs, NO_EPOCH, type Epoch } from "../../base/epoch.ts";
 import { MesarchError } from "../../base/errors.ts";
-import type { OperatorClient } from "../../sdk/operator.ts";
+import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { LeadershipDetails, LeadershipPhases } from "../../wire/gen/mesarch/v1/operator.ts";
 import { findAgent } from "../find.ts";

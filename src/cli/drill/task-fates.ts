@@ -1,5 +1,5 @@
 /** What became of tasks between two looks at the operator's lists. */
-import { exitStatus, isTerminal } from "../../sdk/tasks.ts";
+import { exitStatus, isTerminal } from "../../sdk/tasks/tasks.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 

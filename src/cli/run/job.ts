@@ -1,10 +1,10 @@
 /** The framework behind `mesarch run`: so many instances of one command, each run once. */
 import { attributesFromMesos } from "../../model/attributes.ts";
-import { satisfies, type Constraint } from "../../model/constraints.ts";
+import { satisfies, type Constraint } from "./constraints.ts";
 import { limits } from "../../model/limits.ts";
-import { commandTask, exitStatus, fits, isTerminal, taskStateName, type CommandTaskOptions } from "../../sdk/tasks.ts";
-import type { SchedulerEvent } from "../../sdk/events.ts";
-import type { SchedulerSession } from "../../sdk/scheduler.ts";
+import { commandTask, exitStatus, fits, isTerminal, taskStateName, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
+import type { SchedulerEvent } from "../../sdk/scheduler/events.ts";
+import type { SchedulerSession } from "../../sdk/scheduler/scheduler.ts";
 import { TaskInfo, TaskState, type Offer, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 
 export interface JobOptions {

@@ -3,9 +3,9 @@ import { delay } from "../../async/abort.ts";
 import { MesarchError } from "../../base/errors.ts";
 import { formatDuration } from "../../config/units.ts";
 import { attributesFromMesos } from "../../model/attributes.ts";
-import { satisfies, type Constraint } from "../../model/constraints.ts";
-import { differenceOf, includesRanges, NO_RANGES, rangesText } from "../../model/ranges.ts";
-import { amounts, rangesIn } from "../../sdk/tasks.ts";
+import { satisfies, type Constraint } from "./constraints.ts";
+import { differenceOf, includesRanges, NO_RANGES, rangesText } from "../../model/resources/ranges.ts";
+import { amounts, rangesIn } from "../../sdk/tasks/tasks.ts";
 import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 

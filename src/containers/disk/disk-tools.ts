@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { MesarchError } from "../../base/errors.ts";
 import { printable } from "../../base/printable.ts";
-import { DEFAULT_PATH } from "../launch-script.ts";
+import { DEFAULT_PATH } from "../monitor/launch-script.ts";
 
 const run = promisify(execFile);
 

@@ -1,8 +1,8 @@
 /** The configuration that an OCI runtime is given: made by isolators, each of which sees to one thing. Only what is used here is named. */
 import type { RunCommand, RunSpec, WindowSize } from "../../ports/containers.ts";
 import type { RunContainer } from "../../ports/run-container.ts";
-import type { RunDevices } from "../gpus.ts";
-import { withDefaults } from "../launch-script.ts";
+import type { RunDevices } from "../host/gpus.ts";
+import { withDefaults } from "../monitor/launch-script.ts";
 import { capabilities } from "./capabilities.ts";
 import { devices } from "./devices.ts";
 import { filesystem } from "./filesystem.ts";

@@ -1,5 +1,5 @@
 /** Which devices a container has beside those that every program needs, and a terminal: these the runtime allows by itself. */
-import type { Device } from "../gpus.ts";
+import type { Device } from "../host/gpus.ts";
 import type { Isolator } from "./configuration.ts";
 
 export const devices: Isolator = ({ linux }, { container, devices: { own, withheld } = { own: [], withheld: [] } }) => {

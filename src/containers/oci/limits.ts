@@ -1,6 +1,6 @@
 /** What a container may use of its host. */
 import type { Isolator } from "./configuration.ts";
-import { PERIOD_US, quotaOf, sharesOf } from "../hierarchies.ts";
+import { PERIOD_US, quotaOf, sharesOf } from "../cgroups/hierarchies.ts";
 
 export const limits: Isolator = ({ linux }, { spec, maxProcesses, swaps, isUnified }) => {
   const { cpus, cpuLimit, memoryBytes, keptMemoryBytes } = spec.limits ?? {};

@@ -1,7 +1,7 @@
 /** The shell's line that mounts a part of a container's root. */
 import { dirname } from "node:path";
 import type { RootMount } from "../../ports/run-container.ts";
-import { quote } from "../launch-script.ts";
+import { quote } from "../monitor/launch-script.ts";
 
 const DIRECTORIES = /^(lowerdir|upperdir|workdir)=(.*)$/;
 

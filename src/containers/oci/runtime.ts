@@ -13,9 +13,9 @@ import { replaceFile } from "../../files/replace-file.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../ports/containers.ts";
 import type { RunContainer } from "../../ports/run-container.ts";
 import { CapabilityInfo_Capability as Capability } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { RuntimeGroups, VisitorGroup } from "../control-groups.ts";
-import type { RunDevices } from "../gpus.ts";
-import { DEFAULT_PATH, quote } from "../launch-script.ts";
+import type { RuntimeGroups, VisitorGroup } from "../cgroups/control-groups.ts";
+import type { RunDevices } from "../host/gpus.ts";
+import { DEFAULT_PATH, quote } from "../monitor/launch-script.ts";
 import {
   type Configuration,
   type ContainerUser,

@@ -5,7 +5,7 @@ import { lstat, open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { MesarchError } from "../../base/errors.ts";
-import { findAccount } from "../account.ts";
+import { findAccount } from "../host/account.ts";
 import type { ContainerUser } from "./configuration.ts";
 
 const ROOT: ContainerUser = { uid: 0, gid: 0, groups: [] };

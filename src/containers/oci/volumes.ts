@@ -7,7 +7,7 @@ import { fileTrouble } from "../../base/file-errors.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
 import { replaceFile } from "../../files/replace-file.ts";
 import type { RunContainer, RunVolume } from "../../ports/run-container.ts";
-import { quote } from "../launch-script.ts";
+import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser } from "./configuration.ts";
 import { makeWithin } from "./make-within.ts";
 import { mountLine } from "./mount-line.ts";

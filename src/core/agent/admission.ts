@@ -5,7 +5,7 @@
 import type { Checked } from "../../model/checked.ts";
 import { utf8Length } from "../../model/ids.ts";
 import { isEmpty, secretError, valueOf } from "../../model/secrets.ts";
-import { Resources } from "../../model/resources.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { Launch } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { CommandInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { ExecutorInfo_Type as ExecutorType, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";

@@ -1,5 +1,5 @@
 /** What runs on an agent, as Mesos tells it: a command task has an executor of its own, which is called like the task (Mesos 13). */
-import { Resources } from "../../model/resources.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { CommandInfo, ContainerStatus, ExecutorInfo, FrameworkInfo, Resource, Task, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type AgentState, type AgentTask, isExecutor, latestUpdate, phaseOf, type Run } from "./state.ts";

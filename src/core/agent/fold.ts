@@ -7,7 +7,7 @@ import { limits } from "../../model/limits.ts";
 import { isTerminal } from "../../model/task-state.ts";
 import type { JournalRecord, KillOrdered, TaskAccepted, UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { type FrameworkInfo, TaskState, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";
-import { Resources } from "../../model/resources.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import { resourcesOf } from "./admission.ts";
 import { type AgentState, type AgentTask, executorKey, hasProcess, isExecutor, isMember, type Run, runIdOf } from "./state.ts";
 

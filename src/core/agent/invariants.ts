@@ -1,7 +1,7 @@
 /** What must hold of an agent after every step; checked by tests and the simulation. */
 import { Digest } from "../../model/digest.ts";
 import { limits } from "../../model/limits.ts";
-import { Resources } from "../../model/resources.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import { isTerminal } from "../../model/task-state.ts";
 import { isMissed } from "./executor/session.ts";
 import { type AgentState, hasProcess, type Run } from "./state.ts";

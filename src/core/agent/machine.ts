@@ -5,7 +5,7 @@
 import type { Epoch } from "../../base/epoch.ts";
 import type { Random } from "../../base/random.ts";
 import { Digest } from "../../model/digest.ts";
-import { Resources } from "../../model/resources.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { JournalRecord } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { Deadlines } from "../deadlines.ts";
 import { checkDue, checked } from "./checks.ts";

@@ -4,7 +4,7 @@ import type { Random } from "../../base/random.ts";
 import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
 import { ExecutorInfo_Type as ExecutorType, type FrameworkInfo, type NetworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Digest } from "../../model/digest.ts";
-import type { Resources } from "../../model/resources.ts";
+import type { Resources } from "../../model/resources/resources.ts";
 import type { Storage } from "../../ports/checkpoint.ts";
 import type { IdentityTaken, TaskAccepted, UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";

@@ -4,8 +4,8 @@
  */
 import { assert } from "../../base/assert.ts";
 import { type AgentFacts, factsOf } from "../../model/offer-constraints.ts";
-import { ResourceUse } from "../../model/resource-use.ts";
-import { Resources } from "../../model/resources.ts";
+import { ResourceUse } from "../../model/resources/resource-use.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { Client } from "./share-tree.ts";
 
 /** What one client holds here. */

@@ -6,7 +6,7 @@
  * A call that contradicts the books (an agent added twice, more released than held) is a bug of the caller and throws.
  */
 import { assert } from "../../base/assert.ts";
-import { Resources } from "../../model/resources.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import { AgentLedger } from "./agent-ledger.ts";
 import { Clients } from "./clients.ts";
 import { explain } from "./explain.ts";

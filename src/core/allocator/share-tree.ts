@@ -4,7 +4,7 @@
  * Siblings are served in the order of dominant share divided by weight. DRF: Ghodsi et al. 2011.
  */
 import { ancestorsOf } from "../../model/roles.ts";
-import type { Resources } from "../../model/resources.ts";
+import type { Resources } from "../../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { Filter } from "./filters.ts";
 import { NO_WISHES } from "./wishes.ts";

@@ -2,7 +2,7 @@
 import { sameContent } from "../../base/same-content.ts";
 import type { RoleConstraints } from "../../model/offer-constraints.ts";
 import type { Minimum } from "../../model/offer-filters.ts";
-import type { Resources } from "../../model/resources.ts";
+import type { Resources } from "../../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { AllocatorSettings } from "./settings.ts";
 

@@ -1,5 +1,5 @@
-import { coalesce, includesRanges } from "../../model/ranges.ts";
-import type { Resources } from "../../model/resources.ts";
+import { coalesce, includesRanges } from "../../model/resources/ranges.ts";
+import type { Resources } from "../../model/resources/resources.ts";
 import {
   type ContainerInfo,
   ContainerInfo_DockerInfo_Network as DockerNetwork,

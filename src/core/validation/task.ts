@@ -2,10 +2,10 @@
  * Whether a task can be launched at all (Mesos 7.1), in Mesos' order. What this version cannot do is refused with
  * a clear text rather than left out of what runs. Resources against the offer are the launch's own matter.
  */
-import { allocationRoleOf } from "../../model/mesos-resources.ts";
+import { allocationRoleOf } from "../../model/resources/mesos-resources.ts";
 import { idError } from "../../model/ids.ts";
-import type { Resources } from "../../model/resources.ts";
-import { thousandthsOf } from "../../model/scalars.ts";
+import type { Resources } from "../../model/resources/resources.ts";
+import { thousandthsOf } from "../../model/resources/scalars.ts";
 import {
   type CommandInfo,
   type ContainerInfo,

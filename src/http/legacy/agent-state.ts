@@ -1,7 +1,7 @@
 /** An agent's own endpoints from before its API: `/state`, `/containers`, `/monitor/statistics` (Mesos 14.2). */
 import { type AgentFacts, type ExecutorOnAgent, type FrameworkOnAgent, frameworksOf } from "../../api/agent-operator.ts";
 import { ifPermitted } from "../../api/permission.ts";
-import { UNRESERVED } from "../../model/resource-entries.ts";
+import { UNRESERVED } from "../../model/resources/resource-entries.ts";
 import {
   ContainerStatus,
   ExecutorInfo_Type as ExecutorType,
@@ -9,7 +9,7 @@ import {
   ResourceStatistics,
 } from "../../wire/gen/mesos/v1/mesos.ts";
 import { double, quote } from "../../wire/json/index.ts";
-import { flags } from "../daemon-routes.ts";
+import { flags } from "../endpoints/daemon-routes.ts";
 import type { Exchange } from "../exchange.ts";
 import { Refusal } from "../refusal.ts";
 import { answerJson, array, type Members, object } from "./json.ts";

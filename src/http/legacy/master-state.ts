@@ -6,7 +6,7 @@ import { stateName } from "../../model/task-state.ts";
 import type { Response_GetFrameworks_Framework as Framework } from "../../wire/gen/mesos/v1/master/master.ts";
 import { type Offer, TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { double, quote } from "../../wire/json/index.ts";
-import { flags } from "../daemon-routes.ts";
+import { flags } from "../endpoints/daemon-routes.ts";
 import type { Exchange } from "../exchange.ts";
 import type { MasterServices } from "../master-door.ts";
 import { agentMembers, frameworkMembers, frameworkRest, frameworkSummary, fullAgent, role } from "./cluster.ts";

@@ -1,5 +1,5 @@
 /** Messages as Mesos' older endpoints write them: shorter than its JSON, and with old names (Mesos 14.3). */
-import { coalesce, pairsOf } from "../../model/ranges.ts";
+import { coalesce, pairsOf } from "../../model/resources/ranges.ts";
 import { stateName } from "../../model/task-state.ts";
 import {
   AgentInfo_Capability_Type as Capability,

@@ -1,5 +1,5 @@
 /** An agent's resources by the role that they are reserved to, as Mesos' older endpoints show them. */
-import { UNRESERVED } from "../../model/resource-entries.ts";
+import { UNRESERVED } from "../../model/resources/resource-entries.ts";
 import { Resource } from "../../wire/gen/mesos/v1/mesos.ts";
 import { encodeJson } from "../../wire/json/index.ts";
 import { array, object } from "./json.ts";

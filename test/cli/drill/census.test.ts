@@ -1,7 +1,7 @@
 import { status } from "@grpc/grpc-js";
 import test, { type ExecutionContext } from "ava";
 import { Census } from "../../../src/cli/drill/census.ts";
-import { OperatorClient } from "../../../src/sdk/operator.ts";
+import { OperatorClient } from "../../../src/sdk/operator/operator.ts";
 import { Frameworks, Tasks, type TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { eventually } from "../../support/eventually.ts";

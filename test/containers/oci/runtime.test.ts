@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { mkdir, open, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ControlGroups } from "../../../src/containers/control-groups.ts";
+import { ControlGroups } from "../../../src/containers/cgroups/control-groups.ts";
 import { ContainerRuntime, inJson } from "../../../src/containers/oci/runtime.ts";
 import { Runc } from "../../support/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";

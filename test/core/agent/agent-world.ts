@@ -7,7 +7,7 @@ import { AgentMachine } from "../../../src/core/agent/machine.ts";
 import type { Output } from "../../../src/core/agent/output.ts";
 import type { Write } from "../../../src/core/agent/step.ts";
 import { defaultAgentTimings } from "../../../src/core/agent/settings.ts";
-import { Resources } from "../../../src/model/resources.ts";
+import { Resources } from "../../../src/model/resources/resources.ts";
 import { stateName } from "../../../src/model/task-state.ts";
 import type { RunState } from "../../../src/ports/containers.ts";
 import type { AgentMessage, MasterMessage, Report, TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";

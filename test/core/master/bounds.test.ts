@@ -4,7 +4,7 @@ import { violations } from "../../../src/core/master/invariants.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { AgentRecord, FrameworkRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "./kit/cluster.ts";
 
 const MINUTE_MS = 60_000;
 

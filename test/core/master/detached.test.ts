@@ -1,7 +1,7 @@
 /** 10.5: a framework that left its tasks to the cluster ends with them. */
 import test from "ava";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "./kit/cluster.ts";
 
 const HOUR = 3_600_000;
 

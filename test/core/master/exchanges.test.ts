@@ -7,8 +7,8 @@ import type { Input } from "../../../src/core/master/step/input.ts";
 import type { AgentMessage } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import type { IdentityTaken } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { AgentInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { parsed, RESOURCES } from "./cluster-agent.ts";
-import { Cluster } from "./cluster.ts";
+import { parsed, RESOURCES } from "./kit/cluster-agent.ts";
+import { Cluster } from "./kit/cluster.ts";
 
 /** Words that two who agree need: lead, report, confirm, and some more where lists are compared. */
 const ENOUGH = 20;

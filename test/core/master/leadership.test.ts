@@ -1,7 +1,7 @@
 import test from "ava";
 import type { LeaderRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "./kit/cluster.ts";
 
 test("5.2 a leadership writes its record, completes it later, and the next one takes the next place in the ring", (t) => {
   const { cluster } = running();

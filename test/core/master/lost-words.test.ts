@@ -1,7 +1,7 @@
 /** What only a master can tell, told on a stream that turns out to be broken: nobody else would ever repeat it. */
 import test from "ava";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { Agent, Cluster, type Framework } from "./cluster.ts";
+import { Agent, Cluster, type Framework } from "./kit/cluster.ts";
 
 test("4.5 an end told on a stream that breaks soon after is told again on the next one, and stays until that was received", (t) => {
   const { cluster, agent, framework } = running();

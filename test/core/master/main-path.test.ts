@@ -1,8 +1,8 @@
 import test from "ava";
 import { Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { TaskState, TaskStatus_Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { Scenario } from "./scenario.ts";
-import { task } from "./framework-double.ts";
+import { Scenario } from "./kit/scenario.ts";
+import { task } from "./kit/framework-double.ts";
 
 test("a task's whole life: offered, launched, running, finished, acknowledged, forgotten, in history (6, 7)", (t) => {
   const s = new Scenario();

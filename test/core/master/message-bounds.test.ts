@@ -1,6 +1,6 @@
 /** What one message costs grows with its length and no faster, up to its bound; beyond it, it is refused unread (13.7). */
 import test, { type ExecutionContext } from "ava";
-import { Resources } from "../../../src/model/resources.ts";
+import { Resources } from "../../../src/model/resources/resources.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { type HeldTask, Report } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
@@ -8,7 +8,7 @@ import { type Call as MasterCall, Call_Type as MasterCall_Type } from "../../../
 import { AgentInfo, type Resource, Value_Type } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { operationsOf } from "../../support/operations.ts";
-import { Agent, Cluster } from "./cluster.ts";
+import { Agent, Cluster } from "./kit/cluster.ts";
 
 const names = (count: number, prefix = "n"): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 const ids = (count: number) => names(count).map((value) => ({ value }));

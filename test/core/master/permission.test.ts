@@ -4,9 +4,9 @@ import { readAcls } from "../../../src/core/authorization/read-acls.ts";
 import type { Question } from "../../../src/core/views/mesos/questions.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as OrderType } from "../../../src/wire/gen/mesos/v1/master/master.ts";
-import { type FrameworkDouble, task } from "./framework-double.ts";
-import { ask, list } from "./mesos-questions.ts";
-import { Scenario } from "./scenario.ts";
+import { type FrameworkDouble, task } from "./kit/framework-double.ts";
+import { ask, list } from "./operator/mesos-questions.ts";
+import { Scenario } from "./kit/scenario.ts";
 
 const errorOf = ({ events }: FrameworkDouble): string => events[0]?.error?.message ?? "";
 

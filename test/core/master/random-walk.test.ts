@@ -6,10 +6,10 @@ import { Tables } from "../../../src/core/registry/tables.ts";
 import { isTerminal } from "../../../src/model/task-state.ts";
 import { FrameworkInfo_Capability_Type as Capability, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import type { AgentDouble } from "./agent-double.ts";
-import { type FrameworkDouble, task } from "./framework-double.ts";
-import { newcomer } from "./mesos-questions.ts";
-import { Scenario } from "./scenario.ts";
+import type { AgentDouble } from "./kit/agent-double.ts";
+import { type FrameworkDouble, task } from "./kit/framework-double.ts";
+import { newcomer } from "./operator/mesos-questions.ts";
+import { Scenario } from "./kit/scenario.ts";
 
 const SEEDS = 4;
 const STEPS = 200;

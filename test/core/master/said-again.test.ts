@@ -3,7 +3,7 @@ import test from "ava";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Refusal_Kind } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskState, type TaskStatus } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { Agent, Cluster, type Framework } from "./cluster.ts";
+import { Agent, Cluster, type Framework } from "./kit/cluster.ts";
 
 interface Scene {
   readonly cluster: Cluster;

@@ -12,8 +12,8 @@ import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskInfo, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { operationsOf } from "../../support/operations.ts";
-import { parsed } from "./cluster-agent.ts";
-import { type Agent, Cluster, type Framework } from "./cluster.ts";
+import { parsed } from "./kit/cluster-agent.ts";
+import { type Agent, Cluster, type Framework } from "./kit/cluster.ts";
 
 const AGENTS = 40_000;
 /** Look-ups, changes and elements walked over in one step: some milliseconds' worth, or a copy of the ids of a framework's tasks. */

@@ -2,7 +2,7 @@
 import test from "ava";
 import { AgentRecord, FrameworkRecord, HistoryRecord, TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { type Agent, Cluster, type Framework } from "./cluster.ts";
+import { type Agent, Cluster, type Framework } from "./kit/cluster.ts";
 
 /** Field 100, two bytes long. */
 const NEWER = Uint8Array.of(0xa2, 0x06, 2, 7, 9);

@@ -1,6 +1,6 @@
 /** What becomes of executors: processes of frameworks, which run many tasks. */
 import type { Chance } from "../../../sim/chance.ts";
-import { signalProcess } from "../../../../src/containers/process-identity.ts";
+import { signalProcess } from "../../../../src/containers/host/process-identity.ts";
 import { type ExecutorProcess, executorsIn } from "../../host/processes.ts";
 import { type FaultKind, NobodyToStrike, type Struck, type World } from "../fault.ts";
 

@@ -1,6 +1,6 @@
 /** What becomes of the containerd that an agent keeps its images with. Containers that run do not need it. */
 import type { Chance } from "../../../sim/chance.ts";
-import { type ProcessIdentity, signalProcess } from "../../../../src/containers/process-identity.ts";
+import { type ProcessIdentity, signalProcess } from "../../../../src/containers/host/process-identity.ts";
 import { containerdIn } from "../../host/processes.ts";
 import { type FaultKind, NobodyToStrike, type World } from "../fault.ts";
 

@@ -1,7 +1,7 @@
 /** What becomes of monitors: the small shells that watch over tasks while agents come and go. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { signalProcess } from "../../../../src/containers/process-identity.ts";
+import { signalProcess } from "../../../../src/containers/host/process-identity.ts";
 import { type MonitorProcess, monitorsIn } from "../../host/processes.ts";
 import { type FaultKind, NobodyToStrike } from "../fault.ts";
 

@@ -1,7 +1,7 @@
 /** The executor that a task belongs to: one that its agent runs already, or a new one, which is launched with it (6.8). */
 import { sameContent } from "../../../base/same-content.ts";
 import { limits } from "../../../model/limits.ts";
-import { Resources } from "../../../model/resources.ts";
+import { Resources } from "../../../model/resources/resources.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { ExecutorInfo, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { EXECUTORS_FORMAT } from "../../registry/formats.ts";

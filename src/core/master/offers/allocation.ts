@@ -5,8 +5,8 @@
  */
 import { resourcesOf } from "../../registry/tables/tasks.ts";
 import { assert } from "../../../base/assert.ts";
-import { UNRESERVED } from "../../../model/resource-entries.ts";
-import type { Resources } from "../../../model/resources.ts";
+import { UNRESERVED } from "../../../model/resources/resource-entries.ts";
+import type { Resources } from "../../../model/resources/resources.ts";
 import type { FrameworkRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { totalOf } from "../../registry/agent-total.ts";
 import { request } from "./allocation-request.ts";

@@ -6,7 +6,7 @@ import type { FairQueue } from "../../../base/fair-queue.ts";
 import { type Epoch, epochText } from "../../../base/epoch.ts";
 import type { Random } from "../../../base/random.ts";
 import { masterInfo } from "../../../model/master-info.ts";
-import type { Resources } from "../../../model/resources.ts";
+import type { Resources } from "../../../model/resources/resources.ts";
 import type { BatchMark } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { MasterInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Allocator } from "../../allocator/allocator.ts";

@@ -4,8 +4,8 @@
  */
 import { newNameError } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
-import { hasTooManyValues } from "../../../model/mesos-resources.ts";
-import { Resources } from "../../../model/resources.ts";
+import { hasTooManyValues } from "../../../model/resources/mesos-resources.ts";
+import { Resources } from "../../../model/resources/resources.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import {
   type ExecutorInfo,

@@ -2,7 +2,7 @@
 import { agentCapabilities, agentPid } from "../../../model/agent-info.ts";
 import { hostOf } from "../../../model/host-port.ts";
 import { MESOS_VERSION } from "../../../model/master-info.ts";
-import { Resources } from "../../../model/resources.ts";
+import { Resources } from "../../../model/resources/resources.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Response_GetAgents_Agent as Agent } from "../../../wire/gen/mesos/v1/master/master.ts";
 import { totalOf } from "../../registry/agent-total.ts";

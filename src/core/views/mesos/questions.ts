@@ -4,8 +4,8 @@
  */
 import { limits } from "../../../model/limits.ts";
 import { ancestorsOf } from "../../../model/roles.ts";
-import { UNRESERVED } from "../../../model/resource-entries.ts";
-import { Resources } from "../../../model/resources.ts";
+import { UNRESERVED } from "../../../model/resources/resource-entries.ts";
+import { Resources } from "../../../model/resources/resources.ts";
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type {
   Response_GetAgents_Agent as Agent,

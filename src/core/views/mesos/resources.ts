@@ -1,6 +1,6 @@
 /** Resources as operators of Mesos are told them: with the role each is allocated to, and reservations in both formats. */
-import { UNRESERVED } from "../../../model/resource-entries.ts";
-import { Resources } from "../../../model/resources.ts";
+import { UNRESERVED } from "../../../model/resources/resource-entries.ts";
+import { Resources } from "../../../model/resources/resources.ts";
 import type { Resource } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 export function reported(resources: Resources): Resource[] {

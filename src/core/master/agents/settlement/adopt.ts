@@ -4,8 +4,8 @@
  */
 import { idError, isLaunchId } from "../../../../model/ids.ts";
 import { limits } from "../../../../model/limits.ts";
-import { hasTooManyValues } from "../../../../model/mesos-resources.ts";
-import { Resources } from "../../../../model/resources.ts";
+import { hasTooManyValues } from "../../../../model/resources/mesos-resources.ts";
+import { Resources } from "../../../../model/resources/resources.ts";
 import { roleError } from "../../../../model/roles.ts";
 import { isTerminal, mayFollow, progressOf } from "../../../../model/task-state.ts";
 import type { HeldTask } from "../../../../wire/gen/mesarch/v1/agents.ts";

@@ -3,7 +3,7 @@
  * may be long, so that takes several steps; only after the last of them is the agent confirmed and told anything (9.4).
  */
 import { MAX_ID_BYTES } from "../../../../model/ids.ts";
-import { Resources } from "../../../../model/resources.ts";
+import { Resources } from "../../../../model/resources/resources.ts";
 import { isTerminal, stateName } from "../../../../model/task-state.ts";
 import type { HeldTask, Settle } from "../../../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";

@@ -1,0 +1,34 @@
+/** From configuration to access to etcd. */
+import { MesarchError } from "../../base/errors.ts";
+import { ConfigError } from "../../config/compile.ts";
+import type { EtcdConfig } from "../../config/etcd-options.ts";
+import type { RestorePort } from "../../ports/registry.ts";
+import type { EtcdOptions } from "../../etcd/options.ts";
+import { readClientTls } from "../security/client-tls.ts";
+
+/** Rejects with `ConfigError`: a connection would only say that there is none. */
+export async function etcdAccess(config: EtcdConfig): Promise<EtcdOptions> {
+  const { tls, problems } = await readEtcdTls(config);
+  if (problems.length > 0) throw new ConfigError(problems);
+  return { endpoints: config.etcdEndpoints, prefix: config.etcdPrefix, ...(tls === undefined ? {} : { tls }) };
+}
+
+const TIMEOUT_MS = 10_000;
+
+/** Works on the registry itself, without a master. Rejects with `timed_out` where etcd does not answer. */
+export async function withRegistry<T>(config: EtcdConfig, act: (port: RestorePort, signal: AbortSignal) => Promise<T>): Promise<T> {
+  const { connectForRestore } = await import("../../etcd/restore.ts");
+  await using port = connectForRestore(await etcdAccess(config));
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  return await act(port, signal).catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+    throw new MesarchError("timed_out", `etcd at ${config.etcdEndpoints.join(", ")} did not answer within ${TIMEOUT_MS / 1_000} s`, {
+      remedy: "Check --etcd-endpoints, and that a majority of the etcd members is running.",
+    });
+  });
+}
+
+/** Every problem of the files names its option, the file and the cause. */
+export function readEtcdTls({ etcdCa: ca, etcdCert: cert, etcdKey: key }: EtcdConfig): ReturnType<typeof readClientTls> {
+  return readClientTls("etcd", { ca, cert, key });
+}

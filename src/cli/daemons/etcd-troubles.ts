@@ -1,0 +1,43 @@
+/** What stands between a master and its store, by what came back from each etcd member lately. */
+import type { Clock } from "../../async/clock.ts";
+import { connectionTrouble } from "../../base/connection-trouble.ts";
+import type { StoreUnavailable } from "../../ports/store-errors.ts";
+
+/** A member in trouble is tried again sooner than this. */
+const LATELY_MS = 15_000;
+
+export class EtcdTroubles {
+  readonly #members: readonly string[];
+  readonly #clock: Clock;
+  readonly #last = new Map<string, { readonly hasNoLeader: boolean; readonly said: string; readonly at: number }>();
+
+  constructor(members: readonly string[], clock: Clock) {
+    this.#members = members;
+    this.#clock = clock;
+  }
+
+  heard({ endpoint, cause, message }: StoreUnavailable): void {
+    const details = cause instanceof Error ? cause.message : message;
+    const hasNoLeader = /no leader/i.test(details);
+    this.#last.set(endpoint, { hasNoLeader, said: hasNoLeader ? "answers, but has no etcd leader" : meaningOf(details), at: this.#clock.now() });
+  }
+
+  /** Why the store does not work, member by member; empty while a majority of them may. */
+  describe(): string {
+    const since = this.#clock.now() - LATELY_MS;
+    const lately = this.#members.map((address) => ({ address, trouble: this.#last.get(address) })).filter(({ trouble }) => trouble !== undefined && trouble.at >= since);
+    if (lately.length * 2 <= this.#members.length) return "";
+    const what = lately.some(({ trouble }) => trouble!.hasNoLeader) ? "etcd has no quorum (a majority of its members must be running)" : "too few etcd members can be reached";
+    return `${what}: ${this.members("answers")}`;
+  }
+
+  /** What each member said last; `untroubled` for one that never failed. */
+  members(untroubled: string): string {
+    return this.#members.map((address) => `${address} ${this.#last.get(address)?.said ?? untroubled}`).join("; ");
+  }
+}
+
+/** In words that stay the same from one attempt to the next. */
+function meaningOf(details: string): string {
+  return connectionTrouble(details) ?? `fails (${details})`;
+}

@@ -1,0 +1,93 @@
+/** An agent as a process: from its configuration until it is told to stop, is sent away, or cannot go on. */
+import { startAgent } from "./start-agent.ts";
+import type { AgentConfig } from "../../config/agent-options.ts";
+import { mesosAgentFlags } from "../../config/mesos-flags.ts";
+import { agentSecurity } from "../security/agent-security.ts";
+import { givenPolicy } from "../security/given-policy.ts";
+import { MesarchError } from "../../base/errors.ts";
+import { createLogger } from "../../telemetry/logs/logger.ts";
+import { startTelemetry } from "../../telemetry/start.ts";
+import { domainOf } from "../../model/domains.ts";
+import type { DaemonSignals } from "../io.ts";
+import { openAuditLog, tellRefusals } from "../security/audit-log.ts";
+import { tellOpenness } from "../security/openness.ts";
+import { advertisedHost, advertisedIp } from "./own-address.ts";
+import { buildInfo, version } from "../version.ts";
+
+/** Resolves after a clean stop, or when the agent was marked gone; rejects with what a person must know otherwise. */
+export async function runAgent(config: AgentConfig, { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>): Promise<void> {
+  const log = createLogger({
+    service: "mesarch-agent",
+    role: "agent",
+    name: config.hostname,
+    level: config.logLevel,
+    ...(config.logFile === undefined ? {} : { file: config.logFile, onRotation: onHangup }),
+  });
+  const instance = `${config.hostname}:${config.grpcPort}`;
+  await using telemetry = await startTelemetry({ role: "agent", version: version(), name: config.hostname, instance, log });
+  const reader = { log, onHangup };
+  using security = await agentSecurity(config, reader);
+  tellOpenness("agent", config, log, telemetry);
+  await using agent = await startAgent(
+    {
+      security,
+      audit: tellRefusals(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup)),
+      policy: await givenPolicy(config, reader),
+      masters: config.masters,
+      workDirectory: config.workDir,
+      hostname: config.hostname,
+      listen: config.ip,
+      ip: advertisedIp(config),
+      advertiseHost: advertisedHost(config),
+      port: config.grpcPort,
+      httpPort: config.httpPort,
+      executorSocket: config.domainSocketLocation,
+      allowDrills: config.allowDrills,
+      allowExec: config.allowExec,
+      logFile: config.logFile,
+      isolation: config.isolation,
+      networks: { configurations: config.networkCniConfigDir, plugins: config.networkCniPluginsDir },
+      images: {
+        registry: config.dockerRegistry,
+        credentials: config.dockerConfig,
+        plainRegistries: config.plainRegistries,
+        kept: config.keepImages,
+        containerd: config.containerd,
+        stallMs: config.fetcherStallTimeout,
+      },
+      flags: mesosAgentFlags(config),
+      build: buildInfo(),
+      ...(config.resources === undefined ? {} : { resources: config.resources }),
+      gpuDevices: config.nvidiaGpuDevices?.map(Number),
+      attributes: config.attributes,
+      domain: config.domain === undefined ? undefined : domainOf(config.domain),
+      sandboxKeepMs: config.gcDelay,
+      diskFreeShare: config.gcDiskHeadroom,
+      logs: { bytes: config.taskLogSize, kept: config.taskLogFiles },
+      fetcher: {
+        cacheBytes: config.fetcherCacheSize,
+        stallMs: config.fetcherStallTimeout,
+        frameworksHome: config.frameworksHome,
+        hadoopHome: config.hadoopHome,
+      },
+      ...(config.cgroups === "off" ? { controlGroup: undefined } : {}),
+      swaps: !config.cgroupsLimitSwap,
+      processesPerTask: config.pidsLimit,
+      ports: { intervalMs: config.containerPortsWatchInterval, isEnforced: config.enforceContainerPorts },
+      disk: { intervalMs: config.containerDiskWatchInterval, isEnforced: config.enforceContainerDiskQuota },
+      diskLimits: config.diskLimits,
+      timings: { updateRetryMs: config.updateRetry, updateRetryMaxMs: config.updateRetryMax, killGraceMs: config.killGrace },
+    },
+    { telemetry },
+  );
+  const stopped = Promise.withResolvers<void>();
+  signal.addEventListener("abort", () => stopped.resolve(), { once: true });
+  if (signal.aborted) stopped.resolve();
+  await Promise.race([stopped.promise, agent.done]).catch((error: unknown) => {
+    if (agent.left?.reason !== "duplicate") throw error;
+    throw new MesarchError("conflict", agent.left.message, {
+      remedy: "Each agent needs its own work directory. Do not start an agent on a copy of another agent's.",
+      cause: error,
+    });
+  });
+}

@@ -1,0 +1,154 @@
+/** A master as a process: from its configuration until it is told to stop or cannot go on. */
+import { delay } from "../../async/abort.ts";
+import type { MasterConfig } from "../../config/master-options.ts";
+import { mesosFlags } from "../../config/mesos-flags.ts";
+import { defaultSuspicionSettings } from "../../core/election/suspicion.ts";
+import { defaultMasterSettings } from "../../core/master/step/settings.ts";
+import { expiryDoubts, validities } from "../../etcd/expiry.ts";
+import type { EtcdTls } from "../../etcd/options.ts";
+import { AttachedFiles } from "../../files/attached-files.ts";
+import type { OwnFacts } from "../../master/reporting/mesos-report.ts";
+import { defaultMasterOptions } from "../../master/options.ts";
+import { domainOf } from "../../model/domains.ts";
+import { defaultPorts, hostOf, hostPort } from "../../model/host-port.ts";
+import { type RateLimits, readRateLimits } from "../../model/rate-limits.ts";
+import type { ZooKeeperAccess } from "../../model/zookeeper-url.ts";
+import type { StoreUnavailable } from "../../ports/store-errors.ts";
+import { createLogger, type Logger } from "../../telemetry/logs/logger.ts";
+import { startTelemetry } from "../../telemetry/start.ts";
+import { masterSecurity } from "../security/master-security.ts";
+import { etcdAccess } from "./etcd-access.ts";
+import { givenJson } from "./given-json.ts";
+import { givenPolicy } from "../security/given-policy.ts";
+import { openAuditLog, tellRefusals } from "../security/audit-log.ts";
+import type { DaemonSignals } from "../io.ts";
+import { tellOpenness } from "../security/openness.ts";
+import { advertisedHost, advertisedIp } from "./own-address.ts";
+import { readAgain, type Reader } from "./read-again.ts";
+import { type MasterProcessOptions, startMaster } from "./start-master.ts";
+import { buildInfo, version } from "../version.ts";
+import { zooKeeperAccess } from "./zookeeper-access.ts";
+
+const ALONE_MS = 1_000;
+
+/** Resolves after a clean stop; rejects with what a person must know otherwise. */
+export async function runMaster(config: MasterConfig, { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>): Promise<void> {
+  const log = createLogger({
+    service: "mesarch-master",
+    role: "master",
+    name: config.name,
+    level: config.logLevel,
+    ...(config.logFile === undefined ? {} : { file: config.logFile, onRotation: onHangup }),
+  });
+  await using telemetry = await startTelemetry({ role: "master", version: version(), name: config.name, log });
+  const open = tellOpenness("master", config, log, telemetry);
+  const audit = tellRefusals(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup));
+  const reader = { log, onHangup };
+  const given = await processOptions(config, reader);
+  let { zooKeeper } = given;
+  const doubts = (): readonly string[] => [...(given.security?.doubts?.() ?? []), ...(zooKeeper?.tls ? expiryDoubts(validities(zooKeeper.tls, "zk"), Date.now()) : [])];
+  const options = { ...given, audit, master: { ...given.master, open, doubts } };
+  const onTrouble = (error: StoreUnavailable): void => log.debug("etcd", { error });
+  const running = await startMaster({ ...options, etcd: { ...options.etcd, onTrouble, onDoubt: (doubt) => log.warn(doubt) } }, telemetry);
+  const { tls: known } = options.etcd;
+  if (known !== undefined) {
+    const read = async (): Promise<EtcdTls> => (await etcdAccess(config)).tls!;
+    await readAgain({ what: "the certificates for etcd", read, known, onChange: (tls) => running.renewTls(tls) }, reader);
+  }
+  if (zooKeeper !== undefined) {
+    const read = async (): Promise<ZooKeeperAccess> => (await zooKeeperAccess(config))!;
+    const onChange = (changed: ZooKeeperAccess): void => running.publishAt((zooKeeper = changed));
+    await readAgain({ what: "the servers, credentials and certificates for ZooKeeper", read, known: zooKeeper, onChange }, reader);
+  }
+  const { rateLimits } = options.master;
+  if (rateLimits !== undefined) {
+    const onChange = (rates: RateLimits): void => running.master.schedulers.changeRates(rates);
+    await readAgain({ what: "the rate limits", read: () => rateLimitsOf(config.rateLimits!), known: rateLimits, onChange }, reader);
+  }
+  log.info("master up", { address: running.address, http: running.httpPort, etcd: config.etcdEndpoints });
+  const isReached = (): boolean => running.master.views.view.clusterId !== "";
+  void sayWhileAlone(isReached, () => running.etcdTroubles.members("does not answer"), log, signal);
+  void running.whoElseAnswers(signal).then((other) => {
+    if (other !== undefined) log.warn(`this master advertises the address ${running.address}, but ${other}: set --advertise-host to an address that reaches it`);
+  });
+  const stopped = Promise.withResolvers<void>();
+  signal.addEventListener("abort", () => stopped.resolve(), { once: true });
+  if (signal.aborted) stopped.resolve();
+  try {
+    await Promise.race([stopped.promise, running.done]);
+  } finally {
+    await running.stop();
+  }
+}
+
+/** Names whom it dials, and what came back, once no etcd member has answered for a second; and again when that changes. */
+async function sayWhileAlone(isReached: () => boolean, describe: () => string, log: Logger, signal: AbortSignal): Promise<void> {
+  for (let said = ""; ; ) {
+    await delay(ALONE_MS, signal).catch(() => {});
+    if (signal.aborted || isReached()) return;
+    const now = describe();
+    if (now !== said) log.warn(`etcd cannot be reached yet: ${now}`);
+    said = now;
+  }
+}
+
+function httpOptions(config: MasterConfig): NonNullable<MasterProcessOptions["http"]> {
+  return {
+    listen: { host: hostOf(config.ip), port: config.httpPort ?? defaultPorts.http },
+    isPortFixed: config.httpPort !== undefined,
+    hostname: advertisedHost(config),
+    ip: advertisedIp(config),
+    relay: config.httpRelay,
+  };
+}
+
+async function processOptions(config: MasterConfig, reader: Reader): Promise<MasterProcessOptions> {
+  const policy = await givenPolicy(config, reader);
+  return {
+    security: await masterSecurity(config, policy, reader),
+    listen: hostPort(config.ip, config.grpcPort),
+    ...(config.httpPort === 0 ? {} : { http: httpOptions(config) }),
+    master: {
+      ...defaultMasterOptions,
+      name: config.name,
+      version: version(),
+      advertiseHost: advertisedHost(config),
+      leaseTtlSeconds: config.leaseTtl / 1000,
+      heartbeatMs: config.peerHeartbeat,
+      suspicion: { ...defaultSuspicionSettings, silenceMs: config.peerSilence },
+      rehearsals: config.warmUp ? defaultMasterOptions.rehearsals : 0,
+      weights: new Map(config.weights.map((pair) => pair.split("=") as [string, string]).map(([role, weight]) => [role, Number(weight)])),
+      rateLimits: config.rateLimits === undefined ? undefined : await rateLimitsOf(config.rateLimits),
+      machine: {
+        ...defaultMasterSettings,
+        agentPingIntervalMs: config.agentPingInterval,
+        agentPingTimeoutMs: config.agentPingTimeout,
+        schedulerHeartbeatMs: config.schedulerHeartbeat,
+        offerTimeoutMs: config.offerTimeout,
+        launchResendMs: config.launchResend,
+        unreachablePerMinute: config.unreachablePerMinute,
+        lostByMasterGraceSeconds: config.lostByMasterGrace / 1000,
+        resubscribeWindowMs: config.resubscribeWindow,
+        unreachableRetentionSeconds: config.unreachableRetention / 1000,
+        killGraceMs: config.killGrace,
+        filterGpuResources: config.filterGpuResources,
+        policy,
+        domain: config.domain === undefined ? undefined : domainOf(config.domain),
+      },
+    },
+    etcd: await etcdAccess(config),
+    zooKeeper: await zooKeeperAccess(config),
+    allowDrills: config.allowDrills,
+    mesos: ownFacts(config),
+  };
+}
+
+function rateLimitsOf(given: string): Promise<RateLimits> {
+  return givenJson("rate-limits", given, readRateLimits);
+}
+
+function ownFacts(config: MasterConfig): OwnFacts {
+  const files = new AttachedFiles();
+  if (config.logFile !== undefined) files.attach("/master/log", config.logFile);
+  return { flags: mesosFlags(config), files, build: buildInfo() };
+}

@@ -1,0 +1,40 @@
+/** From configuration to the place in ZooKeeper where masters are published. */
+import { readFile } from "node:fs/promises";
+import { fileURLToPath } from "node:url";
+import { cleanText } from "../../base/clean-text.ts";
+import { fileTrouble } from "../../base/file-errors.ts";
+import { savedText } from "../../base/saved-text.ts";
+import { ConfigError } from "../../config/compile.ts";
+import type { MasterConfig } from "../../config/master-options.ts";
+import { type Checked, refuse } from "../../model/checked.ts";
+import { readZooKeeperUrl, type ZooKeeperAccess, type ZooKeeperUrl } from "../../model/zookeeper-url.ts";
+import { readClientTls } from "../security/client-tls.ts";
+
+export type ZooKeeperConfig = Pick<MasterConfig, "zk"> & Partial<Pick<MasterConfig, "zkCa" | "zkCert" | "zkKey">>;
+
+/** Undefined: nowhere. Rejects with `ConfigError`. */
+export async function zooKeeperAccess(config: ZooKeeperConfig): Promise<ZooKeeperAccess | undefined> {
+  if (config.zk === undefined) return undefined;
+  const [read, { tls, problems }] = await Promise.all([readZooKeeper(config.zk), readZooKeeperTls(config)]);
+  if (!read.ok || problems.length > 0) throw new ConfigError([...(read.ok ? [] : [read.error]), ...problems]);
+  return { ...read.value, ...(tls && { tls }) };
+}
+
+export function readZooKeeperTls({ zkCa: ca, zkCert: cert, zkKey: key }: ZooKeeperConfig): ReturnType<typeof readClientTls> {
+  return readClientTls("zk", { ca, cert, key });
+}
+
+/** A URL, or that in a file: there nobody sees the credentials who lists processes. */
+export async function readZooKeeper(zk: string): Promise<Checked<ZooKeeperUrl>> {
+  const path = zk.startsWith("file:///") ? fileURLToPath(zk) : undefined;
+  const read =
+    path === undefined
+      ? readZooKeeperUrl(zk)
+      : await readFile(path)
+          .then(savedText)
+          .then(
+            (text) => readZooKeeperUrl(cleanText(text)),
+            (error: unknown) => refuse(fileTrouble(error)),
+          );
+  return read.ok ? read : refuse(`zk: ${path === undefined ? "" : `${path} cannot be used: `}${read.error}`);
+}

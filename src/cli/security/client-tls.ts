@@ -1,0 +1,71 @@
+/** PEM files by which masters reach servers of others: reads them, and looks whether they are what they are given for. */
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { fileTrouble } from "../../base/file-errors.ts";
+import { certificatesIn } from "../../base/pem.ts";
+import type { ClientTls } from "../../model/client-tls.ts";
+
+export interface ClientTlsFiles {
+  readonly ca: string | undefined;
+  readonly cert: string | undefined;
+  readonly key: string | undefined;
+}
+
+/** `whose`: how the names of the options begin. Every problem names its option, the file and the cause. */
+export async function readClientTls(
+  whose: "etcd" | "zk",
+  files: ClientTlsFiles,
+): Promise<{ readonly tls?: ClientTls; readonly problems: readonly string[] }> {
+  if (files.ca === undefined) return { problems: [] };
+  const problems: string[] = [];
+  const read = async (option: string, path: string, trouble: (pem: Buffer) => string | undefined): Promise<Buffer> => {
+    const [pem, unread] = await readFile(path).then(
+      (bytes) => [bytes, undefined] as const,
+      (error: unknown) => [Buffer.alloc(0), fileTrouble(error)] as const,
+    );
+    const problem = unread ?? trouble(pem);
+    if (problem !== undefined) problems.push(`${whose}-${option}: ${path} cannot be used: ${problem}`);
+    return pem;
+  };
+  const ca = await read("ca", files.ca, certificateTrouble);
+  if (files.cert === undefined || files.key === undefined) return { tls: { ca }, problems };
+  const certificate = await read("cert", files.cert, certificateTrouble);
+  const key = await read("key", files.key, keyTrouble);
+  if (problems.length === 0 && !new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))) {
+    problems.push(`${whose}-key: ${files.key} is not the key of the certificate in ${files.cert} (${whose}-cert)`);
+  }
+  return { tls: { ca, certificate, key }, problems };
+}
+
+export function certificateTrouble(pem: Buffer): string | undefined {
+  const certificates = certificatesIn(pem);
+  if (certificates.length === 0) return kindOf(pem);
+  return certificates.every((each) => succeeds(() => new X509Certificate(each))) ? undefined : "it contains a damaged certificate";
+}
+
+export function keyTrouble(pem: Buffer): string | undefined {
+  const text = pem.toString("latin1");
+  if (!text.includes("PRIVATE KEY-----")) return kindOf(pem);
+  if (/ENCRYPTED/.test(text)) return "the key is encrypted; use one without a passphrase";
+  return succeeds(() => createPrivateKey(pem)) ? undefined : "its key is damaged";
+}
+
+/** What a file is that is not what was wanted. */
+function kindOf(bytes: Buffer): string {
+  const text = bytes.toString("latin1");
+  if (text.trim() === "") return "it is empty";
+  if (text.includes("PRIVATE KEY-----")) return "it is a key (were certificate and key swapped?)";
+  if (text.includes("CERTIFICATE-----")) return "it is a certificate (were certificate and key swapped?)";
+  return bytes[0] === 0x30
+    ? "it is in DER format, and PEM is required (convert it with: openssl x509 -inform der -in FILE)"
+    : "it is not in PEM format";
+}
+
+function succeeds(read: () => unknown): boolean {
+  try {
+    read();
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,61 @@
+/** Who may come with a password or with a token of others, as the options of a master or agent say. */
+import { backgroundClock, systemClock } from "../../async/clock.ts";
+import { printable } from "../../base/printable.ts";
+import { ConfigError } from "../../config/compile.ts";
+import { parseJson } from "../../config/file.ts";
+import type { AuthenticationOptions, Credential } from "../../identity/authentication.ts";
+import { ForeignTokens } from "../../identity/foreign-tokens.ts";
+import { readCredentialLines, readCredentials } from "../../identity/guests.ts";
+import { fetchKeys } from "../../identity/key-server.ts";
+import { Standings } from "../../identity/standings.ts";
+import { refuse } from "../../model/checked.ts";
+import { givenFile } from "../daemons/given-json.ts";
+import { LOOK_MS, readAgain, type Reader } from "../daemons/read-again.ts";
+
+export interface GivenGuests {
+  readonly credentials?: string | undefined;
+  readonly httpCredentials?: string | undefined;
+  readonly jwtKeys?: string | undefined;
+}
+
+export type Guests = Required<Pick<AuthenticationOptions, "credentials" | "standingOf" | "tokens">> & Disposable;
+
+/** Undefined: there are none. Rejects with `ConfigError` for files that cannot be used; a server of keys may answer later. */
+export async function givenGuests({ credentials, httpCredentials = credentials, jwtKeys }: GivenGuests, reader: Reader): Promise<Guests | undefined> {
+  if (httpCredentials === undefined && jwtKeys === undefined) return undefined;
+  const option = credentials === undefined ? "http-credentials" : "credentials";
+  // Another password ends nothing, so that it can be changed while a framework runs.
+  const standings = new Standings((principal) =>
+    known().has(principal) ? undefined : `principal '${printable(principal)}' is no longer in the credentials file`,
+  );
+  // It may have been read while it was written: only who is missing at the next look, too, is gone.
+  const onChange = (): void => void (reader.clock ?? backgroundClock).after(2 * LOOK_MS, () => standings.look());
+  const passwords = { what: `the passwords in --${option}`, read: () => readPasswords(option, httpCredentials!), onChange };
+  const known: () => ReadonlyMap<string, Credential> = httpCredentials === undefined ? () => new Map() : await readAgain(passwords, reader);
+  const people = { credentials: known, standingOf: (principal: string) => standings.of(principal) };
+  if (jwtKeys === undefined) return { ...people, tokens: [], [Symbol.dispose]: () => {} };
+  const isServer = /^https?:/.test(jwtKeys);
+  const source = isServer ? { read: () => fetchKeys(jwtKeys) } : { read: () => givenFile("jwt-keys", jwtKeys), refreshMs: LOOK_MS };
+  const foreign = new ForeignTokens({ ...source, clock: systemClock, log: reader.log });
+  const started = foreign.start();
+  reader.onHangup(() => void foreign.start().catch(foreign.warn));
+  if (isServer) started.catch(foreign.warn);
+  else
+    await started.catch((error: Error) => {
+      throw error instanceof ConfigError ? error : new ConfigError([`jwt-keys: ${jwtKeys}: ${error.message}`]);
+    });
+  return { ...people, tokens: [(token) => foreign.read(token)], [Symbol.dispose]: () => foreign[Symbol.dispose]() };
+}
+
+async function readPasswords(option: string, given: string): Promise<ReadonlyMap<string, Credential>> {
+  const text = await givenFile(option, given);
+  const read = /^\s*\{/.test(text) ? await readJson(text) : readCredentialLines(text);
+  if (!read.ok) throw new ConfigError([`${option}: ${given}: ${read.error}`]);
+  return read.value;
+}
+
+/** Nothing of what is wrong is repeated: it may be a password. */
+async function readJson(text: string): Promise<ReturnType<typeof readCredentials>> {
+  const value = await parseJson(text);
+  return value.ok ? readCredentials(value.value) : refuse(`${/^line \d+/.exec(value.error)?.[0] ?? "it"}: is not valid JSON`);
+}

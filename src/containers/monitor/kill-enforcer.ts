@@ -1,0 +1,99 @@
+import type { Clock } from "../../async/clock.ts";
+import type { Finding } from "./inspect-run.ts";
+import { isRunning, signalGroup, signalProcess, signalRemains, type ProcessIdentity } from "../host/process-identity.ts";
+
+interface Kill {
+  readonly graceSeconds: number;
+  /** When it may be asked for once more, or the KILL is due, in milliseconds of `clock.now()`. */
+  readonly until: number;
+  readonly monitored: boolean;
+  /** Stops the timer of the KILL. */
+  readonly cancel: () => void;
+}
+
+/** A monitor that was woken needs no second signal, but one could get lost. */
+const WAKE_AGAIN_MS = 10_000;
+
+export interface KillEnforcerOptions {
+  readonly clock: Clock;
+  /** Monitors carry out kills by themselves when they are woken. */
+  readonly monitorsKill: boolean;
+  /** Signals the run's control group, if it has one, but for the process group `told`. */
+  readonly signalControlGroup: (runId: string, signal: NodeJS.Signals, told?: number) => void;
+  /** A KILL that could not be sent when it was due. */
+  readonly onProblem: (runId: string, problem: unknown) => void;
+}
+
+/**
+ * Sees to kill requests in ledgers: wakes the monitor, or does its work where it died (rule 8.9) or carries out none. May be
+ * asked again at any time, and repeats what may have come to nothing.
+ */
+export class KillEnforcer {
+  readonly #options: KillEnforcerOptions;
+  readonly #clock: Clock;
+  readonly #kills = new Map<string, Kill>();
+  /** Runs seen running by this process, so that their pids were theirs a moment before they ended. */
+  readonly #seen = new Set<string>();
+
+  constructor(options: KillEnforcerOptions) {
+    this.#options = options;
+    this.#clock = options.clock;
+  }
+
+  /** Throws EPERM if the task runs as someone we may not signal. */
+  enforce(runId: string, { state, ledger }: Finding): void {
+    const { start, child, graceSeconds } = ledger;
+    if (state.kind === "running") this.#seen.add(runId);
+    if (graceSeconds === undefined) return;
+    const monitored = this.#options.monitorsKill && (state.kind === "starting" || (state.kind === "running" && state.monitored));
+    const present = this.#kills.get(runId);
+    const isNews = !present || present.monitored !== monitored || graceSeconds < present.graceSeconds;
+    if (!isNews && this.#clock.now() < present.until) return;
+    if (monitored && typeof start === "object") this.#wake(runId, start, graceSeconds);
+    else if (state.kind === "running" && typeof child === "object") this.#endOrphan(runId, child, graceSeconds);
+  }
+
+  /** A run ended: ends what is left of it, at once, as its monitor does while that lives. Throws EPERM as `enforce` does. */
+  ended(runId: string, { state, ledger }: Finding): void {
+    this.#cancel(runId);
+    const seen = this.#seen.delete(runId);
+    this.#options.signalControlGroup(runId, "SIGKILL");
+    if (seen && state.kind === "lost" && typeof ledger.child === "object") signalRemains(ledger.child, "SIGKILL");
+  }
+
+  [Symbol.dispose](): void {
+    for (const runId of this.#kills.keys()) this.#cancel(runId);
+  }
+
+  #cancel(runId: string): void {
+    this.#kills.get(runId)?.cancel();
+    this.#kills.delete(runId);
+  }
+
+  #wake(runId: string, monitor: ProcessIdentity, graceSeconds: number): void {
+    signalProcess(monitor, "SIGUSR1");
+    const until = this.#clock.now() + WAKE_AGAIN_MS;
+    this.#kills.set(runId, { graceSeconds, until, monitored: true, cancel: () => {} });
+  }
+
+  #endOrphan(runId: string, leader: ProcessIdentity, graceSeconds: number): void {
+    const present = this.#kills.get(runId);
+    const due = this.#clock.now() + graceSeconds * 1000;
+    const until = present && !present.monitored && present.until > this.#clock.now() ? Math.min(present.until, due) : due;
+    this.#cancel(runId);
+    signalGroup(leader, "SIGTERM");
+    this.#options.signalControlGroup(runId, "SIGTERM", leader.pid);
+    const cancel = this.#clock.after(until - this.#clock.now(), () => this.#endByForce(runId, leader));
+    this.#kills.set(runId, { graceSeconds, until, monitored: false, cancel });
+  }
+
+  #endByForce(runId: string, leader: ProcessIdentity): void {
+    if (!isRunning(leader)) return;
+    try {
+      signalGroup(leader, "SIGKILL");
+    } catch (problem) {
+      this.#options.onProblem(runId, problem);
+    }
+    this.#options.signalControlGroup(runId, "SIGKILL");
+  }
+}

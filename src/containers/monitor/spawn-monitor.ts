@@ -1,0 +1,45 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { fileURLToPath } from "node:url";
+import type { Account } from "../host/account.ts";
+import type { HostTools } from "../host/host-tools.ts";
+import { DEFAULT_PATH, joining, launcher } from "./launch-script.ts";
+import { bootId } from "../host/process-identity.ts";
+import { hasProcessFiles, TIMES } from "../host/process-table.ts";
+import type { RunFiles } from "../io/run-files.ts";
+
+const MONITOR = fileURLToPath(new URL(hasProcessFiles ? "./monitor.sh" : "./posix-monitor.sh", import.meta.url));
+
+export interface MonitorSpec {
+  /** Runs monitor.sh: dash, bash, or another POSIX shell. */
+  readonly shell: string;
+  readonly runDirectory: string;
+  readonly sandbox: string;
+  readonly controlGroups: readonly string[];
+  readonly account: Account | undefined;
+  readonly tools: HostTools;
+  readonly files: RunFiles;
+  /** Control groups that are another run's: it joins them, and leaves them as they are. */
+  readonly joined: readonly string[];
+}
+
+/**
+ * Spawns a monitor that neither ends with this process nor holds anything of it. `onExit` is called when it has ended,
+ * if this process sees that. Rejects with a system error; then nothing was spawned.
+ */
+export async function spawnMonitor(spec: MonitorSpec, onExit: () => void): Promise<void> {
+  const { stdout, stderr, input } = spec.files;
+  const words = [...(spec.joined.length === 0 ? [] : joining(spec.joined)), ...launcher(spec.account, spec.tools, !hasProcessFiles)];
+  const place = hasProcessFiles ? spec.controlGroups.join(" ") : bootId();
+  const monitor = spawn(spec.shell, [MONITOR, spec.runDirectory, place, ...words], {
+    argv0: "sh",
+    cwd: spec.sandbox,
+    detached: true,
+    env: { PATH: DEFAULT_PATH, ...(!hasProcessFiles && TIMES) },
+    // The monitor needs the fourth for itself: see INPUT.
+    stdio: ["ignore", stdout, stderr, ...(input === undefined ? [] : (["ignore", input] as const))],
+  });
+  monitor.once("exit", onExit);
+  monitor.unref();
+  await once(monitor, "spawn");
+}

@@ -1,0 +1,153 @@
+/** `/api/v1` of an agent: Mesos' operator API over the transport that it comes with (Mesos 13). */
+import type { AgentOperator } from "../../api/agent-operator.ts";
+import type { AgentOutcome } from "../../api/agent-outcome.ts";
+import { type Clock, systemClock } from "../../async/clock.ts";
+import { withBeats } from "../../async/with-beats.ts";
+import { fromMilliseconds } from "../../model/duration.ts";
+import { limits } from "../../model/limits.ts";
+import {
+  Call,
+  Call_Type as CallType,
+  ProcessIO,
+  ProcessIO_Control_Type as ControlType,
+  ProcessIO_Type as ProcessIOType,
+  Response,
+  type Response_GetExecutors,
+  Response_GetExecutors_Executor as Executor,
+  type Response_GetFrameworks,
+  Response_GetFrameworks_Framework as Framework,
+  type Response_GetTasks,
+  type Response_GetState,
+  Response_GetContainers_Container as Container,
+  Response_Type as ResponseType,
+} from "../../wire/gen/mesos/v1/agent/agent.ts";
+import { Operation, Task } from "../../wire/gen/mesos/v1/mesos.ts";
+import { RecordDecoder } from "../../wire/recordio.ts";
+import { partsWriter } from "../answer-parts.ts";
+import type { Exchange } from "../exchange.ts";
+import { list, type ListIn, within } from "../json-parts.ts";
+import { formOfAnswer, formOfRequest, formOfResponse, type MessageForm, RECORDS_TYPE } from "../media-types.ts";
+import { decodeMessage, encodeRecordOf } from "../messages.ts";
+import { Refusal } from "../refusal.ts";
+
+const STREAMED: readonly (CallType | undefined)[] = [CallType.LAUNCH_NESTED_CONTAINER_SESSION, CallType.ATTACH_CONTAINER_OUTPUT];
+
+export async function agentCall(exchange: Exchange, operator: AgentOperator): Promise<void> {
+  const request = formOfRequest(exchange.header("content-type"), exchange.header("message-content-type"));
+  if (request.isStream) return attachInput(exchange, operator, request.form);
+  const call = await decodeMessage(Call, request.form, await exchange.body());
+  const { form, isStream } = formOfResponse(exchange.header("accept"), exchange.header("message-accept"));
+  if (call.type === CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, `The body of this call is a stream: its Content-Type is ${RECORDS_TYPE}`);
+  if (isStream && !STREAMED.includes(call.type)) throw new Refusal(406, "The answer to this call is no stream");
+  if (STREAMED.includes(call.type)) exchange.claimStream();
+  const outcome = await operator.call(call, endOf(exchange));
+  if (CHANGES.has(call.type)) tellChange(exchange, call, outcome);
+  if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message);
+  else if (outcome.kind === "response") await exchange.parts({ "Content-Type": form }, writeParts(form, only(outcome.response)));
+  else
+    await exchange.flow(
+      isStream ? { "Content-Type": RECORDS_TYPE, "Message-Content-Type": form } : { "Content-Type": form },
+      recordsOf(outcome.output, form),
+    );
+}
+
+/** Neither commands nor what they are given: there may be secrets in them. */
+const CHANGES: ReadonlyMap<number | undefined, string> = new Map(
+  Object.entries(CallType).flatMap(([name, type]) => (/^(LAUNCH|KILL|REMOVE|ATTACH|SET|PRUNE)_/.test(name) ? [[type, name] as const] : [])),
+);
+
+function tellChange({ caller }: Exchange, call: Call, outcome: AgentOutcome): void {
+  const [code, message] = outcome.kind === "status" ? [outcome.code, outcome.message] : [200, undefined];
+  caller.audit?.(CHANGES.get(call.type)!, containerOf(call), code, message);
+}
+
+function containerOf(call: Call): object | undefined {
+  const part = Object.values(call).find(
+    (each): each is { containerId?: object } => typeof each === "object" && each !== null && "containerId" in each,
+  );
+  return part?.containerId;
+}
+
+/** Whoever asked is answered, or gone. */
+function endOf(exchange: Exchange): AbortSignal {
+  const controller = new AbortController();
+  exchange.onEnd(() => controller.abort());
+  return controller.signal;
+}
+
+/** The one call whose body is a stream. */
+async function attachInput(exchange: Exchange, operator: AgentOperator, form: MessageForm): Promise<void> {
+  formOfAnswer(exchange.header("accept"));
+  const calls = callsIn(exchange.chunks(), form);
+  const first = await calls.next();
+  if (first.done === true) throw new Refusal(400, "The body ended before its first record");
+  if (first.value.type !== CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, "The body of this call is no stream");
+  exchange.claimStream();
+  const call = first.value;
+  const onBegin = (): void => exchange.caller.audit?.("ATTACH_CONTAINER_INPUT", containerOf(call), 200);
+  const outcome = await operator.attachInput(calls, call, endOf(exchange), onBegin);
+  // The rest of the body may never come.
+  if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message, { Connection: "close" });
+}
+
+async function* callsIn(chunks: AsyncIterable<Buffer>, form: MessageForm): AsyncGenerator<Call, void> {
+  const records = new RecordDecoder(limits.callBytes);
+  const read = <T>(act: () => T): T => {
+    try {
+      return act();
+    } catch (error) {
+      throw new Refusal(400, `The body cannot be read as records: ${(error as Error).message}`);
+    }
+  };
+  for await (const chunk of chunks) for (const record of read(() => records.push(chunk))) yield await decodeMessage(Call, form, record);
+  read(() => records.end());
+}
+
+/** Less than in Mesos, whose command line gives up where nothing comes for 30 s. */
+const HEARTBEAT_MS = 20_000;
+const HEARTBEAT: ProcessIO = {
+  type: ProcessIOType.CONTROL,
+  control: { type: ControlType.HEARTBEAT, heartbeat: { interval: fromMilliseconds(HEARTBEAT_MS) } },
+};
+
+export async function* recordsOf(output: AsyncIterable<ProcessIO>, form: MessageForm, clock: Clock = systemClock): AsyncGenerator<Uint8Array, void> {
+  for await (const message of withBeats(output, HEARTBEAT, HEARTBEAT_MS, clock)) yield encodeRecordOf(ProcessIO, form, message);
+}
+
+const tasks: readonly ListIn<Response_GetTasks>[] = [
+  list("pending_tasks", Task, (each) => each.pendingTasks),
+  list("queued_tasks", Task, (each) => each.queuedTasks),
+  list("launched_tasks", Task, (each) => each.launchedTasks),
+  list("terminated_tasks", Task, (each) => each.terminatedTasks),
+  list("completed_tasks", Task, (each) => each.completedTasks),
+];
+const executors: readonly ListIn<Response_GetExecutors>[] = [
+  list("executors", Executor, (each) => each.executors),
+  list("completed_executors", Executor, (each) => each.completedExecutors),
+];
+const frameworks: readonly ListIn<Response_GetFrameworks>[] = [
+  list("frameworks", Framework, (each) => each.frameworks),
+  list("completed_frameworks", Framework, (each) => each.completedFrameworks),
+];
+const state: readonly ListIn<Response_GetState>[] = [
+  ...within("get_tasks", (each: Response_GetState) => each.getTasks, tasks),
+  ...within("get_executors", (each: Response_GetState) => each.getExecutors, executors),
+  ...within("get_frameworks", (each: Response_GetState) => each.getFrameworks, frameworks),
+];
+
+const writeParts = partsWriter(
+  Response,
+  ResponseType,
+  new Map<number | undefined, readonly ListIn<Response>[]>([
+    [ResponseType.GET_STATE, within("get_state", (each: Response) => each.getState, state)],
+    [ResponseType.GET_TASKS, within("get_tasks", (each: Response) => each.getTasks, tasks)],
+    [ResponseType.GET_EXECUTORS, within("get_executors", (each: Response) => each.getExecutors, executors)],
+    [ResponseType.GET_FRAMEWORKS, within("get_frameworks", (each: Response) => each.getFrameworks, frameworks)],
+    [ResponseType.GET_CONTAINERS, [list("get_containers.containers", Container, (each) => each.getContainers?.containers)]],
+    [ResponseType.GET_OPERATIONS, [list("get_operations.operations", Operation, (each) => each.getOperations?.operations)]],
+  ]),
+);
+
+async function* only<T>(value: T): AsyncGenerator<T, void> {
+  yield value;
+}

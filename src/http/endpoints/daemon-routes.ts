@@ -1,0 +1,57 @@
+/** What masters and agents answer alike, each of itself: nothing here is only the leader's to say (Mesos 14.1). */
+import type { DaemonFacts } from "../../api/daemon-calls.ts";
+import { double, quote } from "../../wire/json/index.ts";
+import { PAGE_TYPE } from "../../telemetry/metrics/prometheus-server.ts";
+import type { Exchange } from "../exchange.ts";
+import { fileRoutes } from "./files-api.ts";
+import { answerJson, object } from "../legacy/json.ts";
+import * as write from "../legacy/messages.ts";
+import { Refusal } from "../refusal.ts";
+import type { Route } from "../server.ts";
+
+export interface DaemonRoute {
+  readonly path: string;
+  readonly isPublic?: boolean;
+  readonly answer: (exchange: Exchange, facts: DaemonFacts) => void | Promise<void>;
+}
+
+/** As soon as it listens: who looks after a process must not end it while it starts. */
+export const healthRoute: Route = { path: "/health", isPublic: true, handle: (exchange) => exchange.answer(200) };
+
+export const daemonRoutes: readonly DaemonRoute[] = [
+  { path: "/version", isPublic: true, answer: (exchange, { version }) => answerJson(exchange, object(write.version(version))) },
+  { path: "/flags", answer: (exchange, facts) => answerJson(exchange, object([["flags", flags(facts)]])) },
+  { path: "/metrics", answer: metricsPage },
+  { path: "/metrics/snapshot", answer: (exchange, facts) => answerJson(exchange, metrics(facts)) },
+  { path: "/system/stats.json", answer: (exchange, facts) => answerJson(exchange, systemStatistics(facts)) },
+  ...fileRoutes.map(({ path, answer }) => ({ path, answer: (exchange: Exchange, { files }: DaemonFacts) => answer(exchange, files) })),
+];
+
+export function flags({ flags: all }: DaemonFacts): string {
+  return object(all.map(({ name = "", value = "" }) => [name, quote(value)]));
+}
+
+function metrics(facts: DaemonFacts): string {
+  return object(facts.metrics().map(({ name = "", value = 0 }) => [name, double(value)]));
+}
+
+/** For Prometheus. */
+async function metricsPage(exchange: Exchange, facts: DaemonFacts): Promise<void> {
+  if (exchange.rest !== "") throw new Refusal(404, "There are /metrics, for Prometheus, and /metrics/snapshot");
+  exchange.answer(200, await facts.metricsPage(), { "Content-Type": PAGE_TYPE });
+}
+
+/** The same numbers under older names. */
+const SYSTEM: readonly (readonly [name: string, metric: string])[] = [
+  ["avg_load_15min", "system/load_15min"],
+  ["avg_load_1min", "system/load_1min"],
+  ["avg_load_5min", "system/load_5min"],
+  ["cpus_total", "system/cpus_total"],
+  ["mem_free_bytes", "system/mem_free_bytes"],
+  ["mem_total_bytes", "system/mem_total_bytes"],
+];
+
+function systemStatistics(facts: DaemonFacts): string {
+  const values = new Map(facts.metrics().map(({ name, value = 0 }) => [name, value]));
+  return object(SYSTEM.map(([name, metric]) => [name, String(values.get(metric) ?? 0)]));
+}

@@ -1,0 +1,66 @@
+/** `/api/v1` of a master: Mesos' operator API over the transport that it comes with (Mesos 12). */
+import { memoized } from "../../base/memoized.ts";
+import { operatorCallError } from "../../core/validation/operator-call.ts";
+import {
+  Call,
+  Call_Type as CallType,
+  Event,
+  Event_Type as EventType,
+  Response,
+  Response_Type as ResponseType,
+} from "../../wire/gen/mesos/v1/master/master.ts";
+import { partsWriter } from "../answer-parts.ts";
+import type { Exchange } from "../exchange.ts";
+import { responseLists } from "../json-parts.ts";
+import type { MasterServices } from "../master-door.ts";
+import { formOfAnswer, formOfBody, JSON_TYPE, type MessageForm, PROTOBUF_TYPE } from "../media-types.ts";
+import { decodeMessage, encodeRecordOf } from "../messages.ts";
+import type { RecordStream } from "../record-stream.ts";
+import { NotLeading, Refusal } from "../refusal.ts";
+import { JsonSnapshot, ProtobufSnapshot } from "../snapshot.ts";
+
+export async function operatorCall(exchange: Exchange, services: MasterServices): Promise<void> {
+  const call = await decodeMessage(Call, formOfBody(exchange.header("content-type")), await exchange.body());
+  const malformed = operatorCallError(call);
+  if (malformed !== undefined) throw new Refusal(400, malformed);
+  const form = formOfAnswer(exchange.header("accept"));
+  if (call.type === CallType.SUBSCRIBE) return subscribe(exchange, form, services);
+  const outcome = await services.mesosOperator.call(call, exchange.caller, exchange.origin);
+  if (outcome.kind === "notLeading") throw new NotLeading();
+  if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message);
+  else await exchange.parts({ "Content-Type": form }, writeParts(form, outcome.parts));
+}
+
+const writeParts = partsWriter(Response, ResponseType, responseLists);
+
+/** Resolves when it is answered, which is with its snapshot. */
+function subscribe(exchange: Exchange, form: MessageForm, { mesosOperator, log }: MasterServices): Promise<void> {
+  exchange.claimStream();
+  const snapshot = form === JSON_TYPE ? new JsonSnapshot() : new ProtobufSnapshot();
+  return new Promise((begun, notHere) => {
+    let stream: RecordStream | undefined;
+    const begin = (): RecordStream => {
+      begun();
+      const onSlowReader = (waiting: number): void => log.warn("an operator does not read its events; closing the stream", { waiting });
+      const opened = exchange.records({ "Content-Type": form }, onSlowReader);
+      opened.send(...snapshot.record());
+      return opened;
+    };
+    const leave = mesosOperator.subscribe(
+      {
+        send: (event) => (event.type === EventType.SUBSCRIBED ? snapshot.add(event) : (stream ??= begin()).send(recordOf[form](event))),
+        whenIdle: (callback) => void (stream === undefined ? setImmediate(callback) : stream.whenIdle(callback)),
+        // Without its snapshot it was not taken, here or now.
+        close: () => (stream === undefined ? notHere(new NotLeading()) : stream.close()),
+      },
+      exchange.caller,
+    );
+    exchange.onEnd(leave);
+  });
+}
+
+/** Made once for all who are told it. */
+const recordOf = {
+  [JSON_TYPE]: memoized((event: Event) => encodeRecordOf(Event, JSON_TYPE, event)),
+  [PROTOBUF_TYPE]: memoized((event: Event) => encodeRecordOf(Event, PROTOBUF_TYPE, event)),
+};

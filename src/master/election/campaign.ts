@@ -1,0 +1,298 @@
+/**
+ * One candidacy: queued behind the leader until it is this master's turn, or until its key is lost (2.2-2.6, 2.10).
+ */
+import type { Clock } from "../../async/clock.ts";
+import { anySignal, delay } from "../../async/abort.ts";
+import { Nudge } from "../../async/nudge.ts";
+import { whySetBack } from "../../core/master/state/lineage.ts";
+import type { Logger } from "../../telemetry/logs/logger.ts";
+import type { Candidate, Fence, Store } from "../../ports/registry.ts";
+import type { Follower } from "../standby/follower.ts";
+import type { LeaseKeeper } from "./lease-keeper.ts";
+import type { MasterReport } from "../reporting/master-report.ts";
+import type { KnownCandidate, Watchtower } from "./watchtower.ts";
+
+export interface CampaignOptions {
+  readonly store: Store;
+  readonly follower: Follower;
+  readonly watchtower: Watchtower;
+  readonly lease: LeaseKeeper;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly canaryMs: number;
+  readonly report: MasterReport;
+  /** The candidate set as a transaction just saw it. */
+  readonly onCandidates: (candidates: readonly Candidate[], revision?: number) => void;
+}
+
+export type FailoverCause = "bootstrap" | "crash" | "silence" | "stuck" | "handover" | "expiry";
+
+/** What was seen of a leader's end. */
+type Trouble = Pick<Victory, "cause" | "firstSignAt" | "detectedAt">;
+
+/** How a leadership was won, with times on the monotonic clock. `bootstrap`: there never was a leader before (5.6). */
+export interface Victory {
+  readonly kind: "leading";
+  readonly revision: number;
+  readonly cause: FailoverCause;
+  readonly previous: KnownCandidate | undefined;
+  readonly firstSignAt: number;
+  readonly detectedAt: number;
+  readonly electedAt: number;
+}
+
+export type CampaignResult =
+  | Victory
+  | { readonly kind: "lost" }
+  | { readonly kind: "setBack" }
+  /** It was this master's turn, but another one could lead sooner, or has the agents: the key was given up. What the fold lacked is there. */
+  | { readonly kind: "passed" };
+
+/** Not next in line: leave it to the one who is for this long (2.10). */
+const OTHERS_TURN_MS = 100;
+/** A fold that is behind may stand still for this long when it is this master's turn (2.5), and for this long before. */
+const STILL_MS = 200;
+const STILL_QUEUED_MS = 2_000;
+/** How often a fold that is behind is looked at. */
+const LOOK_MS = 20;
+/** Pause after an election transaction failed. */
+const RETRY_MS = 50;
+/** Two barriers this far apart prove the store while the leader is stuck (2.11). */
+const STUCK_PROOF_MS = 300;
+
+export class Campaign {
+  readonly #options: CampaignOptions;
+  readonly #fence: Fence;
+  readonly #news: Nudge;
+  #lost = false;
+  /** The candidate that was first when this one last looked: who led. */
+  #leader: KnownCandidate | undefined;
+  #trouble: Trouble | undefined;
+  /** What seemed to be wrong with the leader when its key was last seen, though it could not be deposed yet. */
+  #sign: Omit<Trouble, "detectedAt"> | undefined;
+  #accusedAt: number | undefined;
+  /** Whom a transaction under way deposes, and what gives it up. */
+  #deposing: { readonly accused: readonly KnownCandidate[]; readonly over: AbortController } | undefined;
+  /** Where the head stood at the last two canaries: who has folded up to the older one follows closely. */
+  #heads: readonly [number, number];
+  readonly #queuedAt: number;
+
+  constructor(options: CampaignOptions, fence: Fence) {
+    this.#options = options;
+    this.#queuedAt = options.clock.now();
+    this.#news = new Nudge(options.clock);
+    this.#fence = fence;
+    this.#heads = [options.follower.headModRevision, options.follower.headModRevision];
+  }
+
+  /** Something changed: candidates, verdicts or the fold. */
+  poke(): void {
+    if (this.#deposing?.accused.some((one) => this.#isHeardAgain(one))) this.#deposing.over.abort();
+    this.#news.give();
+  }
+
+  #isHeardAgain({ key }: KnownCandidate): boolean {
+    const { watchtower } = this.#options;
+    const queued = watchtower.candidates.find((one) => one.key === key);
+    return queued !== undefined && watchtower.verdictOn(queued) === "alive" && !watchtower.handingOver().has(key);
+  }
+
+  /**
+   * Sends what deposes them for as long as they are not heard again. The store may answer only much later: what kept it away
+   * may have been all there was to their silence.
+   */
+  async #depose<T>(accused: readonly KnownCandidate[], signal: AbortSignal, send: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const over = new AbortController();
+    using both = anySignal([signal, over.signal]);
+    this.#deposing = { accused, over };
+    try {
+      return await send(both.signal);
+    } finally {
+      this.#deposing = undefined;
+    }
+  }
+
+  async #remove(accused: readonly KnownCandidate[], signal: AbortSignal): Promise<void> {
+    const { store } = this.#options;
+    for (const one of accused) await this.#depose([one], signal, (inner) => store.remove(one.key, one.createRevision, inner));
+  }
+
+  /** Resolves when this master leads, its key is gone, or nobody is to lead (9.6). Rejects with the signal's reason when aborted. */
+  async run(signal: AbortSignal): Promise<CampaignResult> {
+    const ending = new AbortController();
+    using both = anySignal([signal, ending.signal]);
+    const canary = this.#canary(both.signal);
+    try {
+      for (;;) {
+        signal.throwIfAborted();
+        if (this.#lost) return { kind: "lost" };
+        if (whySetBack(this.#options.follower.tables) !== "") return { kind: "setBack" };
+        const wait = await this.#look(signal).catch((error: unknown) => {
+          if (signal.aborted) throw error;
+          this.#options.log.debug("an election transaction failed", { error: String(error) });
+          return RETRY_MS;
+        });
+        if (typeof wait === "object") return wait;
+        await this.#news.wait(wait, signal);
+      }
+    } finally {
+      ending.abort();
+      await canary;
+    }
+  }
+
+  /** One look at the queue. Returns how long to wait for a change, or the outcome. */
+  async #look(signal: AbortSignal): Promise<number | CampaignResult> {
+    const { watchtower, store, follower, clock } = this.#options;
+    const candidates = watchtower.candidates;
+    const own = candidates.findIndex((one) => one.createRevision === this.#fence.createRevision);
+    // Not listed: gone, or this view is older than the key. The canary tells.
+    if (own < 0) return this.#options.canaryMs;
+    const ahead = candidates.slice(0, own);
+    const deposable = watchtower.deposable();
+    this.#noticeTrouble(ahead, deposable);
+    const accused = ahead.filter((one) => deposable.has(one.key));
+    if (accused.length < ahead.length) {
+      if (accused.length === 0) {
+        this.#accusedAt = undefined;
+        return this.#options.canaryMs;
+      }
+      this.#accusedAt ??= clock.now();
+      const left = this.#accusedAt + OTHERS_TURN_MS - clock.now();
+      if (left > 0) return left;
+      await this.#remove(accused, signal);
+      return OTHERS_TURN_MS;
+    }
+    if (this.#trouble?.cause === "handover" && (await this.#letReachedLead(signal))) return { kind: "passed" };
+    const result = await this.#depose(ahead, signal, (inner) =>
+      store.promote(
+        this.#fence,
+        { modRevision: follower.headModRevision },
+        ahead.map((one) => one.candidate),
+        inner,
+      ),
+    );
+    switch (result.kind) {
+      case "leading":
+        return this.#victory(result.revision);
+      case "gone":
+        return { kind: "lost" };
+      case "queued":
+        this.#options.onCandidates(result.candidates);
+        return RETRY_MS;
+      case "behind":
+        // The accused go in a transaction of their own: whoever leads next must not wait for this fold (2.5).
+        await this.#remove(ahead, signal);
+        return this.#catchUp(result.headModRevision, signal);
+    }
+  }
+
+  /** Nothing presses in a handover: one that agents hardly reach leaves it to one that they do (2.15). */
+  async #letReachedLead(signal: AbortSignal): Promise<boolean> {
+    const { report, store, log } = this.#options;
+    const other = report.outreachedBy(this.#heads[0], this.#leader?.record.master);
+    if (other === undefined) return false;
+    const [agents, theirs] = [report.reach().agents, report.agentsOf(other)];
+    log.info(`${other.record.master} reaches ${theirs} agents, and this master ${agents}: letting it lead`);
+    await store.remove(this.#fence.candidateKey, this.#fence.createRevision, signal);
+    return true;
+  }
+
+  /** Waits for as long as the fold gets on; a place that another one could take at once is not kept (2.5). */
+  async #catchUp(revision: number, signal: AbortSignal): Promise<number | CampaignResult> {
+    const { follower, clock, store, log } = this.#options;
+    const patientUntil = clock.now() + OTHERS_TURN_MS;
+    while (follower.revision < revision && !this.#lost) {
+      signal.throwIfAborted();
+      // Folding what is missing may take a moment; loading takes longer than any successor.
+      const isLong = follower.revision === 0 || clock.now() >= patientUntil;
+      if (isLong && this.#options.report.hasSuccessor(revision)) {
+        log.info("another master has the registry already; letting it lead", { revision });
+        await store.remove(this.#fence.candidateKey, this.#fence.createRevision, signal);
+        await follower.reached(revision, signal);
+        return { kind: "passed" };
+      }
+      follower.expect(revision, STILL_MS);
+      await this.#news.wait(LOOK_MS, signal);
+    }
+    return 0;
+  }
+
+  /** Remembers when and how the leader's end was first seen, for the record of this failover (D15). */
+  #noticeTrouble(ahead: readonly KnownCandidate[], deposable: ReadonlySet<string>): void {
+    const { watchtower, clock } = this.#options;
+    const first = ahead[0];
+    const now = clock.now();
+    if (first !== undefined && deposable.has(first.key)) {
+      this.#leader = first;
+      const cause = watchtower.handingOver().has(first.key) ? "handover" : causes[watchtower.verdictOn(first)];
+      if (this.#trouble === undefined) this.#options.log.debug(`may depose ${first.record.master}`, { cause });
+      this.#trouble ??= { cause: cause ?? "silence", firstSignAt: cause === "handover" ? now : this.#firstSign(first), detectedAt: now };
+    } else if (first !== undefined) {
+      this.#leader = first;
+      this.#trouble = undefined;
+      const suspected = watchtower.suspected(first);
+      this.#sign = suspected && { cause: causes[suspected]!, firstSignAt: this.#firstSign(first) };
+    } else if (this.#leader !== undefined) {
+      // Its key may be seen to go before its own word of a handover arrives: then nobody has seen anything wrong with it.
+      const isLeft = watchtower.consents(this.#leader) || (this.#sign === undefined && watchtower.verdictOn(this.#leader) === "alive");
+      const sign = isLeft ? { cause: "handover" as const, firstSignAt: now } : this.#sign;
+      this.#trouble ??= { ...(sign ?? { cause: "expiry", firstSignAt: this.#firstSign(this.#leader) }), detectedAt: now };
+    }
+  }
+
+  #victory(revision: number): Victory {
+    const electedAt = this.#options.clock.now();
+    const trouble = this.#trouble ?? this.#unseen() ?? { cause: "bootstrap", firstSignAt: electedAt, detectedAt: electedAt };
+    return { kind: "leading", revision, previous: this.#leader, electedAt, ...trouble };
+  }
+
+  /** The end of a leader that was gone when this candidacy began; undefined if there never was one. */
+  #unseen(): Trouble | undefined {
+    const { head, leaders } = this.#options.follower.tables;
+    if (head?.epoch === undefined && leaders.size === 0) return undefined;
+    return { cause: "expiry", firstSignAt: this.#lastSign(), detectedAt: this.#queuedAt };
+  }
+
+  /** Of a candidate's trouble. Who has never heard it came later than that. */
+  #firstSign(candidate: KnownCandidate): number {
+    const { watchtower } = this.#options;
+    return watchtower.lastHeardMs(candidate.record.master) === undefined ? this.#lastSign() : watchtower.firstSign(candidate);
+  }
+
+  /** When a leader was last known to be there: by this process, or by its last batch. */
+  #lastSign(): number {
+    const { clock, follower, report } = this.#options;
+    const { wallMs } = follower.tables.head ?? {};
+    const batchAt = wallMs === undefined ? -Infinity : clock.now() - (clock.wall() - wallMs);
+    const last = Math.max(report.ledAt, batchAt);
+    return last === -Infinity ? this.#queuedAt : Math.min(last, this.#queuedAt);
+  }
+
+  /** Proves, while queued, that the store answers and the key is there (2.6). */
+  async #canary(signal: AbortSignal): Promise<void> {
+    const { store, follower, watchtower, lease, clock, canaryMs } = this.#options;
+    while (!signal.aborted) {
+      try {
+        const sentAt = clock.now();
+        const result = await store.barrier(this.#fence, signal);
+        if (result.kind === "deposed") {
+          this.#lost = true;
+          this.poke();
+          return;
+        }
+        lease.proved(sentAt);
+        watchtower.barrierPassed();
+        this.#heads = [this.#heads[1], follower.headModRevision];
+        // The store answers, so what the leader wrote should have come by now (3.15).
+        follower.expect(this.#options.report.leaderWrote, STILL_QUEUED_MS);
+        this.#options.onCandidates(result.candidates, result.revision);
+        await delay(watchtower.leaderStuck() ? STUCK_PROOF_MS : canaryMs, signal, clock);
+      } catch {
+        if (!signal.aborted) await delay(RETRY_MS, signal, clock).catch(() => {});
+      }
+    }
+  }
+}
+
+const causes: Partial<Record<string, FailoverCause>> = { dead: "crash", silent: "silence", stuck: "stuck" };

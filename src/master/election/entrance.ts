@@ -1,0 +1,87 @@
+/** What a master does before it may queue: find or make the registry, and make sure its name is its own (2.14). */
+import { FIRST_FORMAT } from "../../core/registry/formats.ts";
+import type { LeaderViews } from "../../api/leader-views.ts";
+import { delay } from "../../async/abort.ts";
+import { MesarchError } from "../../base/errors.ts";
+import { whySetBack } from "../../core/master/state/lineage.ts";
+import type { Follower } from "../standby/follower.ts";
+import type { MasterDeps } from "../master.ts";
+import type { MasterOptions } from "../options.ts";
+import { HeadRecord, MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
+import { decodeCandidate } from "../../wire/registry-codec.ts";
+
+/** Pause before trying an unreachable store again. */
+export const STORE_RETRY_MS = 200;
+/** A store that has not answered for so long is what stands in the way. */
+const STORE_SILENT_MS = 1_000;
+/** An unreachable store is mentioned again after this many tries. */
+const TRIES_PER_WARNING = 25;
+const PROBE_MS = 1_000;
+/** How often a master that must not lead looks whether it may again. */
+const OBSTACLE_LOOK_MS = 1_000;
+
+/**
+ * Waits for the store, however long, and who asks this master meanwhile hears so; returns the registry's meta row, made if
+ * there was none.
+ */
+export async function bootstrap(views: LeaderViews, deps: MasterDeps, signal: AbortSignal): Promise<MetaRecord> {
+  const { store, random, clock } = deps;
+  const meta: MetaRecord = { clusterId: random.hex(16), generation: 1, format: FIRST_FORMAT, lastEpochBefore: undefined };
+  const head: HeadRecord = { epoch: undefined, master: "", n: 0, ops: 0, clusterClock: 0 };
+  const [metaBytes, headBytes] = [MetaRecord.encode(meta).finish(), HeadRecord.encode(head).finish()];
+  const cancel = clock.after(STORE_SILENT_MS, () => views.obstacleIs(`etcd does not answer master ${views.view.master}: a majority of its members must be running`, "store"));
+  try {
+    const found = await patiently(deps, signal, () => store.bootstrap(metaBytes, headBytes, signal));
+    return MetaRecord.decode(found.meta);
+  } finally {
+    cancel();
+    views.obstacleIs("", "store");
+  }
+}
+
+async function patiently<T>({ clock, telemetry }: MasterDeps, signal: AbortSignal, ask: () => Promise<T>): Promise<T> {
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      return await ask();
+    } catch (error) {
+      if (signal.aborted || (error instanceof MesarchError && error.code === "refused")) throw error;
+      if (attempt % TRIES_PER_WARNING === 0) telemetry.log.warn("etcd does not answer; trying again", { error });
+      await delay(STORE_RETRY_MS, signal, clock);
+    }
+  }
+}
+
+/**
+ * Keys of the own name are an earlier life's, or another master's with this name: the former go, the latter is refused.
+ * Returns whether there was any: that life ended within its lease.
+ */
+export async function clearOwnName(options: MasterOptions, deps: MasterDeps, signal: AbortSignal): Promise<boolean> {
+  const { store, peers } = deps;
+  let found = false;
+  for (const candidate of await patiently(deps, signal, () => store.candidates(signal))) {
+    const record = decodeCandidate(candidate.key, candidate.value);
+    if (record?.master !== options.name) continue;
+    found = true;
+    // This process holds the port of its own address, so nobody else can be there.
+    const outcome = record.address === options.address ? "refused" : await peers.probe(record.address, PROBE_MS);
+    if (outcome === "accepted") {
+      throw new MesarchError("refused", `another master named ${options.name} runs at ${record.address}`, {
+        remedy: "Give each master its own name (--name).",
+      });
+    }
+    if (outcome === "refused") await patiently(deps, signal, () => store.remove(candidate.key, candidate.createRevision, signal));
+  }
+  return found;
+}
+
+/** Waits until the registry is loaded and, if it was set back, an operator has said that this was meant (9.6, 13.2). */
+export async function mayQueue(follower: Follower, views: LeaderViews, { clock, telemetry }: MasterDeps, signal: AbortSignal): Promise<void> {
+  await follower.reached(1, signal);
+  for (let said = ""; ; await delay(OBSTACLE_LOOK_MS, signal, clock)) {
+    const reason = whySetBack(follower.tables);
+    views.obstacleIs(reason);
+    if (reason === "") return;
+    if (reason !== said) telemetry.log.error(`this master is not a candidate for leadership: ${reason}`);
+    said = reason;
+  }
+}

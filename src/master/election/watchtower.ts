@@ -1,0 +1,291 @@
+/**
+ * Watches the other masters: sends heartbeats from the main loop, hears theirs, probes those whose link closed, and
+ * says whom this master may depose. The judgement is `core/election/suspicion`; here are only its clock and its wires.
+ */
+import { delay } from "../../async/abort.ts";
+import type { Clock } from "../../async/clock.ts";
+import { Timer } from "../../async/timer.ts";
+import { type HeardHeartbeat, type Suspect, Suspicion, type SuspicionSettings, type VerdictKind } from "../../core/election/suspicion.ts";
+import type { Candidate } from "../../ports/registry.ts";
+import type { PeerLinks } from "../../ports/peers.ts";
+import type { Logger } from "../../telemetry/logs/logger.ts";
+import { type PeerHeartbeat, Verdict_Kind } from "../../wire/gen/mesarch/v1/peers.ts";
+import type { CandidateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
+import { decodeCandidate } from "../../wire/registry-codec.ts";
+
+export interface KnownCandidate {
+  readonly key: string;
+  readonly createRevision: number;
+  readonly record: CandidateRecord;
+  readonly candidate: Candidate;
+}
+
+/** The part of a heartbeat that the master's present state decides. */
+export type OwnState = Omit<PeerHeartbeat, "verdicts" | "challenge" | "proof" | "proofsOnly">;
+
+export interface WatchtowerOptions {
+  readonly self: { readonly master: string; readonly incarnation: string; readonly address: string };
+  readonly links: PeerLinks;
+  readonly clock: Clock;
+  readonly heartbeatMs: number;
+  readonly suspicion: SuspicionSettings;
+  readonly log: Logger;
+  readonly ownState: () => OwnState;
+  /** A verdict may have changed: look at `deposable()`. */
+  readonly onChange: () => void;
+  /** A candidate key holds what no master wrote: it blocks the queue until its lease ends or somebody deletes it. */
+  readonly onUnreadable: (key: string) => void;
+  /** A queued master was heard: it may say that it leads, or leads no longer. `record`: its row. */
+  readonly onPeer: (beat: PeerHeartbeat, record: CandidateRecord) => void;
+}
+
+const toWire: { readonly [K in VerdictKind]: Verdict_Kind } = {
+  alive: Verdict_Kind.KIND_ALIVE,
+  silent: Verdict_Kind.KIND_SILENT,
+  dead: Verdict_Kind.KIND_DEAD,
+  stuck: Verdict_Kind.KIND_STUCK,
+  neverHeard: Verdict_Kind.KIND_NEVER_HEARD,
+};
+const fromWire = new Map<Verdict_Kind, VerdictKind>(Object.entries(toWire).map(([kind, wire]) => [wire, kind as VerdictKind]));
+
+const none = new Uint8Array(0);
+
+/** An answer to a connection attempt is a matter of one round trip; later than this it is silence. */
+const PROBE_TIMEOUT_MS = 200;
+/** Pauses before each attempt to connect to a process whose link closed. */
+const PROBE_PAUSES_MS = [0, 2, 5, 10, 20, 40, 80];
+/** Where the pauses go on when the link closed again meanwhile: anybody may open one and close it, at any rate. */
+const PROBE_AGAIN_FROM = 4;
+
+export class Watchtower implements AsyncDisposable {
+  readonly #options: WatchtowerOptions;
+  readonly #suspicion: Suspicion;
+  readonly #timer: Timer;
+  #candidates: readonly KnownCandidate[] = [];
+  /** By incarnation of a candidate, when a link to it closed: the first sign of its death. */
+  readonly #closedAt = new Map<string, number>();
+  /** Incarnations being probed; true: a link to it closed again since. */
+  readonly #probing = new Map<string, boolean>();
+  #lastVerdicts = "";
+  /** From here on nobody is believed without a proof (2.19). */
+  #proofsOnly = false;
+  #lastBeatAt: number;
+  #cancelBeat: () => void = () => {};
+  #closed = false;
+
+  constructor(options: WatchtowerOptions) {
+    this.#options = options;
+    this.#suspicion = new Suspicion(options.self.master, options.suspicion);
+    this.#timer = new Timer(options.clock, () => this.#reconsider());
+    this.#lastBeatAt = options.clock.now();
+    options.links.listen({
+      heard: (beat, proved) => this.#heard(beat, proved),
+      closed: (master, incarnation, proved) => this.#linkClosed(master, incarnation, proved),
+      secretOf: (master, incarnation) => this.#queued(master, incarnation)?.record.secret,
+    });
+    this.#beatLoop();
+  }
+
+  /** The candidate set changed. What no master wrote is left out. */
+  candidatesAre(candidates: readonly Candidate[]): void {
+    this.#candidates = candidates.flatMap((candidate) => {
+      const { key, createRevision } = candidate;
+      const record = decodeCandidate(key, candidate.value);
+      if (record === undefined) this.#options.onUnreadable(key);
+      return record === undefined ? [] : [{ key, createRevision, record, candidate }];
+    });
+    if (this.#candidates.length > 1 && this.#unproved().length === 0) this.#proofsOnly = true;
+    this.#suspicion.candidatesAre(this.#present(), this.#candidates.map(asSuspect));
+    const queued = new Set(this.#candidates.map(({ record }) => record.incarnation));
+    for (const incarnation of this.#closedAt.keys()) if (!queued.has(incarnation)) this.#closedAt.delete(incarnation);
+    const others = this.#candidates.map(({ record }) => record.address).filter((address) => address !== this.#options.self.address);
+    this.#options.links.connect(new Set(others));
+    this.#reconsider();
+  }
+
+  get candidates(): readonly KnownCandidate[] {
+    return this.#candidates;
+  }
+
+  /** Of masters that cannot prove who they are, for operators. */
+  get doubts(): readonly string[] {
+    return this.#unproved().map(({ record: { master, address, version } }) => {
+      const who = `master ${master} at ${address} (version ${version || "unknown"}) cannot prove its identity`;
+      return this.#proofsOnly
+        ? `${who}, so its heartbeats are ignored: until it is upgraded, its failure is noticed only when its lease expires`
+        : `${who}, so other programs could send heartbeats in its name: upgrade it`;
+    });
+  }
+
+  /** Keys this master may depose now. */
+  deposable(): ReadonlySet<string> {
+    return this.#suspicion.deposable(this.#present());
+  }
+
+  /** Keys whose holders hand over on purpose. */
+  handingOver(): ReadonlySet<string> {
+    return this.#suspicion.handingOver();
+  }
+
+  /** The leader itself says that its store does not answer (2.11). */
+  leaderStuck(): boolean {
+    return this.#suspicion.leaderStuck();
+  }
+
+  /** When another master last said that this one's store does not answer it. */
+  get calledStuckAt(): number {
+    return this.#suspicion.calledStuckAt;
+  }
+
+  verdictOn(candidate: KnownCandidate): VerdictKind {
+    return this.#suspicion.verdict(this.#present(), asSuspect(candidate));
+  }
+
+  /** Whether its holder said itself that it hands over, be the key gone by now. */
+  consents(candidate: KnownCandidate): boolean {
+    return this.#suspicion.consents(asSuspect(candidate));
+  }
+
+  /** What seems to be wrong with a queued candidate, though it may be too little to depose it: its link has closed, or another master says so. */
+  suspected(candidate: KnownCandidate): VerdictKind | undefined {
+    if (this.#closedAt.get(candidate.record.incarnation) === this.firstSign(candidate)) return "dead";
+    return this.#suspicion.accusation(this.#present(), asSuspect(candidate));
+  }
+
+  /** When the first sign of a candidate's trouble was seen, monotonic milliseconds: its link closed, or last heard. */
+  firstSign(candidate: KnownCandidate): number {
+    const now = this.#options.clock.now();
+    const lastHeard = now - (this.lastHeardMs(candidate.record.master) ?? 0);
+    const closed = this.#closedAt.get(candidate.record.incarnation);
+    return closed !== undefined && closed >= lastHeard ? closed : lastHeard;
+  }
+
+  barrierPassed(): void {
+    this.#suspicion.barrierPassed(this.#options.clock.now());
+    this.#reconsider();
+  }
+
+  lastHeardMs(master: string): number | undefined {
+    return this.#suspicion.lastHeard(this.#options.clock.now(), master);
+  }
+
+  /** Sends a heartbeat now: something changed. */
+  beat(): void {
+    const now = this.#present();
+    const said = [...this.#suspicion.verdicts(now)];
+    this.#lastVerdicts = String(said);
+    const verdicts = said.map(([candidateKey, kind]) => ({ candidateKey, kind: toWire[kind] }));
+    this.#options.links.broadcast({ ...this.#options.ownState(), verdicts, challenge: none, proof: none, proofsOnly: this.#proofsOnly });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#closed = true;
+    this.#cancelBeat();
+    this.#timer.armAt(undefined);
+    await this.#options.links[Symbol.asyncDispose]();
+  }
+
+  #beatLoop(): void {
+    const { clock, heartbeatMs } = this.#options;
+    this.#lastBeatAt = this.#present();
+    this.beat();
+    this.#reconsider();
+    this.#cancelBeat = clock.after(heartbeatMs, () => this.#beatLoop());
+  }
+
+  /**
+   * The time to judge by. The heartbeat loop not having run is this process's silence, not the others' (2.9): after a
+   * pause anything may be served before the peers' sockets, so whoever judges asks here.
+   */
+  #present(): number {
+    const { clock, heartbeatMs, suspicion } = this.#options;
+    const now = clock.now();
+    if (now - this.#lastBeatAt > heartbeatMs + suspicion.silenceMs / 4) {
+      this.#lastBeatAt = now;
+      this.#suspicion.restartSilence(now);
+    }
+    return now;
+  }
+
+  #heard(beat: PeerHeartbeat, proved: boolean): void {
+    if (beat.master === this.#options.self.master || !this.#isBelieved(beat.master, proved)) return;
+    if (proved && beat.proofsOnly) this.#proofsOnly = true;
+    const heartbeat: HeardHeartbeat = {
+      master: beat.master,
+      incarnation: beat.incarnation,
+      candidateKey: beat.candidateKey,
+      leading: beat.leading !== undefined,
+      stuckMs: beat.stuckMs,
+      handingOver: beat.handingOver,
+      verdicts: new Map(beat.verdicts.map(({ candidateKey, kind }) => [candidateKey, fromWire.get(kind) ?? "neverHeard"])),
+    };
+    this.#suspicion.heard(this.#present(), heartbeat);
+    const queued = this.#queued(beat.master, beat.incarnation, beat.candidateKey);
+    if (queued !== undefined) this.#options.onPeer(asQueued(beat, queued), queued.record);
+    this.#reconsider();
+  }
+
+  /** Whether that master itself said it. Older ones cannot prove it; where the row under the name has a secret, it takes that. */
+  #isBelieved(master: string, proved: boolean): boolean {
+    return proved || (!this.#proofsOnly && !this.#candidates.some(({ record }) => record.master === master && record.secret !== ""));
+  }
+
+  #unproved(): readonly KnownCandidate[] {
+    return this.#candidates.filter(({ record }) => record.secret === "");
+  }
+
+  /** The candidate of that process. Anybody may send any name: of others nothing is kept, and nobody is told. */
+  #queued(master: string, incarnation: string, key?: string): KnownCandidate | undefined {
+    const own = this.#candidates.filter(({ record }) => record.master === master && record.incarnation === incarnation);
+    return own.find((one) => one.key === key) ?? own[0];
+  }
+
+  #linkClosed(master: string, incarnation: string, proved: boolean): void {
+    const record = this.#queued(master, incarnation)?.record;
+    if (record === undefined || !this.#isBelieved(master, proved)) return;
+    this.#closedAt.set(incarnation, this.#options.clock.now());
+    const underWay = this.#probing.has(incarnation);
+    this.#probing.set(incarnation, underWay);
+    if (!underWay) void this.#probe(record).finally(() => this.#probing.delete(incarnation));
+  }
+
+  /**
+   * A closed link and a refused connection together prove a process dead; nothing less does. A dying process may close
+   * its links a moment before its port, so what is accepted, or reset, is tried again before it is left to silence.
+   */
+  async #probe({ master, incarnation, address }: CandidateRecord): Promise<void> {
+    const { clock, links, log } = this.#options;
+    for (let attempt = 0; attempt < PROBE_PAUSES_MS.length; attempt += 1) {
+      const pause = PROBE_PAUSES_MS[attempt]!;
+      if (pause > 0) await delay(pause, undefined, clock);
+      if (this.#closed) return;
+      const outcome = await links.probe(address, PROBE_TIMEOUT_MS).catch(() => "silent" as const);
+      log.debug(`the link to ${master} closed; a new connection is ${outcome}`);
+      if (this.#closed) return;
+      if (outcome === "refused") {
+        this.#suspicion.provedDead(clock.now(), master, incarnation);
+        return this.#reconsider();
+      }
+      if (this.#probing.get(incarnation) === true) attempt = Math.min(attempt, PROBE_AGAIN_FROM - 1);
+      this.#probing.set(incarnation, false);
+    }
+  }
+
+  #reconsider(): void {
+    if (this.#closed) return;
+    const now = this.#present();
+    if (String([...this.#suspicion.verdicts(now)]) !== this.#lastVerdicts) this.beat();
+    this.#timer.armAt(this.#suspicion.nextDeadline(now));
+    this.#options.onChange();
+  }
+}
+
+function asSuspect({ key, record: { master, incarnation, deposals } }: KnownCandidate): Suspect {
+  return { key, master, incarnation, deposals };
+}
+
+/** Where a master is and which epoch it leads in is believed as its row says, whatever it says itself. */
+function asQueued(beat: PeerHeartbeat, { key, createRevision, record }: KnownCandidate): PeerHeartbeat {
+  const leads = beat.leading !== undefined && beat.candidateKey === key;
+  return { ...beat, address: record.address, leading: leads ? { generation: beat.leading!.generation, revision: createRevision } : undefined };
+}

@@ -1,0 +1,193 @@
+/**
+ * What waits for the machine (13.4). Who can be asked to wait is not refused: beyond the bounds its stream is read no
+ * further, and what it has still to say stays with it (3.18). Streams of frameworks and of agents have a share each.
+ */
+import { Mailbox, type MailboxOptions } from "../../async/mailbox.ts";
+import type { Input, SessionId, SubscriptionId } from "../../core/master/step/input.ts";
+import { Call_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import * as turns from "./turns.ts";
+
+/** Whose inputs they are: an agent's stream, or a subscription. */
+type Sender = SessionId | SubscriptionId;
+
+const shares: { readonly [K in Input["kind"]]?: "calls" | "words" | "questions" } = {
+  subscribe: "calls",
+  call: "calls",
+  operator: "questions",
+  mesosOrder: "questions",
+  rowsWanted: "questions",
+  agentReport: "words",
+  agentUpdate: "words",
+  agentForgot: "words",
+  agentPong: "words",
+  agentEpochRefused: "words",
+  agentMessage: "words",
+};
+
+/** Inputs of one share. */
+class Load {
+  readonly #options: InboxOptions;
+  #count = 0;
+  #bytes = 0;
+  /** What lets the connections of a sender be read on; who waits longest comes first. */
+  readonly #held = new Map<Sender, (() => void)[]>();
+
+  constructor(options: InboxOptions) {
+    this.#options = options;
+  }
+
+  get full(): boolean {
+    return this.#count >= this.#options.capacity || this.#bytes >= this.#options.maxBytes;
+  }
+
+  add(bytes: number): void {
+    this.#count += 1;
+    this.#bytes += bytes;
+  }
+
+  /** For each that is taken one stream is read on, and all once nothing is left. */
+  remove(bytes: number): void {
+    this.#count -= 1;
+    this.#bytes -= bytes;
+    if (this.#held.size === 0 || this.full) return;
+    for (const sender of this.#held.keys()) {
+      this.readOn(sender);
+      if (this.#count > 0) return;
+    }
+  }
+
+  hold(sender: Sender): Promise<void> {
+    return new Promise((resolve) => {
+      const others = this.#held.get(sender);
+      if (others === undefined) this.#held.set(sender, [resolve]);
+      else others.push(resolve);
+    });
+  }
+
+  readOn(sender: Sender): void {
+    const held = this.#held.get(sender);
+    this.#held.delete(sender);
+    for (const resolve of held ?? []) resolve();
+  }
+
+  end(): void {
+    for (const sender of this.#held.keys()) this.readOn(sender);
+  }
+}
+
+interface Waiting extends turns.Waiting {
+  readonly input: Input;
+  readonly bytes: number;
+  readonly load: Load | undefined;
+}
+
+export interface InboxOptions extends MailboxOptions {
+  /** Bytes of one share that may wait, as they came. */
+  readonly maxBytes: number;
+  /** Whether new work may be taken now; to be woken when that changes. */
+  readonly mayBegin: () => boolean;
+  /** Whether calls would be refused: they may be taken in any case then. To be woken likewise. */
+  readonly mayRefuse: () => boolean;
+}
+
+export class Inbox {
+  readonly #mailbox: Mailbox<Waiting>;
+  readonly #turns: turns.Turns<Waiting>;
+  readonly #loads: { readonly calls: Load; readonly words: Load; readonly questions: Load };
+  /** Calls of each framework that wait, also those that go first. */
+  readonly #calls = new Map<SubscriptionId, number>();
+  /** Taken last. */
+  #last: Waiting | undefined;
+  #closed = false;
+
+  /** `capacity`: inputs of one share that may wait. */
+  constructor(options: InboxOptions) {
+    this.#turns = new turns.Turns(options.mayBegin, options.mayRefuse);
+    this.#mailbox = new Mailbox({ ...options, capacity: Infinity }, this.#turns);
+    this.#loads = { calls: new Load(options), words: new Load(options), questions: new Load(options) };
+  }
+
+  get size(): number {
+    return this.#turns.size;
+  }
+
+  /** `bytes`: what it took on the wire. False, and nothing happens, when too many questions wait, or all is over. */
+  push(input: Input, bytes: number): boolean {
+    return (shares[input.kind] !== "questions" || !this.#loads.questions.full) && this.deliver(input, bytes);
+  }
+
+  /** Takes it whatever waits; false only once all is over. */
+  deliver(input: Input, bytes = 0): boolean {
+    const share = shares[input.kind];
+    const load = share && this.#loads[share];
+    const waiting = { input, bytes, load, lane: this.#laneOf(input) };
+    if (!this.#mailbox.deliver(waiting)) return false;
+    this.#count(waiting, 1);
+    if (input.kind === "schedulerClosed") this.#loads.calls.readOn(input.subscription);
+    if (input.kind === "agentClosed") this.#loads.words.readOn(input.session);
+    return true;
+  }
+
+  /**
+   * To be asked after each message of a stream: undefined, or what resolves when more of it may be read. A framework of
+   * which no call waits is read in any case, whatever others have sent.
+   */
+  room(share: "calls" | "words", sender: Sender): Promise<void> | undefined {
+    const load = this.#loads[share];
+    const isHeld = !this.#closed && load.full && (typeof sender === "number" || this.#calls.has(sender));
+    return isHeld ? load.hold(sender) : undefined;
+  }
+
+  /** What a step left of its input keeps its place: calls of a framework take effect in their order (10.8). */
+  putBack(of: Input, rest: Input): void {
+    const { bytes, load, lane } = this.#last?.input === of ? this.#last : { bytes: 0, load: undefined, lane: undefined };
+    const waiting = { input: rest, bytes, load, lane, isBegun: true };
+    this.#count(waiting, 1);
+    this.#mailbox.putBack(waiting);
+  }
+
+  /** The next input, if one may be taken now. */
+  take(): Input | undefined {
+    const [taken] = this.#mailbox.take(1);
+    if (taken === undefined) return undefined;
+    this.#last = taken;
+    this.#count(taken, -1);
+    return taken.input;
+  }
+
+  #count({ input, bytes, load }: Waiting, change: 1 | -1): void {
+    if (change === 1) load?.add(bytes);
+    else load?.remove(bytes);
+    if (load !== this.#loads.calls || !("subscription" in input)) return;
+    const left = (this.#calls.get(input.subscription) ?? 0) + change;
+    if (left > 0) return void this.#calls.set(input.subscription, left);
+    this.#calls.delete(input.subscription);
+    load.readOn(input.subscription);
+  }
+
+  /** As of a mailbox. */
+  ready(): Promise<boolean> {
+    return this.#mailbox.ready();
+  }
+
+  /** New work may be taken again. */
+  wake(): void {
+    this.#mailbox.wake();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#mailbox.close();
+    for (const load of Object.values(this.#loads)) load.end();
+  }
+
+  /** Calls wait for their framework's turn, but for those that end something and those that nobody waits for. */
+  #laneOf(input: Input): SubscriptionId | undefined {
+    if (input.kind === "call") {
+      const { type } = input.call;
+      return type === Call_Type.ACKNOWLEDGE || type === Call_Type.MESSAGE ? undefined : input.subscription;
+    }
+    // Whoever said its last word and left is still to be heard.
+    return input.kind === "schedulerClosed" && this.#turns.has(input.subscription) ? input.subscription : undefined;
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * The present state of a master as metrics: read when they are collected, so that nothing is paid in between. What is
+ * the cluster's is told by the leader alone, so that sums over masters are right.
+ */
+import { shownStates } from "../../core/registry/task-view.ts";
+import { stateName } from "../../model/task-state.ts";
+import { type Instruments, taskStates } from "../../telemetry/metrics/instruments.ts";
+import type { Follower } from "../standby/follower.ts";
+import type { LeaderLoop } from "../leading/leader-loop.ts";
+
+export interface GaugeSources {
+  readonly follower: Follower;
+  readonly leadership: () => LeaderLoop | undefined;
+  /** Last revision the leader says it wrote; undefined while none is heard. */
+  readonly leaderRevision: () => number | undefined;
+}
+
+/** Returns what ends it. */
+export function observeMaster(instruments: Instruments, { follower, leadership, leaderRevision }: GaugeSources): () => void {
+  const ends = [
+    instruments.leaderStatus.observe((report) => report(leadership() === undefined ? 0 : 1)),
+    instruments.epoch.observe((report) => {
+      const epoch = leadership()?.epoch ?? follower.tables.head?.epoch;
+      if (epoch !== undefined) report(epoch.revision);
+    }),
+    instruments.standbyLag.observe((report) => {
+      const revision = leadership() === undefined ? leaderRevision() : undefined;
+      // The leader's word may be older than what was folded since.
+      if (revision !== undefined) report(Math.max(0, revision - follower.revision));
+    }),
+    instruments.mailboxDepth.observe((report) => {
+      const loop = leadership();
+      if (loop !== undefined) report(loop.mailboxDepth);
+    }),
+    instruments.offersOutstanding.observe((report) => {
+      const loop = leadership();
+      if (loop !== undefined) report(loop.machine.state.offers.size);
+    }),
+    ...observeCluster(instruments, leadership),
+  ];
+  return () => ends.forEach((end) => end());
+}
+
+function observeCluster(instruments: Instruments, leadership: () => LeaderLoop | undefined): (() => void)[] {
+  return [
+    instruments.agents.observe((report) => {
+      const state = leadership()?.machine.state;
+      if (state === undefined) return;
+      const { tables, agents } = state;
+      // Anybody may greet by any name: members only.
+      let unconfirmed = 0;
+      for (const id of agents.claimed) if (!agents.confirmed.has(id) && tables.agents.get(id)?.standing?.$case === "in") unconfirmed += 1;
+      report(agents.confirmed.size, { state: "confirmed" });
+      report(unconfirmed, { state: "unconfirmed" });
+      report(tables.agentsIn - agents.confirmed.size - unconfirmed, { state: "disconnected" });
+      report(tables.agents.standings.get("unreachableAt") ?? 0, { state: "unreachable" });
+    }),
+    instruments.tasks.observe((report) => {
+      const tables = leadership()?.machine.state.tables;
+      if (tables === undefined) return;
+      // None is told as well: what is not told keeps its last value where it was sent to.
+      const shown = new Map([...shownStates(tables)].map(([state, count]) => [stateName(state), count]));
+      for (const state of taskStates) report(shown.get(state) ?? 0, { state });
+    }),
+    instruments.frameworks.observe((report) => {
+      const state = leadership()?.machine.state;
+      if (state === undefined) return;
+      const connected = state.subscriptions.byFramework.size;
+      report(connected, { state: "connected" });
+      report(state.tables.frameworks.present.size - connected, { state: "disconnected" });
+    }),
+  ];
+}

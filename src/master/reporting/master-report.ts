@@ -1,0 +1,240 @@
+/** What this process knows beyond the machine: peers, alarms, store size; and stale answers from the folded tables. */
+import type { Clock } from "../../async/clock.ts";
+import { epochText } from "../../base/epoch.ts";
+import { whySetBack } from "../../core/master/state/lineage.ts";
+import type { Caller } from "../../model/caller.ts";
+import { answerFromTables } from "../../core/views/queries.ts";
+import { httpText } from "../../model/host-port.ts";
+import type { StoreSize } from "../../ports/registry.ts";
+import { MAKE_ROOM } from "../../ports/store-errors.ts";
+import type { Logger } from "../../telemetry/logs/logger.ts";
+import type { MasterView, OperatorRequest, OperatorResponse } from "../../wire/gen/mesarch/v1/operator.ts";
+import type { PeerHeartbeat } from "../../wire/gen/mesarch/v1/peers.ts";
+import type { Reach } from "../../wire/gen/mesarch/v1/registry.ts";
+import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { Follower } from "../standby/follower.ts";
+import type { LeaderLoop } from "../leading/leader-loop.ts";
+import type { MasterOptions } from "../options.ts";
+import type { Others } from "../election/reach.ts";
+import type { KnownCandidate, Watchtower } from "../election/watchtower.ts";
+
+/** An alarm is shown to operators for this long after it was last raised. */
+const ALARM_SHOWN_MS = 10 * 60_000;
+const MAX_ALARMS = 100;
+/** Without a leader for so long it is an outage, and no failover. */
+const OUTAGE_SECONDS = 2;
+const HANDOVER_PAUSE_MS = 60_000;
+
+export interface MasterReportOptions {
+  readonly options: MasterOptions;
+  readonly clock: Clock;
+  readonly follower: Follower;
+  readonly watchtower: Watchtower;
+  readonly leadership: () => LeaderLoop | undefined;
+  /** Who keeps a stream to this master. */
+  readonly reach: () => Reach;
+}
+
+export class MasterReport {
+  /** When a leader was last known: this process, its earlier life or another (5.6). */
+  ledAt = -Infinity;
+  readonly #options: MasterReportOptions;
+  readonly #peers = new Map<string, PeerHeartbeat>();
+  readonly #alarms = new Map<string, { message: string; at: number }>();
+  #handedOverAt = -Infinity;
+  /** Epoch of the leader heard last, and the revisions that it named first and last. */
+  #leader = { epoch: "", first: 0, last: 0 };
+  #size: StoreSize = { usedBytes: 0, quotaBytes: 0 };
+
+  constructor(options: MasterReportOptions) {
+    this.#options = options;
+  }
+
+  /** Of a queued master. */
+  peer(beat: PeerHeartbeat): void {
+    this.#peers.set(beat.master, beat);
+    if (beat.leading !== undefined) {
+      this.ledAt = this.#options.clock.now();
+      const epoch = epochText(beat.leading);
+      const first = epoch === this.#leader.epoch ? this.#leader.first : beat.foldedRevision;
+      this.#leader = { epoch, first, last: beat.foldedRevision };
+    }
+    const { candidates } = this.#options.watchtower;
+    if (this.#peers.size <= candidates.length) return;
+    const queued = new Set(candidates.map(({ record }) => record.master));
+    for (const master of this.#peers.keys()) if (!queued.has(master)) this.#peers.delete(master);
+  }
+
+  /** Whom the others reach: of those heard what a silent one reached says nothing (2.16), and rows say the rest (2.20). */
+  reachOfOthers(): Others {
+    const { watchtower, options } = this.#options;
+    const others = watchtower.candidates.filter(({ record }) => record.master !== options.name);
+    const heard = others.map((one) => this.agentsOf(one)).filter((agents) => agents !== undefined);
+    return { heard: heard.length === 0 ? undefined : Math.max(...heard), told: others.flatMap(({ record: { reach } }) => reach ?? []) };
+  }
+
+  /** Agents that a candidate says it reaches; undefined while it is not heard. */
+  agentsOf(candidate: KnownCandidate): number | undefined {
+    const { watchtower } = this.#options;
+    return watchtower.verdictOn(candidate) === "alive" ? this.#peers.get(candidate.record.master)?.agentsConnected : undefined;
+  }
+
+  reach(): Reach {
+    return this.#options.reach();
+  }
+
+  /** Handing over for lack of agents happens once a minute at most (2.16). */
+  mayHandOver(): boolean {
+    const now = this.#options.clock.now();
+    if (now - this.#handedOverAt < HANDOVER_PAUSE_MS) return false;
+    this.#handedOverAt = now;
+    return true;
+  }
+
+  /** Revision every live candidate has folded. */
+  slowestFold(): number {
+    return Math.min(...this.#livePeers().map((beat) => beat.foldedRevision), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** Another candidate is alive and has folded the registry up to that revision: it could lead at once (2.5). */
+  hasSuccessor(revision: number): boolean {
+    return this.#ready(revision).length > 0;
+  }
+
+  /** One of those whom over twice as many agents are connected to as to this master, so that it would soon have to give way to it (2.15, 2.16). */
+  outreachedBy(revision: number, leaving: string | undefined): KnownCandidate | undefined {
+    const own = this.reach().agents;
+    return this.#ready(revision).find((one) => one.record.master !== leaving && own * 2 < (this.agentsOf(one) ?? 0));
+  }
+
+  #ready(revision: number): KnownCandidate[] {
+    const { watchtower, options } = this.#options;
+    return watchtower.candidates.filter((one) => {
+      if (one.record.master === options.name) return false;
+      const beat = this.#peers.get(one.record.master);
+      return beat?.candidateKey === one.key && beat.foldedRevision >= revision && watchtower.verdictOn(one) === "alive";
+    });
+  }
+
+  /** Whoever is not heard, and says in its row whom it reaches, may be all there is to hand over to (2.15, 2.20). */
+  mayHaveSuccessor(revision: number): boolean {
+    const { watchtower, options } = this.#options;
+    const isUnheard = (one: KnownCandidate): boolean => one.record.reach !== undefined && watchtower.verdictOn(one) !== "alive";
+    return this.hasSuccessor(revision) || watchtower.candidates.some((one) => one.record.master !== options.name && isUnheard(one));
+  }
+
+  /** Revision of a batch of the leader's; 0 while only one is known that may be that of its election. */
+  get leaderWrote(): number {
+    const { first, last } = this.#leader;
+    return last > first ? last : 0;
+  }
+
+  /** Last revision that the leader says it wrote; undefined while no other master leads. */
+  leaderRevision(): number | undefined {
+    return this.#livePeers().find((beat) => beat.leading !== undefined)?.foldedRevision;
+  }
+
+  storeSize(size: StoreSize): void {
+    this.#size = size;
+  }
+
+  /** Logs an alarm, once for as long as its cause lasts, and keeps it for `status`. */
+  alarm(cause: string, message: string, log: Logger, traceparent?: string): void {
+    const now = this.#options.clock.now();
+    const isNews = now - (this.#alarms.get(cause)?.at ?? -Infinity) >= ALARM_SHOWN_MS;
+    if (isNews) log.error(message, { alarm: cause, ...(traceparent && { traceparent }) });
+    this.#alarms.delete(cause);
+    this.#alarms.set(cause, { message, at: now });
+    if (this.#alarms.size > MAX_ALARMS) this.#alarms.delete(this.#alarms.keys().next().value!);
+  }
+
+  /** @param obstacle why nobody is going to lead, if something is known to be in the way. */
+  answerStale(request: OperatorRequest, caller: Caller, obstacle?: string): OperatorResponse | undefined {
+    const { follower, options } = this.#options;
+    const answer = answerFromTables(follower.tables, undefined, request, { policy: options.machine.policy, caller });
+    if (answer === undefined) return undefined;
+    const epoch = follower.tables.head?.epoch;
+    if (answer.$case === "status") answer.value.warnings.push(...this.#outage(obstacle));
+    return { epoch: epoch === undefined ? undefined : { ...epoch }, revision: follower.shownRevision, stale: true, answer };
+  }
+
+  complete(response: OperatorResponse): OperatorResponse {
+    const answer = response.answer;
+    if (answer?.$case === "masters") return { ...response, answer: { $case: "masters", value: { masters: this.#masters() } } };
+    if (answer?.$case !== "status") return response;
+    const status = { ...answer.value };
+    status.masters = this.#masters().length;
+    status.open = this.#options.options.open;
+    status.storeUsedBytes = this.#size.usedBytes;
+    status.storeQuotaBytes = this.#size.quotaBytes;
+    // The same may be known in several ways.
+    status.warnings = [...new Set([...status.warnings, ...this.#warnings()])];
+    return { ...response, answer: { $case: "status", value: status } };
+  }
+
+  /** How old is what a standby knows while nobody leads. */
+  #outage(obstacle: string | undefined): string[] {
+    const seconds = Math.floor((this.#options.clock.now() - this.ledAt) / 1_000);
+    const known = obstacle === undefined ? [] : [obstacle];
+    if (seconds < OUTAGE_SECONDS) return known;
+    return [...known, `no leader has been heard${Number.isFinite(seconds) ? ` for ${seconds} s` : ""}: this is the last known state`];
+  }
+
+  #warnings(): string[] {
+    const { clock, leadership, follower, watchtower, options } = this.#options;
+    const now = clock.now();
+    const warnings = [...watchtower.doubts, ...(this.#size.doubts ?? []), ...(options.doubts?.() ?? [])];
+    const loop = leadership();
+    if (loop?.readOnly === true) warnings.push(`read-only: etcd is out of space: ${MAKE_ROOM}`);
+    const stuck = loop?.stuckMs(now) ?? 0;
+    if (stuck > 1_000) warnings.push(`stalled: etcd has not answered for ${Math.round(stuck)} ms`);
+    const setBack = whySetBack(follower.tables);
+    if (setBack !== "") warnings.push(setBack);
+    if (follower.foreignKeys.size > 0) warnings.push(`keys not written by mesarch: ${[...follower.foreignKeys].slice(0, 3).join("; ")}`);
+    for (const alarm of this.#alarms.values()) if (now - alarm.at < ALARM_SHOWN_MS) warnings.push(alarm.message);
+    return warnings;
+  }
+
+  #masters(): MasterView[] {
+    const { options, follower, leadership, watchtower } = this.#options;
+    const loop = leadership();
+    const head = follower.tables.head?.epoch;
+    const own: MasterView = {
+      name: options.name,
+      address: options.address,
+      role: loop !== undefined ? "leader" : follower.revision > 0 ? "standby" : "loading",
+      version: options.version,
+      epoch: loop === undefined ? head : { ...loop.epoch },
+      foldedRevision: loop?.revision ?? follower.revision,
+      lastHeardMs: 0,
+      agentsConnected: this.reach().agents,
+      httpAddress: textOf(options.http),
+    };
+    const rows = new Map(watchtower.candidates.map(({ record }) => [record.master, record]));
+    const peers = this.#livePeers().map((beat) => ({
+      name: beat.master,
+      address: beat.address,
+      role: beat.leading !== undefined ? "leader" : beat.candidateKey !== "" ? "standby" : "loading",
+      version: rows.get(beat.master)?.version ?? "",
+      epoch: beat.leading,
+      foldedRevision: beat.foldedRevision,
+      lastHeardMs: Math.round(watchtower.lastHeardMs(beat.master) ?? 0),
+      agentsConnected: beat.agentsConnected,
+      httpAddress: textOf(rows.get(beat.master)?.http),
+    }));
+    return [own, ...peers].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Peers with a candidate key, or heard within a minute. */
+  #livePeers(): PeerHeartbeat[] {
+    const { watchtower, options } = this.#options;
+    const queued = new Set(watchtower.candidates.map(({ record }) => record.master));
+    return [...this.#peers.values()].filter(
+      (beat) => beat.master !== options.name && queued.has(beat.master) && (watchtower.lastHeardMs(beat.master) ?? Infinity) < 60_000,
+    );
+  }
+}
+
+function textOf(http: Address | undefined): string | undefined {
+  return http && httpText(http);
+}

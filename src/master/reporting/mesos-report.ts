@@ -1,0 +1,85 @@
+/** What the master's process tells of itself to operators who speak Mesos. */
+import { NO_FILES } from "../../api/daemon-calls.ts";
+import type { MesosFacts } from "../../api/mesos-operator.ts";
+import type { Clock } from "../../async/clock.ts";
+import { MesarchError } from "../../base/errors.ts";
+import { leaderInfo } from "../../core/master/state/state.ts";
+import { MESOS_VERSION } from "../../model/master-info.ts";
+import type { VirtualFiles } from "../../ports/virtual-files.ts";
+import { hostLoad } from "../../telemetry/metrics/host.ts";
+import type { Telemetry } from "../../telemetry/telemetry.ts";
+import { Verbosity } from "../../telemetry/logs/verbosity.ts";
+import type { Response_GetMaster } from "../../wire/gen/mesos/v1/master/master.ts";
+import type { Flag, Metric, VersionInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { LeaderLoop } from "../leading/leader-loop.ts";
+import { mesosMetrics } from "./mesos-metrics.ts";
+
+/** What whoever started the process knows. */
+export interface OwnFacts {
+  readonly flags: readonly Flag[];
+  readonly files: VirtualFiles;
+  /** When it was built, as far as that is known. */
+  readonly build: Omit<VersionInfo, "version">;
+}
+
+const UNKNOWN: OwnFacts = {
+  flags: [],
+  files: NO_FILES,
+  build: {},
+};
+
+export interface MesosReportOptions {
+  readonly clock: Clock;
+  readonly telemetry: Telemetry;
+  readonly own: OwnFacts | undefined;
+  readonly leadership: () => LeaderLoop | undefined;
+  readonly subscribers: () => number;
+}
+
+export class MesosReport implements MesosFacts {
+  readonly verbosity: Verbosity;
+  readonly #options: MesosReportOptions;
+  readonly #own: OwnFacts;
+  readonly #startedAtMs: number;
+
+  constructor(options: MesosReportOptions) {
+    this.#options = options;
+    this.#own = options.own ?? UNKNOWN;
+    this.#startedAtMs = options.clock.wall();
+    this.verbosity = new Verbosity(options.telemetry.log, options.clock);
+  }
+
+  get flags(): readonly Flag[] {
+    return this.#own.flags;
+  }
+
+  get files(): VirtualFiles {
+    return this.#own.files;
+  }
+
+  get version(): VersionInfo {
+    return { version: MESOS_VERSION, ...this.#own.build };
+  }
+
+  metricsPage(): Promise<string> {
+    return this.#options.telemetry.metricsPage();
+  }
+
+  metrics(): Metric[] {
+    const loop = this.#options.leadership();
+    const metrics = mesosMetrics({
+      state: loop?.machine.state,
+      host: hostLoad(),
+      waiting: loop?.mailboxDepth ?? 0,
+      subscribers: this.#options.subscribers(),
+      allocationTimes: loop?.allocationTimes,
+    });
+    return [...metrics].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, value]) => ({ name, value }));
+  }
+
+  master(): Response_GetMaster {
+    const state = this.#options.leadership()?.machine.state;
+    if (state === undefined) throw new MesarchError("no_leader", "this master is not the leader");
+    return { masterInfo: leaderInfo(state), startTime: this.#startedAtMs / 1000, electedTime: state.leadership.electedAtMs / 1000 };
+  }
+}

@@ -1,0 +1,50 @@
+/** What admins order of the cluster's authority. */
+import { Metadata, type ServiceError } from "@grpc/grpc-js";
+import { onAbort } from "../../async/abort.ts";
+import type { Grant } from "../../model/caller.ts";
+import { grantText } from "../../model/caller.ts";
+import { ChangeAuthorityRequest_Change as Change, IdentityServiceClient } from "../../wire/gen/mesarch/v1/identity.ts";
+import type { Channels } from "../transport/channels.ts";
+import { grpcError } from "../errors.ts";
+
+/** `replace`: a new authority issues. `forget`: only the newest counts. `revokeTokens`: all tokens are void. */
+export type AuthorityChange = "replace" | "forget" | "revokeTokens";
+
+const changes: Readonly<Record<AuthorityChange, Change>> = {
+  replace: Change.CHANGE_REPLACE,
+  forget: Change.CHANGE_FORGET_EARLIER,
+  revokeTokens: Change.CHANGE_REVOKE_TOKENS,
+};
+
+export function createToken(
+  channels: Channels,
+  address: string,
+  grant: Grant,
+  lifeMs: number,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<string> {
+  const client = channels.client(IdentityServiceClient, address);
+  return new Promise((resolve, reject) => {
+    const call = client.createToken(
+      { grant: grantText(grant), lifeMs },
+      new Metadata(),
+      { deadline: Date.now() + timeoutMs },
+      (error: ServiceError | null, answer) => {
+        stopListening();
+        if (error === null) resolve(answer.token);
+        else reject(grpcError(error, "creating a token"));
+      },
+    );
+    const stopListening = onAbort(signal, () => call.cancel());
+  });
+}
+
+export function changeAuthority(channels: Channels, address: string, change: AuthorityChange, timeoutMs: number): Promise<void> {
+  const client = channels.client(IdentityServiceClient, address);
+  return new Promise((resolve, reject) => {
+    client.changeAuthority({ change: changes[change] }, new Metadata(), { deadline: Date.now() + timeoutMs }, (error: ServiceError | null) =>
+      error === null ? resolve() : reject(grpcError(error, "changing the authority")),
+    );
+  });
+}

@@ -1,0 +1,394 @@
+/** What keeps a scheduler subscribed: one stream after the other, over the calls and events that outlive each. */
+import { onAbort, withDeadline } from "../../async/abort.ts";
+import type { Clock } from "../../async/clock.ts";
+import { compareEpochs, NO_EPOCH } from "../../base/epoch.ts";
+import { MesarchError } from "../../base/errors.ts";
+import { encoded } from "../../wire/encoded.ts";
+import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
+import { NumberedCall } from "../../wire/gen/mesarch/v1/scheduler.ts";
+import type { TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
+import { Call_Type, Event_Type, type Event } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { Backlog } from "./backlog.ts";
+import { beyondBounds } from "./call-bounds.ts";
+import { CallSender } from "./call-sender.ts";
+import { acknowledgeCall, subscribeCall, type SchedulerCall, updateFrameworkCall } from "./calls.ts";
+import { FrameworkRemovedError, subscriptionError } from "../errors.ts";
+import { EventQueue } from "./event-queue.ts";
+import { isConnectionNews, isKeptBeyondBound, schedulerEvent, type SchedulerEvent } from "./events.ts";
+import { type FrameworkChanges, frameworkInfo, type FrameworkOptions } from "./framework.ts";
+import { launchedBy, LaunchingTasks } from "./launching.ts";
+import { LeaderTracker, type Leader } from "../discovery/leader.ts";
+import { constraintsMessage } from "./offer-constraints.ts";
+import { newPauses } from "../transport/pauses.ts";
+import { PendingCalls, type CallOptions } from "./pending-calls.ts";
+import { Subscription } from "./subscription.ts";
+import { type CallTrace, traceCall, type TraceHeaders, UpdateTraces } from "../tracing.ts";
+import type { Ending, Outside } from "../transport/transport.ts";
+
+export interface ConnectionOptions extends Outside {
+  readonly masters: string | readonly string[];
+  readonly framework: FrameworkOptions;
+  readonly autoAcknowledge: boolean;
+  readonly timeoutMs: number;
+  readonly maxQueuedEvents: number;
+  readonly maxPendingCalls: number;
+  readonly maxPendingBytes: number;
+  readonly clock: Clock;
+  readonly onNoLeader?: ((said: string) => void) | undefined;
+  readonly mastersFile?: string | undefined;
+  readonly trace?: TraceHeaders | undefined;
+}
+
+/** A leader that does not answer SUBSCRIBE this long is asked again. */
+const SUBSCRIBE_TIMEOUT_MS = 10_000;
+/** After a stream that lived for less the next one is waited for longer. */
+const SHORT_LIFE_MS = 1_000;
+/** A reader that fell behind and takes no event this long does not read. */
+const READER_PAUSE_MS = 1_000;
+/** What is kept beyond the bound may be as many again; from three times as many on nothing is launched. */
+const MOST_KEPT = 2;
+const MOST_UNREAD = 3;
+/** Calls that masters tell, too; the rest comes all the time. */
+const TRACED: ReadonlySet<SchedulerCall["kind"]> = new Set(["ACCEPT", "KILL", "SHUTDOWN", "RECONCILE", "TEARDOWN", "UPDATE_FRAMEWORK"]);
+
+export class SchedulerConnection {
+  readonly frameworkId: string;
+  readonly events: EventQueue<SchedulerEvent>;
+  /** Resolves when the session is over and everything is released. */
+  readonly done: Promise<void>;
+  readonly #options: ConnectionOptions;
+  /** As the master has it. */
+  #framework: FrameworkOptions;
+  /** Of calls that are not answered yet, oldest first. */
+  readonly #changes = new Set<FrameworkChanges>();
+  readonly #tracker: LeaderTracker;
+  readonly #pending: PendingCalls;
+  readonly #calls: CallSender;
+  readonly #launching = new LaunchingTasks();
+  readonly #updates = new UpdateTraces();
+  readonly #over = new AbortController();
+  readonly #first = Promise.withResolvers<void>();
+  readonly #suppressed = new Set<string>();
+  /** Agents of the offers that were handed out and not used yet, by offer id. */
+  readonly #offers = new Map<string, string>();
+  #lastNumber = 0;
+  /** Names the newest batch of the registry that anything told here rests on: one that lacks it was set back. */
+  #told: BatchMark | undefined;
+  #subscribedAt = 0;
+  /** Only while it is subscribed. */
+  #subscription: Subscription | undefined;
+  #leader: Leader | undefined;
+  #lastLeader: Leader | undefined;
+  /** Why the last master that was asked to subscribe it does not talk to it, if so. */
+  #refusal: MesarchError | undefined;
+  /** Only after more events waited than may. */
+  #behind: Backlog | undefined;
+  /** Events that the reader took. */
+  #taken = 0;
+
+  constructor(options: ConnectionOptions) {
+    this.#options = options;
+    this.frameworkId = frameworkInfo(options.framework).id?.value ?? "";
+    this.#framework = { ...options.framework, id: this.frameworkId };
+    // What is not valid is told at once.
+    this.#presence(this.#framework);
+    this.#tracker = new LeaderTracker(options, options);
+    this.#pending = new PendingCalls({
+      clock: options.clock,
+      maxCalls: options.maxPendingCalls,
+      maxBytes: options.maxPendingBytes,
+      timeoutMs: options.timeoutMs,
+      onTimeout: (kind, ms) => this.#timedOut(kind, ms),
+      onSettled: (call) => {
+        this.#launching.remove(call.launches);
+        this.#calls.settled(call);
+      },
+    });
+    this.#calls = new CallSender(this.#pending, options);
+    this.events = new EventQueue<SchedulerEvent>({
+      capacity: options.maxQueuedEvents,
+      onTake: (event) => this.#handOut(event),
+      onDone: (event) => {
+        // A lost acknowledgement costs one repeated update, so nobody is told.
+        if (options.autoAcknowledge && event.type === "update") this.acknowledge(event.status, {}).catch(() => {});
+      },
+      onEmpty: () => this.#behind?.end(),
+    });
+    this.#first.promise.catch(() => {});
+    this.done = this.#run()
+      .catch((error: unknown) => this.end(error))
+      .finally(() => this.#tracker[Symbol.dispose]());
+  }
+
+  /** Whom it is subscribed with. */
+  get leader(): Leader | undefined {
+    return this.#leader;
+  }
+
+  /** Resolves with the first subscription. */
+  async subscribed(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    using deadline = withDeadline(signal, timeoutMs, this.#options.clock);
+    onAbort(deadline.signal, () => this.#first.reject(signal?.aborted ? signal.reason : this.#tracker.noLeader(timeoutMs)));
+    await this.#first.promise;
+  }
+
+  call(call: SchedulerCall, options: CallOptions): Promise<void> {
+    if (this.#over.signal.aborted) return Promise.reject(this.#over.signal.reason);
+    const number = ++this.#lastNumber;
+    const { kind, body, repeatable } = call;
+    const killed = body.kill?.taskId?.value;
+    const launches = launchedBy(body);
+    const trace = TRACED.has(kind) ? this.#trace(kind, launches.length === 1 ? launches[0] : killed, options) : undefined;
+    const headers = trace?.headers ?? options;
+    const bytes = this.#encode(number, call, headers);
+    const refusal = beyondBounds(kind, bytes) ?? (launches.length > 0 ? this.#unread(kind) : undefined);
+    if (refusal !== undefined) {
+      trace?.fail(refusal);
+      return Promise.reject(refusal);
+    }
+    this.#updates.launched(launches, headers);
+    const independent = call.independent ?? (killed !== undefined && !this.#launching.has(killed));
+    return this.#pending.add({ number, kind, bytes, repeatable, independent, launches, trace }, options, (pending) => {
+      for (const { value } of (body.accept ?? body.decline)?.offerIds ?? []) this.#offers.delete(value ?? "");
+      this.#launching.add(launches);
+      this.#calls.add(pending);
+    });
+  }
+
+  /** Each launch may be refused by an event, which is kept however many wait: so who reads none of them launches no more. */
+  #unread(kind: string): MesarchError | undefined {
+    if (this.events.size < MOST_UNREAD * this.#options.maxQueuedEvents) return undefined;
+    return new MesarchError("exhausted", `${kind} was not sent: ${this.events.size} events wait to be read`, {
+      remedy: "Read the events of the session before you launch more, or raise maxQueuedEvents.",
+    });
+  }
+
+  #trace(kind: string, taskId: string | undefined, options: CallOptions): CallTrace {
+    const attributes = { "mesos.framework.id": this.frameworkId, ...(taskId !== undefined && { "mesos.task.id": taskId }) };
+    return traceCall(`mesos.v1.scheduler.Call/${kind}`, attributes, options, this.#options.trace);
+  }
+
+  acknowledge(status: TaskStatus, options: CallOptions): Promise<void> {
+    if (status.uuid === undefined || status.uuid.length === 0) return Promise.resolve();
+    this.#updates.acknowledged(status);
+    return this.call(acknowledgeCall(status.agentId?.value ?? "", status.taskId?.value ?? "", status.uuid), options);
+  }
+
+  /** Resolves when the master has it so; from then on later subscriptions say so, too. */
+  async update(changes: FrameworkChanges, options: CallOptions): Promise<void> {
+    const framework = [...this.#changes, changes].reduce((all: FrameworkOptions, some) => ({ ...all, ...some }), this.#framework);
+    const call = updateFrameworkCall(this.#presence(framework));
+    this.#changes.add(changes);
+    try {
+      await this.call(call, options);
+      this.#framework = { ...this.#framework, ...changes };
+    } finally {
+      this.#changes.delete(changes);
+    }
+  }
+
+  #presence(framework: FrameworkOptions): Parameters<typeof subscribeCall>[0] {
+    const info = frameworkInfo(framework);
+    const suppressedRoles = [...this.#suppressed].filter((role) => info.roles.includes(role));
+    return { frameworkInfo: info, suppressedRoles, offerConstraints: constraintsMessage(framework.offerConstraints) };
+  }
+
+  agentOfOffer(offerId: string): string | undefined {
+    return this.#offers.get(offerId);
+  }
+
+  /** SUBSCRIBE replaces the set in the master, so it is kept here. No roles means all. */
+  setSuppressed(roles: readonly string[], on: boolean): void {
+    for (const role of roles.length === 0 ? frameworkInfo(this.#framework).roles : roles) {
+      if (on) this.#suppressed.add(role);
+      else this.#suppressed.delete(role);
+    }
+  }
+
+  /** Resolves when no call waits, or after `ms`. */
+  async settled(ms: number): Promise<void> {
+    if (ms <= 0) return;
+    using deadline = withDeadline(this.#over.signal, ms, this.#options.clock);
+    await this.#pending.idle(deadline.signal);
+  }
+
+  /** Ends the session, and the events with `error` if given. The first end counts. */
+  end(error?: unknown): void {
+    if (this.#over.signal.aborted) return;
+    const reason = error ?? new MesarchError("cancelled", "the session is closed");
+    this.#over.abort(reason);
+    this.#first.reject(reason);
+    this.#pending.failAll(reason);
+    this.#behind?.end();
+    this.events.end(error);
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#over;
+    const { random } = this.#options;
+    let pauses = newPauses(random);
+    try {
+      for (;;) {
+        // Whoever was let in once waits to be let in again.
+        const leader = await this.#tracker.next(NO_EPOCH, signal, this.#lastLeader !== undefined);
+        if (await this.#serve(leader)) pauses = newPauses(random);
+        await this.#untilRead();
+        await this.#tracker.pause(pauses.next().value, leader.epoch, signal);
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+
+  /** Nobody subscribes for a reader that does not read, unless it waits for the answer to a call. */
+  async #untilRead(): Promise<void> {
+    const behind = this.#behind;
+    while (behind?.isOver === false && this.#pending.size === 0 && !this.#over.signal.aborted) await this.#pause(behind.over);
+    this.#behind = undefined;
+  }
+
+  /** For a while, or until the promise resolves. */
+  async #pause(promise: Promise<unknown>): Promise<void> {
+    using pause = withDeadline(this.#over.signal, READER_PAUSE_MS, this.#options.clock);
+    await Promise.race([promise, new Promise<void>((resolve) => onAbort(pause.signal, resolve))]);
+  }
+
+  /** Subscribes with one leader and stays until that ends. True if it was of use: subscribed for a while, or until a reader caught up. */
+  async #serve(leader: Leader): Promise<boolean> {
+    const { clock, transport } = this.#options;
+    const call = subscribeCall(this.#presence(this.#framework));
+    const bytes = this.#encode(++this.#lastNumber, call, {}, { epoch: leader.epoch, told: this.#told });
+    const tooLarge = beyondBounds(call.kind, bytes);
+    if (tooLarge !== undefined) throw tooLarge;
+    const subscription = new Subscription(transport, leader.address, bytes, {
+      onEvent: (event) => this.#onEvent(event, leader, subscription),
+      onReply: (reply) => {
+        // Its calls have been told why, or are about to be.
+        if (this.#over.signal.aborted) return;
+        this.#told = reply.mark ?? this.#told;
+        this.#calls.answered(reply);
+      },
+      onNotLeading: (address) => {
+        this.#tracker.learn(address);
+        subscription.cancel(`${leader.address} does not lead`);
+      },
+    });
+    const cancelTimeout = clock.after(SUBSCRIBE_TIMEOUT_MS, () => {
+      if (this.#subscription !== subscription) subscription.cancel(`no answer to SUBSCRIBE for ${SUBSCRIBE_TIMEOUT_MS} ms`);
+    });
+    const stopWatching = this.#tracker.onLeader((next) => {
+      const newer = compareEpochs(next.epoch, leader.epoch) > 0;
+      const unanswered = this.#subscription !== subscription;
+      // Whoever leads anew answers the SUBSCRIBE that is on its way to it, or has answered it before it was heard to lead: it
+      // ended what it served before. Left and sent again SUBSCRIBE could arrive last, and the session be taken over by
+      // itself (10.1); or be left right after it was taken, which ends a framework whose failover timeout is 0 (10.5).
+      if (next.name === leader.name && subscription.isConnected) {
+        leader = { ...next, address: leader.address };
+        if (!unanswered) this.#servedBy(leader);
+      }
+      // The same leader may become known by an address that can be reached from here.
+      else if (newer || (unanswered && next.address !== leader.address)) subscription.cancel(`${next.name} leads now`);
+    });
+    const stopListening = onAbort(this.#over.signal, () => subscription.cancel("the session is closed"));
+    const ending = await subscription.ended;
+    stopListening();
+    stopWatching();
+    cancelTimeout();
+    this.#refusal = ending.refusal;
+    if (this.#refusal !== undefined && this.#lastLeader === undefined) throw this.#refusal;
+    if (this.#subscription !== subscription) return false;
+    this.#lost(leader, ending);
+    return this.#behind?.isOver === true || clock.now() - this.#subscribedAt >= SHORT_LIFE_MS;
+  }
+
+  #onEvent(event: Event, leader: Leader, subscription: Subscription): void {
+    if (event.type === Event_Type.SUBSCRIBED) return this.#subscribedWith(leader, subscription);
+    if (event.type === Event_Type.ERROR) return this.#refused(event.error?.message ?? "");
+    const shown = schedulerEvent(event);
+    if (shown?.type === "update") this.#updates.received(shown.status);
+    if (shown === undefined || (this.#behind === undefined && this.events.push(shown))) return;
+    if (this.#behind === undefined) void this.#fallBehind(subscription);
+    if (!isKeptBeyondBound(shown)) return;
+    // A launch that was refused counts as done once it is answered, so this is kept however many wait (see `#unread`).
+    const isOfLaunch = shown.type === "update" && this.#launching.has(shown.status.taskId?.value ?? "");
+    if (isOfLaunch || this.events.size < MOST_KEPT * this.#options.maxQueuedEvents) this.events.deliver(shown);
+  }
+
+  /**
+   * From now on what is said again is dropped: agents repeat updates that are not acknowledged, and offers come anew. A new
+   * subscription asks for it once the reader has read the rest. Until then it may wait for the answers to its calls, so the
+   * stream stays, unless nobody reads.
+   */
+  async #fallBehind(subscription: Subscription): Promise<void> {
+    const behind = (this.#behind = new Backlog());
+    const over = Promise.race([behind.over, subscription.ended]);
+    let taken: number;
+    do {
+      taken = this.#taken;
+      await this.#pause(over);
+    } while (!behind.isOver && subscription.isOpen && (this.#pending.size > 0 || this.#taken > taken));
+    subscription.cancel(`${this.#options.maxQueuedEvents} events waited to be read`);
+  }
+
+  #subscribedWith(leader: Leader, subscription: Subscription): void {
+    const resumed = this.#lastLeader !== undefined;
+    this.#subscription = subscription;
+    this.#servedBy(leader);
+    this.events.deliver({ type: "subscribed", frameworkId: this.frameworkId, leader, resumed });
+    this.#subscribedAt = this.#options.clock.now();
+    this.#calls.open(subscription, leader.epoch);
+    this.#first.resolve();
+  }
+
+  #servedBy(leader: Leader): void {
+    const from = this.#lastLeader;
+    this.#leader = this.#lastLeader = leader;
+    if (from !== undefined && compareEpochs(from.epoch, leader.epoch) !== 0) {
+      this.events.deliver({ type: "leaderChanged", from, to: leader });
+    }
+  }
+
+  #refused(message: string): void {
+    const error = subscriptionError(message);
+    const teardowns = this.#pending.values().filter((call) => call.kind === "TEARDOWN");
+    if (!(error instanceof FrameworkRemovedError) || teardowns.length === 0) return this.end(error);
+    // Its answer was lost with a leader, and this is what it did.
+    for (const call of teardowns) call.settle();
+    this.end();
+  }
+
+  #lost(leader: Leader, { reason, broke }: Ending): void {
+    this.#subscription = undefined;
+    this.#leader = undefined;
+    this.#calls.close(broke ? reason : undefined);
+    this.events.drop((event) => event.type === "offers");
+    // However often that happens to a reader that does not read: the last news is enough.
+    if (this.events.size + this.#offers.size >= this.#options.maxQueuedEvents) this.events.drop(isConnectionNews);
+    const offerIds = [...this.#offers.keys()];
+    this.#offers.clear();
+    if (offerIds.length > 0) this.events.deliver({ type: "rescinded", offerIds, cause: "leader" });
+    this.events.deliver({ type: "disconnected", leader, reason });
+  }
+
+  #handOut(event: SchedulerEvent): void {
+    this.#taken += 1;
+    if (event.type === "offers") {
+      for (const offer of event.offers) this.#offers.set(offer.id?.value ?? "", offer.agentId?.value ?? "");
+    } else if (event.type === "rescinded") for (const id of event.offerIds) this.#offers.delete(id);
+  }
+
+  /** `subscribing`: what a SUBSCRIBE says besides. */
+  #encode(number: number, { kind, body }: SchedulerCall, headers: TraceHeaders, subscribing: Pick<NumberedCall, "epoch" | "told"> = {}): Uint8Array {
+    const call = { ...body, frameworkId: { value: this.frameworkId }, type: Call_Type[kind] };
+    const { traceparent = "", tracestate = "", baggage = "" } = headers;
+    const traceBaggage = tracestate === "" && baggage === "" ? undefined : { tracestate, baggage };
+    return encoded(NumberedCall, { number, call, traceparent, traceBaggage, ...subscribing });
+  }
+
+  #timedOut(kind: string, ms: number): MesarchError {
+    if (this.#leader === undefined) return this.#refusal ?? this.#tracker.noLeader(ms);
+    return new MesarchError("timed_out", `${kind}: ${this.#leader.address} did not answer within ${ms} ms`, {
+      remedy: "The call may still have taken effect: reconcile before you repeat it.",
+    });
+  }
+}

@@ -1,0 +1,52 @@
+/** Which agents a framework wants to be offered, in plain options. */
+import {
+  type AttributeConstraint,
+  type AttributeConstraint_Predicate as Predicate,
+  AttributeConstraint_Selector_PseudoattributeType as Pseudoattribute,
+  OfferConstraints as Message,
+} from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { MesarchError } from "../../base/errors.ts";
+
+/** Of a text of the agent: of an attribute by its name, or of what every agent has. Exactly one condition. */
+export type AgentCondition = ({ readonly attribute: string } | { readonly of: "hostname" | "region" | "zone" }) & {
+  /** Whether the agent has it at all. */
+  readonly exists?: boolean;
+  readonly equals?: string;
+  readonly differsFrom?: string;
+  /** Regular expressions in the syntax of RE2, for the whole text. */
+  readonly matches?: string;
+  readonly doesNotMatch?: string;
+};
+
+/** By role: an agent is offered if it meets all conditions of one of the lists. */
+export type OfferConstraints = Readonly<Record<string, readonly (readonly AgentCondition[])[]>>;
+
+const predicates: Readonly<Record<string, (value: never) => Predicate>> = {
+  exists: (value: boolean) => (value ? { exists: {} } : { notExists: {} }),
+  equals: (value: string) => ({ textEquals: { value } }),
+  differsFrom: (value: string) => ({ textNotEquals: { value } }),
+  matches: (regex: string) => ({ textMatches: { regex } }),
+  doesNotMatch: (regex: string) => ({ textNotMatches: { regex } }),
+};
+
+/** Throws "invalid". Undefined for none. */
+export function constraintsMessage(constraints: OfferConstraints | undefined): Message | undefined {
+  if (constraints === undefined) return undefined;
+  const roles = Object.entries(constraints).map(
+    ([role, groups]) => [role, { groups: groups.map((conditions) => ({ attributeConstraints: conditions.map(constraint) })) }] as const,
+  );
+  return { roleConstraints: Object.fromEntries(roles) };
+}
+
+function constraint(condition: AgentCondition): AttributeConstraint {
+  const [given, ...more] = Object.entries(condition).filter(([name, value]) => name in predicates && value !== undefined);
+  if (given === undefined || more.length > 0) {
+    throw new MesarchError("invalid", `a condition of an offer constraint needs exactly one of ${Object.keys(predicates).join(", ")}`);
+  }
+  const [name, value] = given;
+  const selector =
+    "attribute" in condition
+      ? { attributeName: condition.attribute }
+      : { pseudoattributeType: Pseudoattribute[condition.of.toUpperCase() as "HOSTNAME" | "REGION" | "ZONE"] };
+  return { selector, predicate: predicates[name]!(value as never) };
+}

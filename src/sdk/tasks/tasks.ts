@@ -1,0 +1,172 @@
+/** Tasks, offers and states in plain values. */
+import { randomUUID } from "node:crypto";
+import { fromMilliseconds } from "../../model/duration.ts";
+import { exitStatusOf } from "../../model/exit-status.ts";
+import { coalesce, includesRanges, NO_RANGES, type Ranges, unionOf } from "../../model/resources/ranges.ts";
+import {
+  type CommandInfo_URI,
+  type ContainerInfo,
+  type DurationInfo,
+  TaskInfo,
+  type TaskState,
+  Value_Type,
+  type Offer,
+  type Resource,
+  type TaskStatus,
+} from "../../wire/gen/mesos/v1/mesos.ts";
+import { numberOf } from "../arguments.ts";
+import { type CommandLine, commandLine } from "./command-line.ts";
+import { containerOf, type ContainerOptions, hostPorts } from "./container.ts";
+import { type HealthCheckOptions, healthCheckOf } from "./health.ts";
+
+export { isTerminal, stateName as taskStateName } from "../../model/task-state.ts";
+
+export interface CommandTaskOptions {
+  /** Unique among the framework's live tasks; letters, digits, `-`, `_`, `.`. Default: the name and a random part. */
+  readonly id?: string;
+  /** Shown to people. Default "task". */
+  readonly name?: string;
+  /** A line for `/bin/sh -c`, or a program with its arguments, which no shell sees. Default: what its image runs. */
+  readonly command?: CommandLine;
+  /** Cores; default 0.1. */
+  readonly cpus?: number;
+  /** MiB of memory; default 32. */
+  readonly mem?: number;
+  /** MiB of disk; default 0: none reserved. */
+  readonly disk?: number;
+  /** Whole devices; default 0. */
+  readonly gpus?: number;
+  readonly env?: Readonly<Record<string, string>>;
+  /** Fetched into its working directory first, archives unpacked: `http`, `https` or `file`, or with what Mesos lets one say of it. */
+  readonly uris?: readonly (string | CommandInfo_URI)[];
+  /** Account that runs it. Default: the framework's. */
+  readonly user?: string;
+  readonly labels?: Readonly<Record<string, string>>;
+  /** What it has apart from its host, such as an image. Default: it is a process of the host. */
+  readonly container?: ContainerOptions | undefined;
+  /** It has a terminal, to which `mesarch task attach` connects. Default false: it reads nothing. */
+  readonly tty?: boolean;
+  /** Between TERM and KILL, in milliseconds. Default: the cluster's, 3,000. */
+  readonly killGraceMs?: number;
+  /** It is killed when it runs longer, in milliseconds. Default: no limit. */
+  readonly maxCompletionMs?: number;
+  /** Its updates tell whether it is `healthy`, and it is killed when it is not for long. Default: it is not checked. */
+  readonly healthCheck?: HealthCheckOptions;
+}
+
+/**
+ * A task that runs one command.
+ *
+ *     commandTask({ name: "web", command: ["./serve", "--port", "8080"], cpus: 1, mem: 256, env: { LEVEL: "info" } })
+ *
+ * Throws `MesarchError` "invalid" for an amount or a time that is no number.
+ */
+export function commandTask(options: CommandTaskOptions): TaskInfo {
+  const name = options.name ?? "task";
+  const { cpus = 0.1, mem = 32, disk = 0, gpus = 0 } = options;
+  const amounts: Record<string, number> = { cpus, mem, disk, gpus };
+  const ranges = hostPorts(options.container ?? {});
+  return TaskInfo.fromPartial({
+    name,
+    taskId: { value: options.id ?? `${name.replace(/[^\w.-]/g, "-")}-${randomUUID().slice(0, 8)}` },
+    resources: [
+      ...Object.entries(amounts)
+        .map(([resource, amount]) => scalarResource(resource, amount))
+        .filter(({ scalar }) => scalar!.value! > 0),
+      ...(ranges.length > 0 ? [{ name: "ports", type: Value_Type.RANGES, ranges: { range: ranges } }] : []),
+    ],
+    command: {
+      ...(options.command === undefined ? { shell: false } : commandLine(options.command)),
+      user: options.user,
+      environment: environment(options.env),
+      uris: options.uris?.map((uri) => (typeof uri === "string" ? { value: uri } : uri)) ?? [],
+    },
+    container: container(options),
+    labels: options.labels === undefined ? undefined : { labels: pairs(options.labels, "key") },
+    killPolicy: options.killGraceMs === undefined ? undefined : { gracePeriod: duration(numberOf("killGraceMs", options.killGraceMs)) },
+    maxCompletionTime: options.maxCompletionMs === undefined ? undefined : duration(numberOf("maxCompletionMs", options.maxCompletionMs)),
+    healthCheck: options.healthCheck === undefined ? undefined : healthCheckOf(options.healthCheck),
+  });
+}
+
+function container({ container: wanted, tty }: CommandTaskOptions): ContainerInfo | undefined {
+  if (wanted === undefined && tty !== true) return undefined;
+  return { ...containerOf(wanted ?? {}), ttyInfo: tty === true ? {} : undefined };
+}
+
+function environment(env: CommandTaskOptions["env"]): { variables: { name: string; value: string }[] } | undefined {
+  return env === undefined ? undefined : { variables: pairs(env, "name") };
+}
+
+function pairs<K extends "key" | "name">(
+  values: Readonly<Record<string, string>>,
+  key: K,
+): ({ [P in K]: string } & { value: string })[] {
+  return Object.entries(values).map(([name, value]) => ({ [key]: name, value }) as { [P in K]: string } & { value: string });
+}
+
+/** An amount of a resource that is a number: cpus, mem (MiB), disk (MiB), gpus or one of your own. */
+export function scalarResource(name: string, amount: number): Resource {
+  return { name, type: Value_Type.SCALAR, scalar: { value: numberOf(name, amount) }, reservations: [] };
+}
+
+/** The wire form of a length of time. */
+export function duration(ms: number): DurationInfo {
+  return fromMilliseconds(Math.round(ms));
+}
+
+interface WithResources {
+  readonly resources: readonly Resource[];
+}
+
+/**
+ * Sums the amounts of offers or of lists of resources, by name.
+ *
+ *     const { cpus = 0, mem = 0 } = amounts(offer);
+ */
+export function amounts(...sources: readonly WithResources[]): { [name: string]: number } {
+  return Object.fromEntries(sumsOf(sources));
+}
+
+/** By name, which may be any text, and what objects have of themselves is no amount of it. */
+function sumsOf(sources: readonly WithResources[]): ReadonlyMap<string, number> {
+  const sums = new Map<string, number>();
+  for (const { resources } of sources) {
+    for (const { name = "", scalar } of resources) {
+      // Thousandths, as the cluster counts: 0.1 three times is 0.3.
+      const sum = (sums.get(name) ?? 0) + (scalar?.value ?? 0);
+      sums.set(name, Math.round(sum * 1_000) / 1_000);
+    }
+  }
+  return sums;
+}
+
+/** How many tasks of this size fit the offer. */
+export function fits(offer: Offer, task: TaskInfo): number {
+  const offered = sumsOf([offer]);
+  let least = Infinity;
+  for (const [name, needed] of sumsOf([task])) {
+    if (needed > 0) least = Math.min(least, Math.floor((offered.get(name) ?? 0) / needed + 1e-9));
+  }
+  // A port is for one task alone.
+  const ranges = rangesIn(offer);
+  for (const [name, needed] of rangesIn(task)) least = Math.min(least, includesRanges(ranges.get(name) ?? NO_RANGES, needed) ? 1 : 0);
+  return least;
+}
+
+/** Numbers that these resources have, such as ports, by name. */
+export function rangesIn({ resources }: WithResources): ReadonlyMap<string, Ranges> {
+  const all = new Map<string, Ranges>();
+  for (const { name = "", ranges } of resources) {
+    const pairs = ranges?.range.flatMap(({ begin, end }) => [Number(begin), Number(end)]) ?? [];
+    if (pairs.length > 0) all.set(name, unionOf(all.get(name) ?? NO_RANGES, coalesce(pairs)));
+  }
+  return all;
+}
+
+export type TaskStateName = Exclude<keyof typeof TaskState, "UNRECOGNIZED">;
+
+/** How the command ended; undefined while it runs, and when it never ran or nobody knows. */
+export function exitStatus(status: TaskStatus): number | undefined {
+  return exitStatusOf(status);
+}

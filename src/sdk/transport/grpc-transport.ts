@@ -1,0 +1,98 @@
+/** The transport that users have: gRPC, over one channel per master. */
+import { connectivityState, status, type ServiceError } from "@grpc/grpc-js";
+import { BinaryWriter } from "@bufbuild/protobuf/wire";
+import { Outbox } from "../../async/outbox.ts";
+import { connectionTrouble } from "../../base/connection-trouble.ts";
+import { ClusterServiceClient, type LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
+import { SchedulerEvents, SchedulerServiceClient, SchedulerServiceService, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
+import type { Channels } from "./channels.ts";
+import { grpcRefusal } from "../errors.ts";
+import type { Ending, SchedulerStream, StreamHandlers, Transport } from "./transport.ts";
+
+type Batch = readonly Uint8Array[];
+
+const CLOSED: Ending = { reason: "the master closed the stream", broke: false };
+
+const FIELD_CALLS = 10; // field 1 of SchedulerCalls, length-delimited
+
+/** Calls are encoded once, when made; a batch only frames them. */
+function serializeBatch(batch: Batch): Buffer {
+  const writer = new BinaryWriter();
+  for (const call of batch) writer.uint32(FIELD_CALLS).bytes(call);
+  const bytes = writer.finish();
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+export class GrpcTransport implements Transport {
+  readonly #channels: Channels;
+
+  /** Takes the channels over: they are closed with it. */
+  constructor(channels: Channels) {
+    this.#channels = channels;
+  }
+
+  subscribe(address: string, subscribe: Uint8Array, { onItem, onEnd }: StreamHandlers<SchedulerItem>): SchedulerStream {
+    const channel = this.#channels.to(address);
+    const client = this.#channels.client(SchedulerServiceClient, address);
+    const stream = client.makeBidiStreamRequest(SchedulerServiceService.session.path, serializeBatch, SchedulerEvents.decode);
+    // Calls of one event loop turn leave together.
+    const outbox = new Outbox<Uint8Array>({
+      sink: {
+        write: (batch) => stream.write(batch),
+        onDrain: (callback) => stream.on("drain", callback),
+      },
+      sizeOf: (bytes) => bytes.length,
+      // What waits here is bounded by the session's unanswered calls.
+      maxBytes: Infinity,
+      onSlowPeer: () => {},
+    });
+    const end = once((ending) => {
+      outbox.close();
+      onEnd(ending);
+    });
+    stream.on("data", ({ items }: SchedulerEvents) => items.forEach(onItem));
+    stream.on("error", (error: ServiceError) => {
+      end({ reason: error.details || error.message, broke: true, refusal: grpcRefusal(error, address) });
+    });
+    stream.on("end", () => end(CLOSED));
+    stream.write([subscribe]);
+    return {
+      get isConnected() {
+        return channel.getConnectivityState(false) === connectivityState.READY;
+      },
+      send: (call, urgent) => void outbox.push(call, urgent),
+      cancel: () => {
+        outbox.close();
+        stream.cancel();
+      },
+    };
+  }
+
+  watch(address: string, { onItem, onEnd }: StreamHandlers<LeaderView>): () => void {
+    const stream = this.#channels.client(ClusterServiceClient, address).watch({});
+    const end = once(onEnd);
+    stream.on("data", onItem);
+    stream.on("error", (error: ServiceError) => end({ reason: describe(error), broke: true, refusal: grpcRefusal(error, address) }));
+    stream.on("end", () => end(CLOSED));
+    return () => stream.cancel();
+  }
+
+  [Symbol.dispose](): void {
+    this.#channels[Symbol.dispose]();
+  }
+}
+
+/** A stream that fails may tell of it twice. */
+function once(end: (ending: Ending) => void): (ending: Ending) => void {
+  let ended = false;
+  return (ending) => {
+    if (ended) return;
+    ended = true;
+    end(ending);
+  };
+}
+
+function describe(error: ServiceError): string {
+  if (error.code !== status.UNAVAILABLE) return `answers with an error (${error.details})`;
+  return connectionTrouble(error.details) ?? `cannot be reached (${error.details})`;
+}

@@ -1,0 +1,154 @@
+/**
+ * Requests on one connection, each sent without waiting for the answers before it: a master does them, and answers them, in the
+ * order in which they came. Node's own client sends one at a time.
+ */
+import { validateHeaderValue } from "node:http";
+import { connect, type Socket } from "node:net";
+import { connect as connectSecurely } from "node:tls";
+import { isIp, parseHostPort } from "../../model/host-port.ts";
+import { ATTEMPT_MS } from "../../wire/channel.ts";
+import { type HttpAnswer, httpAnswer, type HttpClientOptions, ownHeaders, type Question, tlsOf } from "./http-client.ts";
+
+/** Masters end a connection on which more than 100 wait. */
+const MOST_SENT = 64;
+/** An answer to a call is a short text. */
+const MAX_ANSWER_BYTES = 256 * 1024;
+
+interface Request {
+  readonly bytes: Buffer;
+  readonly answered: (answer: HttpAnswer) => void;
+  readonly failed: (error: Error) => void;
+}
+
+export class HttpPipeline implements Disposable {
+  readonly #address: string;
+  readonly #silenceMs: number;
+  readonly #options: HttpClientOptions;
+  /** Without an answer, oldest first; so many of them are sent. */
+  readonly #requests: Request[] = [];
+  #sent = 0;
+  #most = MOST_SENT;
+  #socket: Socket | undefined;
+  #received: Buffer = Buffer.alloc(0);
+  #isAboutToSend = false;
+  #isOver = false;
+
+  /** `silenceMs`: it fails when an answer is awaited and nothing is said for that long. `options`: as of an `HttpClient`. */
+  constructor(address: string, silenceMs: number, options: HttpClientOptions = {}) {
+    this.#address = address;
+    this.#silenceMs = silenceMs;
+    this.#options = options;
+  }
+
+  /** Rejects when the connection is lost, with an error whose `syscall` is "connect" if the request was not sent. */
+  ask({ path, body = new Uint8Array(), headers = {} }: Pick<Question, "path" | "body" | "headers">): Promise<HttpAnswer> {
+    const { promise, resolve, reject } = Promise.withResolvers<HttpAnswer>();
+    const all = { ...ownHeaders(this.#options), ...headers, Host: this.#address, "Content-Length": String(body.length) };
+    const lines = Object.entries(all).map(([name, value]) => {
+      validateHeaderValue(name, value);
+      return `${name}: ${value}\r\n`;
+    });
+    const head = Buffer.from(`POST ${path} HTTP/1.1\r\n${lines.join("")}\r\n`, "latin1");
+    this.#requests.push({ bytes: Buffer.concat([head, body]), answered: resolve, failed: reject });
+    this.#sendSoon();
+    return promise;
+  }
+
+  [Symbol.dispose](): void {
+    this.#isOver = true;
+    this.#socket?.destroy();
+  }
+
+  /** What is asked in one turn leaves together. */
+  #sendSoon(): void {
+    if (this.#isAboutToSend) return;
+    this.#isAboutToSend = true;
+    queueMicrotask(() => {
+      this.#isAboutToSend = false;
+      const next = this.#requests.slice(this.#sent, this.#most);
+      if (next.length === 0 || this.#isOver) return;
+      this.#sent += next.length;
+      (this.#socket ??= this.#connect()).write(Buffer.concat(next.map(({ bytes }) => bytes)));
+    });
+  }
+
+  #connect(): Socket {
+    const { host, port } = parseHostPort(this.#address) ?? { host: "invalid.invalid", port: 1 };
+    const to = { host, port, keepAlive: true, keepAliveInitialDelay: 10_000, noDelay: true };
+    const tls = tlsOf(this.#options);
+    // An address is no name of a server to TLS.
+    const socket = tls === undefined ? connect(to) : connectSecurely({ ...to, ...(isIp(host) ? {} : { servername: host }), ...tls });
+    const timer = setTimeout(() => socket.destroy(new Error("ETIMEDOUT")), ATTEMPT_MS);
+    let isReady = false;
+    let problem: Error | undefined;
+    socket.once(tls === undefined ? "connect" : "secureConnect", () => {
+      isReady = true;
+      clearTimeout(timer);
+    });
+    socket.setTimeout(this.#silenceMs, () => this.#sent > 0 && socket.destroy(new Error("nothing was said")));
+    socket.on("data", (part) => this.#take(socket, part));
+    socket.on("error", (error) => (problem = isReady ? error : Object.assign(error, { syscall: "connect" })));
+    socket.once("close", () => {
+      clearTimeout(timer);
+      if (this.#socket !== socket) return;
+      this.#forget();
+      for (const { failed } of this.#requests.splice(0)) failed(problem ?? new Error("the connection was closed"));
+    });
+    return socket;
+  }
+
+  #forget(): void {
+    this.#socket = undefined;
+    this.#sent = 0;
+    this.#received = Buffer.alloc(0);
+  }
+
+  #take(socket: Socket, part: Buffer): void {
+    this.#received = Buffer.concat([this.#received, part]);
+    while (this.#socket === socket && this.#sent > 0) {
+      const read = readAnswer(this.#received);
+      if (read === undefined) break;
+      this.#received = this.#received.subarray(read.length);
+      const { answered } = this.#requests.shift()!;
+      this.#sent -= 1;
+      if (/\bclose\b/i.test(String(read.answer.headers.connection))) {
+        // Then it has done none of the others.
+        this.#most = 1;
+        this.#forget();
+        socket.destroy();
+      }
+      answered(read.answer);
+      this.#sendSoon();
+    }
+    if (this.#received.length > MAX_ANSWER_BYTES) socket.destroy(new Error("an answer is too long"));
+  }
+}
+
+/** The first answer, and its length; undefined while it is not there as a whole. */
+function readAnswer(bytes: Buffer): { readonly answer: HttpAnswer; readonly length: number } | undefined {
+  const end = bytes.indexOf("\r\n\r\n");
+  if (end === -1) return undefined;
+  const [first = "", ...lines] = bytes.toString("latin1", 0, end).split("\r\n");
+  const [, status = "0", message = ""] = /^HTTP\/1\.\d (\d{3}) ?(.*)$/.exec(first) ?? [];
+  const headers = Object.fromEntries(lines.map((line) => [line.slice(0, line.indexOf(":")).toLowerCase(), line.slice(line.indexOf(":") + 1).trim()]));
+  const start = end + 4;
+  const whole = /\bchunked\b/i.test(headers["transfer-encoding"] ?? "")
+    ? readChunks(bytes, start)
+    : { body: bytes.subarray(start, start + Number(headers["content-length"] ?? 0)), end: start + Number(headers["content-length"] ?? 0) };
+  if (whole === undefined || whole.end > bytes.length) return undefined;
+  return { answer: httpAnswer(Number(status), message, headers, whole.body), length: whole.end };
+}
+
+function readChunks(bytes: Buffer, start: number): { readonly body: Buffer; readonly end: number } | undefined {
+  const parts: Buffer[] = [];
+  for (let at = start; ;) {
+    const line = bytes.indexOf("\r\n", at);
+    if (line === -1) return undefined;
+    const size = Number.parseInt(bytes.toString("latin1", at, line), 16);
+    const next = line + 2 + size + 2;
+    if (!(size >= 0) || next > bytes.length) return undefined;
+    if (size === 0) return { body: Buffer.concat(parts), end: next };
+    parts.push(bytes.subarray(line + 2, line + 2 + size));
+    at = next;
+  }
+}

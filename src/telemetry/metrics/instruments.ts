@@ -1,0 +1,182 @@
+/**
+ * Every metric, declared once. Names, units and attribute keys are an interface for dashboards and alerts.
+ *
+ * An attribute key must be declared here, and its values must be few: ids, names of frameworks and the like would make
+ * one series each, and belong on spans and logs.
+ */
+import { failoverPhases } from "../traces/spans.ts";
+
+/** Counts events. */
+export interface Counter<K extends string> {
+  add(count: number, ...attributes: MetricAttributes<K>): void;
+}
+
+/** Counts measurements by size. */
+export interface Histogram<K extends string> {
+  record(value: number, ...attributes: MetricAttributes<K>): void;
+}
+
+export type Report<K extends string = string> = (value: number, ...attributes: MetricAttributes<K>) => void;
+
+/** Shows a present value, asked for only when metrics are collected: costs nothing in between. */
+export interface Gauge<K extends string> {
+  /** `read` reports each present value, at once or soon; returns what ends it, say when a leadership ends. */
+  observe(read: (report: Report<K>) => void | Promise<void>): () => void;
+}
+
+export type MetricAttributes<K extends string> = [K] extends [never] ? [] : [attributes: Readonly<Record<K, string>>];
+
+/** Attribute keys, each with its values as far as they are known: events that are counted begin at 0 for each. */
+export type Keys<K extends string = string> = Readonly<Record<K, readonly string[]>>;
+
+export interface Declaration<Kind extends InstrumentKind = InstrumentKind, K extends string = string> {
+  readonly kind: Kind;
+  readonly name: string;
+  /** UCUM: `s`, `1` for a ratio, `{task}`. */
+  readonly unit: string;
+  readonly description: string;
+  readonly keys: Keys<K>;
+  /** Upper bounds of a histogram's buckets, in its unit. */
+  readonly boundaries?: readonly number[];
+}
+
+/**
+ * A gauge is a value of which sums make no sense, such as a revision; an updowncounter one that may be added up over
+ * processes; a total what a counter has come to, where something else counts.
+ */
+export type InstrumentKind = "counter" | "histogram" | "gauge" | "updowncounter" | "total";
+
+type Declare<Kind extends InstrumentKind> = <const K extends string = never>(
+  name: string,
+  unit: string,
+  description: string,
+  keys?: Keys<K>,
+) => Declaration<Kind, K>;
+
+const counter = declare("counter");
+const gauge = declare("gauge");
+const upDownCounter = declare("updowncounter");
+const total = declare("total");
+
+function declare<Kind extends InstrumentKind>(kind: Kind): Declare<Kind> {
+  return (name, unit, description, keys) => ({ kind, name, unit, description, keys: keys ?? ({} as NonNullable<typeof keys>) });
+}
+
+function histogram<const K extends string = never>(
+  name: string,
+  unit: string,
+  description: string,
+  boundaries: readonly number[],
+  keys?: Keys<K>,
+): Declaration<"histogram", K> {
+  return { kind: "histogram", name, unit, description, keys: keys ?? ({} as Keys<K>), boundaries };
+}
+
+/** From a fast commit to a store in trouble. */
+const SECONDS_OF_A_COMMIT = [0.001, 0.002, 0.004, 0.006, 0.008, 0.012, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5];
+/** From a seen crash to an expired lease and beyond. */
+const SECONDS_OF_A_FAILOVER = [0.01, 0.025, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 0.75, 1, 1.5, 2, 3, 5, 10, 30];
+/** From a forked command to a large image pulled. */
+const SECONDS_OF_A_START = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 60, 300];
+/** Of the garbage collector, from a young generation to a pause that peers notice. */
+const SECONDS_OF_A_PAUSE = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
+const ROWS = [1, 2, 4, 8, 16, 32, 64, 96, 128, 256, 512];
+
+const CAUSES = ["bootstrap", "crash", "silence", "stuck", "handover", "expiry"];
+
+/** As Mesos names them; what is final comes last. */
+export const taskStates = Object.freeze([
+  "TASK_STAGING",
+  "TASK_STARTING",
+  "TASK_RUNNING",
+  "TASK_KILLING",
+  "TASK_UNREACHABLE",
+  "TASK_UNKNOWN",
+  "TASK_FINISHED",
+  "TASK_FAILED",
+  "TASK_KILLED",
+  "TASK_ERROR",
+  "TASK_LOST",
+  "TASK_DROPPED",
+  "TASK_GONE",
+  "TASK_GONE_BY_OPERATOR",
+]);
+
+/** Of the cluster only its leader tells. */
+export const masterMetrics = Object.freeze({
+  leaderStatus: upDownCounter("mesarch.leader.status", "{leader}", "1 on the leading master, 0 on a standby"),
+  failoverDuration: histogram(
+    "mesarch.failover.duration", "s", "Time from the old leader's last sign of life to the end of a phase",
+    SECONDS_OF_A_FAILOVER, { phase: failoverPhases },
+  ),
+  failovers: counter("mesarch.failover.total", "{failover}", "Leadership takeovers, by cause", { cause: CAUSES }),
+  standbyLag: gauge("mesarch.standby.lag", "{revision}", "Registry revisions by which this standby lags behind the leader's last write"),
+  commitDuration: histogram(
+    "mesarch.registry.commit.duration", "s", "Duration of a registry commit, by outcome",
+    SECONDS_OF_A_COMMIT, { outcome: ["committed", "passed"] },
+  ),
+  batchRows: histogram("mesarch.registry.batch.rows", "{row}", "Rows per registry commit", ROWS),
+  mailboxDepth: gauge("mesarch.mailbox.depth", "{item}", "Inputs queued for the leader's state machine"),
+  agents: upDownCounter("mesarch.agents", "{agent}", "Agents in the cluster, reported by the leader", {
+    state: ["confirmed", "unconfirmed", "disconnected", "unreachable"],
+  }),
+  tasks: upDownCounter("mesarch.tasks", "{task}", "Tasks still tracked in the registry, reported by the leader", { state: taskStates }),
+  frameworks: upDownCounter("mesarch.frameworks", "{framework}", "Frameworks in the cluster, reported by the leader", { state: ["connected", "disconnected"] }),
+  offersOutstanding: upDownCounter("mesarch.offers.outstanding", "{offer}", "Outstanding offers, reported by the leader"),
+  launches: counter("mesarch.launches", "{task}", "Task launches committed to the registry"),
+});
+
+export const agentMetrics = Object.freeze({
+  taskUpdates: counter("mesarch.task.updates", "{update}", "Task status updates accepted, by state", { state: taskStates }),
+  taskStartDuration: histogram(
+    "mesarch.agent.task.start.duration", "s", "Time from the launch message to the running task, on the agent",
+    SECONDS_OF_A_START,
+  ),
+  agentTasksCpu: gauge(
+    "mesarch.agent.tasks.cpu", "{cpu}", "CPU cores used by the agent's tasks since the last collection, and cores denied to them by throttling",
+    { kind: ["used", "denied"] },
+  ),
+  agentTasksMemory: upDownCounter("mesarch.agent.tasks.memory", "By", "Memory used by the agent's tasks, excluding the page cache"),
+  agentTasksDisk: upDownCounter("mesarch.agent.tasks.disk", "By", "Disk space used by the sandboxes of the agent's running tasks"),
+  agentTasksProcesses: upDownCounter("mesarch.agent.tasks.processes", "{process}", "Number of processes in the agent's tasks"),
+  agentTasksLimited: counter("mesarch.agent.tasks.limited", "{task}", "Tasks killed for exceeding a limit", { resource: ["mem", "disk"] }),
+});
+
+/** Of masters and agents alike; those of the process are named as OpenTelemetry's conventions have it. */
+export const daemonMetrics = Object.freeze({
+  epoch: gauge("mesarch.epoch", "{revision}", "Revision of the latest epoch that this process has followed or led"),
+  fencedWrites: counter("mesarch.fenced.writes", "{write}", "Writes and messages rejected because of a stale epoch"),
+  open: upDownCounter("mesarch.open", "{process}", "1 if this process accepts unauthenticated calls from other hosts"),
+  processCpu: total("process.cpu.time", "s", "CPU time used by the process", { "cpu.mode": ["user", "system"] }),
+  processMemory: upDownCounter("process.memory.usage", "By", "Resident memory of the process"),
+  processUptime: gauge("process.uptime", "s", "Time since the process started"),
+  heapUsed: upDownCounter("v8js.memory.heap.used", "By", "JavaScript heap memory in use", { "v8js.heap.space.name": [] }),
+  heapLimit: gauge("mesarch.heap.limit", "By", "JavaScript heap size at which the process runs out of memory and exits"),
+  collections: histogram("v8js.gc.duration", "s", "Garbage collection pauses, recorded once metrics have first been collected", SECONDS_OF_A_PAUSE, {
+    "v8js.gc.type": ["minor", "major", "incremental", "weakcb"],
+  }),
+  eventLoopDelayMedian: gauge("nodejs.eventloop.delay.p50", "s", "Median event loop delay since the last collection"),
+  eventLoopDelayHigh: gauge("nodejs.eventloop.delay.p99", "s", "99th percentile of the event loop delay since the last collection"),
+  eventLoopDelayMax: gauge("nodejs.eventloop.delay.max", "s", "Maximum event loop delay since the last collection"),
+  eventLoopUtilization: gauge("nodejs.eventloop.utilization", "1", "Fraction of time that the event loop was busy since the last collection"),
+});
+
+export const declarations = Object.freeze({ ...masterMetrics, ...agentMetrics, ...daemonMetrics });
+
+type InstrumentOf<D> =
+  D extends Declaration<"counter", infer K> ? Counter<K>
+  : D extends Declaration<"histogram", infer K> ? Histogram<K>
+  : D extends Declaration<"gauge" | "updowncounter" | "total", infer K> ? Gauge<K>
+  : never;
+
+export type InstrumentsOf<D> = { readonly [N in keyof D]: InstrumentOf<D[N]> };
+
+export type Instruments = InstrumentsOf<typeof declarations>;
+
+/** Builds one instrument per declaration. */
+export function buildInstruments(
+  build: (declaration: Declaration) => Counter<string> | Histogram<string> | Gauge<string>,
+): Instruments {
+  const entries = Object.entries(declarations).map(([key, declaration]) => [key, build(declaration)]);
+  return Object.fromEntries(entries) as Instruments;
+}

@@ -1,0 +1,208 @@
+/**
+ * Spans as the processors and exporters of OpenTelemetry read them. Its tracer would take several times as long to make them:
+ * here attributes, links and times get their form when they are sent, so that what is never sent costs little. Only loaded
+ * when spans are exported.
+ */
+
+import { SpanKind as OtelSpanKind, SpanStatusCode, TraceFlags, type HrTime, type Link, type SpanContext, type SpanStatus } from "@opentelemetry/api";
+import { cleanSimpleAttributes, type InstrumentationScope } from "@opentelemetry/core";
+import type { Resource } from "@opentelemetry/resources";
+import { RandomIdGenerator, type ReadableSpan, type TimedEvent } from "@opentelemetry/sdk-trace";
+
+import { MesarchError, errorChain } from "../../base/errors.ts";
+import type { TelemetryConfiguration } from "../configuration.ts";
+import { silentSpan } from "../off.ts";
+import type { EndedSpan } from "./receipts.ts";
+import type { Sampler } from "./sampler.ts";
+import { type EventName, spanKind, type SpanName } from "./spans.ts";
+import type { Attributes, Span, SpanKind, SpanOptions } from "../telemetry.ts";
+import { formatTraceparent, parseTraceparent, type TraceContext } from "./traceparent.ts";
+
+/** Further ones are not even parsed. */
+const MAX_LINKS = 128;
+const DEFAULT_LIMITS = { attributeCountLimit: 128, attributeValueLengthLimit: Infinity, eventCountLimit: 128, linkCountLimit: MAX_LINKS };
+
+const kinds: { readonly [K in SpanKind]: OtelSpanKind } = {
+  internal: OtelSpanKind.INTERNAL,
+  server: OtelSpanKind.SERVER,
+  client: OtelSpanKind.CLIENT,
+  producer: OtelSpanKind.PRODUCER,
+  consumer: OtelSpanKind.CONSUMER,
+};
+
+export interface TracerOptions {
+  readonly resource: Resource;
+  readonly scope: InstrumentationScope;
+  readonly sampler: Sampler;
+  readonly limits: TelemetryConfiguration["spanLimits"];
+  /** Hears of each span that is kept, once it has ended. */
+  readonly onEnd: (span: EndedSpan) => void;
+}
+
+/** What all spans of a tracer have. */
+type Common = Pick<TracerOptions, "resource" | "scope" | "onEnd"> & { readonly limits: typeof DEFAULT_LIMITS };
+
+/** Returns what starts spans. */
+export function createTracer({ sampler, limits, ...options }: TracerOptions): (name: SpanName, options?: SpanOptions) => Span {
+  const common: Common = { ...options, limits: { ...DEFAULT_LIMITS, ...limits } };
+  const random = new RandomIdGenerator();
+  return (name, given = {}) => {
+    const parent = parseTraceparent(given.parent);
+    const identity = parseTraceparent(given.identity);
+    const traceId = (parent ?? identity)?.traceId ?? random.generateTraceId();
+    const sampled = sampler({ name, traceId, parent, isShared: identity !== undefined });
+    const context = { traceId, spanId: identity?.spanId ?? random.generateSpanId(), sampled };
+    return sampled ? new ExportedSpan(common, name, context, parent, given) : silentSpan({ identity: formatTraceparent(context) });
+  };
+}
+
+/** To be read as a span of OpenTelemetry once it has ended. */
+class ExportedSpan implements Span, ReadableSpan {
+  readonly name: SpanName;
+  readonly kind: OtelSpanKind;
+  readonly parentSpanContext: SpanContext | undefined;
+  status: SpanStatus = { code: SpanStatusCode.UNSET };
+  ended = false;
+  place = 0;
+  readonly #common: Common;
+  readonly #context: SpanContext;
+  readonly #events: TimedEvent[] = [];
+  readonly #linked: SpanOptions["links"];
+  readonly #attributes: Attributes[];
+  /** Milliseconds since 1970; and on the clock that never jumps, where it started now. */
+  readonly #start: number;
+  readonly #startedAt: number | undefined;
+  #end = 0;
+  #traceparent: string | undefined;
+  #links: Link[] | undefined;
+  #cleaned: ReturnType<typeof cleanSimpleAttributes> | undefined;
+
+  constructor(common: Common, name: SpanName, context: TraceContext, parent: TraceContext | undefined, { startTime, attributes, links }: SpanOptions) {
+    this.#common = common;
+    this.name = name;
+    this.kind = kinds[spanKind(name)];
+    this.#context = contextOf(context);
+    this.parentSpanContext = parent && { ...contextOf(parent), isRemote: true };
+    this.#linked = links;
+    this.#attributes = attributes === undefined ? [] : [attributes];
+    this.#start = startTime ?? Date.now();
+    this.#startedAt = startTime === undefined ? performance.now() : undefined;
+  }
+
+  get traceparent(): string {
+    const { traceId, spanId } = this.#context;
+    return (this.#traceparent ??= formatTraceparent({ traceId, spanId, sampled: true }));
+  }
+
+  set(attributes: Attributes): void {
+    if (!this.ended) this.#attributes.push(attributes);
+  }
+
+  event(name: EventName, time: number): void {
+    if (!this.ended) this.#events.push({ name, time: toHrTime(time) });
+  }
+
+  end(attributes?: Attributes, endTime?: number): void {
+    if (this.ended) return;
+    if (attributes !== undefined) this.set(attributes);
+    const now = (): number => (this.#startedAt === undefined ? Date.now() : this.#start + performance.now() - this.#startedAt);
+    this.#end = Math.max(this.#start, endTime ?? now());
+    this.ended = true;
+    this.#common.onEnd(this);
+  }
+
+  fail(error: unknown, endTime?: number): void {
+    if (this.ended) return;
+    this.status = { code: SpanStatusCode.ERROR, message: errorChain(error).join(": ") };
+    this.end({ "error.type": errorType(error) }, endTime);
+  }
+
+  spanContext(): SpanContext {
+    return this.#context;
+  }
+
+  get startTime(): HrTime {
+    return toHrTime(this.#start);
+  }
+
+  /** A moment lasts a nanosecond: Jaeger warns of a span without length, as if time had gone back. */
+  get endTime(): HrTime {
+    const [seconds, nanoseconds] = toHrTime(this.#end);
+    return [seconds, nanoseconds + (this.#end === this.#start ? 1 : 0)];
+  }
+
+  get duration(): HrTime {
+    return this.#end === this.#start ? [0, 1] : toHrTime(this.#end - this.#start);
+  }
+
+  get attributes(): ReadableSpan["attributes"] {
+    return this.#clean().attributes ?? {};
+  }
+
+  get droppedAttributesCount(): number {
+    return this.#clean().droppedAttributesCount ?? 0;
+  }
+
+  get events(): TimedEvent[] {
+    return newest(this.#events, this.#common.limits.eventCountLimit);
+  }
+
+  get droppedEventsCount(): number {
+    return this.#events.length - this.events.length;
+  }
+
+  get links(): Link[] {
+    return newest(this.#allLinks(), this.#common.limits.linkCountLimit);
+  }
+
+  get droppedLinksCount(): number {
+    return this.#allLinks().length - this.links.length;
+  }
+
+  get resource(): Resource {
+    return this.#common.resource;
+  }
+
+  get instrumentationScope(): InstrumentationScope {
+    return this.#common.scope;
+  }
+
+  #allLinks(): Link[] {
+    return (this.#links ??= toLinks(this.#linked ?? []));
+  }
+
+  /** Without what is undefined, and within the limits. */
+  #clean(): ReturnType<typeof cleanSimpleAttributes> {
+    return (this.#cleaned ??= cleanSimpleAttributes(Object.assign({}, ...this.#attributes), this.#common.limits));
+  }
+}
+
+/** The value of `error.type`: our code if there is one, else the error's class. */
+export function errorType(error: unknown): string {
+  if (error instanceof MesarchError) return error.code;
+  return error instanceof Error ? error.name : typeof error;
+}
+
+function contextOf({ traceId, spanId, sampled }: TraceContext): SpanContext {
+  return { traceId, spanId, traceFlags: sampled ? TraceFlags.SAMPLED : TraceFlags.NONE };
+}
+
+function toLinks(traceparents: readonly (string | undefined)[]): Link[] {
+  const links: Link[] = [];
+  for (const traceparent of traceparents) {
+    if (links.length === MAX_LINKS) break;
+    const context = parseTraceparent(traceparent);
+    if (context !== undefined) links.push({ context: { ...contextOf(context), isRemote: true } });
+  }
+  return links;
+}
+
+function newest<T>(list: T[], limit: number): T[] {
+  return list.length <= limit ? list : list.slice(list.length - limit);
+}
+
+/** Seconds and nanoseconds. */
+function toHrTime(ms: number): HrTime {
+  const seconds = Math.floor(ms / 1000);
+  return [seconds, Math.round((ms - seconds * 1000) * 1e6)];
+}

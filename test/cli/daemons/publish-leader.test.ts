@@ -1,0 +1,26 @@
+import test from "ava";
+import { LeaderViews } from "../../../src/api/leader-views.ts";
+import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { publishLeader } from "../../../src/cli/daemons/publish-leader.ts";
+import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
+import { eventually } from "../../support/eventually.ts";
+import { FakeZooKeeper } from "../../support/fake-zookeeper.ts";
+
+test("a master that is given another ZooKeeper is found there, and not where it was", async (t) => {
+  await using before = await FakeZooKeeper.start();
+  await using after = await FakeZooKeeper.start();
+  const views = new LeaderViews("m1", new ManualClock());
+  t.teardown(() => views.close());
+  const http = { hostname: "m1.example", ip: "10.0.0.1", port: 5050 };
+  views.clusterIs("c1");
+  views.leaderIs({ master: "m1", address: "10.0.0.1:6050", epoch: { generation: 1, revision: 5 }, http });
+  const at = (zooKeeper: FakeZooKeeper) => ({ servers: [zooKeeper.address], path: "/mesos" });
+  const isFound = (zooKeeper: FakeZooKeeper) => zooKeeper.children("/mesos").length > 0;
+  const publication = publishLeader(at(before), http, views, new TelemetryRecorder().log);
+  await eventually("it is found", () => isFound(before));
+  publication.moveTo({ ...at(after), credentials: "user:new" });
+  await eventually("it has moved", () => isFound(after) && !isFound(before));
+  t.deepEqual(after.credentials, ["digest user:new"]);
+  await publication.stop();
+  t.false(isFound(after));
+});

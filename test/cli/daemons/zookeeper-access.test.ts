@@ -1,0 +1,46 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import test from "ava";
+import { zooKeeperAccess } from "../../../src/cli/daemons/zookeeper-access.ts";
+import { compile, describe } from "../../../src/config/compile.ts";
+import { checkMaster, masterOptions } from "../../../src/config/master-options.ts";
+import { mesosFlags } from "../../../src/config/mesos-flags.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "mesarch-zk-"));
+test.after.always(() => rmSync(folder, { recursive: true }));
+
+const given = (zk: string) => compile(masterOptions, { flags: { zk } }, checkMaster);
+
+test("the URL may be in a file, where nobody sees it who lists processes", async (t) => {
+  const path = join(folder, "zk");
+  writeFileSync(path, "zk://user:secret@h:1/mesos\n");
+  const { values } = given(pathToFileURL(path).href);
+  t.deepEqual(await zooKeeperAccess(values), { servers: ["h:1"], path: "/mesos", credentials: "user:secret" });
+  writeFileSync(path, "h:1/mesos");
+  await t.throwsAsync(zooKeeperAccess(values), { code: "invalid", message: /zk: .*zk cannot be used: a ZooKeeper URL must have the form/ });
+  rmSync(path);
+  await t.throwsAsync(zooKeeperAccess(values), { code: "invalid", message: /no such file/ });
+  t.is(await zooKeeperAccess({ zk: undefined }), undefined);
+});
+
+test("credentials are not printed with the other options, nor told to clients", (t) => {
+  const config = given("zk://user:secret@h:1/mesos");
+  t.regex(describe(masterOptions, config).join("\n"), /^zk = zk:\/\/h:1\/mesos /m);
+  t.is(mesosFlags(config.values).find(({ name }) => name === "zk")?.value, "zk://h:1/mesos");
+});
+
+test("a master without an HTTP API has nothing to publish", (t) => {
+  t.throws(() => compile(masterOptions, { flags: { zk: "zk://h:1/mesos", httpPort: "0" } }, checkMaster), { message: /http-port is 0/ });
+});
+
+test("certificates are read by the same rules as those for etcd, and named by their own options", async (t) => {
+  const path = join(folder, "ca.pem");
+  writeFileSync(path, "no certificate");
+  const { values } = compile(masterOptions, { flags: { zk: "zk://h:1/mesos", zkCa: path } }, checkMaster);
+  await t.throwsAsync(zooKeeperAccess(values), { code: "invalid", message: /zk-ca: .*ca\.pem cannot be used: it is not in PEM format/ });
+  t.throws(() => compile(masterOptions, { flags: { zkCa: path, zkCert: path } }, checkMaster), {
+    message: /zk-ca is set, but zk is not[^]*zk-cert and zk-key/,
+  });
+});

@@ -1,0 +1,130 @@
+import test, { type ExecutionContext } from "ava";
+import { appendFile, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { DiskUse } from "../../../src/containers/disk/disk-use.ts";
+import { limitsKept } from "../../../src/containers/host/host-tools.ts";
+import { Arrivals } from "../../support/arrivals.ts";
+import { eventually, ObservedRuns } from "../observed-runs.ts";
+import { ProcessHost } from "../process-host.ts";
+
+const MEBIBYTE = 1024 * 1024;
+const RUNS = ["a", "b"].map((digit) => digit.repeat(32));
+
+async function looked(t: ExecutionContext) {
+  const directory = await mkdtemp(join(tmpdir(), "mesarch-disk-"));
+  for (const runId of RUNS) await mkdir(join(directory, runId, "sandbox/deep"), { recursive: true });
+  const clock = new ManualClock();
+  const counts = new Arrivals<readonly [runId: string, bytes: number]>();
+  const runs = new Set(RUNS);
+  const use = new DiskUse({
+    clock,
+    directory,
+    intervalMs: 15_000,
+    runs: () => runs,
+    onCount: (...count) => counts.push(count),
+    onProblem: (problem) => t.fail(String(problem)),
+  });
+  t.teardown(async () => {
+    use[Symbol.dispose]();
+    await rm(directory, { recursive: true });
+  });
+  return { directory, clock, counts, runs, use };
+}
+
+test("what sandboxes take is counted from time to time, and forgotten with the run", async (t) => {
+  const { directory, clock, counts, runs, use } = await looked(t);
+  await writeFile(join(directory, RUNS[1]!, "sandbox/deep/file"), Buffer.alloc(MEBIBYTE, 1));
+  t.is(use.bytesOf(RUNS[1]!), undefined);
+  clock.advance(15_000);
+  const [, bytes] = await counts.next(([runId]) => runId === RUNS[1]);
+  t.true(bytes >= MEBIBYTE && bytes < 2 * MEBIBYTE);
+  t.is(use.bytesOf(RUNS[1]!), bytes);
+  // As of an image.
+  await mkdir(join(directory, RUNS[1]!, "written"));
+  await writeFile(join(directory, RUNS[1]!, "written/file"), Buffer.alloc(MEBIBYTE, 1));
+  clock.advance(15_000);
+  t.true((await counts.next(([runId]) => runId === RUNS[1]))[1] >= bytes + MEBIBYTE);
+  runs.delete(RUNS[1]!);
+  clock.advance(15_000);
+  t.is(use.bytesOf(RUNS[1]!), undefined);
+});
+
+test("a sandbox that takes long to count does not hold up the others", async (t) => {
+  const { clock, counts, use } = await looked(t);
+  clock.advance(15_000);
+  // Before the first has answered.
+  clock.advance(15_000);
+  await counts.next();
+  await counts.next();
+  t.true(RUNS.every((runId) => use.bytesOf(runId) !== undefined));
+});
+
+test("a run whose sandbox takes more than its limit is ended, and that is the reason told, also by the next agent", async (t) => {
+  const limit = 2 * MEBIBYTE;
+  await using host = await ProcessHost.make({ disk: { intervalMs: 20, isEnforced: true } });
+  const greedy = host.shell("head -c 4194304 /dev/urandom > file; exec sleep 1000");
+  const modest = host.shell("exec sleep 1000");
+  {
+    await using containers = await host.open();
+    const runs = new ObservedRuns(containers);
+    for (const spec of [greedy, modest]) await containers.start(spec);
+    await runs.until(modest.runId, "running");
+    await eventually(async () => ((await containers.usage([greedy.runId])).get(greedy.runId)?.diskUsedBytes ?? 0n) > BigInt(limit), "its count");
+    t.is((await containers.inspect(greedy.runId)).kind, "running");
+    containers.limitDisk(() => limit);
+    t.like(await runs.until(greedy.runId, "exited"), { killed: true, diskLimit: limit });
+  }
+  await using next = await host.open();
+  t.like(await next.inspect(greedy.runId), { kind: "exited", diskLimit: limit });
+  t.is((await next.inspect(modest.runId)).kind, "running");
+});
+
+test("an agent that died before the kill leaves it to the next one", async (t) => {
+  await using host = await ProcessHost.make();
+  const spec = host.shell("exec sleep 1000");
+  {
+    await using containers = await host.open();
+    const runs = new ObservedRuns(containers);
+    await containers.start(spec);
+    await runs.until(spec.runId, "running");
+  }
+  await appendFile(join(host.runs, spec.runId, "ledger"), "exceeded disk 4096\n");
+  await using containers = await host.open();
+  t.like(await new ObservedRuns(containers).until(spec.runId, "exited"), { killed: true, diskLimit: 4096 });
+});
+
+test("where it is only counted nothing is ended; nor is a limit the reason for the end of what was not killed for it", async (t) => {
+  await using host = await ProcessHost.make({ disk: { intervalMs: 20, isEnforced: false } });
+  await using containers = await host.open();
+  const runs = new ObservedRuns(containers);
+  const spec = host.spec();
+  containers.limitDisk(() => 1);
+  await containers.start(spec);
+  await runs.until(spec.runId, "running");
+  await eventually(async () => (await containers.usage([spec.runId])).get(spec.runId)?.diskUsedBytes !== undefined, "its count");
+  await host.finish(spec.runId, 3);
+  t.false("diskLimit" in (await runs.until(spec.runId, "exited")));
+  const other = "c".repeat(32);
+  await host.leave(other, "start x 1 1", "exceeded disk 1", "exit 3 0");
+  t.false("diskLimit" in (await containers.inspect(other)));
+});
+
+test("what is enforced, and what is only counted, is told in words", (t) => {
+  const disk = { intervalMs: 15_000, isEnforced: true };
+  const all = ["cpu shares", "cpu limits", "memory", "soft memory limits", "processes"];
+  t.is(limitsKept(all, disk), "cpu shares, cpu limits, memory, soft memory limits, processes: enforced; disk: enforced by looking every 15 s");
+  t.is(
+    limitsKept(all.slice(0, 3), { ...disk, isEnforced: false }),
+    "cpu shares, cpu limits, memory: enforced; soft memory limits, processes: counted, not enforced; disk: counted, not enforced",
+  );
+  t.is(
+    limitsKept(undefined, undefined),
+    "cpu limits: refused; cpu shares, memory, processes: counted, not enforced; disk: not counted, because du cannot be run",
+  );
+  const limiter = { how: "enforced by project quotas", except: "what containers write to their images" };
+  const rest = "disk of what containers write to their images";
+  t.true(limitsKept(all, disk, limiter).endsWith(`; disk of sandboxes: enforced by project quotas; ${rest}: enforced by looking every 15 s`));
+  t.true(limitsKept(all, undefined, limiter).endsWith(`; ${rest}: not counted, because du cannot be run`));
+});

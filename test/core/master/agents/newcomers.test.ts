@@ -1,0 +1,83 @@
+/** What those who come and go leave in the registry (13.14). */
+import test from "ava";
+import { limits } from "../../../../src/model/limits.ts";
+import { Refusal_Kind } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
+import { AgentRecord, FrameworkRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
+import { Agent, Cluster } from "../kit/cluster.ts";
+import { Scenario } from "../kit/scenario.ts";
+
+const LARGE = "x".repeat(limits.infoBytes - 4_096);
+
+test("13.14 new frameworks may write so much at once, then so much a second; who is known meets no bound", (t) => {
+  const s = new Scenario();
+  const known = s.subscribe({ id: { value: "known" }, failoverTimeout: 600 });
+  let written = 0;
+  while (written < 1_000 && s.subscribe({ name: LARGE, failoverTimeout: 1e9 }).events.length > 0) written += 1;
+  t.true(written > 200 && written * LARGE.length < limits.newFrameworksBytes, `${written}`);
+  t.is(s.subscribe({ name: LARGE, id: { value: known.id } }).id, "known");
+  s.advance((1000 * limits.infoBytes) / limits.newFrameworksBytesPerSecond);
+  t.true(s.subscribe({ name: LARGE }).events.length > 0);
+  t.is(s.subscribe({ name: LARGE }).events.length, 0);
+});
+
+/** A framework that has been away for long and may be so for ever. */
+function away(cluster: Cluster, id: string, name: string): void {
+  const info = { id: { value: id }, name, user: "u", failoverTimeout: 9e9 };
+  cluster.tables.apply({ table: "frameworks", id, record: FrameworkRecord.fromPartial({ info, standing: { $case: "disconnectedAt", value: 0 } }) });
+}
+
+test("13.14, I20 where those who are away take too much room nobody ends early, and new ones wait", (t) => {
+  const cluster = new Cluster();
+  cluster.checking = false;
+  const tooMany = Math.ceil(limits.idleFrameworksBytes / LARGE.length) + 1;
+  for (let i = 0; i < tooMany; i++) away(cluster, `large-${i}`, LARGE);
+  const early = cluster.framework("early");
+  for (let i = 0; i < 200; i++) cluster.advance(10_000);
+  t.is([...cluster.tables.frameworks.present].filter((id) => id.startsWith("large-")).length, tooMany);
+  const late = cluster.framework("late");
+  t.is(late.id, "");
+  // Told at once it would ask again at once.
+  const ended = (): boolean => cluster.words.some((word) => word.kind === "closeScheduler" && word.subscription === String(late.session));
+  t.false(ended());
+  cluster.advance(1_000);
+  t.true(ended());
+  t.regex(cluster.alarms.join(), /new frameworks must wait.*mesarch framework teardown/);
+  // Who was here before comes back.
+  early.disconnect();
+  early.subscribe();
+  t.true(cluster.machine.state.subscriptions.byFramework.has(early.id));
+  cluster.tables.apply({ table: "frameworks", id: "large-0", record: undefined });
+  cluster.tables.apply({ table: "frameworks", id: "large-1", record: undefined });
+  for (let i = 0; i < 20; i++) cluster.advance(10_000);
+  late.subscribe();
+  t.not(late.id, "");
+});
+
+test("13.14 of unreachable agents without a task the newest are kept; who comes back is taken in again", (t) => {
+  const cluster = new Cluster();
+  cluster.checking = false;
+  for (let i = 0; i < limits.idleAgents + 30; i++) {
+    const record = AgentRecord.fromPartial({ info: { hostname: `h${i}` }, registrationNonce: `n${i}`, term: 2, standing: { $case: "unreachableAt", value: i } });
+    cluster.tables.apply({ table: "agents", id: `away-${i}`, record });
+  }
+  const drained = AgentRecord.fromPartial({ info: { hostname: "d" }, deactivated: true, standing: { $case: "unreachableAt", value: 0 } });
+  cluster.tables.apply({ table: "agents", id: "drained", record: drained });
+  for (let i = 0; i < 100; i++) cluster.advance(1_000);
+  // Nobody else knows that it was deactivated.
+  t.true(cluster.tables.agents.delete("drained"));
+  t.is(cluster.tables.agents.size, limits.idleAgents);
+  t.false(cluster.tables.agents.has("away-29"));
+  t.true(cluster.tables.agents.has("away-30"));
+});
+
+test("13.14 a new agent for which there was no room is taken once there is", (t) => {
+  const cluster = new Cluster();
+  cluster.machine.state.newcomers.set("agents", { left: 0, at: cluster.now });
+  const agent = new Agent(cluster, "a");
+  agent.connect();
+  agent.report();
+  t.is(agent.told("refusal")[0]?.kind, Refusal_Kind.KIND_LATER);
+  cluster.advance(agent.told("refusal")[0]!.retryMs);
+  agent.report();
+  t.true(agent.confirmed);
+});

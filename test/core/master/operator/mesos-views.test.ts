@@ -1,0 +1,304 @@
+/** What operators are told by Mesos' API, at the leader's machine. */
+import test from "ava";
+import { responseOf } from "../../../../src/api/mesos-responses.ts";
+import { answerTo, type Question, type Row } from "../../../../src/core/views/mesos/questions.ts";
+import { FrameworkInfo_Capability_Type as Capability, TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
+import { Call_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { MesosSubscriber } from "../../../support/mesos-subscriber.ts";
+import { operationsOf } from "../../../support/operations.ts";
+import type { AgentDouble } from "../kit/agent-double.ts";
+import { type FrameworkDouble, task } from "../kit/framework-double.ts";
+import { ask, list, newcomer } from "./mesos-questions.ts";
+import { Scenario } from "../kit/scenario.ts";
+
+const namesOf = (tasks: readonly { taskId?: { value?: string | undefined } | undefined }[]) => tasks.map(({ taskId }) => taskId!.value!);
+
+function launch(framework: FrameworkDouble, agent: AgentDouble, ...names: readonly string[]): void {
+  const offer = [...framework.offers.values()].find(({ agentId }) => agentId!.value === agent.id)!;
+  framework.accept(
+    names.map((name) => task(name, agent.id, { cpus: 0.01, mem: 1 })),
+    [offer.id!.value!],
+    0,
+  );
+}
+
+function end(framework: FrameworkDouble, agent: AgentDouble, name: string): void {
+  agent.update(name, TaskState.TASK_FINISHED);
+  framework.acknowledge();
+}
+
+const partitionAware = { capabilities: [{ type: Capability.PARTITION_AWARE }], failoverTimeout: 60 };
+
+test("13.15 tasks are in the list that Mesos has for them, with the states they went through", (t) => {
+  const s = new Scenario();
+  const [near, far] = [s.agent(), s.agent()];
+  const framework = s.subscribe({
+    ...partitionAware,
+    capabilities: [...partitionAware.capabilities, { type: Capability.MULTI_ROLE }],
+    roles: ["web"],
+  });
+  launch(framework, near, "over", "here");
+  launch(framework, far, "lost");
+  near.update("here", TaskState.TASK_RUNNING);
+  near.update("over", TaskState.TASK_RUNNING);
+  framework.acknowledge();
+  end(framework, near, "over");
+  far.disconnect();
+  s.advance(80_000);
+  const rows = ask(s, { about: "tasks" });
+  t.deepEqual(namesOf(list(rows, "tasks")), ["here"]);
+  t.deepEqual(namesOf(list(rows, "unreachableTasks")), ["lost"]);
+  t.deepEqual(namesOf(list(rows, "completedTasks")), ["over"]);
+  const [over] = list(rows, "completedTasks");
+  t.deepEqual(
+    over!.statuses.map(({ state }) => state),
+    [TaskState.TASK_RUNNING, TaskState.TASK_FINISHED],
+  );
+  t.is(over!.state, TaskState.TASK_FINISHED);
+  t.is(over!.resources[0]!.allocationInfo?.role, "web");
+  const [lost] = list(rows, "unreachableTasks");
+  t.like(lost!.statuses.at(-1), { state: TaskState.TASK_UNREACHABLE, agentId: { value: far.id } });
+  s.operator({ $case: "markAgentGone", value: { agentId: near.id } });
+  const [gone] = list(ask(s, { about: "tasks" }), "completedTasks").filter(({ taskId }) => taskId!.value === "here");
+  t.is(gone!.state, TaskState.TASK_GONE_BY_OPERATOR);
+});
+
+test("13.15 a snapshot that is taken in parts is that of its first moment; what changes meanwhile is told after it", (t) => {
+  const s = new Scenario();
+  const agents = Array.from({ length: 4 }, () => s.agent());
+  const framework = s.subscribe(partitionAware);
+  const removed = s.subscribe({ ...partitionAware, name: "removed" }, { suppressedRoles: ["*"] });
+  for (const [n, agent] of agents.entries()) launch(framework, agent, ...Array.from({ length: 200 }, (_, i) => `${n}-${i}`));
+  for (const agent of agents) agent.update(`${agents.indexOf(agent)}-0`, TaskState.TASK_RUNNING);
+  s.advance(2_000);
+  const before = newcomer(s).known;
+  const subscriber = new MesosSubscriber();
+  let parts = 0;
+  const heard = s.words.length;
+  const rows = ask(s, { about: "snapshot" }, () => {
+    parts += 1;
+    end(framework, agents[0]!, `0-${parts}`);
+    if (parts === 1) launch(framework, agents[1]!, "new");
+    if (parts === 2) s.agent();
+    if (parts === 2) agents[3]!.disconnect();
+    if (parts === 3)
+      s.step({
+        kind: "mesosOrder",
+        token: s.token(),
+        caller: { principal: "" },
+        call: { type: 31, teardown: { frameworkId: { value: removed.id } } },
+      });
+    if (parts === 3) s.advance(80_000);
+  });
+  t.true(parts >= 3);
+  subscriber.snapshot(responseOf("state", rows).getState!);
+  t.deepEqual(subscriber.known, before);
+  for (const word of s.words.slice(heard)) if (word.kind === "mesosEvent") subscriber.hear(word.event);
+  t.deepEqual(subscriber.known, newcomer(s).known);
+});
+
+test("13.15 after a failover all agents are there at once, and a framework is recovered until it is back", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const framework = s.subscribe(partitionAware);
+  s.failover({ leaderlessMs: 100 });
+  const [first] = list(ask(s, { about: "agents" }), "agents");
+  t.like(first, { active: true, agentInfo: { id: { value: agent.id } } });
+  t.like(list(ask(s, { about: "frameworks" }), "frameworks")[0], { active: false, connected: false, recovered: true });
+  agent.connect();
+  framework.subscribe();
+  const [back] = list(ask(s, { about: "agents" }), "agents");
+  t.true(back!.reregisteredTime!.nanoseconds! >= back!.registeredTime!.nanoseconds!);
+  t.like(list(ask(s, { about: "frameworks" }), "frameworks")[0], { active: true, connected: true, recovered: false });
+  agent.disconnect();
+  t.false(list(ask(s, { about: "agents" }), "agents")[0]!.active);
+});
+
+test("labels and discovery of a task, and labels of its statuses, are shown as they were given", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const framework = s.subscribe(partitionAware);
+  const labels = {
+    labels: [
+      { key: "team", value: "web" },
+      { key: "team", value: "db" },
+    ],
+  };
+  const discovery = { visibility: 2 as const, name: "t1.web", ports: { ports: [{ number: 31_000, name: "http", protocol: "tcp" }] } };
+  framework.accept([task("t1", agent.id, { labels, discovery })]);
+  agent.update("t1", TaskState.TASK_RUNNING, { labels });
+  t.deepEqual(framework.update().labels, labels);
+  const [shown] = list(ask(s, { about: "tasks" }), "tasks");
+  t.deepEqual([shown!.labels, shown!.discovery, shown!.statuses.at(-1)!.labels], [labels, discovery, labels]);
+});
+
+test("13.15 what a framework that was torn down still runs is listed as it is, until it ended", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const framework = s.subscribe(partitionAware);
+  launch(framework, agent, "t1");
+  agent.update("t1", TaskState.TASK_RUNNING);
+  s.operator({ $case: "teardownFramework", value: { frameworkId: framework.id } });
+  const rows = ask(s, { about: "state" });
+  t.is(list(rows, "completedFrameworks")[0]!.frameworkInfo!.id!.value, framework.id);
+  t.is(list(rows, "tasks")[0]!.state, TaskState.TASK_RUNNING);
+  agent.update("t1", TaskState.TASK_KILLED);
+  t.deepEqual(
+    list(ask(s, { about: "state" }), "completedTasks").map(({ state }) => state),
+    [TaskState.TASK_KILLED],
+  );
+});
+
+test("13.15 a change of health is told, though the state stays", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const framework = s.subscribe(partitionAware);
+  launch(framework, agent, "t1");
+  agent.update("t1", TaskState.TASK_RUNNING);
+  framework.acknowledge();
+  newcomer(s);
+  const heard = s.words.length;
+  agent.update("t1", TaskState.TASK_RUNNING, { healthy: false });
+  const told = s.words.slice(heard).flatMap((word) => (word.kind === "mesosEvent" ? word.event.taskUpdated : []));
+  t.deepEqual(
+    told.map((update) => [update?.state, update?.status?.healthy]),
+    [[TaskState.TASK_RUNNING, false]],
+  );
+});
+
+test("13.15 nothing is told of a task that was over already when its agent came back without it", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const framework = s.subscribe(partitionAware);
+  launch(framework, agent, "t1");
+  agent.update("t1", TaskState.TASK_RUNNING, {}, TaskState.TASK_FINISHED);
+  agent.disconnect();
+  s.advance(80_000);
+  const subscriber = newcomer(s);
+  const heard = s.words.length;
+  agent.held.clear();
+  agent.connect();
+  for (const word of s.words.slice(heard)) if (word.kind === "mesosEvent") subscriber.hear(word.event);
+  t.deepEqual(subscriber.known, newcomer(s).known);
+  t.is(list(ask(s, { about: "tasks" }), "completedTasks")[0]!.state, TaskState.TASK_FINISHED);
+});
+
+test("roles are those of frameworks, weights and reservations, each with what is held below it", (t) => {
+  const s = new Scenario();
+  const agent = s.agent({ resources: "cpus:4;mem:1024;cpus(ads):1" });
+  const framework = s.subscribe({ capabilities: [{ type: Capability.MULTI_ROLE }], roles: ["eng/web"] });
+  s.operator({ $case: "setWeight", value: { role: "eng", weight: 2 } });
+  s.settle();
+  launch(framework, agent, "t1");
+  const roles = list(ask(s, { about: "roles" }), "roles").map(({ role }) => role);
+  t.deepEqual(
+    roles.map(({ name, weight }) => [name, weight]),
+    [
+      ["ads", 1],
+      ["eng", 2],
+      ["eng/web", 1],
+    ],
+  );
+  const cpus = roles.map(({ resources }) => resources.find(({ name }) => name === "cpus")?.scalar?.value);
+  t.deepEqual([cpus[0], cpus[1]], [undefined, cpus[2]]);
+  t.deepEqual(roles[2]!.frameworks, [{ value: framework.id }]);
+});
+
+const shown = (rows: readonly Row[]): string[] =>
+  namesOf(rows.flatMap((row) => (row.list.endsWith("asks") ? [row.value as { taskId?: { value?: string } }] : [])));
+
+test("launches are listed in their order, whatever state they are in, from any offset on", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const one = s.subscribe({ ...partitionAware, name: "one" });
+  const launches = Array.from({ length: 12 }, (_, n) => `t${n}`);
+  const run = (framework: FrameworkDouble, names: readonly string[]): void => {
+    for (const name of names) {
+      s.advance(2_000);
+      launch(framework, agent, name);
+      if (Number(name.slice(1)) % 2 === 0) end(framework, agent, name);
+    }
+  };
+  run(one, launches.slice(0, 8));
+  one.disconnect();
+  const two = s.subscribe({ ...partitionAware, name: "two" });
+  run(two, launches.slice(8));
+  const look = (more: Partial<Extract<Question, { about: "launches" }>>, between?: () => void) =>
+    shown(ask(s, { about: "launches", isOldestFirst: false, offset: 0, limit: Infinity, ...more }, between));
+  t.deepEqual(look({}), launches.toReversed());
+  t.deepEqual(look({ isOldestFirst: true }), launches);
+  t.deepEqual(look({ offset: 3, limit: 4 }), launches.toReversed().slice(3, 7));
+  t.deepEqual(look({ isOldestFirst: true, offset: 10, limit: 5 }), launches.slice(10));
+  t.deepEqual(look({ frameworkId: two.id, isOldestFirst: true }), launches.slice(8));
+  t.deepEqual(look({ taskId: "t4" }), ["t4"]);
+  t.deepEqual(look({ taskId: "t4", frameworkId: two.id }), []);
+});
+
+test("each framework is followed by its tasks, and one is found by its id", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const one = s.subscribe({ ...partitionAware, name: "one" });
+  launch(one, agent, "a", "b");
+  end(one, agent, "a");
+  const two = s.subscribe({ ...partitionAware, name: "two" });
+  const order = (rows: readonly Row[]) => rows.map(({ list: name }) => name);
+  t.deepEqual(order(ask(s, { about: "tasksByFramework" })), ["frameworks", "tasks", "completedTasks", "frameworks"]);
+  t.deepEqual(order(ask(s, { about: "tasksByFramework", frameworkId: two.id })), ["frameworks"]);
+  s.settle();
+  const offered =
+    list(ask(s, { about: "offers", frameworkId: one.id }), "offers").length + list(ask(s, { about: "offers", frameworkId: two.id }), "offers").length;
+  t.is(offered, s.state.offers.size);
+});
+
+test("Mesos 14.4: tasks that are told with the agents are on these, whatever agents come meanwhile", (t) => {
+  const s = new Scenario();
+  const near = s.agent();
+  const one = s.subscribe({ ...partitionAware, name: "one" });
+  launch(one, near, ...Array.from({ length: 300 }, (_, i) => `t${i}`));
+  one.call({ type: Call_Type.SUPPRESS });
+  const far = s.agent();
+  const two = s.subscribe({ ...partitionAware, name: "two" });
+  launch(two, far, "lost");
+  far.disconnect();
+  s.advance(80_000);
+  let late: AgentDouble | undefined;
+  const rows = ask(s, { about: "tasksByFramework", withAgents: true }, () => {
+    if (late !== undefined) return;
+    far.connect();
+    late = s.agent();
+    launch(two, late, "new");
+  });
+  t.not(late, undefined);
+  t.deepEqual(
+    list(rows, "agents").map(({ agentInfo }) => agentInfo!.id!.value),
+    [near.id],
+  );
+  t.is(list(rows, "tasks").length, 300);
+  t.deepEqual(namesOf(list(rows, "unreachableTasks")), ["lost"]);
+  t.deepEqual(namesOf(list(ask(s, { about: "tasksByFramework", frameworkId: two.id }), "tasks")), ["lost", "new"]);
+});
+
+test("Mesos 14.3: how many tasks a framework has on an agent is told without a look at them", (t) => {
+  const s = new Scenario();
+  const [near, far] = [s.agent(), s.agent()];
+  const framework = s.subscribe(partitionAware);
+  const many = Array.from({ length: 200 }, (_, i) => `t${i}`);
+  launch(framework, near, ...many);
+  near.update("t0", TaskState.TASK_RUNNING);
+  framework.acknowledge();
+  end(framework, near, "t0");
+  end(framework, near, "t1");
+  launch(framework, far, "lost");
+  far.disconnect();
+  s.advance(80_000);
+  const operations = operationsOf(() => void [...answerTo(s.state.tables, s.state, { about: "taskCounts" })]);
+  t.true(operations < many.length, `${operations} operations`);
+  const counts = list(ask(s, { about: "taskCounts" }), "taskCounts").map(({ agentId, states }) => [agentId, Object.fromEntries(states)]);
+  t.deepEqual(Object.fromEntries(counts), {
+    [near.id]: { [TaskState.TASK_STAGING]: many.length - 2, [TaskState.TASK_FINISHED]: 2 },
+    [far.id]: { [TaskState.TASK_UNREACHABLE]: 1 },
+  });
+  framework.call({ type: Call_Type.TEARDOWN });
+  const left = list(ask(s, { about: "taskCounts" }), "taskCounts").filter(({ agentId }) => agentId === near.id);
+  t.deepEqual([...left[0]!.states], [[TaskState.TASK_STAGING, many.length - 2]]);
+});

@@ -1,0 +1,15 @@
+import test from "ava";
+import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { recordsOf } from "../../../src/http/endpoints/agent-api.ts";
+import { JSON_TYPE } from "../../../src/http/media-types.ts";
+
+test("who watches a container that says nothing hears something within 30 s, as Mesos' command line needs it", async (t) => {
+  const clock = new ManualClock();
+  const silent: AsyncIterable<never> = { [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }) };
+  const records = recordsOf(silent, JSON_TYPE, clock);
+  const first = records.next();
+  await new Promise((resolve) => setImmediate(resolve));
+  clock.advance(25_000);
+  const said = await Promise.race([first, new Promise<undefined>((resolve) => setImmediate(() => setImmediate(resolve)))]);
+  t.regex(Buffer.from(said?.value ?? []).toString(), /^\d+\n\{"type":"CONTROL","control":\{"type":"HEARTBEAT"/);
+});

@@ -1,0 +1,168 @@
+/** The watchtower's own clock and wires: pauses of this process, and what strangers send. */
+import { setImmediate as turn } from "node:timers/promises";
+import test from "ava";
+import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { defaultSuspicionSettings } from "../../../src/core/election/suspicion.ts";
+import { Watchtower } from "../../../src/master/election/watchtower.ts";
+import type { PeerLinks, PeerListener } from "../../../src/ports/peers.ts";
+import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
+import { PeerHeartbeat } from "../../../src/wire/gen/mesarch/v1/peers.ts";
+import { CandidateRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
+
+/** Time may also pass while this process does not run: no timer fires meanwhile. */
+class PausingClock extends ManualClock {
+  #paused = 0;
+
+  override now(): number {
+    return super.now() + this.#paused;
+  }
+
+  pause(ms: number): void {
+    this.#paused += ms;
+  }
+}
+
+class FakeLinks implements PeerLinks {
+  readonly secret = "";
+  listener!: PeerListener;
+  readonly probed: string[] = [];
+  outcome: "refused" | "accepted" = "accepted";
+
+  listen(listener: PeerListener): void {
+    this.listener = listener;
+  }
+
+  async probe(address: string): Promise<"refused" | "accepted"> {
+    this.probed.push(address);
+    return this.outcome;
+  }
+
+  connect(): void {}
+  broadcast(): void {}
+  async [Symbol.asyncDispose](): Promise<void> {}
+}
+
+const keyOf = (master: string): string => `cand/${master}.${master}-i1.1`;
+
+const candidate = (master: string, createRevision: number) => ({
+  key: keyOf(master),
+  createRevision,
+  value: CandidateRecord.encode(CandidateRecord.fromPartial({ master, incarnation: `${master}-i1`, address: `${master}:6050` })).finish(),
+});
+
+const beatOf = (master: string, more: object = {}): PeerHeartbeat =>
+  PeerHeartbeat.fromPartial({ master, incarnation: `${master}-i1`, candidateKey: keyOf(master), address: `${master}:6050`, ...more });
+
+/** Of m2; m1 leads, and both are queued. */
+function watchtower() {
+  const clock = new PausingClock(10_000);
+  const links = new FakeLinks();
+  const peers: PeerHeartbeat[] = [];
+  const tower = new Watchtower({
+    self: { master: "m2", incarnation: "m2-i1", address: "m2:6050" },
+    links,
+    clock,
+    heartbeatMs: 100,
+    suspicion: defaultSuspicionSettings,
+    log: new TelemetryRecorder().log,
+    ownState: () => beatOf("m2"),
+    onChange: () => {},
+    onUnreadable: () => {},
+    onPeer: (beat) => void peers.push(beat),
+  });
+  tower.candidatesAre([candidate("m1", 5), candidate("m2", 6)]);
+  /** Both masters run for this long. */
+  const run = async (ms: number): Promise<void> => {
+    for (let passed = 0; passed < ms; passed += 10) {
+      if (passed % 100 === 0) links.listener.heard(beatOf("m1"), false);
+      clock.advance(10);
+      await turn();
+    }
+  };
+  return { clock, links, tower, peers, run };
+}
+
+test("2.9 after a pause of this process the others are not silent, whatever is looked at first", async (t) => {
+  for (const first of ["deposable", "verdict"] as const) {
+    const { clock, tower, run } = watchtower();
+    await run(1_000);
+    clock.pause(1_000);
+    const m1 = tower.candidates[0]!;
+    if (first === "deposable") t.deepEqual([...tower.deposable()], []);
+    t.is(tower.verdictOn(m1), "alive");
+    t.deepEqual([...tower.deposable()], []);
+    for (let passed = 0; passed <= 400; passed += 10) clock.advance(10);
+    t.is(tower.verdictOn(m1), "silent", "silence counts from the end of the pause");
+    t.deepEqual([...tower.deposable()], [m1.key]);
+  }
+});
+
+test("2.9 a closed link is followed to the address its master queued with, and nowhere else", async (t) => {
+  const { clock, links, tower, run } = watchtower();
+  await run(200);
+  links.listener.closed("m1", "m1-i1", false);
+  await turn();
+  t.deepEqual(links.probed, ["m1:6050"]);
+  links.outcome = "refused";
+  clock.advance(10);
+  await turn();
+  t.is(tower.verdictOn(tower.candidates[0]!), "dead");
+});
+
+test("13.4 names that nobody is queued under cost no probe, and are told nobody", async (t) => {
+  const { links, peers, run } = watchtower();
+  for (let i = 0; i < 1_000; i += 1) {
+    links.listener.heard(beatOf(`forged${i}`, { leading: { generation: 1, revision: i } }), false);
+    links.listener.closed(`forged${i}`, `forged${i}-i1`, false);
+  }
+  await run(300);
+  t.deepEqual(links.probed, []);
+  t.true(peers.length > 0 && peers.every(({ master }) => master === "m1"));
+});
+
+test("13.4 a link that closes again and again is probed some times a second", async (t) => {
+  const { clock, links, run } = watchtower();
+  await run(200);
+  for (let passed = 0; passed < 1_000; passed += 1) {
+    links.listener.closed("m1", "m1-i1", false);
+    clock.advance(1);
+    await turn();
+  }
+  t.true(links.probed.length >= 7 && links.probed.length <= 60, `${links.probed.length} probes`);
+});
+
+/** A row of m1 as this or an older version writes it. */
+const rowOf = (master: string, createRevision: number, secret: string) => {
+  const row = candidate(master, createRevision);
+  return { ...row, value: CandidateRecord.encode({ ...CandidateRecord.decode(row.value), secret }).finish() };
+};
+
+test("2.19 a master whose row has a secret is heard when that is proved; one of an older version as ever, until all can prove it", async (t) => {
+  const { links, tower, peers } = watchtower();
+  const isHeard = (proved: boolean): boolean => {
+    const before = peers.length;
+    links.listener.heard(beatOf("m1"), proved);
+    return peers.length > before;
+  };
+  tower.candidatesAre([rowOf("m1", 5, ""), rowOf("m2", 6, "b")]);
+  t.true(isHeard(false));
+  t.regex(tower.doubts.join(), /master m1 at m1:6050 .*, so other programs could send heartbeats in its name: upgrade it/);
+  tower.candidatesAre([rowOf("m1", 5, "a"), rowOf("m2", 6, "b")]);
+  t.false(isHeard(false));
+  t.true(isHeard(true));
+  t.deepEqual(tower.doubts, []);
+  tower.candidatesAre([rowOf("m1", 7, ""), rowOf("m2", 6, "b")]);
+  t.false(isHeard(false), "an older version came back");
+  t.regex(tower.doubts.join(), /master m1 .* its heartbeats are ignored/);
+});
+
+test("2.19 a master that starts later believes no more than the others", (t) => {
+  const { links, tower, peers } = watchtower();
+  tower.candidatesAre([rowOf("m1", 5, ""), rowOf("m2", 6, "b"), rowOf("m3", 7, "c")]);
+  links.listener.heard(beatOf("m1", { proofsOnly: true }), false);
+  links.listener.heard(beatOf("m1"), false);
+  t.is(peers.length, 2, "who cannot prove it has no say in that");
+  links.listener.heard(beatOf("m3", { proofsOnly: true }), true);
+  links.listener.heard(beatOf("m1"), false);
+  t.deepEqual(peers.map(({ master }) => master), ["m1", "m1", "m3"]);
+});

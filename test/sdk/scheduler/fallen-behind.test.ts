@@ -1,0 +1,185 @@
+/** Readers that are too slow, or do not read at all. */
+import test from "ava";
+import { setImmediate as turn } from "node:timers/promises";
+import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { seededRandom } from "../../../src/base/random.ts";
+import { commandTask, FrameworkFailedOverError, TaskState, type SchedulerEvent } from "../../../src/sdk/index.ts";
+import { openSession } from "../../../src/sdk/scheduler/scheduler.ts";
+import { Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { FakeMaster, type FakeSession } from "../../support/fake-master.ts";
+import { connect, isKind, nextEvent, offers, update } from "../../support/fake-session.ts";
+import { ScriptedTransport } from "../../support/scripted-transport.ts";
+
+const { TASK_RUNNING, TASK_LOST, TASK_DROPPED } = TaskState;
+
+/** In one message, so that no reader comes in between. */
+function atOnce(stream: FakeSession, events: readonly object[]): void {
+  stream.send(...events.map((value) => ({ $case: "event" as const, value: value as never })));
+}
+
+test("a loop that falls behind starts over instead of filling memory", async (t) => {
+  await using master = await FakeMaster.start("m1");
+  master.lead(5);
+  await using session = await connect([master], { maxQueuedEvents: 10 });
+  master.onCall = (call) => call.kind === "SUBSCRIBE" && master.answer(call);
+  atOnce(master.sessions[0]!, Array.from({ length: 20 }, (_, i) => update(`t${i}`, TASK_RUNNING)));
+  await t.throwsAsync(session.kill("t", { timeoutMs: 50 }));
+  t.is(master.sessions.length, 1, "not before the reader has caught up");
+  const { reason } = await nextEvent(session, "disconnected");
+  t.regex(reason, /10 events waited/);
+  t.true((await nextEvent(session, "subscribed")).resumed);
+});
+
+test("what a master tells without a uuid is kept: nobody says it again", async (t) => {
+  await using master = await FakeMaster.start("m1");
+  master.lead(5);
+  await using session = await connect([master], { maxQueuedEvents: 10 });
+  const { session: stream } = await master.calls.next(isKind("SUBSCRIBE"));
+  const told = Array.from({ length: 20 }, (_, i) => update(`t${i}`, i % 4 === 0 ? TASK_LOST : TASK_RUNNING, i % 4 === 0 ? "" : undefined));
+  atOnce(stream, told);
+  const seen: SchedulerEvent[] = [];
+  for await (const event of session.events) {
+    seen.push(event);
+    if (event.type === "disconnected") break;
+  }
+  const lost = seen.flatMap((event) => (event.type === "update" && event.status.state === TASK_LOST ? [event.status.taskId?.value] : []));
+  t.deepEqual(lost, ["t0", "t4", "t8", "t12", "t16"]);
+});
+
+test("I6: a launch that is refused is told, however many events wait: its call counts as done", async (t) => {
+  await using master = await FakeMaster.start("m1");
+  master.lead(5);
+  await using session = await connect([master], { maxQueuedEvents: 10 });
+  master.onCall = (call) => {
+    if (call.kind === "ACCEPT") atOnce(call.session, [...Array.from({ length: 30 }, (_, i) => update(`t${i}`, TASK_LOST, "")), update("new", TASK_DROPPED, "")]);
+    master.answer(call);
+  };
+  await session.launch("o1", [commandTask({ id: "new", command: "true" })]);
+  const seen: (string | undefined)[] = [];
+  for await (const event of session.events) {
+    if (event.type === "update") seen.push(event.status.taskId?.value);
+    if (event.type === "disconnected") break;
+  }
+  t.is(seen.at(-1), "new");
+  t.true(seen.length <= 21, "of the others so many as may wait");
+});
+
+test("who reads no events launches no more once too many wait, and does again after reading them", async (t) => {
+  await using master = await FakeMaster.start("m1");
+  master.lead(5);
+  await using session = await connect([master], { maxQueuedEvents: 10 });
+  master.onCall = (call) => {
+    const launched = call.call.accept?.operations[0]?.launch?.taskInfos[0]?.taskId?.value;
+    if (launched !== undefined) call.session.event(update(launched, TASK_DROPPED, ""));
+    master.answer(call);
+  };
+  const launch = (id: string): Promise<void> => session.launch("dead", [commandTask({ id, command: "true" })]);
+  let launched = 0;
+  const { message } = (await t.throwsAsync(
+    async () => {
+      for (; launched < 100; launched += 1) await launch(`t${launched}`);
+    },
+    { code: "exhausted" },
+  ))!;
+  t.regex(message, /30 events wait to be read/);
+  const seen: (string | undefined)[] = [];
+  for await (const event of session.events) {
+    if (event.type === "update") seen.push(event.status.taskId?.value);
+    if (seen.length === launched) break;
+  }
+  t.deepEqual(seen, Array.from({ length: launched }, (_, i) => `t${i}`), "every refusal is told");
+  await t.notThrowsAsync(launch("next"));
+});
+
+test("a loop that waits for the answer to each call gets through ten times what may wait", async (t) => {
+  await using master = await FakeMaster.start("m1");
+  master.lead(5);
+  const unacknowledged = new Set(Array.from({ length: 100 }, (_, i) => `t${i}`));
+  const repeat = (): void => atOnce(master.sessions.at(-1)!, Array.from(unacknowledged, (id) => update(id, TASK_RUNNING)));
+  master.onCall = (call) => {
+    master.answer(call);
+    if (call.kind === "SUBSCRIBE") setImmediate(repeat);
+    if (call.kind === "ACKNOWLEDGE") unacknowledged.delete(call.call.acknowledge!.taskId!.value!);
+  };
+  await using session = await connect([master], { maxQueuedEvents: 10 });
+  for await (const event of session.events) {
+    if (event.type === "update") await session.acknowledge(event.status);
+    if (unacknowledged.size === 0) break;
+  }
+  t.true(master.sessions.length <= 20, `each of ${master.sessions.length} subscriptions brings it about as far as the queue is long`);
+});
+
+test("a reader that does not read, and waits for no answer, is not subscribed: its offers go to others", async (t) => {
+  const transport = new ScriptedTransport();
+  const clock = new ManualClock();
+  const opening = openSession({ masters: "m1", framework: { name: "test" }, maxQueuedEvents: 10, clock }, { transport, random: seededRandom(1) });
+  await turn();
+  transport.streams[0]!.subscribed();
+  const session = await opening;
+  transport.streams[0]!.events(...Array.from({ length: 20 }, (_, i) => update(`t${i}`, TASK_RUNNING)));
+  await turn();
+  t.false(transport.streams[0]!.cancelled);
+  for (let s = 0; s < 10; s += 1) {
+    clock.advance(1_000);
+    await turn();
+  }
+  t.true(transport.streams[0]!.cancelled);
+  t.is(transport.streams.length, 1);
+  await nextEvent(session, "disconnected");
+  for (let s = 0; s < 3; s += 1) {
+    clock.advance(1_000);
+    await turn();
+  }
+  t.is(transport.streams.length, 2);
+  await session.close({ timeoutMs: 0 });
+});
+
+test("offers that went with their stream are told of, however often a reader falls behind", async (t) => {
+  const transport = new ScriptedTransport();
+  const clock = new ManualClock();
+  const opening = openSession({ masters: "m1", framework: { name: "test" }, maxQueuedEvents: 10, clock }, { transport, random: seededRandom(1) });
+  await turn();
+  transport.streams[0]!.subscribed();
+  const session = await opening;
+  transport.streams[0]!.events(offers("o1"));
+  await nextEvent(session, "offers");
+  session.kill("t").catch(() => {}); // waits for its answer, so that the session does not wait for the reader
+  const updates = Array.from({ length: 20 }, (_, i) => update(`t${i}`, TASK_RUNNING));
+  for (const stream of [0, 1]) {
+    transport.streams[stream]!.events(...updates);
+    transport.streams[stream]!.end("the connection broke", true);
+    await turn();
+    clock.advance(1_000);
+    await turn();
+    transport.streams[stream + 1]!.subscribed();
+    await turn();
+  }
+  const seen: SchedulerEvent[] = [];
+  for await (const event of session.events) {
+    seen.push(event);
+    if (event.type === "subscribed") break;
+  }
+  const news = seen.filter(({ type }) => type !== "update");
+  t.deepEqual(news[0], { type: "rescinded", offerIds: ["o1"], cause: "leader" });
+  t.deepEqual(news.map(({ type }) => type), ["rescinded", "disconnected", "subscribed"]);
+  await session.close({ timeoutMs: 0 });
+});
+
+for (const [title, end] of [
+  ["close", undefined],
+  ["close after another process took over", "Framework failed over"],
+] as const) {
+  test(`${title} does not wait for a reader`, async (t) => {
+    await using master = await FakeMaster.start("m1");
+    master.lead(5);
+    const session = await connect([master], { maxQueuedEvents: 3 });
+    master.sessions[0]!.event(offers("o1", "o2", "o3"));
+    await nextEvent(session, "offers");
+    if (end !== undefined) {
+      master.sessions[0]!.event({ type: Event_Type.ERROR, error: { message: end } });
+      await t.throwsAsync(nextEvent(session, "offers"), { instanceOf: FrameworkFailedOverError });
+    }
+    await session.close();
+    t.pass();
+  });
+}

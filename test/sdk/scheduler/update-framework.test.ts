@@ -1,0 +1,30 @@
+/** What a framework wants to be offered, as the SDK says it, over each of its transports. */
+import test from "ava";
+import { connectScheduler } from "../../../src/sdk/index.ts";
+import { RawAgent, Rig } from "../../hostile/rig.ts";
+import { nextEvent } from "../../support/fake-session.ts";
+
+for (const [name, addressOf] of [
+  ["gRPC", (rig: Rig) => rig.address],
+  ["HTTP", (rig: Rig) => `http://127.0.0.1:${rig.http}`],
+] as const) {
+  test(`${name}: agents that offer constraints exclude are offered once these change`, async (t) => {
+    await using rig = await Rig.start({ rehearsals: 0 });
+    const agent = new RawAgent(rig, "a");
+    agent.greet();
+    await agent.confirmed();
+    const nowhere = { "*": [[{ of: "hostname", matches: "none" }]] } as const;
+    await using session = await connectScheduler({ masters: addressOf(rig), framework: { name: "picky", offerConstraints: nowhere } });
+    const offered = nextEvent(session, "offers");
+    await session.revive();
+    t.deepEqual(
+      ((await rig.ask({ $case: "explainOffers", value: { frameworkId: session.frameworkId } })) as never)["answer"]["value"].explanations.map(
+        ({ reason }) => reason,
+      ),
+      ["constraints"],
+    );
+    await session.update({ offerConstraints: {} });
+    t.is((await offered).offers[0]!.agentId!.value, agent.agentId);
+    await t.throwsAsync(session.update({ offerConstraints: { "*": [[{ attribute: "x", matches: "(" }]] } }), { code: "invalid" });
+  });
+}

@@ -1,0 +1,47 @@
+/** The SDK's streams over gRPC, to the doors that masters open. */
+import type { ChannelCredentials } from "@grpc/grpc-js";
+import test from "ava";
+import { systemClock } from "../../../src/async/clock.ts";
+import type { BoundServer } from "../../../src/grpc/listen.ts";
+import { openMasterDoors } from "../../../src/grpc/master-doors.ts";
+import { GrpcPeerLinks } from "../../../src/grpc/peer-links.ts";
+import { authentication } from "../../../src/identity/authentication.ts";
+import { identityCredentials } from "../../../src/identity/channel-credentials.ts";
+import type { DoorSecurity } from "../../../src/ports/door-security.ts";
+import { Channels } from "../../../src/sdk/transport/channels.ts";
+import { GrpcTransport } from "../../../src/sdk/transport/grpc-transport.ts";
+import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
+import { ScriptedApi, type ServingMaster, transportContract, type TransportWorld } from "../../contracts/transport-contract.ts";
+import { issued } from "../../support/issued.ts";
+
+class GrpcWorld implements TransportWorld {
+  readonly transport: GrpcTransport;
+  readonly #security: DoorSecurity | undefined;
+  readonly #doors: BoundServer[] = [];
+
+  constructor(credentials?: ChannelCredentials, security?: DoorSecurity) {
+    this.transport = new GrpcTransport(new Channels(credentials));
+    this.#security = security;
+  }
+
+  async serve(address = "127.0.0.1:0"): Promise<ServingMaster> {
+    const api = new ScriptedApi();
+    const peers = new GrpcPeerLinks(systemClock);
+    const { log } = new TelemetryRecorder();
+    const door = await openMasterDoors({ listen: address, peers, log, security: this.#security, doors: () => api as never });
+    this.#doors.push(door);
+    return { address: `127.0.0.1:${door.port}`, api, kill: door.close };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.transport[Symbol.dispose]();
+    for (const door of this.#doors) door.close();
+  }
+}
+
+const master = await issued({ kind: "master", principal: "m1" });
+const framework = await issued({ kind: "framework", principal: "ads" });
+const security = { tls: { material: () => master, isOptional: false }, callerOf: authentication({ isRequired: true }) };
+
+transportContract(test, "gRPC", () => new GrpcWorld());
+transportContract(test, "gRPC over TLS", () => new GrpcWorld(identityCredentials({ material: () => framework, server: "master" }), security));

@@ -1,0 +1,59 @@
+/** The SDK's streams over HTTP, to the doors that masters open. */
+import test from "ava";
+import { openMasterHttp } from "../../../src/http/master-door.ts";
+import type { HttpServer } from "../../../src/http/server.ts";
+import { authentication } from "../../../src/identity/authentication.ts";
+import { parseHostPort } from "../../../src/model/host-port.ts";
+import type { DoorSecurity } from "../../../src/ports/door-security.ts";
+import type { HttpClientOptions } from "../../../src/sdk/transport/http-client.ts";
+import { HttpTransport } from "../../../src/sdk/transport/http-transport.ts";
+import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
+import { ScriptedApi, type ServingMaster, transportContract, type TransportWorld } from "../../contracts/transport-contract.ts";
+import { issued } from "../../support/issued.ts";
+
+const master = await issued({ kind: "master", principal: "m1" });
+const framework = await issued({ kind: "framework", principal: "ads" });
+const password = { principal: "web", secret: "hidden" };
+
+class HttpWorld implements TransportWorld {
+  readonly transport: HttpTransport;
+  readonly #security: DoorSecurity | undefined;
+  readonly #doors: HttpServer[] = [];
+
+  constructor(options: HttpClientOptions = {}, security?: DoorSecurity) {
+    this.transport = new HttpTransport(options);
+    this.#security = security;
+  }
+
+  async serve(address = "127.0.0.1:0"): Promise<ServingMaster> {
+    const api = new ScriptedApi();
+    const views = { ...api.views, view: { leading: true }, leader: { master: "m1" } };
+    const { log } = new TelemetryRecorder();
+    const listen = parseHostPort(address) ?? { host: "127.0.0.1", port: 0 };
+    const services = () => ({ schedulers: api.schedulers, views }) as never;
+    const door = await openMasterHttp({ listen, hostname: "127.0.0.1", relay: false, log, services, security: this.#security });
+    this.#doors.push(door);
+    return { address: `127.0.0.1:${door.port}`, api, kill: door.close };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.transport[Symbol.dispose]();
+    for (const door of this.#doors) door.close();
+  }
+}
+
+transportContract(test, "HTTP", () => new HttpWorld());
+
+/** Everybody has to say who it is, on each connection. */
+const callerOf = authentication({
+  isRequired: true,
+  credentials: () => new Map([[password.principal, { secret: password.secret, grant: { kind: "framework", principal: password.principal } }]]),
+});
+const authorization = `Basic ${Buffer.from(`${password.principal}:${password.secret}`).toString("base64")}`;
+
+transportContract(test, "HTTP with a password", () => new HttpWorld({ authorization }, { callerOf }));
+transportContract(
+  test,
+  "HTTPS with a certificate",
+  () => new HttpWorld({ server: "master", material: () => framework }, { callerOf, tls: { material: () => master, isOptional: false } }),
+);
