@@ -117,7 +117,9 @@ export class SandboxFetcher implements Fetcher {
     } catch (error) {
       signal.throwIfAborted();
       const { code, message, remedy } = toMesarchError(error);
-      throw new MesarchError(code, `${shownAs(uri.value ?? "")}: ${message}`, { remedy, cause: error });
+      const { value = "" } = uri;
+      // Tools quote what they were given, and this becomes the task's status.
+      throw new MesarchError(code, `${shownAs(value)}: ${uriWithoutSecrets(value, message)}`, { remedy, cause: error });
     }
   }
 

@@ -33,7 +33,7 @@ test("what only Hadoop knows is read by its client, as the user of the task", as
   const home = await mkdtemp(join(tmpdir(), "mesarch-hadoop-"));
   t.teardown(() => rm(home, { recursive: true }));
   await mkdir(join(home, "bin"));
-  const client = '#!/bin/sh\n[ "$3" != hdfs://name/lost ] || { echo "cat: $3: No such file or directory" >&2; exit 1; }\necho "$@ by $(id -un)"\n';
+  const client = '#!/bin/sh\n[ "${3#*/lost}" = "$3" ] || { echo "cat: $3: No such file or directory" >&2; exit 1; }\necho "$@ by $(id -un)"\n';
   await writeFile(join(home, "bin/hadoop"), client, { mode: 0o755 });
   await chmod(home, 0o755);
   await using w = await FetchWorld.make({ hadoopHome: home });
@@ -43,6 +43,8 @@ test("what only Hadoop knows is read by its client, as the user of the task", as
   t.deepEqual(await w.fetch(uris, user), found);
   const lost = await t.throwsAsync<MesarchError>(w.fetch([{ value: "hdfs://name/lost" }]), { message: /No such file/ });
   t.regex(lost!.remedy!, /hadoop fs -cat/);
+  const quoted = "s3a://bucket/lost?…: cat: s3a://bucket/lost?…: No such file or directory";
+  await t.throwsAsync(w.fetch([{ value: "s3a://key:hunter2@bucket/lost?token=hunter2" }]), { message: quoted });
 });
 
 test("without a client of Hadoop it is said what is missing", async (t) => {

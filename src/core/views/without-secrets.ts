@@ -3,10 +3,16 @@ import { uriWithoutSecrets } from "../../model/secrets.ts";
 import { withFields } from "../../model/with-fields.ts";
 import type { CommandInfo_URI, Environment, Parameter } from "../../wire/gen/mesos/v1/mesos.ts";
 
-const without: Readonly<Record<string, (value: never) => unknown>> = {
-  environment: ({ variables }: Environment) => ({ variables: variables.map(({ name }) => ({ name })) }),
-  uris: (all: readonly CommandInfo_URI[]) =>
-    all.length === 0 ? all : all.map((uri) => ({ ...uri, value: uri.value && uriWithoutSecrets(uri.value) })),
+/**
+ * By field name. Keys of maps, which callers choose, are looked up here as well: each entry must cope with any value, because
+ * an error while an answer is made ends the leadership.
+ */
+const without: Readonly<Record<string, (value: unknown) => unknown>> = {
+  environment: (value) => {
+    const { variables } = value as Environment;
+    return Array.isArray(variables) ? { variables: variables.map(({ name }) => ({ name })) } : value;
+  },
+  uris: each((uri: CommandInfo_URI) => ({ ...uri, value: uri.value && uriWithoutSecrets(uri.value) })),
   // Of a volume.
   secret: () => undefined,
   // Of an image.
@@ -14,13 +20,16 @@ const without: Readonly<Record<string, (value: never) => unknown>> = {
   // The same in Mesos' first form, with a password in it.
   credential: () => undefined,
   // Of `docker run`: `env` has a name and a value.
-  parameters: (all: readonly Parameter[]) =>
-    all.map(({ key, value }) => ({ key, value: /^(?:e|env)$/.test(key ?? "") ? value?.replace(/=.*/s, "") : value })),
+  parameters: each(({ key, value }: Parameter) => ({ key, value: /^(?:e|env)$/.test(key ?? "") ? value?.replace(/=.*/s, "") : value })),
 };
+
+function each<T>(shown: (item: T) => unknown): (value: unknown) => unknown {
+  return (value) => (Array.isArray(value) && value.length > 0 ? (value as T[]).map(shown) : value);
+}
 
 /** What may be told of a field, wherever in a message it is. */
 export function shownOf(field: string, value: unknown): unknown {
-  return value !== undefined && Object.hasOwn(without, field) ? without[field]!(value as never) : value;
+  return value !== undefined && Object.hasOwn(without, field) ? without[field]!(value) : value;
 }
 
 /** The same message, or a copy where there was something. */

@@ -1,7 +1,8 @@
 import test from "ava";
 import { jsonOf } from "../../../src/core/views/registry-dump.ts";
 import { withoutSecrets } from "../../../src/core/views/without-secrets.ts";
-import { TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { uriWithoutSecrets } from "../../../src/model/secrets.ts";
+import { FrameworkInfo, TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 test("what a task is given as a secret is not told, in whatever form", (t) => {
   const secret = { type: 2, value: { data: Buffer.from("hunter2") } };
@@ -35,4 +36,26 @@ test("passwords and keys in URIs are not shown, in an answer or in a dump", (t) 
       );
   }
   t.true(jsonOf(task).includes("hunter2"));
+});
+
+test("secrets in URIs are found in the forms that people write", (t) => {
+  for (const [uri, shown] of [
+    ["https://files.example?user=a@b&signature=hunter2", "https://files.example?…"],
+    ["s3a://key:hunter/2@bucket/a", "s3a://bucket/a"],
+    ["ftp://ann@example.org:hunter2@files.example:21/a", "ftp://files.example:21/a"],
+    ["https://files.example:8443/tool@1.2.tgz", "https://files.example:8443/tool@1.2.tgz"],
+    ["https://ann:hunter2@[::1]:8443/tool@1.2.tgz", "https://[::1]:8443/tool@1.2.tgz"],
+    ["http://[::1]/tool@1.2.tgz", "http://[::1]/tool@1.2.tgz"],
+  ]) {
+    t.is(uriWithoutSecrets(uri), shown);
+  }
+});
+
+test("a key of a map that is named like a field with secrets breaks neither answers nor dumps", (t) => {
+  for (const key of ["environment", "uris", "parameters", "secret", "config", "credential"]) {
+    const filters = { minAllocatableResources: { quantities: [{ quantities: { [key]: { value: 1 } } }] } };
+    const framework = FrameworkInfo.fromPartial({ name: "web", offerFilters: { [key]: filters, other: filters } });
+    t.is(withoutSecrets(framework).name, "web", key);
+    t.is(JSON.parse(jsonOf(framework, false)).name, "web", key);
+  }
 });
