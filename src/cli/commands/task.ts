@@ -149,7 +149,11 @@ the command's. The command is terminated when the task, the task's agent or this
     .action((id: string, given: string[], { interactive = false, tty = false }: { interactive?: boolean; tty?: boolean }) =>
       withClient(exec, io, async ({ operator }) => {
         // After the id nothing is ours, not even the dashes that say so.
-        const words = given[0] === "--" ? given.slice(1) : given;
+        const [first = ""] = given;
+        if (first !== "--" && first.startsWith("-")) {
+          throw new UsageError(`"${first}" would be run as the command: put options of mesarch before the task's id`);
+        }
+        const words = first === "--" ? given.slice(1) : given;
         if (isBlank(words)) throw new UsageError("the command is empty (was a variable not set?)");
         throw new Exit(await execIn(await placeOf(operator, id), (address) => operator.containersAt(address), { words, interactive, tty }, io));
       }),

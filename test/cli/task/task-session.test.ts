@@ -1,7 +1,9 @@
 import test from "ava";
 import { execIn, placeOf } from "../../../src/cli/task/task-session.ts";
+import { freePorts } from "../../../src/dev/free-ports.ts";
 import type { AgentView, OperatorClient, TaskView } from "../../../src/sdk/index.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { commandHere } from "../../support/command-here.ts";
 import { memoryIo } from "../../support/memory-io.ts";
 
 const containerId = { value: "c1" };
@@ -31,4 +33,11 @@ test("without a terminal here there is none there, which is said before anything
     execIn(place, async () => t.fail() as never, { words: ["sh"], interactive: true, tty: true }, memoryIo()),
     { message: /requires standard input to be a terminal/ },
   );
+});
+
+test("an option after the task's id is refused, and not run as the command under the default identity", async (t) => {
+  const [port] = await freePorts(1);
+  const { code, err } = await commandHere([`127.0.0.1:${port}`], "task", "exec", "web-1", "--identity", "bob.pem", "--", "id");
+  t.is(code, 64);
+  t.regex(err, /"--identity" would be run as the command: put options of mesarch before the task's id/);
 });
