@@ -1,6 +1,8 @@
 /** What operators do with etcd's data: backs it up, restores it, loses it. */
-import { cp, readdir, readFile, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { execFile } from "node:child_process";
+import { mkdir, readdir, readFile, rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
 import type { EtcdCluster } from "../../src/dev/etcd-cluster.ts";
 import { eventually } from "./eventually.ts";
 
@@ -13,7 +15,7 @@ export async function saveData(etcd: EtcdCluster, directory: string): Promise<vo
   try {
     for (const { name, pid } of etcd.members) {
       await eventually(`${name} frozen`, () => isFrozen(pid!));
-      await cp(join(etcd.directory, name), join(directory, name), { recursive: true });
+      await copy(join(etcd.directory, name), join(directory, name));
     }
   } finally {
     await Promise.all(etcd.members.map((_, index) => etcd.resume(index)));
@@ -22,7 +24,7 @@ export async function saveData(etcd: EtcdCluster, directory: string): Promise<vo
 
 /** Kills all members and starts them again with what was saved. */
 export async function restoreData(etcd: EtcdCluster, directory: string): Promise<void> {
-  await replaceData(etcd, (name, dataDir) => cp(join(directory, name), dataDir, { recursive: true }));
+  await replaceData(etcd, (name, dataDir) => copy(join(directory, name), dataDir));
 }
 
 /** Kills all members and starts them again with nothing. */
@@ -38,6 +40,12 @@ async function replaceData(etcd: EtcdCluster, fill: (name: string, dataDir: stri
     await fill(name, dataDir);
   }
   await Promise.all(etcd.members.map((_, index) => etcd.restart(index)));
+}
+
+/** Leaves out the 128 MB that etcd reserves for its log: writing those can keep it frozen until the masters' leases expire. */
+async function copy(from: string, to: string): Promise<void> {
+  await mkdir(dirname(to), { recursive: true });
+  await promisify(execFile)("cp", ["-a", "--sparse=always", from, to]);
 }
 
 /** A signal is sent at once, and obeyed by each thread when it runs next. */
