@@ -44,6 +44,11 @@ export interface PluginsOptions {
 
 /** Characters shown of what a plugin says. */
 const MAX_SHOWN = 500;
+/**
+ * These look for iptables chains that all containers share, and create those that are missing. Of two that do so at once, one
+ * fails. They add only what is not there yet, so they can be run again: once for each of their chains at most.
+ */
+const SHARED_CHAINS = { plugins: ["firewall", "portmap"], lostRace: /CHAIN_USER_ADD failed \(File exists\)|Chain already exists/, retries: 3 };
 
 /** Rejects with `refused` if one of them is not there. */
 export async function checkPlugins({ plugins, name }: NetworkConfiguration, path: string): Promise<void> {
@@ -62,7 +67,7 @@ export async function add(
 ): Promise<Attachment> {
   let now = attachment;
   for (const plugin of attachment.network.plugins) {
-    const answer = await execute("ADD", plugin, now, place, options);
+    const answer = await executeAdd(plugin, now, place, options);
     now = { ...now, result: readResult(answer, plugin, now) };
     await onStep(now);
   }
@@ -88,6 +93,16 @@ export function factsOf({ result = {} }: Attachment): { readonly addresses: read
     addresses: withPrefix.map((address) => address.replace(/\/.*/, "")),
     names: { ...dns, nameservers: (dns?.nameservers ?? []).map((server) => server.trim()) },
   };
+}
+
+async function executeAdd(plugin: PluginConfiguration, attachment: Attachment, place: Place, options: PluginsOptions): Promise<string> {
+  for (let left = SHARED_CHAINS.plugins.includes(plugin.type) ? SHARED_CHAINS.retries : 0; ; left -= 1) {
+    try {
+      return await execute("ADD", plugin, attachment, place, options);
+    } catch (error) {
+      if (left === 0 || !SHARED_CHAINS.lostRace.test(toMesarchError(error).message)) throw error;
+    }
+  }
 }
 
 async function execute(

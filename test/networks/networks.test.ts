@@ -181,3 +181,15 @@ test.runIf(OwnHost.possible)("without networks a run has its loopback, on which 
   await t.throwsAsync(agent.join(B, [bridge]), refusal);
   t.deepEqual(await agent.list(), [A]);
 });
+
+test.runIf(OwnHost.possible)("a plugin that loses the race for a shared iptables chain is run again, but not without end", async (t) => {
+  await using host = await OwnHost.make();
+  const lost = `echo '{"msg": "iptables: CHAIN_USER_ADD failed (File exists): chain CNI-ADMIN"}'; exit 1`;
+  await host.plugin("firewall", `[ "$CNI_COMMAND" = ADD ] || exit 0; [ -e made ] && echo '{}' && exit; echo > made; ${lost}`);
+  await host.plugin("portmap", `[ "$CNI_COMMAND" = ADD ] || exit 0; ${lost}`);
+  for (const name of ["firewall", "portmap"]) await host.configure(`${name}.conf`, { name, type: name });
+  const agent = host.agent();
+  await agent.join(A, [{ name: "firewall", ports: [] }]);
+  await t.throwsAsync(agent.join(B, [{ name: "portmap", ports: [] }]), { code: "unavailable", message: /CHAIN_USER_ADD failed/ });
+  t.deepEqual(await agent.list(), [A]);
+});
