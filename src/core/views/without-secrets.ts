@@ -1,4 +1,5 @@
 /** What is given to tasks may be secret, whatever it should be given in: variables, files, URIs, and credentials for their images. */
+import { dockerParameterName } from "../../model/docker-parameter-name.ts";
 import { uriWithoutSecrets } from "../../model/secrets.ts";
 import { withFields } from "../../model/with-fields.ts";
 import type { CommandInfo_URI, Environment, Parameter } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -20,7 +21,7 @@ const without: Readonly<Record<string, (value: unknown) => unknown>> = {
   // The same in Mesos' first form, with a password in it.
   credential: () => undefined,
   // Of `docker run`: `env` has a name and a value.
-  parameters: each(({ key, value }: Parameter) => ({ key, value: /^(?:e|env)$/.test(key ?? "") ? value?.replace(/=.*/s, "") : value })),
+  parameters: each(({ key, value }: Parameter) => ({ key, value: dockerParameterName(key) === "env" ? value?.replace(/=.*/s, "") : value })),
 };
 
 function each<T>(shown: (item: T) => unknown): (value: unknown) => unknown {
