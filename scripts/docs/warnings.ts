@@ -7,12 +7,14 @@ const WARNS = new RegExp(`(${CALLS.source})$`, "i");
 /** Functions and constants that put warnings into words for others to give. */
 export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/cli/daemons/etcd-troubles.ts": ["describe"],
+  "src/cli/security/jwt-verifier.ts": ["jwtWarning"],
   "src/containers/host/host-tools.ts": ["shortcomingsOf"],
   "src/core/master/agents/sessions.ts": ["epochRefused"],
   "src/core/master/agents/settlement/impossible-list.ts": ["whyImpossible"],
   "src/core/master/agents/settlement/table.ts": ["vanished", "ranOn", "twice", "untold"],
   "src/core/master/state/newcomers.ts": ["whyNoRoom"],
   "src/core/master/state/set-back.ts": ["isShown"],
+  "src/core/views/records.ts": ["agentJwtWarning"],
   "src/etcd/expiry.ts": ["expiryDoubts"],
   "src/etcd/membership.ts": ["doubtsOf"],
   "src/master/reporting/master-report.ts": ["#outage"],

@@ -66,6 +66,8 @@ export interface AgentPorts {
   readonly introduceTo?: ((sandbox: string) => Promise<void>) | undefined;
   /** What operators are to be told of this agent's certificate; empty: nothing. */
   readonly certificateDoubt?: (() => string) | undefined;
+  /** The agent accepts JWTs without checking their issuer, which the leader reports in its status. */
+  readonly acceptsAnyIssuer?: boolean | undefined;
   /** What operators are told of this process by Mesos' API. */
   readonly mesos?: OwnFacts | undefined;
   /** Hears what became of each run, before its tasks do. */
@@ -289,8 +291,10 @@ export class Agent implements Component {
   /** The leader hears of the certificate with each pong: it may have been renewed since. */
   #withDoubt(message: AgentMessage): AgentMessage {
     const { body } = message;
-    const certificateDoubt = body?.$case === "pong" ? this.#ports.certificateDoubt?.() : undefined;
-    return body?.$case === "pong" && certificateDoubt ? { ...message, body: { $case: "pong", value: { ...body.value, certificateDoubt } } } : message;
+    if (body?.$case !== "pong") return message;
+    const [certificateDoubt, { acceptsAnyIssuer }] = [this.#ports.certificateDoubt?.(), this.#ports];
+    const value = { ...body.value, ...(certificateDoubt && { certificateDoubt }), ...(acceptsAnyIssuer === true && { acceptsAnyIssuer }) };
+    return { ...message, body: { $case: "pong", value } };
   }
 
   #do(output: Output): void {

@@ -251,7 +251,13 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
     case "forgotten":
       return { kind: "agentForgot", session, launchIds: body.value.launchIds };
     case "pong":
-      return { kind: "agentPong", session, sequence: body.value.sequence, certificateDoubt: body.value.certificateDoubt?.slice(0, LONGEST_DOUBT) };
+      return {
+        kind: "agentPong",
+        session,
+        sequence: body.value.sequence,
+        certificateDoubt: body.value.certificateDoubt?.slice(0, LONGEST_DOUBT),
+        acceptsAnyIssuer: body.value.acceptsAnyIssuer,
+      };
     case "epochRefused": {
       const stored = body.value.storedEpoch;
       return {

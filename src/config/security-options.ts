@@ -1,10 +1,37 @@
 /** How masters and agents prove who they are, and whom they believe. */
 import { isLoopback } from "../model/host-port.ts";
-import { fromHome, onOff, path, text, type Values } from "./declare.ts";
+import { newNameError } from "../model/ids.ts";
+import { fromHome, kebab, list, onOff, path, text, type Values } from "./declare.ts";
 
 const group = "Security";
 
 const PASSWORDS = "File of principals and passwords for HTTP Basic authentication, in the JSON or plain text format of Apache Mesos";
+
+/** These have an effect only together with jwt-keys. */
+const jwtOptions = {
+  jwtKeysTokenFile: path({ doc: "File with a bearer token for the URL of jwt-keys, read again for each request", group }),
+  jwtIssuer: list({ doc: "Accepted values of a JWT's iss claim; default: any issuer, with a warning", placeholder: "issuers", group }),
+  jwtAudience: list({ doc: "A JWT's aud claim must contain one of these; default: mesarch", placeholder: "audiences", group }),
+  jwtSubjects: list({
+    doc: "Accepted values of a JWT's sub claim, where * matches any characters; default: any subject",
+    placeholder: "patterns",
+    group,
+  }),
+  jwtPrincipalClaim: text({ doc: "Claim of a JWT that names the principal; default: sub", placeholder: "claim", group }),
+  jwtPrincipalPrefix: text({
+    doc: "Prefix for the principals of JWTs, such as oidc:, which keeps them apart from the cluster's own principals",
+    check: (prefix) => newNameError("the prefix", prefix),
+    placeholder: "prefix",
+    group,
+  }),
+  jwtClaimRules: text({
+    doc: "Rules that map the claims of a JWT to a kind, roles and users, and reject a JWT that matches none: inline JSON or the path of a file",
+    rewrite: fromHome,
+    compose: JSON.stringify,
+    placeholder: "json",
+    group,
+  }),
+};
 
 const doorOptions = {
   acls: text({
@@ -15,13 +42,14 @@ const doorOptions = {
     group,
   }),
   jwtKeys: text({
-    doc: "JWKS for authenticating callers by JWTs from an external issuer, with the audience mesarch: a path or an https URL",
+    doc: "JWKS for authenticating callers by JWTs from an external issuer: a path or an https URL",
     rewrite: fromHome,
     check: checkKeys,
     show: publicPart,
     placeholder: "path or url",
     group,
   }),
+  ...jwtOptions,
   tlsCert: path({
     doc: "PEM file with this process's certificate and any intermediate certificates; default: a certificate issued by the cluster's built-in CA",
     group,
@@ -72,7 +100,15 @@ function checkKeys(given: string): string | undefined {
 }
 
 /** What contradicts in them. */
-export function checkSecurity({ tlsCert, tlsKey, tlsCa }: Values<typeof doorOptions>): string[] {
-  const given = [tlsCert, tlsKey, tlsCa].filter((each) => each !== undefined).length;
-  return given === 0 || given === 3 ? [] : ["tls-cert, tls-key and tls-ca must be set together"];
+export function checkSecurity(config: Values<typeof doorOptions>): string[] {
+  const given = [config.tlsCert, config.tlsKey, config.tlsCa].filter((each) => each !== undefined).length;
+  return [...(given === 0 || given === 3 ? [] : ["tls-cert, tls-key and tls-ca must be set together"]), ...checkJwt(config)];
+}
+
+function checkJwt(config: Values<typeof doorOptions>): string[] {
+  if (config.jwtKeys === undefined) {
+    const given = (Object.keys(jwtOptions) as (keyof typeof jwtOptions)[]).filter((option) => config[option] !== undefined);
+    return given.map((option) => `${kebab(option)} requires jwt-keys`);
+  }
+  return config.jwtKeysTokenFile === undefined || /^https?:/.test(config.jwtKeys) ? [] : ["jwt-keys-token-file requires a URL in jwt-keys"];
 }

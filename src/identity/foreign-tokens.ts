@@ -1,24 +1,26 @@
 /**
- * Tokens that others issue, such as a company's identity provider or Kubernetes, by the keys that they publish (a JWKS). `sub`
- * is the principal, `aud` has to name us, and the claim `mesarch` may say more:
- *
- *     { "aud": "mesarch", "sub": "ads", "exp": …, "mesarch": { "kind": "framework", "roles": ["ads"], "users": ["web"] } }
+ * Verifies JWTs of an external issuer, such as a company's identity provider or Kubernetes, against the keys that it publishes
+ * (a JWKS). `jwt-claims.ts` then decides who the caller is.
  */
-import type { LocalJWKSet } from "jose";
+import type { JWTPayload, JWTVerifyOptions, LocalJWKSet } from "jose";
 import type { Clock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
-import { newNameError } from "../model/ids.ts";
 import type { Grant } from "../model/caller.ts";
-import { readWritten } from "../model/written.ts";
-import { guest, GUEST_MEMBERS } from "./guests.ts";
+import { type ClaimMapping, grantFromClaims } from "./jwt-claims.ts";
 
-const AUDIENCE = "mesarch";
+const DEFAULT_AUDIENCES: readonly string[] = ["mesarch"];
+/** A token without `kid` costs one signature check for each key of its type, before its sender is authenticated. */
+const MAX_KEYS_TRIED = 16;
 const REFRESH_MS = 5 * 60_000;
 /** A token with an unknown key may mean a new one, but not more often. */
 const PAUSE_MS = 10_000;
 const SKEW_SECONDS = 60;
 
-export interface ForeignTokensOptions {
+export interface ForeignTokensOptions extends ClaimMapping {
+  /** `iss` must be one of these. Default: it is not checked. */
+  readonly issuers?: readonly string[] | undefined;
+  /** `aud` must contain one of these. Default: `mesarch`. */
+  readonly audiences?: readonly string[] | undefined;
   /** The JWKS, as text. Ends within seconds, whoever has it. */
   readonly read: () => Promise<string>;
   /** How long keys count without being read again. */
@@ -72,23 +74,19 @@ export class ForeignTokens implements Disposable {
   }
 
   async #grantOf(token: string): Promise<Grant> {
-    const { errors, jwtVerify } = await import("jose");
+    const { errors } = await import("jose");
     if (this.#keys === undefined) throw new errors.JWKSNoMatchingKey();
-    const currentDate = new Date(this.#options.clock.wall());
-    const { payload } = await jwtVerify(token, this.#keys, {
-      audience: AUDIENCE,
+    const { issuers, audiences = DEFAULT_AUDIENCES, clock } = this.#options;
+    const payload = await verify(token, this.#keys, {
+      ...(issuers && { issuer: [...issuers] }),
+      audience: [...audiences],
       requiredClaims: ["sub", "exp"],
       clockTolerance: SKEW_SECONDS,
-      currentDate,
+      currentDate: new Date(clock.wall()),
     });
-    const { sub = "", [AUDIENCE]: said = {} } = payload;
-    const read = readWritten(said, (whole) => guest(sub, whole.members(GUEST_MEMBERS)));
-    const trouble =
-      sub === ""
-        ? "its sub claim is empty"
-        : (newNameError("its sub claim", sub) ?? (read.ok ? undefined : `its claim ${AUDIENCE} is not valid: ${read.error}`));
-    if (trouble !== undefined || !read.ok) throw new MesarchError("unauthenticated", `authentication failed: the token was rejected: ${trouble}`);
-    return read.value;
+    const grant = grantFromClaims(payload, this.#options);
+    if (!grant.ok) throw rejection(grant.error);
+    return grant.value;
   }
 
   /** One at a time, for all who wait. */
@@ -115,15 +113,44 @@ export class ForeignTokens implements Disposable {
   }
 }
 
+/** Tries each key that fits the token. Without `kid`, a signature that fits no key may be from a key that was not fetched yet. */
+async function verify(token: string, keys: LocalJWKSet, options: JWTVerifyOptions): Promise<JWTPayload> {
+  const { decodeProtectedHeader, errors, jwtVerify } = await import("jose");
+  try {
+    return (await jwtVerify(token, keys, options)).payload;
+  } catch (error) {
+    if (error instanceof errors.JWSSignatureVerificationFailed && decodeProtectedHeader(token).kid === undefined)
+      throw new errors.JWKSNoMatchingKey();
+    if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+    let tried = 0;
+    for await (const key of error) {
+      try {
+        return (await jwtVerify(token, key, options)).payload;
+      } catch (failure) {
+        // A TypeError reports a key that cannot be used, such as an RSA key that is too short.
+        if (!(failure instanceof errors.JWSSignatureVerificationFailed || failure instanceof TypeError)) throw failure;
+      }
+      if ((tried += 1) === MAX_KEYS_TRIED) break;
+    }
+    throw new errors.JWKSNoMatchingKey();
+  }
+}
+
+/** Explains a claim that is present but fails its check. */
+const CLAIM_HINTS: Readonly<Record<string, string>> = {
+  iss: ": it is not listed in --jwt-issuer",
+  aud: ": it is not listed in --jwt-audience",
+  nbf: ": it is in the future; compare the clocks of the issuer and the cluster",
+};
+
 function refusal(error: unknown, { JWKSNoMatchingKey, JWTClaimValidationFailed, JWTExpired }: typeof import("jose").errors): unknown {
   if (error instanceof MesarchError) return error;
-  const why =
-    error instanceof JWTExpired
-      ? "it has expired"
-      : error instanceof JWKSNoMatchingKey
-        ? "it is not signed by a known key"
-        : error instanceof JWTClaimValidationFailed
-          ? `its claim ${error.claim} is ${error.reason === "missing" ? "missing" : "not valid"}`
-          : "it is not valid";
-  return new MesarchError("unauthenticated", `authentication failed: the token was rejected: ${why}`);
+  if (error instanceof JWTExpired) return rejection("it has expired");
+  if (error instanceof JWKSNoMatchingKey) return rejection("it is not signed by a known key");
+  if (!(error instanceof JWTClaimValidationFailed)) return rejection("it is not valid");
+  return rejection(`its claim ${error.claim} is ${error.reason === "missing" ? "missing" : `not valid${CLAIM_HINTS[error.claim] ?? ""}`}`);
+}
+
+function rejection(reason: string): MesarchError {
+  return new MesarchError("unauthenticated", `authentication failed: the token was rejected: ${reason}`);
 }

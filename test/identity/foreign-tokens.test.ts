@@ -107,5 +107,5 @@ test("what a server of keys answers is bounded in time and size", async (t) => {
   t.is(await fetchKeys(`${url}/keys`), '{"keys":[]}');
   await t.throwsAsync(fetchKeys(`${url}/long`), { message: /larger than 1 MiB/ });
   await t.throwsAsync(fetchKeys(`${url}/away`), { message: /status 302/ });
-  await t.throwsAsync(fetchKeys(`${url}/hangs`, 100), { message: /no answer within 0\.1 s/ });
+  await t.throwsAsync(fetchKeys(`${url}/hangs`, { timeoutMs: 100 }), { message: /no answer within 0\.1 s/ });
 });

@@ -6,6 +6,7 @@ import type { Declarations } from "../../config/declare.ts";
 import { checkMaster, masterOptions, type MasterConfig } from "../../config/master-options.ts";
 import { ownersOf } from "../../config/owners.ts";
 import { unlikelyResources } from "../../config/resources.ts";
+import { readClaimRules } from "../../identity/jwt-claims.ts";
 import { readRateLimits } from "../../model/rate-limits.ts";
 import type { Define } from "../commands.ts";
 import { readEtcdTls } from "../daemons/etcd-access.ts";
@@ -33,12 +34,13 @@ interface Daemon {
 const reader: Reader = { log: { info: () => {}, warn: () => {} }, onHangup: () => {}, clock: { ...backgroundClock, after: () => () => {} } };
 
 /** Nobody is asked for keys of others: their server may be reached from elsewhere only. */
-function securityReadings(config: GivenPolicy & GivenTls & Omit<GivenGuests, "jwtKeys">): Reading[] {
-  const { acls, tlsCert, credentials, httpCredentials } = config;
+function securityReadings(config: GivenPolicy & GivenTls & GivenGuests): Reading[] {
+  const { acls, tlsCert, credentials, httpCredentials, jwtClaimRules } = config;
   return [
     [acls, () => givenPolicy({ acls }, reader)],
     [tlsCert, () => givenTls(config, reader)],
     [credentials ?? httpCredentials, () => givenGuests({ credentials, httpCredentials }, reader)],
+    [jwtClaimRules, () => givenJson("jwt-claim-rules", jwtClaimRules!, readClaimRules)],
   ];
 }
 

@@ -72,6 +72,7 @@ export function screen(status: Status, pc: Colors): string {
     ["Tasks", tasks.length === 0 ? "none" : printable(tasks.join(", "))],
     ["Store", status.storeUsedBytes === 0 ? "size unknown" : `${measuredSize(status.storeUsedBytes)}${used}`],
     ...(status.open === undefined ? [] : [["Security", pc.yellow(printable(status.open))] satisfies [string, string]]),
+    ...(status.jwtWarning === undefined ? [] : [["Security", pc.yellow(`warning: ${printable(status.jwtWarning)}`)] satisfies [string, string]]),
     ...status.warnings.map((warning): [string, string] => ["Warning", pc.yellow(printable(warning))]),
   ];
   return lines.map(([name, value]) => `${pc.bold(name.padEnd(11))} ${value}\n`).join("");

@@ -38,6 +38,8 @@ export interface AgentOptions {
   readonly security?: AgentSecurity | undefined;
   /** Where changes and refusals are kept. Absent: nowhere. */
   readonly audit?: DoorSecurity["audit"];
+  /** Whether `security` accepts JWTs without checking their issuer. */
+  readonly acceptsAnyIssuer?: boolean;
   /** Who may do what. Default: by what those who call are. */
   readonly policy?: Policy;
   /** host:port of every master's gRPC door. The agent keeps a stream to each. */
@@ -109,6 +111,7 @@ export interface AgentOptions {
 export interface CompiledAgentOptions {
   readonly security: AgentSecurity | undefined;
   readonly audit: DoorSecurity["audit"];
+  readonly acceptsAnyIssuer: boolean;
   readonly policy: Policy;
   readonly masters: readonly string[];
   readonly workDirectory: string;
@@ -197,6 +200,7 @@ export async function compileAgentOptions(
     allowExec: options.allowExec ?? true,
     security: options.security,
     audit: options.audit,
+    acceptsAnyIssuer: options.acceptsAnyIssuer ?? false,
     policy: options.policy ?? {},
     logFile: options.logFile,
     flags: options.flags ?? [],

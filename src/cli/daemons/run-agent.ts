@@ -10,6 +10,7 @@ import { startTelemetry } from "../../telemetry/start.ts";
 import { domainOf } from "../../model/domains.ts";
 import type { DaemonSignals } from "../io.ts";
 import { openAuditLog, tellRefusals } from "../security/audit-log.ts";
+import { jwtWarning } from "../security/jwt-verifier.ts";
 import { tellOpenness } from "../security/openness.ts";
 import { advertisedHost, advertisedIp } from "./own-address.ts";
 import { buildInfo, version } from "../version.ts";
@@ -31,6 +32,7 @@ export async function runAgent(config: AgentConfig, { signal, onHangup }: Omit<D
   await using agent = await startAgent(
     {
       security,
+      acceptsAnyIssuer: jwtWarning(config) !== undefined,
       audit: tellRefusals(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup)),
       policy: await givenPolicy(config, reader),
       masters: config.masters,

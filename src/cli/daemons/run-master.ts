@@ -22,6 +22,7 @@ import { givenJson } from "./given-json.ts";
 import { givenPolicy } from "../security/given-policy.ts";
 import { openAuditLog, tellRefusals } from "../security/audit-log.ts";
 import type { DaemonSignals } from "../io.ts";
+import { jwtWarning } from "../security/jwt-verifier.ts";
 import { tellOpenness } from "../security/openness.ts";
 import { advertisedHost, advertisedIp } from "./own-address.ts";
 import { readAgain, type Reader } from "./read-again.ts";
@@ -47,7 +48,7 @@ export async function runMaster(config: MasterConfig, { signal, onHangup }: Omit
   const given = await processOptions(config, reader);
   let { zooKeeper } = given;
   const doubts = (): readonly string[] => [...(given.security?.doubts?.() ?? []), ...(zooKeeper?.tls ? expiryDoubts(validities(zooKeeper.tls, "zk"), Date.now()) : [])];
-  const options = { ...given, audit, master: { ...given.master, open, doubts } };
+  const options = { ...given, audit, master: { ...given.master, open, doubts, jwtWarning: jwtWarning(config) } };
   const onTrouble = (error: StoreUnavailable): void => log.debug("etcd", { error });
   const running = await startMaster({ ...options, etcd: { ...options.etcd, onTrouble, onDoubt: (doubt) => log.warn(doubt) } }, telemetry);
   const { tls: known } = options.etcd;

@@ -257,7 +257,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     clock,
     onProblem: (sandbox, error) => log.warn("cannot write the agent's CA certificates to an executor's sandbox; retrying", { sandbox, error }),
   });
-  const ports = { introduceTo: (sandbox: string) => authorities.give(sandbox), checkpoint, containers, checks, fetcher: fetcherFor(paths.runs), provisioner, sandboxes, portBounds: options.ports, dialer, knownMasters, clock, random, telemetry, mesos, onRun, certificateDoubt: security?.doubts && (() => security.doubts!().join("; ")), executorToken: executorTokens && ((executor: ExecutorClaims) => executorTokens.tokenOf(executor)) };
+  const ports = { introduceTo: (sandbox: string) => authorities.give(sandbox), checkpoint, containers, checks, fetcher: fetcherFor(paths.runs), provisioner, sandboxes, portBounds: options.ports, dialer, knownMasters, clock, random, telemetry, mesos, onRun, certificateDoubt: security?.doubts && (() => security.doubts!().join("; ")), acceptsAnyIssuer: options.acceptsAnyIssuer, executorToken: executorTokens && ((executor: ExecutorClaims) => executorTokens.tokenOf(executor)) };
   const running = await scope.start(() => Agent.start(settings, options.masters, ports));
   agent = running;
   scope.run((signal) => authorities.keep(signal));

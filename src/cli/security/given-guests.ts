@@ -1,27 +1,26 @@
 /** Who may come with a password or with a token of others, as the options of a master or agent say. */
-import { backgroundClock, systemClock } from "../../async/clock.ts";
+import { backgroundClock } from "../../async/clock.ts";
 import { printable } from "../../base/printable.ts";
 import { ConfigError } from "../../config/compile.ts";
 import { parseJson } from "../../config/file.ts";
 import type { AuthenticationOptions, Credential } from "../../identity/authentication.ts";
-import { ForeignTokens } from "../../identity/foreign-tokens.ts";
 import { readCredentialLines, readCredentials } from "../../identity/guests.ts";
-import { fetchKeys } from "../../identity/key-server.ts";
 import { Standings } from "../../identity/standings.ts";
 import { refuse } from "../../model/checked.ts";
 import { givenFile } from "../daemons/given-json.ts";
 import { LOOK_MS, readAgain, type Reader } from "../daemons/read-again.ts";
+import { type JwtOptions, startJwtVerifier } from "./jwt-verifier.ts";
 
-export interface GivenGuests {
+export interface GivenGuests extends JwtOptions {
   readonly credentials?: string | undefined;
   readonly httpCredentials?: string | undefined;
-  readonly jwtKeys?: string | undefined;
 }
 
 export type Guests = Required<Pick<AuthenticationOptions, "credentials" | "standingOf" | "tokens">> & Disposable;
 
 /** Undefined: there are none. Rejects with `ConfigError` for files that cannot be used; a server of keys may answer later. */
-export async function givenGuests({ credentials, httpCredentials = credentials, jwtKeys }: GivenGuests, reader: Reader): Promise<Guests | undefined> {
+export async function givenGuests(config: GivenGuests, reader: Reader): Promise<Guests | undefined> {
+  const { credentials, httpCredentials = credentials, jwtKeys } = config;
   if (httpCredentials === undefined && jwtKeys === undefined) return undefined;
   const option = credentials === undefined ? "http-credentials" : "credentials";
   // Another password ends nothing, so that it can be changed while a framework runs.
@@ -34,16 +33,7 @@ export async function givenGuests({ credentials, httpCredentials = credentials, 
   const known: () => ReadonlyMap<string, Credential> = httpCredentials === undefined ? () => new Map() : await readAgain(passwords, reader);
   const people = { credentials: known, standingOf: (principal: string) => standings.of(principal) };
   if (jwtKeys === undefined) return { ...people, tokens: [], [Symbol.dispose]: () => {} };
-  const isServer = /^https?:/.test(jwtKeys);
-  const source = isServer ? { read: () => fetchKeys(jwtKeys) } : { read: () => givenFile("jwt-keys", jwtKeys), refreshMs: LOOK_MS };
-  const foreign = new ForeignTokens({ ...source, clock: systemClock, log: reader.log });
-  const started = foreign.start();
-  reader.onHangup(() => void foreign.start().catch(foreign.warn));
-  if (isServer) started.catch(foreign.warn);
-  else
-    await started.catch((error: Error) => {
-      throw error instanceof ConfigError ? error : new ConfigError([`jwt-keys: ${jwtKeys}: ${error.message}`]);
-    });
+  const foreign = await startJwtVerifier({ ...config, jwtKeys }, reader);
   return { ...people, tokens: [(token) => foreign.read(token)], [Symbol.dispose]: () => foreign[Symbol.dispose]() };
 }
 

@@ -21,7 +21,10 @@ export interface LiveFacts {
   /** Cluster clock, seconds, at `startedAt`. */
   readonly clockAtStart: number;
   readonly agents: {
-    readonly confirmed: ReadonlyMap<string, { readonly confirmedAt: number; readonly certificateDoubt?: string | undefined }>;
+    readonly confirmed: ReadonlyMap<
+      string,
+      { readonly confirmedAt: number; readonly certificateDoubt?: string | undefined; readonly acceptsAnyIssuer?: boolean | undefined }
+    >;
     isLost(agentId: string): boolean;
   };
   readonly subscriptions: { readonly byFramework: ReadonlyMap<string, LiveSubscription> };

@@ -79,6 +79,7 @@ export function statusView(tables: Tables, live?: LiveFacts): StatusFacts {
     certificateDoubt === undefined ? [] : [`${tables.agents.get(id)?.info?.hostname ?? id}: ${certificateDoubt}`],
   );
   if (doubts.length > 0) warnings.push(`agents with an expiring certificate: ${doubts.length}, such as ${doubts[0]}`);
+  const jwtWarning = agentJwtWarning(tables, live);
   return {
     clusterId: tables.meta?.clusterId ?? "",
     agentsIn: tables.agentsIn,
@@ -89,7 +90,15 @@ export function statusView(tables: Tables, live?: LiveFacts): StatusFacts {
     frameworksKnown: tables.frameworks.present.size,
     tasks,
     warnings,
+    ...(jwtWarning && { jwtWarning }),
   };
+}
+
+function agentJwtWarning(tables: Tables, live: LiveFacts | undefined): string | undefined {
+  const ids = [...(live?.agents.confirmed ?? [])].flatMap(([id, { acceptsAnyIssuer }]) => (acceptsAnyIssuer === true ? id : []));
+  const [first] = ids;
+  if (first === undefined) return undefined;
+  return `agents that accept JWTs of any issuer: ${ids.length}, such as ${tables.agents.get(first)?.info?.hostname ?? first}: set --jwt-issuer`;
 }
 
 function offered(live: LiveFacts | undefined, ids: Iterable<string> | undefined): Resources {

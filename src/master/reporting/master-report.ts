@@ -165,6 +165,7 @@ export class MasterReport {
     const status = { ...answer.value };
     status.masters = this.#masters().length;
     status.open = this.#options.options.open;
+    status.jwtWarning = this.#options.options.jwtWarning ?? status.jwtWarning;
     status.storeUsedBytes = this.#size.usedBytes;
     status.storeQuotaBytes = this.#size.quotaBytes;
     // The same may be known in several ways.

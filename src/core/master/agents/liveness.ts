@@ -30,11 +30,16 @@ export function begin(state: MasterState, now: number): void {
   state.deadlines.set("sweep", now + state.settings.agentPingTimeoutMs);
 }
 
-export function pong(state: MasterState, tx: Tx, { session, sequence, certificateDoubt }: Extract<Input, { kind: "agentPong" }>): void {
+export function pong(
+  state: MasterState,
+  tx: Tx,
+  { session, sequence, certificateDoubt, acceptsAnyIssuer }: Extract<Input, { kind: "agentPong" }>,
+): void {
   const stream = state.agents.open.get(session);
   if (stream === undefined) return;
   stream.heardAt = state.listening.at(tx.now);
   stream.certificateDoubt = certificateDoubt;
+  stream.acceptsAnyIssuer = acceptsAnyIssuer;
   identity.answered(state, tx, stream, sequence);
 }
 

@@ -36,6 +36,8 @@ export interface AgentStream {
   deaf: { readonly cause: string; readonly message: string } | undefined;
   /** What is wrong with its certificate, as it said last; only shown. */
   certificateDoubt?: string | undefined;
+  /** The agent accepts JWTs without checking their issuer; only shown. */
+  acceptsAnyIssuer?: boolean | undefined;
   /** What launches of this session have brought (8.14). */
   readonly frameworks: RecentFrameworks;
   /** Bytes of launches said since it last had read everything, and launches that wait until it has again (8.14). */

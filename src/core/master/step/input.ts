@@ -85,7 +85,13 @@ export type Input =
   | { readonly kind: "agentReport"; readonly session: SessionId; readonly report: Report }
   | { readonly kind: "agentUpdate"; readonly session: SessionId; readonly update: TaskUpdate }
   | { readonly kind: "agentForgot"; readonly session: SessionId; readonly launchIds: readonly string[] }
-  | { readonly kind: "agentPong"; readonly session: SessionId; readonly sequence: number; readonly certificateDoubt?: string | undefined }
+  | {
+      readonly kind: "agentPong";
+      readonly session: SessionId;
+      readonly sequence: number;
+      readonly certificateDoubt?: string | undefined;
+      readonly acceptsAnyIssuer?: boolean | undefined;
+    }
   | {
       readonly kind: "agentEpochRefused";
       readonly session: SessionId;

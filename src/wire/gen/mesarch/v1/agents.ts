@@ -167,7 +167,11 @@ export interface EpochRefused {
 export interface Pong {
   sequence: number;
   /** What is wrong with its certificate, in words for operators. Absent: nothing, or an older agent. */
-  certificateDoubt?: string | undefined;
+  certificateDoubt?:
+    | string
+    | undefined;
+  /** The agent runs with --jwt-keys but without --jwt-issuer. */
+  acceptsAnyIssuer?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1744,7 +1748,7 @@ export const EpochRefused: MessageFns<EpochRefused> = {
 };
 
 function createBasePong(): Pong {
-  return { sequence: 0, certificateDoubt: undefined, _unknownFields: {} };
+  return { sequence: 0, certificateDoubt: undefined, acceptsAnyIssuer: undefined, _unknownFields: {} };
 }
 
 export const Pong: MessageFns<Pong> = {
@@ -1754,6 +1758,9 @@ export const Pong: MessageFns<Pong> = {
     }
     if (message.certificateDoubt !== undefined) {
       writer.uint32(18).string(message.certificateDoubt);
+    }
+    if (message.acceptsAnyIssuer !== undefined) {
+      writer.uint32(24).bool(message.acceptsAnyIssuer);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -1795,6 +1802,14 @@ export const Pong: MessageFns<Pong> = {
             message.certificateDoubt = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.acceptsAnyIssuer = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1822,6 +1837,7 @@ export const Pong: MessageFns<Pong> = {
     const message = createBasePong();
     message.sequence = object.sequence ?? 0;
     message.certificateDoubt = object.certificateDoubt ?? undefined;
+    message.acceptsAnyIssuer = object.acceptsAnyIssuer ?? undefined;
     return message;
   },
 };

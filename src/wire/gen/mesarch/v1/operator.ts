@@ -237,7 +237,11 @@ export interface Status {
   storeUsedBytes: number;
   storeQuotaBytes: number;
   /** For people: that others can command the leader without saying who they are. Absent: they cannot. */
-  open?: string | undefined;
+  open?:
+    | string
+    | undefined;
+  /** The leader or an agent accepts JWTs of any issuer. Unlike `warnings`, it does not change the exit code of `mesarch status`. */
+  jwtWarning?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2813,6 +2817,7 @@ function createBaseStatus(): Status {
     storeUsedBytes: 0,
     storeQuotaBytes: 0,
     open: undefined,
+    jwtWarning: undefined,
     _unknownFields: {},
   };
 }
@@ -2869,6 +2874,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.open !== undefined) {
       writer.uint32(138).string(message.open);
+    }
+    if (message.jwtWarning !== undefined) {
+      writer.uint32(146).string(message.jwtWarning);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -3033,6 +3041,14 @@ export const Status: MessageFns<Status> = {
             message.open = reader.string();
             continue;
           }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.jwtWarning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3085,6 +3101,7 @@ export const Status: MessageFns<Status> = {
     message.storeUsedBytes = object.storeUsedBytes ?? 0;
     message.storeQuotaBytes = object.storeQuotaBytes ?? 0;
     message.open = object.open ?? undefined;
+    message.jwtWarning = object.jwtWarning ?? undefined;
     return message;
   },
 };

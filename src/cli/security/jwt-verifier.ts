@@ -1,0 +1,64 @@
+/** Builds the verifier of external JWTs from the --jwt-… options of a master or agent. */
+import { systemClock } from "../../async/clock.ts";
+import { ConfigError } from "../../config/compile.ts";
+import { ForeignTokens } from "../../identity/foreign-tokens.ts";
+import { readClaimRules } from "../../identity/jwt-claims.ts";
+import { fetchKeys } from "../../identity/key-server.ts";
+import { givenFile, givenJson } from "../daemons/given-json.ts";
+import { LOOK_MS, type Reader } from "../daemons/read-again.ts";
+
+export interface JwtOptions {
+  readonly jwtKeys?: string | undefined;
+  readonly jwtKeysTokenFile?: string | undefined;
+  readonly jwtIssuer?: readonly string[] | undefined;
+  readonly jwtAudience?: readonly string[] | undefined;
+  readonly jwtSubjects?: readonly string[] | undefined;
+  readonly jwtPrincipalClaim?: string | undefined;
+  readonly jwtPrincipalPrefix?: string | undefined;
+  readonly jwtClaimRules?: string | undefined;
+}
+
+/** Rejects with `ConfigError` if a file cannot be used. A key server that is down is only logged, and retried. */
+export async function startJwtVerifier(options: JwtOptions & { readonly jwtKeys: string }, { log, onHangup }: Reader): Promise<ForeignTokens> {
+  const { jwtKeys, jwtKeysTokenFile, jwtClaimRules } = options;
+  const isServer = /^https?:/.test(jwtKeys);
+  await readBearerToken(jwtKeysTokenFile);
+  const source = isServer
+    ? { read: async () => fetchKeys(jwtKeys, { bearerToken: await readBearerToken(jwtKeysTokenFile) }) }
+    : { read: () => givenFile("jwt-keys", jwtKeys), refreshMs: LOOK_MS };
+  const verifier = new ForeignTokens({
+    ...source,
+    issuers: options.jwtIssuer,
+    audiences: options.jwtAudience,
+    subjects: options.jwtSubjects,
+    principalClaim: options.jwtPrincipalClaim,
+    principalPrefix: options.jwtPrincipalPrefix,
+    rules: jwtClaimRules === undefined ? undefined : await givenJson("jwt-claim-rules", jwtClaimRules, readClaimRules),
+    clock: systemClock,
+    log,
+  });
+  const started = verifier.start();
+  onHangup(() => void verifier.start().catch(verifier.warn));
+  if (isServer) started.catch(verifier.warn);
+  else
+    await started.catch((error: Error) => {
+      throw error instanceof ConfigError ? error : new ConfigError([`jwt-keys: ${jwtKeys}: ${error.message}`]);
+    });
+  const warning = jwtWarning(options);
+  if (warning !== undefined) log.warn(warning);
+  return verifier;
+}
+
+/** Returns undefined unless JWTs are accepted without a check of their issuer. */
+export function jwtWarning({ jwtKeys, jwtIssuer }: JwtOptions): string | undefined {
+  if (jwtKeys === undefined || jwtIssuer !== undefined) return undefined;
+  return "JWTs of any issuer are accepted if a key of --jwt-keys signed them: set --jwt-issuer, and --jwt-subjects or --jwt-claim-rules";
+}
+
+/** The file is read for each request, because Kubernetes rotates it. Errors never quote its content. */
+async function readBearerToken(path: string | undefined): Promise<string | undefined> {
+  if (path === undefined) return undefined;
+  const token = (await givenFile("jwt-keys-token-file", path)).trim();
+  if (!/^[\x21-\x7e]+$/.test(token)) throw new ConfigError([`jwt-keys-token-file: ${path} must contain one token, in ASCII and without spaces`]);
+  return token;
+}
