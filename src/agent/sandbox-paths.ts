@@ -23,8 +23,6 @@ export interface SandboxPathsOptions {
   readonly launched?: (container: string) => string | undefined;
 }
 
-/** The path of a container, and those that lie in one another in it. */
-const NESTED = /^(.*?)((?:\/containers\/[^/]+)+)$/;
 const NAMED = /^\/frameworks\/([^/]+)\/executors\/([^/]+)\/runs\/([^/]+)(?:\/tasks\/([^/]+))?$/;
 
 export class SandboxPaths {
@@ -41,10 +39,14 @@ export class SandboxPaths {
 
   /** The directory for which a path stands; undefined for another path. */
   get(path: string): string | undefined {
-    const [, outer, inner] = NESTED.exec(path) ?? [];
-    if (outer === undefined) return this.#ofRun(path);
-    const run = this.#ofRun(outer);
-    return run && this.#options.launched?.(`${basename(run)}${inner!.replaceAll("/containers/", ".")}`);
+    // Each trailing `/containers/<id>` names a container nested in the one before it.
+    const parts = path.split("/");
+    let end = parts.length;
+    while (end > 2 && parts[end - 2] === "containers" && parts[end - 1] !== "") end -= 2;
+    if (end === parts.length) return this.#ofRun(path);
+    const run = this.#ofRun(parts.slice(0, end).join("/"));
+    const ids = parts.slice(end).filter((_, at) => at % 2 === 1);
+    return run && this.#options.launched?.([basename(run), ...ids].join("."));
   }
 
   #ofRun(path: string): string | undefined {

@@ -79,7 +79,7 @@ function textOfMesos(part: object): string | undefined {
 
 /** Memory and disk in MiB, cores as a number, and ports in the brackets of ranges. */
 function inUnits(part: string): string {
-  const [, name, role = "", value] = /^\s*([a-z]+)\s*(\([^)]*\))?\s*:(.*)$/s.exec(part) ?? [];
+  const [, name, role = "", value] = /^\s*([a-z]+)\s*(?:(\([^)]*\))\s*)?:(.*)$/s.exec(part) ?? [];
   if (name === undefined || value === undefined) return part;
   if (name === "ports" && /^\s*\d+\s*-\s*\d+(\s*,\s*\d+\s*-\s*\d+)*\s*$/.test(value)) return `${name}${role}:[${value}]`;
   const amount = name === "mem" || name === "disk" ? parseMebibytes(value) : name === "cpus" ? parseCores(value) : undefined;

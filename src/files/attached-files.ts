@@ -14,6 +14,10 @@ import { mountOf, O_PATH, realNameOf, wayTo } from "./open-path.ts";
 const MOST_BYTES = 64 * 1024;
 /** Files of a directory that are listed. */
 const MOST_FILES = 10_000;
+/** Characters of a requested path: room for the longest virtual root and a path of PATH_MAX below it. */
+const MAX_PATH_LENGTH = 16 * 1024;
+/** Segments of a virtual root: a work directory, a task's sandbox, and two for each of 32 nested containers. */
+const MAX_ROOT_DEPTH = 128;
 
 /** Virtual paths and what they stand for. */
 export interface FileRoots extends Iterable<readonly [path: string, real: string]> {
@@ -59,10 +63,12 @@ export class AttachedFiles {
     const real = wayTo(directory, join(root, ...parts));
     const names = (await namesOf(real)).sort();
     const [users, groups] = await Promise.all([namesIn("/etc/passwd"), namesIn("/etc/group")]);
+    // Normalized once, so that the cost of each entry does not depend on how the caller spelled the path.
+    const [shown, inner] = [join(path, "/"), join(".", ...parts)];
     const look = async (name: string): Promise<FileInfo> => {
-      const { nlink, size, mtimeMs, mode, uid, gid } = await this.#look(join(real, name), join(path, name));
+      const { nlink, size, mtimeMs, mode, uid, gid } = await this.#look(`${real}/${name}`, { root, parts: [inner, name] });
       const owner = { uid: users.get(String(uid)) ?? String(uid), gid: groups.get(String(gid)) ?? String(gid) };
-      return { path: join(path, name), nlink, size: BigInt(size), mtime: fromMilliseconds(Math.floor(mtimeMs)), mode, ...owner };
+      return { path: `${shown}${name}`, nlink, size: BigInt(size), mtime: fromMilliseconds(Math.floor(mtimeMs)), mode, ...owner };
     };
     // What is gone by now is left out.
     const files = await Promise.all(names.map((name) => look(name).catch(() => undefined)));
@@ -88,10 +94,10 @@ export class AttachedFiles {
   }
 
   /** Where a link leads to is told only if it may be seen. */
-  async #look(real: string, path: string): Promise<Stats> {
+  async #look(real: string, { root, parts }: Located): Promise<Stats> {
     const own = await lstat(real);
     if (!own.isSymbolicLink()) return own;
-    const target = await this.#open(path).catch(() => undefined);
+    const target = await openWithin(root, parts).catch(() => undefined);
     if (target === undefined) return own;
     return target.stat().finally(() => target.close());
   }
@@ -104,14 +110,16 @@ export class AttachedFiles {
 
   /** What is attached there, and the way from it. */
   #locate(path: string): Located {
+    if (path.length > MAX_PATH_LENGTH) throw new MesarchError("invalid", `The path is longer than ${MAX_PATH_LENGTH} characters.\n`);
     const found = this.#find(path);
     if (found === undefined) throw notFound(path);
     return found;
   }
 
   #find(path: string): Located | undefined {
+    if (path.length > MAX_PATH_LENGTH) return undefined;
     const parts = path.split("/").filter((part) => part !== "");
-    for (let length = parts.length; length > 0; length--) {
+    for (let length = Math.min(parts.length, MAX_ROOT_DEPTH); length > 0; length--) {
       const beginning = `/${parts.slice(0, length).join("/")}`;
       const root = this.#attached.get(beginning) ?? this.#others.get(beginning);
       if (root !== undefined) return { root, parts: parts.slice(length) };

@@ -52,7 +52,7 @@ export function authentication({
     return caller;
   };
   return ({ certificate, distrust, authorization, onBehalfOf }: Presented) => {
-    const [, scheme = "", rest = ""] = /^(\w+) +(.*)$/.exec(authorization?.trim() ?? "") ?? [];
+    const [, scheme = "", rest = ""] = /^(\w+) +(.*)$/s.exec(authorization?.trim() ?? "") ?? [];
     if (/^basic$/i.test(scheme)) {
       const grant = byPassword(credentials(), rest);
       return standingOf === undefined ? grant : { ...grant, standing: standingOf(grant.principal) };

@@ -62,7 +62,8 @@ export function nameOf(reference: Reference): string {
 
 function noReference(text: string): MesarchError {
   const shown = printable(text.trim()).slice(0, 200);
-  const isCapital = /[A-Z]/.test(text.replace(/[:@][^/]*$/, ""));
+  const lastPart = text.lastIndexOf("/") + 1;
+  const isCapital = /[A-Z]/.test(text.slice(0, lastPart) + text.slice(lastPart).replace(/[:@].*/s, ""));
   const why = isCapital ? "uppercase letters are allowed only in the tag" : "it is not of the form [registry/]name[:tag][@digest]";
   return new MesarchError("invalid", `"${shown}" is not a valid image reference: ${why}`, {
     remedy: "Write it as for docker pull, or as file: followed by the path of an archive.",

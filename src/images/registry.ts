@@ -127,7 +127,7 @@ export class RegistrySource implements Source {
     const bearer = /\bBearer\s+(.*)/is.exec(challenge)?.[1];
     if (bearer === undefined) return basic;
     // Another way to prove oneself may follow, in the same words: the first of each counts.
-    const words = [...bearer.matchAll(/(\w+)="([^"]*)"/g)].toReversed();
+    const words = [...bearer.matchAll(/\b(\w+)="([^"]*)"/g)].toReversed();
     const asked = Object.fromEntries(words.map(([, name, value]) => [name!.toLowerCase(), value!]));
     const url = this.#checked(asked["realm"] ?? "");
     const wanted = { ...(asked["service"] && { service: asked["service"] }), scope: asked["scope"] ?? `repository:${reference.repository}:pull` };

@@ -62,7 +62,7 @@ export function readAddress(text: string, port: number, schemes: readonly string
   const [prefix = "", scheme] = SCHEME.exec(text) ?? [];
   const bad = (why: string): Checked<string> => refuse(`"${text}" must have the form host:port${why}`);
   if (scheme !== undefined && !schemes.includes(scheme.toLowerCase())) return bad(`: ${scheme}:// is not supported here`);
-  const place = text.slice(prefix.length).replace(/\/+$/, "");
+  const place = text.slice(prefix.length).replace(/(?<!\/)\/+$/, "");
   if (isIpv6(place)) {
     const [, host = "", last = ""] = /^(.*):(\d{4,5})$/.exec(place) ?? [];
     return isIpv6(host) ? bad(`: write [${host}]:${last} if ${last} is the port, else [${place}]`) : accept(hostPort(place, port));

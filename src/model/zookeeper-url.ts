@@ -23,7 +23,7 @@ export function readZooKeeperUrl(text: string): Checked<ZooKeeperUrl> {
   const [, given] = /^zk:\/\/(.*)$/is.exec(text) ?? [];
   if (given === undefined) return refuse("a ZooKeeper URL must have the form zk://host:port,host:port/path");
   const slash = given.indexOf("/");
-  const [place, path] = slash < 0 ? [given, ""] : [given.slice(0, slash), given.slice(slash).replace(/\/+$/, "")];
+  const [place, path] = slash < 0 ? [given, ""] : [given.slice(0, slash), given.slice(slash).replace(/(?<!\/)\/+$/, "")];
   const at = place.lastIndexOf("@");
   const credentials = place.slice(0, Math.max(0, at));
   if (at >= 0 && !/^[^:]+:./.test(credentials)) return refuse("the credentials in a ZooKeeper URL must have the form user:password");

@@ -83,7 +83,7 @@ function withoutMapper(plugin: PluginConfiguration): PluginConfiguration {
 
 function isPlugin(value: unknown): value is PluginConfiguration {
   // It is looked for in directories, and must not lead out of them.
-  return isObject(value) && typeof value["type"] === "string" && /^[^/]*[^/.][^/]*$/.test(value["type"]);
+  return isObject(value) && typeof value["type"] === "string" && /^\.*[^/.][^/]*$/.test(value["type"]);
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

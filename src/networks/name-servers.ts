@@ -33,7 +33,7 @@ export async function resolverBehindLoopback(files: readonly string[] = FILES): 
 }
 
 function serversIn(text: string): string[] {
-  return [...text.matchAll(/^\s*nameserver\s+(\S+)/gm)].map(([, server]) => server!);
+  return [...text.matchAll(/^[ \t]*nameserver\s+(\S+)/gm)].map(([, server]) => server!);
 }
 
 function isLoopback(server: string): boolean {

@@ -88,9 +88,11 @@ class HostNetworks implements Networks {
 
   /** The interfaces that a run gets. Rejects with `invalid` for networks that there are not, `refused` for what this host cannot do. */
   async #plan(wanted: readonly WantedNetwork[]): Promise<Attachment[]> {
-    const names = wanted.map(({ name }) => name);
-    const twice = names.find((name, i) => names.indexOf(name) !== i);
-    if (twice !== undefined) throw new MesarchError("invalid", `a task cannot join the network ${quoted(twice)} twice`);
+    const names = new Set<string>();
+    for (const { name } of wanted) {
+      if (names.has(name)) throw new MesarchError("invalid", `a task cannot join the network ${quoted(name)} twice`);
+      names.add(name);
+    }
     const found = await readConfigurations(this.#configurations);
     const planned: Attachment[] = [];
     for (const [i, each] of wanted.entries()) {

@@ -26,7 +26,7 @@ export function trafficOf(pid: number): RunUsage {
 }
 
 export function parseTraffic(text: string): RunUsage {
-  const interfaces = [...text.matchAll(/^\s*(\S+):(.*)$/gm)].filter(([, name]) => name !== "lo");
+  const interfaces = [...text.matchAll(/^ *(\S+):(.*)$/gm)].filter(([, name]) => name !== "lo");
   const counts = interfaces.map(([, , numbers = ""]) => numbers.trim().split(/\s+/).map(BigInt));
   const total = (column: number): bigint => counts.reduce((sum, each) => sum + (each[column] ?? 0n), 0n);
   return Object.fromEntries(COUNTED.flatMap((name, column) => (name === undefined ? [] : [[name, total(column)]])));

@@ -9,12 +9,14 @@ import { parseScalar } from "./scalars.ts";
 /** Reads entries separated by `;`. Empty text, and empty parts, are no entries. */
 export function parseEntries(text: string): Checked<ResourceEntry[]> {
   const entries: ResourceEntry[] = [];
+  const kinds = new Map<string, ResourceEntry["kind"]>();
   for (const part of text.split(";")) {
     if (part.trim() === "") continue;
     const entry = parseEntry(part.trim());
     if (!entry.ok) return refuse(`resource '${part.trim()}': ${entry.error}`);
-    const other = entries.find(({ name, kind }) => name === entry.value.name && kind !== entry.value.kind);
-    if (other !== undefined) return refuse(`resource '${part.trim()}': '${other.name}' is given with two types`);
+    const { name, kind } = entry.value;
+    if ((kinds.get(name) ?? kind) !== kind) return refuse(`resource '${part.trim()}': '${name}' is given with two types`);
+    kinds.set(name, kind);
     entries.push(entry.value);
   }
   return accept(entries);
@@ -30,7 +32,7 @@ export function reservationRoleError(role: string): string | undefined {
 }
 
 function parseEntry(part: string): Checked<ResourceEntry> {
-  const match = /^([^:()]*?)\s*(?:\(([^()]*)\))?\s*:(.*)$/s.exec(part);
+  const match = /^([^:()]*)(?:\(([^()]*)\)\s*)?:(.*)$/s.exec(part);
   if (match === null) return refuse("is not of the form name:value or name(role):value");
   const [name, role, text] = [interned(match[1]!.trim()), interned(match[2]?.trim() ?? UNRESERVED), match[3]!.trim()];
   const error = nameError(name) ?? reservationRoleError(role);

@@ -24,7 +24,7 @@ export function unitsOf(thousandths: number): number {
   return thousandths / THOUSANDTHS;
 }
 
-const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+const DECIMAL = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 
 /** Whether a text is meant as a number, so that `parseScalar` is the one to judge it. */
 export function looksLikeScalar(text: string): boolean {
