@@ -5,9 +5,10 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { MesarchError } from "../base/errors.ts";
 import { certificatesIn } from "../base/pem.ts";
-import { type Grant, grantText, readGrant } from "../model/caller.ts";
+import { type Grant, grantText, type Kind, readGrant } from "../model/caller.ts";
 import type { Authorities } from "../wire/gen/mesarch/v1/registry.ts";
 import type { Issuer } from "./certificates.ts";
+import { hasKeyIdentifiers } from "./key-identifiers.ts";
 import { seal, unseal } from "./sealed.ts";
 
 /** Of certificates, which renew themselves. */
@@ -23,8 +24,11 @@ export class Authority {
   readonly #issuer: Issuer;
   readonly #key: KeyObject;
   readonly #record: Authorities;
+  readonly #keyFile: string;
+  #strict: Promise<string[]> | undefined;
 
-  private constructor(record: Authorities, issuer: Issuer) {
+  private constructor(record: Authorities, issuer: Issuer, keyFile: string) {
+    this.#keyFile = keyFile;
     this.#record = record;
     this.#issuer = issuer;
     this.#key = createPrivateKey({ key: Buffer.from(issuer.key), format: "der", type: "pkcs8" });
@@ -35,7 +39,7 @@ export class Authority {
     const { certificate, sealedKey } = record.issuers.at(-1)!;
     const key = await unseal(sealedKey, keyFile);
     if (key === undefined) throw new MesarchError("refused", "the key file does not unlock the CA of this cluster", OTHER_KEY);
-    return new Authority(record, { certificate, key });
+    return new Authority(record, { certificate, key }, keyFile);
   }
 
   /** The record of one more: the first, or one that takes over from the last. */
@@ -52,6 +56,16 @@ export class Authority {
   /** Those whose certificates count, in PEM. */
   get trusted(): string {
     return this.#record.issuers.map(({ certificate }) => pem(certificate)).join("");
+  }
+
+  /**
+   * The CA certificates for an identity file, in PEM. Those of earlier releases are replaced by versions with key identifiers.
+   * The registry keeps the originals, because tokens name their CA by its fingerprint. Agents verify tokens, so they get both.
+   */
+  async trustedBy(kind: Kind): Promise<string> {
+    const strict = await (this.#strict ??= Promise.all(this.#record.issuers.map((issuer) => strictCertificate(issuer, this.#keyFile))));
+    const originals = kind === "agent" ? this.#record.issuers.map(({ certificate }) => pem(certificate)) : [];
+    return [...new Set([...strict, ...originals])].join("");
   }
 
   /** A certificate with what leads to those who know only an earlier authority. `request`: of its owner, in DER. */
@@ -80,6 +94,13 @@ export class Authority {
   }
 }
 
+async function strictCertificate({ certificate, sealedKey }: Authorities["issuers"][number], keyFile: string): Promise<string> {
+  const key = hasKeyIdentifiers(certificate) ? undefined : await unseal(sealedKey, keyFile);
+  if (key === undefined) return pem(certificate);
+  const { withKeyIdentifiers } = await import("./certificates.ts");
+  return pem(await withKeyIdentifiers({ certificate, key }));
+}
+
 /** Reads tokens of the cluster's authorities; agents do, too, who cannot make them. */
 export class TokenReader {
   readonly #keys: ReadonlyMap<string, KeyObject>;
@@ -101,7 +122,8 @@ export class TokenReader {
       await jwtVerify(token, key, { issuer: ISSUER, algorithms: [ALGORITHM], currentDate: new Date(now), clockTolerance: 60 });
     } catch (error) {
       const why = error instanceof errors.JWTExpired ? "has expired" : "is not valid";
-      throw new MesarchError("unauthenticated", `the token ${why}`, { remedy: "Ask an admin to create a new one with mesarch token create." });
+      const remedy = "Ask an admin to create a new one with mesarch token create. If the token is new, compare the clocks of the cluster's hosts.";
+      throw new MesarchError("unauthenticated", `the token ${why}`, { remedy });
     }
     if (claims!.gen < this.#generation) throw new MesarchError("unauthenticated", "the token was revoked by mesarch token revoke");
     return readGrant(claims!.grant);

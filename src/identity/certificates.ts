@@ -2,15 +2,19 @@
 import "reflect-metadata";
 import { createPrivateKey, createPublicKey, KeyObject, webcrypto } from "node:crypto";
 import {
+  AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
   ExtendedKeyUsage,
   ExtendedKeyUsageExtension,
+  type Extension,
   KeyUsageFlags,
   KeyUsagesExtension,
   Pkcs10CertificateRequest,
   Pkcs10CertificateRequestGenerator,
   SubjectAlternativeNameExtension,
+  SubjectKeyIdentifierExtension,
   X509Certificate,
+  type X509CertificateCreateWithKeyParams,
   X509CertificateGenerator,
 } from "@peculiar/x509";
 import { memoized } from "../base/memoized.ts";
@@ -37,20 +41,29 @@ export async function makeIssuer(
   previous?: Issuer,
 ): Promise<Issuer & { readonly signedByPrevious: Uint8Array | undefined }> {
   const keys = (await webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"])) as webcrypto.CryptoKeyPair;
-  const common = {
-    subject: `CN=${name}`,
-    ...validity(now, AUTHORITY_DAYS),
-    publicKey: keys.publicKey,
-    signingAlgorithm: ALGORITHM,
-    extensions: [
-      new BasicConstraintsExtension(true, undefined, true),
-      new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
-    ],
-  };
-  const own = await X509CertificateGenerator.create({ ...common, issuer: common.subject, signingKey: keys.privateKey });
-  const signed = previous && (await X509CertificateGenerator.create({ ...common, ...(await signerOf(previous)) }));
+  const fields = { subject: `CN=${name}`, ...validity(now, AUTHORITY_DAYS), publicKey: keys.publicKey, extensions: authorityExtensions() };
+  const own = await sign(fields, {
+    issuer: fields.subject,
+    signingKey: keys.privateKey,
+    keyId: await AuthorityKeyIdentifierExtension.create(keys.publicKey),
+  });
+  const signed = previous && (await sign(fields, await signerOf(previous)));
   const key = new Uint8Array(await webcrypto.subtle.exportKey("pkcs8", keys.privateKey));
   return { certificate: new Uint8Array(own.rawData), key, signedByPrevious: signed && new Uint8Array(signed.rawData) };
+}
+
+/**
+ * Signs a CA certificate of an earlier release again, with key identifiers. Name, key and validity stay the same, so either
+ * version verifies every certificate of this CA. Returns DER.
+ */
+export async function withKeyIdentifiers(issuer: Issuer): Promise<Uint8Array> {
+  const { subject, notBefore, notAfter, publicKey } = new X509Certificate(new Uint8Array(issuer.certificate));
+  const certificate = await sign({ subject, notBefore, notAfter, publicKey, extensions: authorityExtensions() }, await signerOf(issuer));
+  return new Uint8Array(certificate.rawData);
+}
+
+function authorityExtensions(): Extension[] {
+  return [new BasicConstraintsExtension(true, undefined, true), new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true)];
 }
 
 export interface Issued {
@@ -65,19 +78,18 @@ export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts,
   const asked = new Pkcs10CertificateRequest(request);
   if (!(await asked.verify())) throw new Error("the certificate request is not signed with its own key");
   const names = hosts.map((host) => (isIp(host) ? ({ type: "ip", value: host } as const) : ({ type: "dns", value: host } as const)));
-  const certificate = await X509CertificateGenerator.create({
+  const fields: Fields = {
     ...validity(now, days),
     // For people only: it may be any text, and is cut to what a name takes.
     subject: [{ CN: [grant.principal.slice(0, 64) || grant.kind] }, { OU: [grant.kind] }],
     publicKey: asked.publicKey,
-    signingAlgorithm: ALGORITHM,
-    ...(await signerOf(issuer)),
     extensions: [
       new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.clientAuth, ExtendedKeyUsage.serverAuth]),
       new SubjectAlternativeNameExtension([{ type: "url", value: grantText(grant) }, ...names]),
     ],
-  });
+  };
+  const certificate = await sign(fields, await signerOf(issuer));
   return `${certificate.toString("pem")}\n`;
 }
 
@@ -104,11 +116,26 @@ async function pairOf(pem: string): Promise<webcrypto.CryptoKeyPair> {
   };
 }
 
+interface Signer {
+  readonly issuer: string;
+  readonly signingKey: webcrypto.CryptoKey;
+  readonly keyId: AuthorityKeyIdentifierExtension;
+}
+
 /** Read once for all certificates that it issues. */
-const signerOf = memoized(async ({ certificate, key }: Issuer): Promise<{ readonly issuer: string; readonly signingKey: webcrypto.CryptoKey }> => {
+const signerOf = memoized(async ({ certificate, key }: Issuer): Promise<Signer> => {
   const signingKey = await webcrypto.subtle.importKey("pkcs8", new Uint8Array(key), ALGORITHM, false, ["sign"]);
-  return { issuer: new X509Certificate(new Uint8Array(certificate)).subject, signingKey };
+  const { subject, publicKey } = new X509Certificate(new Uint8Array(certificate));
+  return { issuer: subject, signingKey, keyId: await AuthorityKeyIdentifierExtension.create(publicKey) };
 });
+
+type Fields = Required<Pick<X509CertificateCreateWithKeyParams, "subject" | "notBefore" | "notAfter" | "publicKey" | "extensions">>;
+
+/** Adds the key identifiers of subject and issuer, which strict verification requires, as in Python 3.13. */
+async function sign(fields: Fields, { keyId, ...signer }: Signer): Promise<X509Certificate> {
+  const extensions = [...fields.extensions, await SubjectKeyIdentifierExtension.create(fields.publicKey), keyId];
+  return X509CertificateGenerator.create({ ...fields, ...signer, extensions, signingAlgorithm: ALGORITHM });
+}
 
 function validity(now: number, days: number): { readonly notBefore: Date; readonly notAfter: Date } {
   return { notBefore: new Date(now - SLACK_MS), notAfter: new Date(now + days * DAY_MS) };

@@ -134,7 +134,10 @@ export class ClusterAuthority implements Identities, Disposable {
     const principal = caller.principal || keyName(publicKeyIn(request));
     const grant = { ...caller, kind: caller.kind as Kind, principal };
     const hosts = caller.kind === "agent" && address !== "" ? [address] : [];
-    return { certificates: await authority.issue(request, grant, hosts, this.#options.clock.wall()), authorities: authority.trusted };
+    return {
+      certificates: await authority.issue(request, grant, hosts, this.#options.clock.wall()),
+      authorities: await authority.trustedBy(grant.kind),
+    };
   }
 
   async createToken(caller: Caller, text: string, lifeMs: number): Promise<string> {

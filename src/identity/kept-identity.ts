@@ -7,6 +7,7 @@ import { backgroundClock, type Clock } from "../async/clock.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import type { TlsMaterial } from "../ports/door-security.ts";
 import { loadIdentity, saveIdentity } from "./identity-file.ts";
+import { hasKeyIdentifiers } from "./key-identifiers.ts";
 import { type Identity, identityText, isDue } from "./own-identity.ts";
 
 export interface KeptIdentityOptions {
@@ -15,6 +16,8 @@ export interface KeptIdentityOptions {
   readonly masters?: () => readonly string[];
   /** For the first one. Undefined: the file has to be there. */
   readonly token?: string | undefined;
+  /** Renews a certificate without key identifiers now instead of when it is due. Default: false. */
+  readonly needsKeyIdentifiers?: boolean;
   readonly clock?: Clock;
   readonly log?: { info(message: string, fields?: object): void; warn(message: string, fields?: object): void };
 }
@@ -128,14 +131,18 @@ export class KeptIdentity {
   /** Undefined: the present one will do. One that has expired cannot ask for the next: that takes a token again. */
   async #next(now: number): Promise<Identity | undefined> {
     const [present, { token, masters = () => [] }] = [this.#unsaved ?? this.#identity, this.#options];
-    if (token === undefined && !isDue(present!, now)) return undefined;
+    const isCurrent =
+      present !== undefined && !isDue(present, now) && (this.#options.needsKeyIdentifiers !== true || hasKeyIdentifiers(present.chain));
+    if (token === undefined && isCurrent) return undefined;
     // Most who show an identity never need this.
     const { enrolByToken, isOfOther, renew } = await import("./enrolment.ts");
     // The cluster has begun anew, and knows nobody by the certificates that it gave out before.
     if (present !== undefined && token !== undefined && isOfOther(token, present, now)) return enrolByToken(masters(), token, present.key);
-    if (present !== undefined && !isDue(present, now)) return undefined;
+    if (isCurrent) return undefined;
     if (present !== undefined && now < present.until) return renew(masters(), present);
     if (token !== undefined) return enrolByToken(masters(), token, present?.key);
-    throw new Error("the certificate has expired: restart the agent with a new --join-token, or log in again");
+    throw new Error(
+      "the certificate has expired, unless the clock of this host is ahead: restart the agent with a new --join-token, or log in again",
+    );
   }
 }

@@ -6,6 +6,7 @@ import { MesarchError } from "../../base/errors.ts";
 import { connectionOptions } from "../../config/client-options.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
+import { userIdentity } from "../security/user-identity.ts";
 
 export const define: Define = (command, io) => {
   command
@@ -17,6 +18,19 @@ export const define: Define = (command, io) => {
       });
       io.stderr.write(`${file} created: copy it to every master, and keep a backup in a safe place\n`);
     });
+  const certificate = command
+    .command("certificate")
+    .description("print the current CA certificates in PEM, for clients that verify masters and agents");
+  clientCommand(certificate, connectionOptions).action(() =>
+    withClient(certificate, io, async ({ config }) => {
+      const [{ renew }, { loadIdentity }] = await Promise.all([import("../../identity/enrolment.ts"), import("../../identity/identity-file.ts")]);
+      const path = userIdentity(config.identity, io.env);
+      const identity = path === undefined ? undefined : loadIdentity(path);
+      if (identity === undefined) throw new MesarchError("invalid", "this command needs an identity", { remedy: "Log in with mesarch login." });
+      // The identity file may be outdated. The response to a renewal has the current CA certificates.
+      io.stdout.write((await renew(config.masters, identity)).authorities);
+    }),
+  );
   const replace = command.command("replace").description("rotate to a new CA; certificates issued by the current one remain valid");
   clientCommand(replace, connectionOptions).action(() =>
     withClient(replace, io, async (client) => {

@@ -40,7 +40,7 @@ export async function agentSecurity(config: AgentConfig, reader: Reader): Promis
     }));
   if (given === undefined) await makeDirectory(workDir, 0o755);
   const isKept = given === undefined && (token !== undefined || existsSync(path));
-  const kept = isKept ? new KeptIdentity({ path, token, masters: () => masters, log: reader.log }) : undefined;
+  const kept = isKept ? new KeptIdentity({ path, token, masters: () => masters, needsKeyIdentifiers: true, log: reader.log }) : undefined;
   const material = given ?? kept?.material;
   if (material === undefined) {
     if (!isRequired) return guests && { ...guests, door: { callerOf: authentication({ isRequired, ...guests }) }, material: undefined };
