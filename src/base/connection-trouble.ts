@@ -1,5 +1,25 @@
+/** Errors of a TLS handshake, with their cause and remedy. The alerts come first: with them the peer rejects our certificate. */
+const CERTIFICATE_ERRORS: readonly (readonly [error: RegExp, meaning: string])[] = [
+  [/alert certificate expired/, "rejects our certificate as expired (renew it, or correct the clock of that host)"],
+  [/alert (certificate required|bad certificate|unknown ca|certificate unknown)/, "requires a valid client certificate from a CA that it trusts"],
+  [/certificate has expired/, "has a certificate that has expired by this host's clock (compare the clocks of both hosts, or renew the certificate)"],
+  [/certificate is not yet valid/, "has a certificate that is not valid yet by this host's clock (compare the clocks of both hosts)"],
+  [/but kind \w+ was expected/, "has the certificate of another kind of process (check the address and the port)"],
+  [/altnames/, "has a certificate that does not name this address (use a name that the certificate lists)"],
+  [
+    /self.signed certificate|unable to (get (local )?issuer|verify the first) certificate|certificate signature failure/,
+    "has a certificate that is not trusted here, because another CA issued it (check the address, or obtain the current CA certificate)",
+  ],
+];
+
+/** Returns the words that follow the name of a peer, or undefined if the error is not about a certificate. */
+export function certificateError(details: string): string | undefined {
+  return CERTIFICATE_ERRORS.find(([error]) => error.test(details))?.[1];
+}
+
 /** What Node and gRPC say of a connection that there is not, and what it means. */
 const TROUBLES: readonly (readonly [said: RegExp, meaning: string])[] = [
+  ...CERTIFICATE_ERRORS,
   [/no answer within|deadline.exceeded/i, "does not answer"],
   [/ECONNREFUSED/, "refuses connections"],
   [/Protocol error/, "uses another protocol (is this a gRPC port?)"],

@@ -1,5 +1,6 @@
 /** An agent's streams to masters over gRPC. */
 import { type ChannelCredentials, type Client, type ClientDuplexStream, type ServiceError, status } from "@grpc/grpc-js";
+import { certificateError } from "../base/connection-trouble.ts";
 import type { MasterDialer, MasterLink } from "../ports/master-links.ts";
 import { ATTEMPT_MS, connected, openClient, type Probe, probe } from "../wire/channel.ts";
 import { encoded } from "../wire/encoded.ts";
@@ -10,7 +11,7 @@ import { asIs, encodeRepeated, encodedOutbox } from "./encoded-stream.ts";
 const { session } = AgentServiceService;
 const { watch } = ClusterServiceService;
 /** All else is an answer. */
-const LOST: ReadonlySet<status> = new Set([status.UNAVAILABLE, status.DEADLINE_EXCEEDED]);
+const LOST: ReadonlySet<status> = new Set([status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.UNAUTHENTICATED]);
 const OUTCOMES: Readonly<Record<Probe, string>> = {
   refused: "refuses connections",
   unreachable: "cannot be reached from here",
@@ -58,7 +59,8 @@ export class GrpcMasterDialer implements MasterDialer, Disposable {
   }
 
   async whyNot(address: string): Promise<string> {
-    return OUTCOMES[await probe(address, ATTEMPT_MS)];
+    const outcome = await probe(address, ATTEMPT_MS);
+    return (outcome === "accepted" ? await authenticationFailure(address, this.#credentials) : undefined) ?? OUTCOMES[outcome];
   }
 
   [Symbol.dispose](): void {
@@ -76,7 +78,21 @@ export class GrpcMasterDialer implements MasterDialer, Disposable {
   }
 }
 
-/** Its cluster and its name; empty where something else answers. Rejects when the connection is lost, or nothing comes. */
+/** Calls the master once. Returns the cause if either side rejects the credentials of the other, and undefined otherwise. */
+export async function authenticationFailure(address: string, credentials: ChannelCredentials | undefined): Promise<string | undefined> {
+  const client = openClient(address, { kind: "member", credentials });
+  try {
+    await masterAt(client);
+    return undefined;
+  } catch (error) {
+    const { code, details } = error as ServiceError;
+    return code === status.UNAUTHENTICATED ? `rejects this process: ${details}` : certificateError(details);
+  } finally {
+    client.close();
+  }
+}
+
+/** Its cluster and its name; empty where something else answers. Rejects when the connection is lost or unauthenticated, or nothing comes. */
 export function masterAt(client: Client): Promise<string> {
   return new Promise((resolve, reject) => {
     const stream = client.makeServerStreamRequest(watch.path, watch.requestSerialize, watch.responseDeserialize, {}, { deadline: Date.now() + ATTEMPT_MS });

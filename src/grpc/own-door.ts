@@ -2,7 +2,7 @@
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { withDeadline } from "../async/abort.ts";
 import { connected, openClient } from "../wire/channel.ts";
-import { masterAt } from "./agent-link.ts";
+import { authenticationFailure, masterAt } from "./agent-link.ts";
 
 const PATIENCE_MS = 5_000;
 
@@ -20,7 +20,9 @@ export async function whoElseAnswers(
     const other = await masterAt(client);
     return other.endsWith(`/${master}`) ? undefined : `${other === "" ? "another program" : `master ${other}`} answers there`;
   } catch {
-    return signal.aborted ? undefined : "nothing answers there";
+    if (signal.aborted) return undefined;
+    const failure = await authenticationFailure(address, credentials);
+    return failure === undefined ? "nothing answers there" : `the process there ${failure}`;
   } finally {
     client.close();
   }

@@ -1,5 +1,5 @@
 /** Master-to-master links: each master dials each other; heartbeats flow along the stream it opened. */
-import type { ChannelCredentials, Client, ClientDuplexStream, Server, ServerDuplexStream } from "@grpc/grpc-js";
+import { type ChannelCredentials, type Client, type ClientDuplexStream, type Server, type ServerDuplexStream, type ServiceError, status } from "@grpc/grpc-js";
 import type { Clock } from "../async/clock.ts";
 import { systemRandom } from "../async/system-random.ts";
 import { admit } from "../api/permission.ts";
@@ -28,6 +28,8 @@ interface Link {
   blocked: boolean;
   ended: boolean;
   cancelRedial: () => void;
+  /** Why the peer rejected this master, as last logged. */
+  rejection?: string | undefined;
 }
 
 export class GrpcPeerLinks implements PeerLinks {
@@ -36,11 +38,13 @@ export class GrpcPeerLinks implements PeerLinks {
   readonly #credentials: ChannelCredentials | undefined;
   readonly #links = new Map<string, Link>();
   readonly #served = new Map<ServerDuplexStream<PeerHeartbeat, PeerHeartbeat>, PeerStream>();
+  readonly #log: { warn(message: string): void } | undefined;
   #listener: PeerListener | undefined;
   #lastBeat: PeerHeartbeat | undefined;
 
   /** `credentials`: by which it shows others who it is; default: none, over plain TCP. */
-  constructor(clock: Clock, credentials?: ChannelCredentials) {
+  constructor(clock: Clock, credentials?: ChannelCredentials, log?: { warn(message: string): void }) {
+    this.#log = log;
     this.#clock = clock;
     this.#credentials = credentials;
   }
@@ -131,6 +135,12 @@ export class GrpcPeerLinks implements PeerLinks {
     const peer = this.#peerStream("dialled", (message) => stream.write(message));
     link.peer = peer;
     stream.on("data", (message: PeerHeartbeat) => peer.hear(message));
+    stream.once("data", () => (link.rejection = undefined));
+    stream.on("error", ({ code, details }: ServiceError) => {
+      if (code !== status.UNAUTHENTICATED || details === link.rejection) return;
+      link.rejection = details;
+      this.#log?.warn(`this master is rejected by the master at ${address}: ${details}`);
+    });
     let over = false;
     const end = (): void => {
       if (over) return;

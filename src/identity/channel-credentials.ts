@@ -2,6 +2,7 @@
 import type { Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import { ChannelCredentials } from "@grpc/grpc-js";
+import { certificateError } from "../base/connection-trouble.ts";
 import { memoized } from "../base/memoized.ts";
 import type { Kind } from "../model/caller.ts";
 import { isIp } from "../model/host-port.ts";
@@ -15,6 +16,8 @@ export interface IdentityCredentials {
   readonly server: Kind;
   /** Whether the server at this address will do without TLS, too, as long as a cluster moves there. Default: none will. */
   readonly isOptional?: (address: string) => boolean;
+  /** Warns when the certificate of a server is rejected here, once for each cause until a handshake succeeds. */
+  readonly log?: { warn(message: string): void };
 }
 
 /** What grpc-js asks before each connection; `connect` is handed each socket. */
@@ -26,7 +29,7 @@ interface Connector {
 
 type Of = Parameters<ChannelCredentials["_createSecureConnector"]>;
 
-export function identityCredentials({ material, server, isOptional = () => false }: IdentityCredentials): ChannelCredentials {
+export function identityCredentials({ material, server, isOptional = () => false, log }: IdentityCredentials): ChannelCredentials {
   const check = { checkServerIdentity: expectServer(server) };
   const plain = ChannelCredentials.createInsecure();
   let used: TlsMaterial | undefined;
@@ -41,13 +44,19 @@ export function identityCredentials({ material, server, isOptional = () => false
   };
   const create = (...of: Of): object => {
     let isPlainNext = false;
+    let lastCause: string | undefined;
     const connect = async (socket: Socket): Promise<unknown> => {
       const mayBePlain = isOptional(of[0].path);
       const isPlain = mayBePlain && (isPlainNext || material() === undefined);
       isPlainNext = false;
       try {
-        return await addressed((isPlain ? plain : newest())._createSecureConnector(...of)).connect(socket);
+        const connection = await addressed((isPlain ? plain : newest())._createSecureConnector(...of)).connect(socket);
+        if (!isPlain) lastCause = undefined;
+        return connection;
       } catch (error) {
+        const cause = material() && certificateError(String(error));
+        if (cause !== undefined && cause !== lastCause) log?.warn(`TLS handshake failed: the ${server} at ${of[0].path} ${cause}`);
+        lastCause = cause ?? lastCause;
         isPlainNext = mayBePlain;
         throw error;
       }

@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { connect, type DetailedPeerCertificate } from "node:tls";
 import { type Client, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { certificateError } from "../base/connection-trouble.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { parseHostPort } from "../model/host-port.ts";
 import { openClient } from "../wire/channel.ts";
@@ -78,6 +79,8 @@ async function ask(client: Client, metadata: Metadata, known: string | undefined
 }
 
 function troubleOf({ code, details }: ServiceError): MesarchError {
+  const cause = code === 14 ? certificateError(details) : undefined;
+  if (cause !== undefined) return new MesarchError("unavailable", `it ${cause}`);
   return new MesarchError(code === 16 ? "unauthenticated" : code === 7 ? "refused" : "unavailable", details);
 }
 

@@ -159,11 +159,11 @@ function listening(server: Server, listen: HostPort): Promise<void> {
 function distrustOf(socket: TLSSocket): string | undefined {
   if (socket.authorized || Object.keys(socket.getPeerCertificate()).length === 0) return undefined;
   const code = String(socket.authorizationError);
-  return code === "CERT_HAS_EXPIRED"
-    ? "it has expired"
-    : code === "CERT_NOT_YET_VALID"
-      ? "it is not valid yet: compare the clocks"
-      : `it was not issued by a CA of this cluster (${code})`;
+  const clock = `the server's clock shows ${new Date().toISOString().slice(0, 10)}`;
+  const remedy = "get a new one with mesarch login, or for an agent with a new --join-token";
+  if (code === "CERT_HAS_EXPIRED") return `it has expired (${clock}): correct that clock, or ${remedy}`;
+  if (code === "CERT_NOT_YET_VALID") return `it is not valid yet (${clock}): compare the clocks of the server and of the host that issued it`;
+  return `it was not issued by a CA of this cluster (${code}): ${remedy}`;
 }
 
 /** Whether a process of this host is at the other end. */

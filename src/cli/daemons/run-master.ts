@@ -43,6 +43,8 @@ export async function runMaster(config: MasterConfig, { signal, onHangup }: Omit
   });
   await using telemetry = await startTelemetry({ role: "master", version: version(), name: config.name, log });
   const open = tellOpenness("master", config, log, telemetry);
+  if (config.requireSecurity && config.etcdCert === undefined)
+    log.warn("this master connects to etcd without a client certificate: any process that reaches etcd, such as a task, can take over the cluster");
   const audit = tellRefusals(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup));
   const reader = { log, onHangup };
   const given = await processOptions(config, reader);

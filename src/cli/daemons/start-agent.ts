@@ -143,7 +143,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     );
   const processes = deps.containers === undefined ? await openRuns(paths.runs) : undefined;
   const containers = deps.containers ?? processes!;
-  const dialer = deps.dialer ?? new GrpcMasterDialer({ credentials: security?.material && identityCredentials({ material: security.material, server: "master" }) });
+  const dialer = deps.dialer ?? new GrpcMasterDialer({ credentials: security?.material && identityCredentials({ log, material: security.material, server: "master" }) });
   if (deps.dialer === undefined) scope.defer(() => (dialer as GrpcMasterDialer)[Symbol.dispose]());
 
   // Needed before the agent is there, since masters are told the port: until then nothing is known to have ended.

@@ -81,8 +81,8 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const store = connectStore({ ...options.etcd, onTrouble });
   const { security, audit } = options;
   const door = audited(security?.door, audit);
-  const credentials = security?.material && identityCredentials({ material: security.material, server: "master", isOptional: () => !security.isRequired });
-  const peers = new GrpcPeerLinks(systemClock, credentials);
+  const credentials = security?.material && identityCredentials({ log: telemetry.log, material: security.material, server: "master", isOptional: () => !security.isRequired });
+  const peers = new GrpcPeerLinks(systemClock, credentials, telemetry.log);
   let master: Master | undefined;
   // The port is bound before the store is asked for anything: whoever holds it is entitled to this address (2.14).
   const doors: { readonly port: number; close(): void }[] = [];

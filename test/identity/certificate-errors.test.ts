@@ -1,0 +1,64 @@
+/** A rejected certificate is reported with its cause, on either side of a connection. */
+import test, { type ExecutionContext } from "ava";
+import { systemClock } from "../../src/async/clock.ts";
+import { GrpcMasterDialer } from "../../src/grpc/agent-link.ts";
+import { openServer } from "../../src/grpc/listen.ts";
+import { GrpcPeerLinks } from "../../src/grpc/peer-links.ts";
+import { authentication } from "../../src/identity/authentication.ts";
+import { Authority } from "../../src/identity/authority.ts";
+import { makeRequest } from "../../src/identity/certificates.ts";
+import { identityCredentials } from "../../src/identity/channel-credentials.ts";
+import type { Kind } from "../../src/model/caller.ts";
+import type { TlsMaterial } from "../../src/ports/door-security.ts";
+import { OperatorClient } from "../../src/sdk/index.ts";
+import { ClusterServiceService } from "../../src/wire/gen/mesarch/v1/cluster.ts";
+import { Collector } from "../support/collector.ts";
+
+const DAY = 86_400_000;
+const newAuthority = async (): Promise<Authority> => Authority.open(await Authority.next(undefined, "key", Date.now() - 100 * DAY), "key");
+const [own, other] = [await newAuthority(), await newAuthority()];
+
+async function material(kind: Kind, offsetDays = 0, issuer = own): Promise<TlsMaterial> {
+  const { key, request } = await makeRequest();
+  return { key, cert: await issuer.issue(request, { kind, principal: "x" }, [], Date.now() + offsetDays * DAY), ca: own.trusted };
+}
+
+async function serve(t: ExecutionContext, shown: TlsMaterial): Promise<string> {
+  const security = { tls: { material: () => shown, isOptional: false }, callerOf: authentication({ isRequired: true }) };
+  const server = await openServer("127.0.0.1:0", security, (grpc) => {
+    grpc.addService({ watch: ClusterServiceService.watch }, { watch: (call: { end(): void }) => call.end() });
+    new GrpcPeerLinks(systemClock).serve(grpc);
+  });
+  t.teardown(() => server.close());
+  return `127.0.0.1:${server.port}`;
+}
+
+const cases = [
+  ["an expired server certificate", material("master", -40), material("master"), /has expired by this host's clock \(compare the clocks/],
+  ["a server certificate from the future", material("master", 5), material("master"), /not valid yet by this host's clock/],
+  ["a server certificate of another CA", material("master", 0, other), material("master"), /another CA issued it/],
+  ["a server certificate of an agent", material("agent"), material("master"), /certificate of another kind of process/],
+  ["an expired client certificate", material("master"), material("master", -40), /it has expired \(the server's clock shows .*--join-token/],
+  ["a client certificate from the future", material("master"), material("master", 5), /it is not valid yet .*compare the clocks/],
+  ["a client certificate of another CA", material("master"), material("master", 0, other), /not issued by a CA of this cluster.*mesarch login/],
+] as const;
+
+for (const [name, server, client, cause] of cases)
+  test(`agents, masters and the SDK report ${name}`, async (t) => {
+    const [address, shown] = [await serve(t, await server), await client];
+    const credentials = identityCredentials({ material: () => shown, server: "master" });
+    using dialer = new GrpcMasterDialer({ credentials });
+    t.regex(await dialer.whyNot(address), cause);
+
+    const messages = new Collector<string>();
+    using operator = new OperatorClient({ masters: [address], credentials, onNoLeader: messages.add });
+    void operator.status().catch((error: Error) => messages.add(error.message));
+    await messages.until("the cause in the SDK", (items) => items.some((item) => cause.test(item)));
+
+    const warnings = new Collector<string>();
+    const log = { warn: warnings.add };
+    await using peers = new GrpcPeerLinks(systemClock, identityCredentials({ material: () => shown, server: "master", log }), log);
+    peers.connect(new Set([address]));
+    await warnings.until("a warning", ({ length }) => length > 0);
+    t.regex(warnings.items[0]!, cause);
+  });
