@@ -238,7 +238,7 @@ test.serial.runIf(Tools.possible)("a snapshot of etcd is restored by the command
   await using scheduler = await cluster.scheduler();
   const before = await services(cluster, scheduler, 1);
   runBlock("snapshot save", [
-    ["http://h1.example:2379", endpoint],
+    ["https://h1.example:2379", endpoint],
     [/"mesarch-.*"/g, file],
   ]);
   const running = [...before, ...(await services(cluster, scheduler, 1))];
@@ -251,7 +251,7 @@ test.serial.runIf(Tools.possible)("a snapshot of etcd is restored by the command
     ["/var/lib/etcd/default", join(etcd.directory, name)],
     ["/var/lib/etcd/old", join(cluster.directory, "old")],
     [/,h2=\S+/g, ""],
-    ["http://h1.example:2380", peer],
+    ["https://h1.example:2380", peer],
     [/\bh1\b/g, name],
     [/^chown .*$/gm, ""],
   ]);
