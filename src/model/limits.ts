@@ -8,6 +8,12 @@ export const limits = Object.freeze({
   taskInfoBytes: 1024 * 1024 - 64 * 1024,
   /** Secrets in one environment, or in the volumes of one container: more would keep the leader busy for long when their row is stored (13.16). */
   secrets: 256,
+  /** Fields and list entries of a task, a task group, a FrameworkInfo, a status or a launched container. Each is processed in one step. */
+  infoElements: 100_000,
+  /** Characters of an id that a call only refers to. No valid one comes close. */
+  nameLength: 4_096,
+  /** Characters of the message in a status that a master makes: it may quote the task, once for each task of a group. */
+  statusMessageLength: 4_096,
   /** A FrameworkInfo or AgentInfo. */
   infoBytes: 256 * 1024,
   /** Inputs waiting for a machine; of a master, calls and agents' words each. Beyond it streams are read later (3.18). */
@@ -63,12 +69,16 @@ export const limits = Object.freeze({
   acceptOffers: 1_000,
   /** Roles of one framework, and its capabilities: every pass over the agents looks at each role by itself. */
   rolesPerFramework: 1_000,
+  /** Distinct roles of one framework including their ancestors: each is a node in the allocator's tree. */
+  roleNodesPerFramework: 10_000,
   /** A regular expression of a framework: its characters, the comparisons that each character of a text may take, and such a text. */
   patternText: 4_096,
   patternSize: 1_000,
   matchedText: 256,
   /** All offer constraints of a framework: what a character may take in all of them, and one for each. */
   constraintsSize: 10_000,
+  /** Characters of all their patterns, which are parsed in one step. */
+  constraintsText: 100_000,
   /** Of `offer_filters`, for one role. */
   minimumQuantities: 64,
   /** Ranges and set items in one list of resources: they are sorted in the step that reads them. */

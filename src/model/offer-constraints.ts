@@ -81,6 +81,7 @@ function readRoles(constraints: OfferConstraints | undefined, roles: readonly st
   const read = new Map<string, RoleConstraints>();
   const own = new Set(roles);
   let size = 0;
+  let patternText = 0;
   for (const [role, { groups }] of Object.entries(constraints?.roleConstraints ?? {})) {
     const of = `those of role '${printable(role)}'`;
     if (!own.has(role)) return refuse(`${of} are not for one of the framework's roles`);
@@ -90,6 +91,10 @@ function readRoles(constraints: OfferConstraints | undefined, roles: readonly st
       if (attributeConstraints.length === 0) return refuse(`${of} have an empty group`);
       const group: Constraint[] = [];
       for (const constraint of attributeConstraints) {
+        const { textMatches, textNotMatches } = constraint.predicate ?? {};
+        // A pattern may be long and still match nothing, so its size does not bound the time to parse it.
+        patternText += Math.min((textMatches ?? textNotMatches)?.regex?.length ?? 0, limits.patternText);
+        if (patternText > limits.constraintsText) return refuse(`their patterns have more than ${limits.constraintsText} characters together`);
         const one = readConstraint(constraint);
         if (!one.ok) return refuse(`${of}: ${one.error}`);
         size += one.value.size;

@@ -3,6 +3,7 @@ import type { BinaryReader } from "@bufbuild/protobuf/wire";
 import { CountingReader } from "./counting-reader.ts";
 import type { MessageType } from "./json/index.ts";
 import { type Field, fieldsOf, isMessage, isEnum } from "./json/schema.ts";
+import { mapEntryError } from "./json/map-bounds.ts";
 
 type Steps<T> = Generator<void, T>;
 type Message = Record<string, unknown>;
@@ -66,6 +67,7 @@ export function* decodeInSteps<T>(type: MessageType<T>, reader: SteppedReader, l
 function* messageSteps({ byTag, empty }: Shape, reader: SteppedReader, end: number, depth: number): Steps<Message> {
   if (depth > MAX_DEPTH) throw new Error(`more than ${MAX_DEPTH} messages within each other`);
   const message = empty();
+  let mapEntries = 0;
   while (reader.pos < end) {
     if (reader.endsStep()) yield;
     const tag = reader.uint32();
@@ -90,7 +92,7 @@ function* messageSteps({ byTag, empty }: Shape, reader: SteppedReader, end: numb
     else if (scalar === "bytes") value = yield* bytesSteps(reader.uncopied());
     else value = reader[scalar]();
     if (label === "repeated") (message[key] as unknown[]).push(value);
-    else if (label === "map") addEntry(message[key] as Message, value as Message);
+    else if (label === "map") addEntry(message[key] as Message, value as Message, (mapEntries += 1));
     else message[key] = value;
   }
   return message;
@@ -106,7 +108,9 @@ function* bytesSteps(view: Uint8Array): Steps<Uint8Array> {
   return copy;
 }
 
-function addEntry(map: Message, { key, value }: Message): void {
+function addEntry(map: Message, { key, value }: Message, count: number): void {
+  const error = mapEntryError((key as string | undefined) ?? "", count);
+  if (error !== undefined) throw new Error(error);
   if (key !== undefined && value !== undefined) map[key as string] = value;
 }
 

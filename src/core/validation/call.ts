@@ -38,7 +38,7 @@ function shapeError(call: Call, principal: string): string | undefined {
   if (part !== undefined && call[part] === undefined) {
     return `Expecting '${part.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}' to be present`;
   }
-  const tooLong = lengthError(call);
+  const tooLong = lengthError(call) ?? nameLengthError(call);
   if (tooLong !== undefined) return tooLong;
   if (call.type === CallType.SUBSCRIBE) return subscribeCallError(call, principal);
   if (call.frameworkId === undefined) return "Expecting 'framework_id' to be present";
@@ -58,6 +58,24 @@ function lengthError({ accept, decline, reconcile, reconcileOperations, revive, 
   const long = lists.find(([, length = 0, most]) => length > most);
   return long === undefined ? undefined : `'${long[0]}' has ${long[1]} entries; at most ${long[2]} are allowed`;
 }
+
+/** Replies, events and traces quote these ids. A task that is launched is refused by itself instead. */
+function nameLengthError(call: Call): string | undefined {
+  const { frameworkId, accept, decline, kill, shutdown, acknowledge, message, reconcile, reconcileOperations } = call;
+  const isLong = (id: { readonly value?: string | undefined } | undefined): boolean => (id?.value?.length ?? 0) > limits.nameLength;
+  const hasLongId = (part: NamedIds | undefined): boolean =>
+    isLong(part?.taskId) || isLong(part?.agentId) || isLong(part?.executorId) || isLong(part?.operationId);
+  const found =
+    isLong(frameworkId) ||
+    [accept, decline].some((part) => part?.offerIds.some(isLong)) ||
+    accept?.operations.some(({ id }) => isLong(id)) ||
+    [kill, shutdown, acknowledge, message].some(hasLongId) ||
+    reconcile?.tasks.some(hasLongId) ||
+    reconcileOperations?.operations.some(hasLongId);
+  return found ? `An ID is longer than ${limits.nameLength} characters` : undefined;
+}
+
+type NamedIds = Partial<Record<"taskId" | "agentId" | "executorId" | "operationId", { readonly value?: string | undefined } | undefined>>;
 
 function requiredFieldError(call: Call): string | undefined {
   const { frameworkId, kill, shutdown, acknowledge, acknowledgeOperationStatus, message, updateFramework } = call;

@@ -1,5 +1,7 @@
 /** Calls about containers to an agent (Mesos 13.2): how these are named, and what they may ask for. */
 import { containerIdError, containerName } from "../../model/container-ids.ts";
+import { limits as bounds } from "../../model/limits.ts";
+import { measure, sizeError } from "../../model/message-size.ts";
 import { type Call, Call_AttachContainerInput_Type as InputType, Call_Type as CallType } from "../../wire/gen/mesos/v1/agent/agent.ts";
 import type { CommandInfo, ContainerID, ContainerInfo, Resource, Value_Scalar } from "../../wire/gen/mesos/v1/mesos.ts";
 import { commandError, containerError, hasImage } from "./task.ts";
@@ -66,6 +68,8 @@ export function containerCallError(call: Call): string | undefined {
   if (isNested && containerId.parent === undefined) return `Expecting '${part}.container_id.parent' to be present`;
   if (launch === undefined) return undefined;
   const { command, container, resources = [], limits = {} } = launch;
+  const tooLarge = sizeError(`'${part}'`, measure(launch), bounds.batchBytes);
+  if (tooLarge !== undefined) return tooLarge;
   const unfit = command === undefined ? "there is no command, and no image to provide one" : commandError(command, "Container");
   if (unfit !== undefined) return `'${part}.command' is invalid: ${unfit}`;
   const depth = containerName(containerId).split(".").length;

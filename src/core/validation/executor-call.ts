@@ -1,4 +1,5 @@
 /** Shape of the calls of executors (Mesos 11.1): refused with 400 before anybody looks who calls. */
+import { elementsError, measure } from "../../model/message-size.ts";
 import { isTerminal } from "../../model/task-state.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskStatus, TaskState, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -46,5 +47,5 @@ function statusError(status: TaskStatus | undefined, executorId: string | undefi
   if (status.source !== Source.SOURCE_EXECUTOR) return "Received Call from executor with invalid source; expecting 'SOURCE_EXECUTOR'";
   if (status.executorId !== undefined && status.executorId.value !== executorId) return "ExecutorID in Call does not match ExecutorID in TaskStatus";
   if (!isTerminal(status.state) && !LIVING.includes(status.state)) return "Received a task state that an executor is not allowed to report";
-  return status.checkStatus && checkStatusError(status.checkStatus);
+  return elementsError("The status", measure(status)) ?? (status.checkStatus && checkStatusError(status.checkStatus));
 }

@@ -1,7 +1,8 @@
 /** Checks on what a framework says about itself, in the order and with the outcome Mesos has (Mesos 4.2, 7.3). */
 import { idError, newNameError } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import { roleError } from "../../model/roles.ts";
+import { measure, sizeError } from "../../model/message-size.ts";
+import { ancestorsOf, roleError } from "../../model/roles.ts";
 import { readOfferFilters } from "../../model/offer-filters.ts";
 import type { Call } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { FrameworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -30,7 +31,13 @@ export function principalError(info: FrameworkInfo, principal: string): string |
 
 /** Why a well-formed FrameworkInfo is refused: an ERROR event, or 400 to UPDATE_FRAMEWORK. */
 export function frameworkError(info: FrameworkInfo): string | undefined {
-  return countError(info) ?? rolesError(info) ?? idFieldError(info.id?.value ?? "") ?? failoverTimeoutError(info.failoverTimeout);
+  return (
+    countError(info) ??
+    sizeError("FrameworkInfo", measure(info), limits.infoBytes) ??
+    rolesError(info) ??
+    idFieldError(info.id?.value ?? "") ??
+    failoverTimeoutError(info.failoverTimeout)
+  );
 }
 
 export function offerFiltersError(info: FrameworkInfo): string | undefined {
@@ -42,7 +49,7 @@ export function suppressedRolesError(info: FrameworkInfo, suppressedRoles: reado
   if (suppressedRoles.length > limits.rolesPerFramework) return `there are more than ${limits.rolesPerFramework} suppressed roles`;
   const roles = new Set(rolesOf(info));
   const stray = suppressedRoles.find((role) => !roles.has(role));
-  return stray === undefined ? undefined : `Suppressed role '${stray}' is not one of the framework's roles`;
+  return stray === undefined ? undefined : `Suppressed role '${stray.slice(0, limits.nameLength)}' is not one of the framework's roles`;
 }
 
 /** What UPDATE_FRAMEWORK may not change (Mesos 5). */
@@ -80,11 +87,16 @@ function rolesError(info: FrameworkInfo): string | undefined {
     return "Invalid FrameworkInfo: 'roles' needs the capability MULTI_ROLE; use 'role'";
   }
   const seen = new Set<string>();
+  const nodes = new Set<string>();
   for (const role of rolesOf(info)) {
     if (seen.has(role)) return `Invalid FrameworkInfo: role '${role}' appears twice`;
     seen.add(role);
     const error = roleError(role);
     if (error !== undefined) return `Invalid FrameworkInfo: ${error}`;
+    for (const node of [...ancestorsOf(role), role]) nodes.add(node);
+    if (nodes.size > limits.roleNodesPerFramework) {
+      return `Invalid FrameworkInfo: there are more than ${limits.roleNodesPerFramework} roles, counting their ancestors`;
+    }
   }
   return undefined;
 }

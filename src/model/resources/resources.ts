@@ -2,6 +2,7 @@
  * Resources of an agent, an offer or a task: an immutable value. An entry is identified by its name and the role it is
  * reserved to; entries of different identity never merge (Mesos: "resource identity"). Amounts of nothing are left out.
  */
+import { memoized } from "../../base/memoized.ts";
 import type { Resource } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type Checked, accept, refuse } from "../checked.ts";
 import { type MesosForm, entriesFromMesos, entryToMesos } from "./mesos-resources.ts";
@@ -185,9 +186,12 @@ export class Resources {
 
   /** The text that `parse` reads. */
   toString(): string {
-    return this.entries.map(entryText).join(";");
+    return textOf(this);
   }
 }
+
+/** Every task of an ACCEPT that does not fit quotes the same offer, which may have thousands of ranges. */
+const textOf = memoized(({ entries }: Resources) => entries.map(entryText).join(";"));
 
 /** The name of a range or a set that several of the parts have something of, so that their sum has less than they. */
 function countedTwice(parts: readonly ResourceEntry[], sums: readonly ResourceEntry[]): string | undefined {

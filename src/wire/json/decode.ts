@@ -1,4 +1,5 @@
 /** Readers of messages, each made once from the fields of its type, when it is first needed. */
+import { mapEntryError } from "./map-bounds.ts";
 import { JsonError, within } from "./error.ts";
 import { JsonInput } from "./input.ts";
 import { Names } from "./names.ts";
@@ -120,14 +121,23 @@ function readElements(elements: unknown[], read: Read, input: JsonInput): void {
 
 function readEntries(map: Message, read: Read, input: JsonInput): void {
   if (!input.openObject()) return;
+  let count = 0;
   do {
-    const key = input.key();
+    const key = mapKey(input, (count += 1));
     try {
       if (!input.null()) map[key] = read(input);
     } catch (error) {
       throw within(error, key);
     }
   } while (input.moreOfObject());
+}
+
+/** Takes the key of the `count`th entry of a map. */
+export function mapKey(input: JsonInput, count: number): string {
+  const key = input.key();
+  const error = mapEntryError(key, count);
+  if (error !== undefined) throw new JsonError(error);
+  return key;
 }
 
 /** Without a prototype, `__proto__` and `constructor` are keys as any other. */

@@ -1,5 +1,5 @@
 /** What `decode.ts` reads at once, in steps of some milliseconds: for long texts, as short ones would take longer. */
-import { complete, digitsOf, type FieldReader, known, type Message, newMap, shapeOf } from "./decode.ts";
+import { complete, digitsOf, type FieldReader, known, mapKey, type Message, newMap, shapeOf } from "./decode.ts";
 import { within } from "./error.ts";
 import type { JsonInput } from "./input.ts";
 import { isMessage } from "./schema.ts";
@@ -78,9 +78,10 @@ function* elementSteps(elements: unknown[], field: FieldReader, input: JsonInput
 
 function* entrySteps(map: Message, field: FieldReader, input: JsonInput): Steps<void> {
   if (!input.openObject()) return;
+  let count = 0;
   do {
     if (input.endsStep()) yield;
-    const key = input.key();
+    const key = mapKey(input, (count += 1));
     try {
       if (!input.null()) map[key] = yield* valueSteps(field, input);
     } catch (error) {

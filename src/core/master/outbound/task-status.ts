@@ -1,5 +1,6 @@
 /** Builds the statuses that only a master says: without uuid, so nobody acknowledges them (Mesos 8.2). */
 import { fromMilliseconds } from "../../../model/duration.ts";
+import { limits } from "../../../model/limits.ts";
 import { stateFor } from "../../../model/task-state.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import {
@@ -34,10 +35,16 @@ export function masterStatus(
     state: verdict.state,
     source: Source.SOURCE_MASTER,
     ...(verdict.reason === undefined ? {} : { reason: verdict.reason }),
-    message: verdict.message,
+    message: truncated(verdict.message),
     timestamp: wallClock(state, now) / 1000,
     ...(verdict.unreachableTimeMs === undefined ? {} : { unreachableTime: fromMilliseconds(Math.floor(verdict.unreachableTimeMs / 1000) * 1000) }),
   };
+}
+
+/** Keeps both ends: a message that quotes a long value gives its reason after the value. */
+function truncated(message: string): string {
+  const half = limits.statusMessageLength / 2;
+  return message.length <= limits.statusMessageLength ? message : `${message.slice(0, half - 1)}…${message.slice(-half)}`.toWellFormed();
 }
 
 /**

@@ -1,9 +1,11 @@
 /** ACCEPT (Mesos 6): offers are used up, operations run in their order on what is left, the rest is declined. */
+import { MAX_ID_BYTES } from "../../../model/ids.ts";
 import { Resources } from "../../../model/resources/resources.ts";
-import { Offer_Operation_Type as OperationType } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { Offer_Operation_Type as OperationType, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Offer_Operation, OfferID } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call_Accept } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { AcceptItem, AcceptRest, LaunchTrace } from "../step/input.ts";
+import { itemsOf, nextItems, tasksOf } from "./accept-items.ts";
 import * as launch from "../tasks/launch.ts";
 import * as groups from "../tasks/launch-group.ts";
 import * as offers from "../offers/offers.ts";
@@ -11,8 +13,6 @@ import * as operations from "../operations/operations.ts";
 import { type Subscription, type MasterState, type Offer, confirmedStream } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 
-/** Tasks and other operations handled in one step: a few milliseconds. The rest follows in steps of its own (3.8). */
-const ITEMS_AT_ONCE = 100;
 const UNSUPPORTED = "is not supported by this version";
 
 /** What the accepted offers give, still to be used. */
@@ -56,9 +56,12 @@ export function goOn(
   const { offerIds, refuseSeconds, denied } = asked;
   const claim: Grant | Denial =
     denied === undefined ? claimOffers(state, subscription, offerIds, tx.now) : { kind: "denied", message: denied };
-  const count = countAtOnce(asked.items);
-  for (const item of asked.items.slice(0, count)) handlerOf(item.operation)(state, tx, subscription, item, claim, trace);
-  const items = asked.items.slice(count);
+  const next = nextItems(asked.items);
+  for (const item of next) {
+    if (item.error === undefined) handlerOf(item.operation)(state, tx, subscription, item, claim, trace);
+    else refuseTasks(state, tx, subscription, item, claim, item.error);
+  }
+  const items = asked.items.slice(next.length);
   if (items.length === 0) {
     if (claim.kind === "granted") offers.giveBack(state, claim, refuseSeconds, tx.now);
     return undefined;
@@ -69,22 +72,11 @@ export function goOn(
   return { ...asked, items, offerIds: [first!] };
 }
 
-/** How many of these one step handles. The tasks of a group are launched together, and each counts. */
-function countAtOnce(items: readonly AcceptItem[]): number {
-  let count = 0;
-  for (let tasks = 0; count < items.length && tasks < ITEMS_AT_ONCE; count += 1) {
-    tasks += items[count]!.operation.launchGroup?.taskGroup?.tasks.length || 1;
-  }
-  return count;
-}
-
-function itemsOf(operation: Offer_Operation): readonly AcceptItem[] {
-  switch (operation.type) {
-    case OperationType.LAUNCH:
-      return (operation.launch?.taskInfos ?? []).map((task) => ({ operation, task }));
-    default:
-      return [{ operation }];
-  }
+/** Refuses the tasks of an item that is too large to be examined. */
+function refuseTasks(state: MasterState, tx: Tx, subscription: Subscription, item: AcceptItem, claim: Grant | Denial, why: string): void {
+  const reason = item.operation.type === OperationType.LAUNCH_GROUP ? Reason.REASON_TASK_GROUP_INVALID : Reason.REASON_TASK_INVALID;
+  const offered = claim.kind === "granted" ? { value: claim.agentId } : undefined;
+  for (const task of tasksOf(item)) launch.refuse(state, tx, subscription, { ...task, agentId: task.agentId ?? offered }, why, reason);
 }
 
 type Run = (state: MasterState, tx: Tx, subscription: Subscription, item: AcceptItem, claim: Grant | Denial, trace: LaunchTrace) => void;
@@ -136,7 +128,7 @@ function claimOffers(state: MasterState, subscription: Subscription, ids: readon
   for (const { value: id = "" } of ids) {
     const offer = subscription.offers.has(id) ? state.offers.get(id) : undefined;
     if (taken.has(id)) message ??= `Offer ${id} is listed twice`;
-    else if (offer === undefined) message ??= `Offer ${id} is no longer valid`;
+    else if (offer === undefined) message ??= `Offer ${id.slice(0, MAX_ID_BYTES)} is no longer valid`;
     else taken.set(id, offer);
   }
   const [first] = taken.values();
