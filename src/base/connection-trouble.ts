@@ -1,5 +1,6 @@
 /** Errors of a TLS handshake, with their cause and remedy. The alerts come first: with them the peer rejects our certificate. */
 const CERTIFICATE_ERRORS: readonly (readonly [error: RegExp, meaning: string])[] = [
+  [/no identity yet/, "cannot be verified, because this process has no certificate yet (see the other warnings in its log)"],
   [/alert certificate expired/, "rejects our certificate as expired (renew it, or correct the clock of that host)"],
   [/alert (certificate required|bad certificate|unknown ca|certificate unknown)/, "requires a valid client certificate from a CA that it trusts"],
   [/certificate has expired/, "has a certificate that has expired by this host's clock (compare the clocks of both hosts, or renew the certificate)"],

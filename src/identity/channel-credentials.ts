@@ -54,7 +54,9 @@ export function identityCredentials({ material, server, isOptional = () => false
         if (!isPlain) lastCause = undefined;
         return connection;
       } catch (error) {
-        const cause = material() && certificateError(String(error));
+        const cause = certificateError(String(error));
+        // Without an identity there is no CA to verify against, so the server is not at fault.
+        if (cause !== undefined && material() === undefined) throw new Error("no identity yet", { cause: error });
         if (cause !== undefined && cause !== lastCause) log?.warn(`TLS handshake failed: the ${server} at ${of[0].path} ${cause}`);
         lastCause = cause ?? lastCause;
         isPlainNext = mayBePlain;

@@ -62,3 +62,8 @@ for (const [name, server, client, cause] of cases)
     await warnings.until("a warning", ({ length }) => length > 0);
     t.regex(warnings.items[0]!, cause);
   });
+
+test("an agent that has not joined yet does not blame the master's certificate", async (t) => {
+  using dialer = new GrpcMasterDialer({ credentials: identityCredentials({ material: () => undefined, server: "master" }) });
+  t.regex(await dialer.whyNot(await serve(t, await material("master"))), /this process has no certificate yet/);
+});
