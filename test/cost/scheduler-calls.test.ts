@@ -161,7 +161,7 @@ test("13.7 every decoder of calls refuses an overlong map key and an overlong ma
   for (const decode of decoders) {
     const { offerFilters } = decode(list!.grow(subscribe(), MAX_MAP_ENTRIES)).subscribe!.frameworkInfo!;
     t.is(Object.keys(offerFilters).length, MAX_MAP_ENTRIES);
-    t.throws(() => decode(list!.grow(subscribe(), MAX_MAP_ENTRIES + 1)), { message: /a map has more than 10000 entries/ });
+    t.throws(() => decode(list!.grow(subscribe(), MAX_MAP_ENTRIES + 1)), { message: /a map has more than 50000 entries/ });
     t.throws(() => decode(key!.grow(subscribe(), 70_000)), { message: /a map key is longer than 4096 characters/ });
   }
 });

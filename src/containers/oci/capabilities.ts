@@ -22,10 +22,11 @@ const USUAL = [
 export const capabilities: Isolator = ({ process }, { container, user, ownCapabilities }) => {
   const { bounding, effective } = container.capabilities ?? {};
   const allowed = (names: Iterable<string>): string[] => [...names].filter((name) => ownCapabilities.has(name));
-  const { addedCapabilities: added = [], droppedCapabilities: dropped = [] } = container;
+  const { addedCapabilities: added = [], droppedCapabilities } = container;
+  const dropped = new Set(droppedCapabilities);
   const isEach = container.isPrivileged === true || added.includes("CAP_ALL");
-  const given = dropped.includes("CAP_ALL") ? [] : (bounding ?? effective ?? USUAL).filter((name) => !dropped.includes(name));
-  const most = allowed(isEach ? [...ownCapabilities].filter((name) => !dropped.includes(name)) : new Set([...given, ...added]));
+  const given = dropped.has("CAP_ALL") ? [] : (bounding ?? effective ?? USUAL).filter((name) => !dropped.has(name));
+  const most = allowed(isEach ? [...ownCapabilities].filter((name) => !dropped.has(name)) : new Set([...given, ...added]));
   // As after any change to a user who is not root, unless they are asked for.
   const now = effective === undefined ? (user.uid === 0 ? most : []) : allowed(effective);
   Object.assign(process.capabilities, { bounding: most, effective: now, permitted: now });
