@@ -4,6 +4,7 @@ await import("../sdk/node-version.ts").catch((error: Error) => {
   process.stderr.write(`error: ${error.message}\n`);
   process.exit(64);
 });
+const args = (await import("./secret-arguments.ts")).takeArguments();
 // The built command is few files, which only these tell apart. They take time to read.
 if (process.env["MESARCH_DEBUG"]) process.setSourceMapsEnabled(true);
 (await import("./user-cache.ts")).keepCompiled(process.env);
@@ -22,7 +23,7 @@ for (const stream of [process.stdout, process.stderr]) {
   });
 }
 
-const code = await runCli(process.argv.slice(2), processIo);
+const code = await runCli(args, processIo);
 await delivered();
 // What is open still, such as a connection to a collector that is away, is waited for by nobody.
 process.exit(readerGone ? 0 : code);

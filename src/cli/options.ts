@@ -3,6 +3,7 @@ import { Option as Flag, type Command } from "commander";
 import { compile, describe, type Compiled, type ConfigFile } from "../config/compile.ts";
 import { envName, kebab, path, type Declarations, type Option, type Values } from "../config/declare.ts";
 import { readConfigFile } from "../config/file.ts";
+import { readOptionFiles } from "../config/option-files.ts";
 import { misspelledVariables } from "../config/variables.ts";
 import { UsageError } from "../config/usage-error.ts";
 import type { Io } from "./io.ts";
@@ -60,7 +61,8 @@ export async function compileOptions<D extends Declarations>(
   const values = file ? await configFile(flags["config"], io.env["MESARCH_CONFIG"]) : undefined;
   const fromEnvironment = Object.fromEntries(Object.entries(declarations).filter(([key]) => env?.includes(key)));
   const variables = env === undefined ? io.env : Object.fromEntries(env.map(envName).map((name) => [name, io.env[name]]));
-  const compiled = compile(declarations, { flags, env: variables, file: values }, (config) => [
+  const sources = { flags, env: variables, file: values };
+  const compiled = compile(declarations, { ...sources, fromFiles: await readOptionFiles(declarations, sources) }, (config) => [
     ...(env === undefined ? [] : misspelledVariables(fromEnvironment, io.env)),
     ...check(config),
   ]);

@@ -66,10 +66,11 @@ export const agentOptions = {
   ...agentSecurityOptions,
 
   resources: text({
-    doc: "Resources to offer, for example cpus:8;mem:16GiB;ports:[31000-32000]; those not listed are detected",
+    doc: "Resources to offer, for example cpus:8;mem:16GiB;ports:[31000-32000], or file:///path; those not listed are detected",
     default: "",
     rewrite: readResources,
     compose: composeEntries,
+    acceptsFile: true,
     placeholder: "resources",
     group: offers,
   }),
@@ -80,10 +81,11 @@ export const agentOptions = {
     group: offers,
   }),
   attributes: text({
-    doc: "Attributes for placement constraints, for example rack:r1;ssd:true",
+    doc: "Attributes for placement constraints, for example rack:r1;ssd:true, or file:///path",
     default: "",
     rewrite: readAttributes,
     compose: composeEntries,
+    acceptsFile: true,
     placeholder: "attributes",
     group: offers,
   }),

@@ -1,7 +1,7 @@
 /** From raw values to one checked configuration, once: flag over environment over file over default. */
 import { MesarchError } from "../base/errors.ts";
 import { cleanText } from "../base/clean-text.ts";
-import { envName, isBlank, kebab, type Declarations, type RawValue, type Values } from "./declare.ts";
+import { envName, isBlank, kebab, type Declarations, type RawValue, type Read, type Values } from "./declare.ts";
 import { optionsOfDaemons, ownersOf } from "./owners.ts";
 import { suggestion } from "../base/suggest.ts";
 import { isOfService, misspelledVariables, serviceVariables } from "./variables.ts";
@@ -17,6 +17,8 @@ export interface Sources {
   readonly flags?: Readonly<Record<string, RawValue>>;
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly file?: ConfigFile | undefined;
+  /** The values of options that name a file, by declared key: see `readOptionFiles`. */
+  readonly fromFiles?: Readonly<Record<string, Read<unknown>>>;
 }
 
 /** "flag --port", "environment MESARCH_PORT", "file /etc/mesarch.yaml", "default". */
@@ -69,7 +71,7 @@ export function compile<D extends Declarations>(
       if (!isEmpty(option.default)) problems.push(`${kebab(key)}: is empty: omit it to use the default (was a variable not set?) (${found.origin})`);
       continue;
     }
-    const read = option.read(found.raw);
+    const read = sources.fromFiles?.[key] ?? option.read(found.raw);
     if ("problem" in read) problems.push(`${kebab(key)}: ${read.problem} (${found.origin})`);
     else values[key] = read.value;
   }
@@ -79,6 +81,11 @@ export function compile<D extends Declarations>(
 }
 
 type Settings = ReadonlyMap<string, RawValue>;
+
+/** The raw value of an option, from the first source that sets it. */
+export function givenValue(key: string, sources: Sources): RawValue {
+  return find(key, sources, settingsOf(sources.file))?.raw;
+}
 
 function find(key: string, { flags = {}, env = {}, file }: Sources, settings: Settings): { raw: RawValue; origin: Origin } | undefined {
   if (flags[key] !== undefined) return { raw: flags[key], origin: `flag --${kebab(key)}` };

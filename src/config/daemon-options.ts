@@ -10,6 +10,7 @@ export const domainOption = text({
   doc: "Fault domain of this host, as region/zone, for example eu/rack1; agents outside the master's region are offered only to frameworks with the REGION_AWARE capability",
   rewrite: readDomain,
   compose: composeDomain,
+  acceptsFile: true,
   placeholder: "region/zone",
   group: "Identity and network",
 });

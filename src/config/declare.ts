@@ -31,6 +31,8 @@ export interface Option<T> {
   readonly read: (raw: RawValue) => Read<NonNullable<T>>;
   /** As it would be written. */
   readonly show: (value: NonNullable<T>) => string;
+  /** The value may be given as `file:///path`: see option-files.ts. */
+  readonly acceptsFile: boolean;
 }
 
 export type Declarations = Readonly<Record<string, Option<any>>>;
@@ -42,6 +44,7 @@ interface Spec {
   readonly doc: string;
   readonly group?: string;
   readonly placeholder?: string;
+  readonly acceptsFile?: boolean;
 }
 
 interface Range {
@@ -69,6 +72,7 @@ function option<T, S extends Spec & { readonly default?: unknown }>(
     kind,
     doc: spec.doc,
     group: spec.group ?? "Options",
+    acceptsFile: spec.acceptsFile ?? false,
     placeholder: spec.placeholder ?? placeholder,
     default: fallback as Maybe<T, S>,
     read: read as Option<Maybe<T, S>>["read"],

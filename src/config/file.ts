@@ -4,12 +4,15 @@ import { extname } from "node:path";
 import { visibleText } from "../base/clean-text.ts";
 import { fileTrouble } from "../base/file-errors.ts";
 import { savedText } from "../base/saved-text.ts";
+import { valueLines } from "../base/value-lines.ts";
 import { accept, type Checked, refuse } from "../model/checked.ts";
 import type { ConfigFile } from "./compile.ts";
 import { UsageError } from "./usage-error.ts";
 
 /** Larger than this it is not a configuration. */
 const MAX_BYTES = 1024 * 1024;
+
+export const NO_VALUE = "the file has no value";
 
 /** Reads `.yaml`, `.yml`, `.json` or `.toml`. Throws `UsageError` with the place of a syntax error. */
 export async function readConfigFile(path: string): Promise<ConfigFile> {
@@ -26,20 +29,52 @@ export async function readConfigFile(path: string): Promise<ConfigFile> {
     const hint = /[\u00a0\u202f]/.test(source) ? "; the file contains no-break spaces, perhaps copied from a web page" : "";
     return new UsageError(`${path} cannot be parsed: line ${line}: ${what}${hint}`);
   });
-  if (typeof values !== "object" || values === null || Array.isArray(values)) {
+  // A daemon would start with the defaults, which means without security.
+  if (values === null) throw new UsageError(`${path}: ${NO_VALUE}`, { remedy: "Restore its content, or omit --config to use the defaults." });
+  if (typeof values !== "object" || Array.isArray(values)) {
     throw new UsageError(`${path} must contain options in the form "name: value"`);
   }
   return { path, values: values as Record<string, unknown> };
 }
 
-/** What an option has as JSON: with comments, and every scalar as it is written. */
-export async function parseJson(source: string): Promise<Checked<unknown>> {
+export interface ParseOptions {
+  /** Errors name the line without quoting from it. */
+  readonly isSecret?: boolean;
+}
+
+/**
+ * Parses the value of an option, with every scalar as it is written. The format is YAML or TOML if `path` has that extension,
+ * and otherwise JSON with comments. A text without a value is an error: a file is empty while it is being rewritten.
+ */
+export async function parseJson(text: string, path = "", { isSecret = false }: ParseOptions = {}): Promise<Checked<unknown>> {
+  const source = text.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n");
+  const parse = (looksLikeJson(source) ? undefined : parsers[extname(path).toLowerCase()]) ?? parsers[".json"]!;
   try {
-    return accept(await parsers[".json"]!(source.replace(/^\ufeff/, ""), (line, what) => new UsageError(`line ${line}: ${what}`)));
+    const value = await parse(source, (line, what) => new UsageError(`line ${line}: ${isSecret ? "the syntax is not valid" : what}`));
+    return hasValue(value) ? accept(value) : refuse(NO_VALUE);
   } catch (error) {
     if (error instanceof UsageError) return refuse(error.message);
     throw error;
   }
+}
+
+/** For files that also have a plain text format: whether this one is for `parseJson`. */
+export function isStructured(text: string, path: string): boolean {
+  return looksLikeJson(text) || /\.(?:ya?ml|toml)$/i.test(path);
+}
+
+function looksLikeJson(text: string): boolean {
+  const start = valueLines(withoutComments(text))[0]?.text ?? "";
+  // A TOML file may begin with [section] or [[section]].
+  return /^(?:\{|\[(?!\[?[\w.-]+\]))/.test(start);
+}
+
+/** YAML that was cut off after its first key is a map of nulls. */
+function hasValue(value: unknown): boolean {
+  if (typeof value !== "object") return true;
+  if (value === null) return false;
+  const members = Object.values(value);
+  return members.length === 0 || members.some((member) => member !== null);
 }
 
 type Refuse = (line: number, what: string) => UsageError;
@@ -80,21 +115,25 @@ async function parseYaml(source: string, refuse: Refuse): Promise<unknown> {
     },
   });
   try {
-    return document.toJS() ?? {};
+    return document.toJS();
   } catch {
     throw refuse(1, "an alias (*name) has no anchor (&name), or is used too often");
   }
 }
 
+/** A line with a token, registry credentials or a URL. Errors quote only its key. */
+const MAY_BE_SECRET = /token|auth|password|docker-config|:\/\//i;
+
 /** Whole numbers keep their digits. */
 async function parseToml(source: string, refuse: Refuse): Promise<unknown> {
   const { parse, TomlError } = await import("smol-toml");
   try {
-    return parse(source, { integersAsBigInt: true });
+    return valueLines(source).length === 0 ? null : parse(source, { integersAsBigInt: true });
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     const [line = ""] = source.split("\n").slice(error.line - 1);
-    throw refuse(error.line, `"${line.trim()}" is not valid TOML from character ${error.column} on (text values need quotes)`);
+    const shown = MAY_BE_SECRET.test(line) ? `${/^[\w -]*=/.exec(line.trim())?.[0] ?? ""} …` : line.trim();
+    throw refuse(error.line, `"${shown}" is not valid TOML from character ${error.column} on (text values need quotes)`);
   }
 }
 

@@ -42,7 +42,7 @@ export class LocalProcess {
   /** To be called when it does not run. */
   spawn({ command, env, cwd, logFile, channel = false, outlivesUs = false }: Launch): ChildProcess {
     const [program, ...args] = command as [string, ...string[]];
-    const output = logFile === undefined ? ("pipe" as const) : openSync(logFile, "a", 0o644);
+    const output = logFile === undefined ? ("pipe" as const) : openSync(logFile, "a", 0o600);
     try {
       const stdio: StdioOptions = ["ignore", output, output, ...(channel ? ["ipc" as const] : [])];
       // In a group of its own: Ctrl-C is for who started it, and ends things in order.

@@ -11,7 +11,7 @@ import { append, readLedger } from "../containers/monitor/ledger.ts";
 import { makeSandbox, openOutput, prepareLedger } from "../containers/monitor/prepare-run.ts";
 import { checkRoom } from "../files/free-room.ts";
 import { removeTree } from "../files/remove-tree.ts";
-import { uriWithoutSecrets } from "../model/secrets.ts";
+import { uriWithoutSecrets } from "../base/uri-secrets.ts";
 import type { DiskLimits } from "../ports/disk-limits.ts";
 import type { FetchCounts, Fetcher, FetchOrder } from "../ports/fetcher.ts";
 import { FetchCache, type Load } from "./cache.ts";

@@ -1,4 +1,5 @@
 /** Those whom the cluster's own authority does not know: who has a password, or a token of others. */
+import { valueLines } from "../base/value-lines.ts";
 import { type Checked, refuse } from "../model/checked.ts";
 import type { Grant, Kind } from "../model/caller.ts";
 import { readWritten, type Written } from "../model/written.ts";
@@ -36,10 +37,14 @@ export function readCredentials(value: unknown): Checked<ReadonlyMap<string, Cre
   });
 }
 
-/** The same as lines, "principal secret". */
+/** The same as lines, "principal secret". A comment is never a login: it is skipped, or refused if its style is unknown. */
 export function readCredentialLines(text: string): Checked<ReadonlyMap<string, Credential>> {
-  const lines = text.split("\n").map((line) => line.trim().split(/\s+/));
-  const wrong = lines.findIndex((words) => words.length !== 2 && words[0] !== "");
-  if (wrong !== -1) return refuse(`line ${wrong + 1}: must be a principal and its secret, separated by a space`);
-  return readCredentials({ credentials: lines.flatMap(([principal, secret]) => (principal === "" ? [] : [{ principal, secret }])) });
+  const lines = valueLines(text).map((line) => ({ number: line.number, words: line.text.split(/\s+/) }));
+  if (lines.length === 0) return refuse('the file has no value; to remove all passwords, write {"credentials": []}');
+  const wrong = lines.find(({ words }) => words.length !== 2 || UNKNOWN_COMMENT.test(words[0]!));
+  if (wrong !== undefined) return refuse(`line ${wrong.number}: must be a principal and its secret, separated by a space`);
+  return readCredentials({ credentials: lines.map(({ words: [principal, secret] }) => ({ principal, secret })) });
 }
+
+/** The start of a block comment, or a word without any letter or digit. */
+const UNKNOWN_COMMENT = /^(?:\/\*|--|<!|[^\p{L}\p{N}]+$)/u;

@@ -1,5 +1,7 @@
 /** Who we are to a registry, from a text as Docker's `config.json` has it. */
 import { MesarchError } from "../base/errors.ts";
+import { printable } from "../base/printable.ts";
+import { accept, type Checked, refuse } from "../model/checked.ts";
 import { DOCKER_HUB } from "./reference.ts";
 
 export type Credentials =
@@ -19,7 +21,36 @@ export function credentialsFor(registry: string, config: string): Credentials | 
   const { auths, ...others } = readConfig(config);
   // Its older form has no more than them.
   const entries = Object.entries((auths ?? others) as Record<string, Entry | null>);
-  const entry = entries.find(([key]) => hostIn(key) === registry)?.[1];
+  return credentialsOf(entries.find(([key]) => hostIn(key) === registry)?.[1]);
+}
+
+export interface DockerConfig {
+  /** Strict JSON, for `credentialsFor`. */
+  readonly text: string;
+  /** Names the credentials that the file refers to but does not provide. */
+  readonly warnings: readonly string[];
+}
+
+/** Checks the parsed value of the agent's own file. */
+export function checkDockerConfig(value: unknown): Checked<DockerConfig> {
+  if (!isMap(value) || !isMap(value["auths"] ?? {}))
+    return refuse('must have the form {"auths": {"registry:port": {"auth": "…"}}}, as docker login writes it');
+  const stores = ["credsStore", "credHelpers"].filter((name) => Object.keys(value[name] ?? {}).length > 0);
+  const unusable = Object.entries(value["auths"] ?? {}).filter(([, entry]) => credentialsOf(entry as Entry | null) === undefined);
+  const warnings =
+    stores.length > 0
+      ? [`it keeps passwords in a credential store (${stores.join(", ")}), which is not used: write them into "auths"`]
+      : unusable.map(
+          ([key]) => `the entry for ${printable(hostIn(key).replace(/^.*@/, ""))} has no usable credentials: "auth" must be user:password in base64`,
+        );
+  return accept({ text: JSON.stringify(value), warnings });
+}
+
+function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function credentialsOf(entry: Entry | null | undefined): Credentials | undefined {
   if (typeof entry !== "object" || entry === null) return undefined;
   const { auth, username, password, identitytoken } = entry;
   if (typeof identitytoken === "string" && identitytoken !== "") return { kind: "identity", token: identitytoken };

@@ -3,6 +3,7 @@
  * read by the exporter. Nothing is exported unless a variable asks for it. As the specification has it, what makes no
  * sense, or is not known here, is reported and ignored, never fatal.
  */
+import { endpointWithoutSecrets } from "../base/uri-secrets.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -77,11 +78,6 @@ const logLimits = {
 /** Most are milliseconds, and Node fires a longer timer at once. */
 const MOST = 2 ** 31 - 1;
 const LAST_PORT = 65_535;
-
-/** An endpoint as it may be logged: names, passwords and keys in it are nobody's business. */
-export function withoutSecrets(endpoint: string): string {
-  return endpoint.replace(/\?.*/s, "").replace(/^([a-z]+:\/\/)?[^/]*@/i, "$1");
-}
 
 /** An empty variable counts as unset, as the specification says. */
 export function readConfiguration(env: Environment): TelemetryConfiguration {
@@ -187,7 +183,7 @@ class Reader {
   #checkUrl(signal: Signal): void {
     const set = [`OTEL_EXPORTER_OTLP_${signal}_ENDPOINT`, "OTEL_EXPORTER_OTLP_ENDPOINT"].find((name) => this.text(name) !== undefined);
     if (set === undefined || /^https?:\/\//i.test(this.text(set)!)) return;
-    this.warnings.push(`${set}=${withoutSecrets(this.text(set)!)} does not begin with http:// or https://, so nothing arrives there`);
+    this.warnings.push(`${set}=${endpointWithoutSecrets(this.text(set)!)} does not begin with http:// or https://, so nothing arrives there`);
   }
 
   sampler(): SamplerConfiguration {

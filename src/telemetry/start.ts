@@ -1,6 +1,7 @@
+import { endpointWithoutSecrets } from "../base/uri-secrets.ts";
 import { cleanText } from "../base/clean-text.ts";
 import { errorChain } from "../base/errors.ts";
-import { type Exporter, isForeign, readConfiguration, withoutSecrets } from "./configuration.ts";
+import { type Exporter, isForeign, readConfiguration } from "./configuration.ts";
 import { type Facts, Identity } from "./identity.ts";
 import { agentMetrics, daemonMetrics, masterMetrics } from "./metrics/instruments.ts";
 import type { Logger } from "./logs/logger.ts";
@@ -78,7 +79,7 @@ function target(signal: string, exporters: readonly Exporter[]): string {
   const { env } = process;
   const endpoint = env[`OTEL_EXPORTER_OTLP_${signal.toUpperCase()}_ENDPOINT`] || env.OTEL_EXPORTER_OTLP_ENDPOINT || "localhost";
   const targets = exporters.map((name) =>
-    name === "console" || name === "prometheus" ? `to ${name}` : `to ${withoutSecrets(endpoint)} over ${name}`,
+    name === "console" || name === "prometheus" ? `to ${name}` : `to ${endpointWithoutSecrets(endpoint)} over ${name}`,
   );
   return `${signal} ${targets.join(" and ") || "off"}`;
 }

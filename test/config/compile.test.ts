@@ -159,7 +159,10 @@ test("YAML, TOML and JSON files are read; others and broken ones are refused", a
     ] as const) {
       t.like(compile(options, { file: await readConfigFile(await write(name, content)) }).values, { port: 3, peers: ["a", "b"] }, name);
     }
-    t.deepEqual((await readConfigFile(await write("empty.yaml", ""))).values, {});
+    t.deepEqual((await readConfigFile(await write("defaults.yaml", "{}"))).values, {});
+    for (const name of ["empty.yaml", "empty.json", "empty.toml"]) {
+      await t.throwsAsync(readConfigFile(await write(name, "# nothing\n")), { code: "invalid", message: /has no value/ });
+    }
     await t.throwsAsync(readConfigFile(await write("a.ini", "")), { code: "invalid", message: /extension/ });
     await t.throwsAsync(readConfigFile(await write("b.toml", "port = = 3")), { code: "invalid", message: /cannot be parsed/ });
     await t.throwsAsync(readConfigFile(await write("c.yaml", "- 1")), { code: "invalid", message: /name: value/ });

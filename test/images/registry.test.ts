@@ -47,7 +47,7 @@ test("who has a token gets an image, and a new one when that is too old", async 
     const token = `Bearer realm="http://${registry.address}/token",service="its name",scope="repository:team/app:pull"`;
     return !isGood && refuse(response, `${token}, Basic realm="r"`);
   };
-  const source = await open(registry, { credentials: config(registry, { username: "me", password: "x" }) });
+  const source = await open(registry, { credentials: async () => config(registry, { username: "me", password: "x" }) });
   t.deepEqual(Buffer.from(await source.document(undefined, never)), image.manifest);
   tokens += 1;
   t.true((await bytesOf(source)).equals(layer.bytes));
@@ -89,11 +89,11 @@ test("the credentials of a task come before those of the agent, and are told onl
     return true;
   };
   const agents = config(registry, { username: "agent", password: "x" });
-  const source = await open(registry, { credentials: agents }, "app", config(registry, { username: "task", password: "x" }));
+  const source = await open(registry, { credentials: async () => agents }, "app", config(registry, { username: "task", password: "x" }));
   await source.document(undefined, never);
   t.true((await bytesOf(source)).equals(layer.bytes));
   t.deepEqual(seen, [undefined]);
-  const refused = await open(registry, { credentials: agents });
+  const refused = await open(registry, { credentials: async () => agents });
   const error = await t.throwsAsync(refused.document(undefined, never), { code: "refused" });
   t.is(error.message, `${registry.address} denied access to team/app with these credentials (who are you?)`);
 });
@@ -110,7 +110,7 @@ test("where a registry keeps its files nobody learns who we are, not even by ask
     response.writeHead(307, { location: `http://${store.address}${url}` }).end();
     return true;
   };
-  const source = await open(registry, { credentials: config(registry, { username: "me", password: "x" }) });
+  const source = await open(registry, { credentials: async () => config(registry, { username: "me", password: "x" }) });
   await t.throwsAsync(bytesOf(source), { message: `${registry.address} redirects to ${store.address}, which requires authentication` });
   t.deepEqual(seen, [undefined]);
 });

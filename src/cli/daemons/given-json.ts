@@ -3,13 +3,13 @@ import { readFile } from "node:fs/promises";
 import { fileTrouble } from "../../base/file-errors.ts";
 import { savedText } from "../../base/saved-text.ts";
 import { ConfigError } from "../../config/compile.ts";
-import { parseJson } from "../../config/file.ts";
+import { type ParseOptions, parseJson } from "../../config/file.ts";
 import type { Checked } from "../../model/checked.ts";
 
 /** Rejects with `ConfigError`, which says where it is wrong. */
-export async function givenJson<T>(option: string, given: string, read: (value: unknown) => Checked<T>): Promise<T> {
+export async function givenJson<T>(option: string, given: string, read: (value: unknown) => Checked<T>, options?: ParseOptions): Promise<T> {
   const isJson = given.startsWith("{");
-  const value = await parseJson(isJson ? given : await givenFile(option, given));
+  const value = await (isJson ? parseJson(given, "", options) : parseJson(await givenFile(option, given), given, options));
   const checked = value.ok ? read(value.value) : value;
   if (checked.ok) return checked.value;
   throw new ConfigError([`${option}: ${isJson ? "" : `${pathOf(given)}: `}${checked.error}`]);
@@ -24,6 +24,6 @@ export async function givenFile(option: string, given: string): Promise<string> 
     });
 }
 
-function pathOf(given: string): string {
+export function pathOf(given: string): string {
   return given.replace(/^file:\/\//, "");
 }

@@ -12,6 +12,7 @@ import type { DaemonSignals } from "../io.ts";
 import { openAuditLog, tellRefusals } from "../security/audit-log.ts";
 import { jwtWarning } from "../security/jwt-verifier.ts";
 import { tellOpenness } from "../security/openness.ts";
+import { givenDockerConfig } from "./given-docker-config.ts";
 import { advertisedHost, advertisedIp } from "./own-address.ts";
 import { buildInfo, version } from "../version.ts";
 
@@ -51,7 +52,7 @@ export async function runAgent(config: AgentConfig, { signal, onHangup }: Omit<D
       networks: { configurations: config.networkCniConfigDir, plugins: config.networkCniPluginsDir },
       images: {
         registry: config.dockerRegistry,
-        credentials: config.dockerConfig,
+        credentials: config.dockerConfig === undefined ? undefined : await givenDockerConfig(config.dockerConfig, log),
         plainRegistries: config.plainRegistries,
         kept: config.keepImages,
         containerd: config.containerd,

@@ -4,7 +4,9 @@ import { fileURLToPath } from "node:url";
 import { cleanText } from "../../base/clean-text.ts";
 import { fileTrouble } from "../../base/file-errors.ts";
 import { savedText } from "../../base/saved-text.ts";
+import { valueLines } from "../../base/value-lines.ts";
 import { ConfigError } from "../../config/compile.ts";
+import { NO_VALUE } from "../../config/file.ts";
 import type { MasterConfig } from "../../config/master-options.ts";
 import { type Checked, refuse } from "../../model/checked.ts";
 import { readZooKeeperUrl, type ZooKeeperAccess, type ZooKeeperUrl } from "../../model/zookeeper-url.ts";
@@ -32,9 +34,12 @@ export async function readZooKeeper(zk: string): Promise<Checked<ZooKeeperUrl>> 
       ? readZooKeeperUrl(zk)
       : await readFile(path)
           .then(savedText)
-          .then(
-            (text) => readZooKeeperUrl(cleanText(text)),
-            (error: unknown) => refuse(fileTrouble(error)),
-          );
+          .then(urlInFile, (error: unknown) => refuse(fileTrouble(error)));
   return read.ok ? read : refuse(`zk: ${path === undefined ? "" : `${path} cannot be used: `}${read.error}`);
+}
+
+function urlInFile(text: string): Checked<ZooKeeperUrl> {
+  const [line, another] = valueLines(text);
+  if (line === undefined) return refuse(NO_VALUE);
+  return another === undefined ? readZooKeeperUrl(cleanText(line.text)) : refuse(`line ${another.number}: the file must contain only one URL`);
 }

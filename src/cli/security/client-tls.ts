@@ -39,15 +39,25 @@ export async function readClientTls(
 
 export function certificateTrouble(pem: Buffer): string | undefined {
   const certificates = certificatesIn(pem);
+  // Otherwise a truncated bundle would silently lose its last certificate.
+  if (isTruncated(pem)) return TRUNCATED;
   if (certificates.length === 0) return kindOf(pem);
   return certificates.every((each) => succeeds(() => new X509Certificate(each))) ? undefined : "it contains a damaged certificate";
 }
 
 export function keyTrouble(pem: Buffer): string | undefined {
   const text = pem.toString("latin1");
+  if (isTruncated(pem)) return TRUNCATED;
   if (!text.includes("PRIVATE KEY-----")) return kindOf(pem);
   if (/ENCRYPTED/.test(text)) return "the key is encrypted; use one without a passphrase";
   return succeeds(() => createPrivateKey(pem)) ? undefined : "its key is damaged";
+}
+
+const TRUNCATED = "it is truncated: a BEGIN line has no END line";
+
+function isTruncated(pem: Buffer): boolean {
+  const text = pem.toString("latin1");
+  return text.split(/^-----BEGIN/m).length > text.split(/^-----END [^-\n]+-----/m).length;
 }
 
 /** What a file is that is not what was wanted. */
@@ -56,6 +66,7 @@ function kindOf(bytes: Buffer): string {
   if (text.trim() === "") return "it is empty";
   if (text.includes("PRIVATE KEY-----")) return "it is a key (were certificate and key swapped?)";
   if (text.includes("CERTIFICATE-----")) return "it is a certificate (were certificate and key swapped?)";
+  if (text.includes("-\0B\0E\0G\0I\0N")) return "it is encoded in UTF-16; save it as ASCII or UTF-8";
   return bytes[0] === 0x30
     ? "it is in DER format, and PEM is required (convert it with: openssl x509 -inform der -in FILE)"
     : "it is not in PEM format";

@@ -69,6 +69,17 @@ export async function readAuthorityKey(path: string): Promise<string> {
   const text = await readFile(path, "utf8").catch((error: unknown) => {
     throw new ConfigError([`authority-key: ${path} cannot be read: ${fileTrouble(error)}`]);
   });
+  // The whole text is the key, which may begin with "#". A file of comments or zeros is a placeholder that anyone can guess.
+  if (
+    /^\0+$/.test(text) ||
+    (text.trim() !== "" &&
+      text
+        .trim()
+        .split(/[\r\n]+/)
+        .every((line) => /^\s*(?:$|(?:#+|\/\/|;)(?:\s|$))/.test(line)))
+  ) {
+    throw new ConfigError([`authority-key: ${path} contains no key: generate it with mesarch authority key`]);
+  }
   if (text.trim().length < SHORTEST_KEY) {
     throw new ConfigError([
       `authority-key: ${path} has fewer than ${SHORTEST_KEY} characters, so it could be guessed: generate it with mesarch authority key`,

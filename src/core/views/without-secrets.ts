@@ -1,6 +1,6 @@
 /** What is given to tasks may be secret, whatever it should be given in: variables, files, URIs, and credentials for their images. */
 import { dockerParameterName } from "../../model/docker-parameter-name.ts";
-import { uriWithoutSecrets } from "../../model/secrets.ts";
+import { uriWithoutSecrets } from "../../base/uri-secrets.ts";
 import { withFields } from "../../model/with-fields.ts";
 import type { CommandInfo_URI, Environment, Parameter } from "../../wire/gen/mesos/v1/mesos.ts";
 

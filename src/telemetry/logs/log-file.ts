@@ -4,7 +4,7 @@
  * log itself once it works again.
  */
 
-import { closeSync, openSync, write, writeSync } from "node:fs";
+import { closeSync, fchmodSync, fstatSync, openSync, write, writeSync } from "node:fs";
 
 const LINE_FEED = 0x0a;
 
@@ -125,5 +125,14 @@ export class LogFile {
 }
 
 function open(target: string | number): number {
-  return typeof target === "number" ? target : openSync(target, "a", 0o644);
+  if (typeof target === "number") return target;
+  const fd = openSync(target, "a", 0o600);
+  try {
+    // An earlier release or log rotation may have made it world-readable. Its group keeps its access, for log collectors.
+    const stat = fstatSync(fd);
+    if (stat.isFile() && (stat.mode & 0o007) !== 0) fchmodSync(fd, stat.mode & 0o770);
+  } catch {
+    // The file belongs to another user, who decides on its mode.
+  }
+  return fd;
 }
