@@ -95,7 +95,10 @@ export function statusView(tables: Tables, live?: LiveFacts): StatusFacts {
 }
 
 function agentJwtWarning(tables: Tables, live: LiveFacts | undefined): string | undefined {
-  const ids = [...(live?.agents.confirmed ?? [])].flatMap(([id, { acceptsAnyIssuer }]) => (acceptsAnyIssuer === true ? id : []));
+  const ids: string[] = [];
+  live?.agents.confirmed.forEach(({ acceptsAnyIssuer }, id) => {
+    if (acceptsAnyIssuer === true) ids.push(id);
+  });
   const [first] = ids;
   if (first === undefined) return undefined;
   return `agents that accept JWTs of any issuer: ${ids.length}, such as ${tables.agents.get(first)?.info?.hostname ?? first}: set --jwt-issuer`;
