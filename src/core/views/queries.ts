@@ -14,6 +14,7 @@ import type { LiveFacts } from "./live-facts.ts";
 import { agentView, frameworkView, statusView, taskView } from "./records.ts";
 import * as find from "../registry/lookup.ts";
 import { sightOf, userOf } from "./sight.ts";
+import { withVisibleResources } from "./visible-resources.ts";
 import { tasksPage } from "./task-list.ts";
 
 export { agentView, frameworkView, taskView } from "./records.ts";
@@ -78,7 +79,8 @@ export function snapshotEvents(
     for (const id of ids) {
       if (table === "tasks" && (isExecutor(tables.tasks.get(id)!) || !sight.task(tables.tasks.get(id)!.frameworkId, userOf(tables.tasks.get(id)!.info)))) continue;
       if (table === "frameworks" && !sight.framework(id)) continue;
-      events.push({ epoch: { ...live.epoch }, revision: 0, event: eventOf(tables, live, table, id) });
+      const event = eventOf(tables, live, table, id);
+      events.push({ epoch: { ...live.epoch }, revision: 0, event: table === "agents" ? withVisibleResources(event, sight) : event });
     }
     if (ids.length === room) return { events, next: { table, after: ids.at(-1) ?? after } };
     after = "";
@@ -109,7 +111,7 @@ export function read(tables: Tables, call: OperatorCall, { policy, caller }: Ask
   switch (call.$case) {
     case "listAgents": {
       const { ids, next } = page(tables.agents, call.value.after);
-      const agents = ids.map((id) => agentView(tables, id, tables.agents.get(id)!, live));
+      const agents = ids.map((id) => withVisibleResources(agentView(tables, id, tables.agents.get(id)!, live), sight));
       return { $case: "agents", value: { agents, next } };
     }
     case "listFrameworks": {

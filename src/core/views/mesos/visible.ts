@@ -1,5 +1,6 @@
 /** Rows of an answer that their reader may see. */
 import type { Sight } from "../sight.ts";
+import { withVisibleResources } from "../visible-resources.ts";
 import type { Answer, Row } from "./questions.ts";
 
 export function visible(answer: Answer, sight: Sight): Answer {
@@ -7,7 +8,10 @@ export function visible(answer: Answer, sight: Sight): Answer {
 }
 
 function* filtered(answer: Answer, sight: Sight): Answer {
-  for (const row of answer) yield row !== undefined && isSeen(row, sight) ? row : undefined;
+  for (const row of answer) {
+    if (row?.list === "agents") yield { ...row, value: withVisibleResources(row.value, sight) };
+    else yield row !== undefined && isSeen(row, sight) ? row : undefined;
+  }
 }
 
 function isSeen({ list, value }: Row, sight: Sight): boolean {
