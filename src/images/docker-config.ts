@@ -56,7 +56,7 @@ function credentialsOf(entry: Entry | null | undefined): Credentials | undefined
   if (typeof identitytoken === "string" && identitytoken !== "") return { kind: "identity", token: identitytoken };
   if (typeof username === "string" && typeof password === "string") return { kind: "password", username, password };
   const [, user, secret] = (typeof auth === "string" && /^([^:]*):(.*)$/s.exec(Buffer.from(auth, "base64").toString())) || [];
-  return user === undefined || secret === undefined ? undefined : { kind: "password", username: user, password: secret.replace(/\0+$/, "") };
+  return user === undefined || secret === undefined ? undefined : { kind: "password", username: user, password: secret.replace(/(?<!\0)\0+$/, "") };
 }
 
 function readConfig(text: string): { readonly auths?: unknown } {
@@ -74,6 +74,6 @@ function readConfig(text: string): { readonly auths?: unknown } {
 
 /** They are written with and without a scheme and a path. */
 function hostIn(key: string): string {
-  const host = key.replace(/^https?:\/\//, "").replace(/\/.*$/, "");
+  const host = key.replace(/^https?:\/\//, "").replace(/\/.*/s, "");
   return /^(?:index\.|registry-1\.)?docker\.io$/.test(host) ? DOCKER_HUB : host;
 }
