@@ -74,7 +74,8 @@ export const rooms: readonly Room[] = [
   // Interfaces and the values they speak of. Below the machines, which share those values (`RunState`, `Storage`).
   { path: "ports", imports: ["base", "model"], types: ["wire/gen"] },
   // Where connections come in that may be TLS.
-  { path: "wire/secure-port", imports: ["model"], types: ["ports"] },
+  { path: "wire/handshake", imports: [], types: ["ports"] },
+  { path: "wire/secure-port", imports: ["model", "wire/handshake"], types: ["ports"] },
   // Pure shape and rules of messages, for whoever takes them.
   { path: "core/validation", imports: CORE },
   // What operators see of rows; it declares what it wants to know of the leader, and never sees the machine.
@@ -123,6 +124,7 @@ export const rooms: readonly Room[] = [
     imports: [
       ...ADAPTER,
       "wire/channel",
+      "wire/handshake",
       "wire/secure-port",
       "wire/counting-reader",
       "wire/encoded",
@@ -135,7 +137,17 @@ export const rooms: readonly Room[] = [
   // The same api over HTTP/1.1, as Mesos has it.
   {
     path: "http",
-    imports: [...ADAPTER, "wire/encoded", "wire/json", "wire/protobuf-steps", "wire/recordio", "wire/secure-port", "core/validation", "api"],
+    imports: [
+      ...ADAPTER,
+      "wire/encoded",
+      "wire/json",
+      "wire/protobuf-steps",
+      "wire/recordio",
+      "wire/handshake",
+      "wire/secure-port",
+      "core/validation",
+      "api",
+    ],
   },
   { path: "master", imports: [...SHELL, "core/registry", "core/election", "core/views", ...MASTER_SEEN, "api"] },
   { path: "agent", imports: [...SHELL, "config/units", "core/agent", "api"] },

@@ -4,7 +4,7 @@ import { ENDPOINTS } from "../core/authorization/acls.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import type { Caller } from "../model/caller.ts";
 import type { AgentFacts } from "./agent-operator.ts";
-import { refuse } from "./permission.ts";
+import { demand, refuse } from "./permission.ts";
 import { PermittedAgent } from "./permitted-agent.ts";
 
 export interface AgentAccessOptions {
@@ -34,9 +34,10 @@ export class AgentAccess {
   async mayReadLog(caller: Caller, launchId: string): Promise<void> {
     const { facts, policy, runOf } = this.#options;
     const found = facts();
-    const denied = denial(policy, caller, "accessSandbox", await found?.sandboxOwnerOf(runOf(launchId)));
+    const about = await found?.sandboxOwnerOf(runOf(launchId));
+    const denied = denial(policy, caller, "accessSandbox", about);
     if (denied !== undefined && found === undefined) throw new MesarchError("unavailable", "this agent is still looking for its tasks; try again");
-    refuse(denied);
+    demand(policy, caller, "accessSandbox", about);
   }
 
   /** Throws if the caller may not end this process. */

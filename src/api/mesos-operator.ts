@@ -23,7 +23,7 @@ import { beginCall, endCall, NO_ORIGIN, type Origin } from "./call-traces.ts";
 import { type DaemonFacts, daemonCalls, setVerbosity } from "./daemon-calls.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
 import { LongAnswers } from "./long-answers.ts";
-import { refuse, toldTo } from "./permission.ts";
+import { demand, refuse, toldTo } from "./permission.ts";
 import { PermittedDaemon } from "./permitted-daemon.ts";
 import { type Asked, responseOf } from "./mesos-responses.ts";
 import { status, type StatusOutcome } from "./status.ts";
@@ -214,7 +214,7 @@ export class MesosOperator {
 
   /** What this process tells of itself to somebody. */
   factsFor(caller: Caller): DaemonFacts {
-    return new PermittedDaemon(this.#facts, (action, about) => refuse(denial(this.#policy, caller, action, about)));
+    return new PermittedDaemon(this.#facts, (action, about) => demand(this.#policy, caller, action, about));
   }
 
   /** Throws if the caller may see nothing of the cluster. */

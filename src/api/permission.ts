@@ -4,7 +4,7 @@ import { memoized } from "../base/memoized.ts";
 import { type About, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import { withoutSecrets } from "../core/views/without-secrets.ts";
-import type { Caller } from "../model/caller.ts";
+import type { Caller, EdgeCaller } from "../model/caller.ts";
 import { NAMELESS } from "../model/nameless.ts";
 
 /** Whoever asks may not do that. */
@@ -20,10 +20,23 @@ export function refuse(why: string | undefined): void {
 }
 
 /** Throws if the caller may not open a connection for this. */
-export function admit(policy: Policy, caller: Caller, action: Action, about?: About): void {
+export function admit(policy: Policy, caller: EdgeCaller, action: Action, about?: About): void {
   const why = denial(policy, caller, action, about);
   if (why !== undefined && caller.kind === "anybody") throw new MesarchError("unauthenticated", NAMELESS.message, { remedy: NAMELESS.remedy });
-  refuse(why);
+  demand(policy, caller, action, about);
+}
+
+/** Throws if the caller may not do this. Otherwise its request ends as soon as reloaded ACLs forbid it (1.7). */
+export function demand(policy: Policy, caller: EdgeCaller, action: Action, about?: About): void {
+  refuse(denial(policy, caller, action, about));
+  let { acls } = policy;
+  if (acls === undefined) return;
+  let message: string | undefined;
+  caller.keepChecking?.(() => {
+    if (policy.acls !== acls) message = denial(policy, caller, action, about);
+    acls = policy.acls;
+    return message === undefined ? undefined : { code: "refused", message };
+  });
 }
 
 const secretless = memoized(withoutSecrets<object>);

@@ -8,7 +8,7 @@ import type { Action } from "../core/authorization/rules.ts";
 import type { Caller } from "../model/caller.ts";
 import type { LaunchedContainers } from "../ports/launched-containers.ts";
 import type { AgentFacts, ExecutorOnAgent } from "./agent-operator.ts";
-import { refuse, toldTo } from "./permission.ts";
+import { demand, toldTo } from "./permission.ts";
 import { PermittedContainers } from "./permitted-containers.ts";
 import { type Ask, PermittedDaemon } from "./permitted-daemon.ts";
 
@@ -22,7 +22,7 @@ export class PermittedAgent extends PermittedDaemon implements AgentFacts {
   readonly #may: (action: Action, about: About) => boolean;
 
   constructor(facts: AgentFacts, policy: Policy, caller: Caller) {
-    const ask: Ask = (action, about) => refuse(denial(policy, caller, action, about));
+    const ask: Ask = (action, about) => demand(policy, caller, action, about);
     super(facts, ask, async (path) => {
       const root = facts.files.rootOf(path);
       if (root !== undefined && root === facts.logFile) ask("viewLog");

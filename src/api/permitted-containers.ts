@@ -4,7 +4,7 @@ import type { Action } from "../core/authorization/rules.ts";
 import type { Caller } from "../model/caller.ts";
 import type { ContainerEnd, ContainerInput, ContainerOrder, ContainerSeen, LaunchedContainers, Place } from "../ports/launched-containers.ts";
 import type { RunOutput } from "../ports/open-runs.ts";
-import { refuse } from "./permission.ts";
+import { demand } from "./permission.ts";
 
 interface Asker {
   readonly policy: Policy;
@@ -49,8 +49,11 @@ export class PermittedContainers implements LaunchedContainers {
   }
 
   async list(): Promise<ContainerSeen[]> {
+    const { policy, caller } = this.#asker;
     const seen = await this.#containers.list();
-    return seen.filter(({ name }) => this.#denial(this.#containers.placeOf(name), "viewContainer", "viewStandalone") === undefined);
+    return seen.filter(
+      ({ name }) => denial(policy, caller, ...this.#permission(this.#containers.placeOf(name), "viewContainer", "viewStandalone")) === undefined,
+    );
   }
 
   async input(name: string): Promise<ContainerInput> {
@@ -79,13 +82,12 @@ export class PermittedContainers implements LaunchedContainers {
   /** `otherwise`: what it is called where the container belongs to no task. One that nobody knows is not found by whoever asks. */
   #ask(name: string, action: Action, otherwise?: Action): Place {
     const place = this.#containers.placeOf(name);
-    if (place.isKnown) refuse(this.#denial(place, action, otherwise));
+    if (place.isKnown) demand(this.#asker.policy, this.#asker.caller, ...this.#permission(place, action, otherwise));
     return place;
   }
 
-  #denial({ task }: Place, action: Action, otherwise = action, user?: string): string | undefined {
-    const { policy, caller } = this.#asker;
-    return task === undefined ? denial(policy, caller, otherwise, { user }) : denial(policy, caller, action, this.#about(task));
+  #permission({ task }: Place, action: Action, otherwise = action, user?: string): [Action, About] {
+    return task === undefined ? [otherwise, { user }] : [action, this.#about(task)];
   }
 
   /** To an executor belongs what lies in its container. */
@@ -99,10 +101,10 @@ export class PermittedContainers implements LaunchedContainers {
   #askToLaunch({ name, command }: ContainerOrder, action: Action, as: Action): void {
     const { policy, caller } = this.#asker;
     const place = this.#containers.placeOf(name);
-    refuse(this.#denial(place, action, "launchStandalone", command.user));
+    demand(policy, caller, ...this.#permission(place, action, "launchStandalone", command.user));
     if (place.task === undefined) return;
     // An ACL may be about all users, those included that are not named.
-    if (this.#hasAcls) refuse(denial(policy, caller, as, { user: command.user || undefined }));
+    if (this.#hasAcls) demand(policy, caller, as, { user: command.user || undefined });
     else this.#askAs(place.task, as, command.user || place.user);
   }
 
@@ -120,6 +122,6 @@ export class PermittedContainers implements LaunchedContainers {
 
   #askAs(task: string, as: Action, user: string | undefined): void {
     const { policy, caller } = this.#asker;
-    if (user !== undefined && user !== this.#about(task).user) refuse(denial(policy, caller, as, { user }));
+    if (user !== undefined && user !== this.#about(task).user) demand(policy, caller, as, { user });
   }
 }

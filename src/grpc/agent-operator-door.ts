@@ -13,7 +13,7 @@ import {
   type LogChunk,
   type ReadLogRequest,
 } from "../wire/gen/mesarch/v1/agent_operator.ts";
-import { callerOf, endWithStanding } from "./authentication.ts";
+import { callerOf, endOnLostAccess } from "./authentication.ts";
 import { endWithError } from "./end-stream.ts";
 import { openServer } from "./listen.ts";
 import { LogReaders } from "./log-readers.ts";
@@ -90,7 +90,7 @@ async function serve(
   };
   call.on("cancelled", leave);
   call.on("error", leave);
-  endWithStanding(call);
+  endOnLostAccess(call);
   // At once: the first output of a followed task may come after hours, and the reader wants to know that it was heard.
   call.sendMetadata(new Metadata());
   try {

@@ -8,13 +8,16 @@ import {
   status,
   type StatusObject,
 } from "@grpc/grpc-js";
+import { accessWatch, forRequest } from "../api/access-watch.ts";
 import { assert } from "../base/assert.ts";
-import { MesarchError } from "../base/errors.ts";
+import { errorTable, MesarchError } from "../base/errors.ts";
 import { NAMELESS } from "../model/nameless.ts";
 import { type Audit, type EdgeCaller, STRANGER } from "../model/caller.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
+import type { AccessError } from "../model/access.ts";
+import { handshakeOf } from "../wire/handshake.ts";
 import type { SecurePort } from "../wire/secure-port.ts";
-import { endWithError, type EndingStream } from "./end-stream.ts";
+import { endWithError, type EndingStream, http2StreamOf } from "./end-stream.ts";
 import { toStatus } from "./status.ts";
 
 /** What the interceptor and the handler of a call have in common is its metadata. */
@@ -36,16 +39,37 @@ export function anybodyOf({ metadata }: Asked): EdgeCaller {
   return caller;
 }
 
-/** To be called for a stream that goes on: ends it with why, once what its caller showed does not count any more. */
-export function endWithStanding(stream: Asked & EndingStream & { once(event: "cancelled", listener: () => void): unknown; getPath(): string }): void {
-  const { standing, audit } = anybodyOf(stream);
-  const stop = standing?.onTrouble((why) => {
-    audit?.(stream.getPath(), undefined, 401, why);
-    endWithError(stream, new MesarchError("unauthenticated", why));
-  });
-  if (stop === undefined) return;
-  stream.once("close", stop);
-  stream.once("cancelled", stop);
+type OpenStream = Asked & EndingStream & { once(event: "cancelled", listener: () => void): unknown; getPath(): string };
+
+/** Ends the stream with the reason once its caller has lost access (1.7). */
+export function endOnLostAccess(stream: OpenStream): void {
+  const stop = accessWatch.watch(anybodyOf(stream).recheck!, (error) => endForLostAccess(stream, error));
+  for (const event of ["close", "cancelled"] as const) stream.once(event as "close", stop);
+}
+
+/** For each message of a stream that carries calls: returns false, and ends the stream, if its caller has lost access. */
+export function stillHasAccess(stream: OpenStream): boolean {
+  const error = anybodyOf(stream).recheck!();
+  if (error !== undefined) endForLostAccess(stream, error);
+  return error === undefined;
+}
+
+const ended = new WeakSet<OpenStream>();
+
+function endForLostAccess(stream: OpenStream, { code, message }: AccessError): void {
+  if (ended.has(stream)) return;
+  ended.add(stream);
+  const { audit, credential } = anybodyOf(stream);
+  audit?.(stream.getPath(), undefined, errorTable[code].http, message);
+  endWithError(stream, new MesarchError(code, message));
+  if (credential?.type === "certificate" && code !== "refused") retireConnection(stream);
+}
+
+/** Sends GOAWAY: open calls finish, and the client's next call uses a new connection, with its current certificate. */
+function retireConnection(stream: object): void {
+  const session = http2StreamOf(stream)?.session;
+  // The status of the call goes out first.
+  setImmediate(() => session?.close());
 }
 
 /** `port`: through which its connection came, if that takes TLS. */
@@ -74,18 +98,20 @@ export const authenticating =
             told = undefined;
             own!(...of);
           };
-          callers.set(metadata, own === undefined ? caller : { ...caller, audit: tell });
+          callers.set(metadata, forRequest(own === undefined ? caller : { ...caller, audit: tell }));
           if (!isOver) next(metadata);
         };
         const [authorization] = metadata.get("authorization").map(String);
         const certificate = call.getAuthContext().sslPeerCertificate;
+        const handshake = certificate && handshakeOf(http2StreamOf({ call })?.session?.socket);
         const refusal = port()?.refusal(call.getPeer());
         if (refusal !== undefined) return refuse(new MesarchError("unauthenticated", refusal));
         try {
-          const found = find({ certificate, distrust: port()?.distrust(call.getPeer()), authorization });
+          const found = find({ certificate, handshake, distrust: port()?.distrust(call.getPeer()), authorization });
           if (found instanceof Promise) void found.then(admit, refuse);
           else admit(found);
         } catch (error) {
+          if (certificate !== undefined && authorization === undefined) retireConnection({ call });
           refuse(error);
         }
       })

@@ -22,13 +22,13 @@ export function endWithError(stream: EndingStream, thrown: unknown, clock: Clock
 }
 
 interface ServerCall {
-  readonly stream?: { close(code: number): void };
+  readonly stream?: { close(code: number): void; readonly session?: { readonly socket: object; close(): void } };
   /** What an interceptor stands before. */
   readonly nextCall?: ServerCall;
 }
 
-/** grpc-js has no way to reset a call of a server. */
-function http2StreamOf(stream: object): ServerCall["stream"] {
+/** grpc-js gives no access to the HTTP/2 stream of a server's call. `stream`: what a handler gets, or `{ call }` in an interceptor. */
+export function http2StreamOf(stream: object): ServerCall["stream"] {
   let { call } = stream as { readonly call?: ServerCall };
   while (call?.nextCall !== undefined) call = call.nextCall;
   return call?.stream;

@@ -22,7 +22,7 @@ import { inTurns } from "../async/decode-turns.ts";
 import { encodeAnswer } from "./encoded-answer.ts";
 import { asIs, encodedOutbox, encodeRepeated } from "./encoded-stream.ts";
 import { endWithError } from "./end-stream.ts";
-import { anybodyOf, callerOf, endWithStanding } from "./authentication.ts";
+import { anybodyOf, callerOf, endOnLostAccess, stillHasAccess } from "./authentication.ts";
 import { type BoundServer, openServer } from "./listen.ts";
 import { mesosOperatorCall, type MesosOperatorStream, serveMesosCall } from "./mesos-operator-door.ts";
 import { newestOnly } from "./newest-only.ts";
@@ -115,13 +115,13 @@ function addServices(server: Server, options: MasterDoorOptions): void {
   options.peers.serve(server);
 }
 
-type AnyServerStream = Parameters<typeof endWithStanding>[0] & { on(event: string, listener: (...args: never[]) => void): unknown };
+type AnyServerStream = Parameters<typeof endOnLostAccess>[0] & { on(event: string, listener: (...args: never[]) => void): unknown };
 
 function guarded(stream: AnyServerStream, open: () => void): void {
   stream.on("error", () => {});
   try {
     open();
-    endWithStanding(stream);
+    endOnLostAccess(stream);
   } catch (error) {
     stream.emit("error", toStatus(error));
   }
@@ -161,7 +161,7 @@ function schedulerStream(stream: ServerDuplexStream<ReceivedCalls, Buffer>, door
     },
     callerOf(stream),
   );
-  stream.on("data", ({ calls, bytes }: ReceivedCalls) => readAfter(session.calls(calls, bytes), stream));
+  stream.on("data", ({ calls, bytes }: ReceivedCalls) => stillHasAccess(stream) && readAfter(session.calls(calls, bytes), stream));
   onEnd(stream, (ours) => {
     session.closed(ours);
     outbox.close();

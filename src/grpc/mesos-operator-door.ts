@@ -9,7 +9,7 @@ import { limits } from "../model/limits.ts";
 import { MesosOperatorItem, MesosOperatorServiceService } from "../wire/gen/mesarch/v1/mesos_operator.ts";
 import { Call, Call_Type as CallType, type Event } from "../wire/gen/mesos/v1/master/master.ts";
 import { decodeGently, SteppedReader } from "../wire/protobuf-steps.ts";
-import { callerOf, endWithStanding } from "./authentication.ts";
+import { callerOf, endOnLostAccess } from "./authentication.ts";
 import { asIs, encodedOutbox } from "./encoded-stream.ts";
 import { endWithError } from "./end-stream.ts";
 
@@ -25,6 +25,7 @@ const GOOD: MesosOperatorItem = { item: { $case: "status", value: { code: 200, m
 
 /** Resolves when all is written, or the caller has left. */
 export async function serveMesosCall(stream: MesosOperatorStream, operator: MesosOperator): Promise<void> {
+  endOnLostAccess(stream);
   if (stream.request.type === CallType.SUBSCRIBE) return subscribe(stream, operator);
   const outcome = await operator.call(
     stream.request,
@@ -71,7 +72,6 @@ function subscribe(stream: MesosOperatorStream, operator: MesosOperator): void {
     outbox.close();
   };
   for (const event of ["cancelled", "close", "error"] as const) stream.once(event, end);
-  endWithStanding(stream);
 }
 
 /** Once for all who are told it. */

@@ -8,7 +8,7 @@ import type { PeerLinks, PeerListener } from "../ports/peers.ts";
 import { openClient, probe } from "../wire/channel.ts";
 import { PeerHeartbeat, PeerServiceService } from "../wire/gen/mesarch/v1/peers.ts";
 import { type PeerStreamOptions, PeerStream, unreached } from "../wire/peer-stream.ts";
-import { callerOf } from "./authentication.ts";
+import { callerOf, endOnLostAccess } from "./authentication.ts";
 import { boundedDecode } from "./bounded-decode.ts";
 import { toStatus } from "./status.ts";
 
@@ -65,6 +65,7 @@ export class GrpcPeerLinks implements PeerLinks {
         } catch (error) {
           return void stream.emit("error", toStatus(error));
         }
+        endOnLostAccess(stream);
         const peer = this.#peerStream("served", (message) => stream.write(message));
         this.#served.set(stream, peer);
         stream.on("data", (message: PeerHeartbeat) => peer.hear(message));

@@ -2,12 +2,16 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { accessWatch, forRequest } from "../api/access-watch.ts";
 import { type Origin, originOf } from "../api/call-traces.ts";
 import { systemClock } from "../async/clock.ts";
 import { assert } from "../base/assert.ts";
+import { errorTable, MesarchError } from "../base/errors.ts";
 import { memoized } from "../base/memoized.ts";
 import { type Audit, type EdgeCaller, STRANGER } from "../model/caller.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
+import type { AccessError } from "../model/access.ts";
+import { handshakeOf } from "../wire/handshake.ts";
 import { isFromHere, peerOf } from "../wire/secure-port.ts";
 import { limits } from "../model/limits.ts";
 import type { Bodies } from "./body.ts";
@@ -48,6 +52,7 @@ export class Exchange {
   #isBrokenOff = false;
   #isTakenOver = false;
   #hasEnded = false;
+  #records: RecordStream | undefined;
   readonly #onEnd: ((ours: boolean) => void)[] = [];
 
   constructor(request: IncomingMessage, response: ServerResponse, shared: Shared, mayContinue: () => void = () => {}) {
@@ -80,14 +85,21 @@ export class Exchange {
         this.#audit = undefined;
         own!(...of);
       };
-      this.#caller = own === undefined ? caller : { ...caller, audit: tell };
+      const { recheck } = (this.#caller = forRequest(own === undefined ? caller : { ...caller, audit: tell }));
+      this.onEnd(accessWatch.watch(recheck, (error) => this.#endForLostAccess(error)));
     };
     this.#audit = audit?.(STRANGER, this.peer);
     const [authorization, onBehalfOf] = [this.header("authorization"), this.header(CALLER_HEADER)];
-    const found = callerOf({ certificate, distrust: distrust(this.peer), authorization, onBehalfOf });
-    if (found instanceof Promise) return found.then(use);
-    use(found);
-    return undefined;
+    try {
+      const found = callerOf({ certificate, handshake: handshakeOf(socket), distrust: distrust(this.peer), authorization, onBehalfOf });
+      if (found instanceof Promise) return found.then(use);
+      use(found);
+      return undefined;
+    } catch (error) {
+      // The client can present another certificate only on a new connection.
+      if (certificate !== undefined && authorization === undefined) this.#response.setHeader("Connection", "close");
+      throw error;
+    }
   }
 
   /** The address of who asks. */
@@ -129,7 +141,14 @@ export class Exchange {
 
   /** The whole of it, unpacked. Throws a refusal when that cannot be had. */
   body(): Promise<Buffer> {
-    return (this.#body ??= this.#shared.bodies.read(this.#request, this.#mayContinue));
+    return (this.#body ??= this.#shared.bodies.read(this.#request, this.#mayContinue).then((body) => this.#ifAllowed(body)));
+  }
+
+  /** The caller may have lost access while it was sending the body. */
+  #ifAllowed(body: Buffer): Buffer {
+    const error = this.#caller?.recheck?.();
+    if (error !== undefined) throw new MesarchError(error.code, error.message);
+    return body;
   }
 
   /** The body as it comes, where it has no end to wait for. What is not read of it waits at its sender. */
@@ -191,26 +210,31 @@ export class Exchange {
   /** To be asked before an answer without end begins. Throws a refusal when the caller has too many. */
   claimStream(): void {
     this.onEnd(this.#shared.connections.stream(this.caller.principal));
-    this.#endWithStanding();
   }
 
-  /** What is sent stays as it is; whoever asks again hears why. */
-  #endWithStanding(): void {
-    const { standing, audit } = this.caller;
-    const end = (why: string): void => {
-      audit?.(`${this.method} ${this.target.path}`, undefined, 401, why);
-      this.breakOff();
-    };
-    if (standing !== undefined) this.onEnd(standing.onTrouble(end));
+  /** Ends any request that is still open, be it a stream, a download or a wait. The client gets the reason with its next request (1.7). */
+  #endForLostAccess({ code, message }: AccessError): void {
+    // The leader checks a relayed request. If the standby ended it, the leader would blame the framework and might remove it (10.5).
+    if (this.#isTakenOver) return;
+    this.caller.audit?.(`${this.method} ${this.target.path}`, undefined, errorTable[code].http, message);
+    if (this.#records === undefined) return this.breakOff();
+    // Some clients subscribe again only after a stream that ended in order.
+    this.#records.close();
+    this.#end();
+    this.#response.once(
+      "close",
+      systemClock.after(limits.streamPatienceMs, () => this.breakOff()),
+    );
   }
 
   /** An answer without end: 200, and records as they come. */
   records(headers: Headers, onSlowReader: (waitingBytes: number) => void): RecordStream {
     this.#response.writeHead(200, { "Transfer-Encoding": "chunked", ...headers }).flushHeaders();
-    return new RecordStream(this.#response, (waiting) => {
+    this.#records = new RecordStream(this.#response, (waiting) => {
       onSlowReader(waiting);
       this.breakOff();
     });
+    return this.#records;
   }
 
   /** Its connection was ended: nobody hears an answer, and it is not known any more who asked. */
@@ -227,7 +251,6 @@ export class Exchange {
     const { socket } = this.#response;
     if (socket === null) throw new Refusal(503, "An earlier request of this connection is not answered yet");
     this.#isTakenOver = true;
-    this.#endWithStanding();
     return socket;
   }
 

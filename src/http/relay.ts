@@ -55,7 +55,7 @@ export class Relay {
     this.#open += 1;
     exchange.onEnd(() => (this.#open -= 1));
     const body = await exchange.body();
-    const grant = grantOf(exchange.caller);
+    const grant = exchange.caller.relayText?.() ?? grantOf(exchange.caller);
     const leader = await this.#reach(hostname || ip || "", port ?? 0, grant !== undefined);
     const end = (): void => void leader.destroy();
     exchange.onEnd(end);

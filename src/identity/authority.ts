@@ -10,6 +10,8 @@ import type { Authorities } from "../wire/gen/mesarch/v1/registry.ts";
 import type { Issuer } from "./certificates.ts";
 import { hasKeyIdentifiers } from "./key-identifiers.ts";
 import { seal, unseal } from "./sealed.ts";
+import type { CredentialInfo } from "../model/access.ts";
+import { derivedId, type Lineage, lineageUri, readLineage } from "./credential-info.ts";
 
 /** Of certificates, which renew themselves. */
 export const CERTIFICATE_DAYS = 30;
@@ -69,20 +71,21 @@ export class Authority {
   }
 
   /** A certificate with what leads to those who know only an earlier authority. `request`: of its owner, in DER. */
-  async issue(request: Uint8Array, grant: Grant, hosts: readonly string[], now: number): Promise<string> {
+  async issue(request: Uint8Array, grant: Grant, hosts: readonly string[], now: number, lineage?: Lineage): Promise<string> {
     const { issue } = await import("./certificates.ts");
-    const own = await issue(this.#issuer, request, { grant, hosts, days: CERTIFICATE_DAYS }, now);
+    const own = await issue(this.#issuer, request, { grant, hosts, days: CERTIFICATE_DAYS, uris: lineage ? [lineageUri(lineage)] : [] }, now);
     const before = this.#record.issuers.flatMap(({ signedByPrevious }) => signedByPrevious ?? []).toReversed();
     return own + before.map(pem).join("");
   }
 
   /** A token that says who its bearer is, and by which authority the cluster is known. */
-  async token(grant: Grant, lifeMs: number, now: number): Promise<string> {
+  async token(grant: Grant, lifeMs: number, now: number, lineage?: Lineage): Promise<string> {
     const { SignJWT } = await import("jose");
     const claims = {
       grant: grantText(grant),
       ca: this.#record.issuers.map(({ certificate }) => fingerprint(certificate)).toReversed(),
       gen: this.#record.tokenGeneration,
+      ...(lineage && { jti: lineageUri(lineage) }),
     };
     return new SignJWT(claims)
       .setProtectedHeader({ alg: ALGORITHM })
@@ -133,15 +136,23 @@ export class TokenReader {
 /** What a token says, unchecked; undefined if it is none of ours. `ca`: fingerprints of the authorities, first of the one that made it. */
 export function claimsOf(
   token: string,
-): { readonly grant: string; readonly ca: readonly string[]; readonly gen: number; readonly until: number } | undefined {
+): { readonly grant: string; readonly ca: readonly string[]; readonly gen: number; readonly until: number; readonly jti: string } | undefined {
   const [, body = ""] = token.split(".");
   try {
-    const { iss, grant, ca, gen, exp } = JSON.parse(Buffer.from(body, "base64url").toString()) as Record<string, unknown>;
+    const { iss, grant, ca, gen, exp, jti } = JSON.parse(Buffer.from(body, "base64url").toString()) as Record<string, unknown>;
     if (iss !== ISSUER || typeof grant !== "string" || !Array.isArray(ca)) return undefined;
-    return { grant, ca: ca.map(String), gen: Number(gen ?? 0), until: Number(exp ?? 0) * 1_000 };
+    return { grant, ca: ca.map(String), gen: Number(gen ?? 0), until: Number(exp ?? 0) * 1_000, jti: String(jti ?? "") };
   } catch {
     return undefined;
   }
+}
+
+/** Returns undefined if it is not a cluster token. A token of an older master is identified by its signed part. */
+export function tokenInfo(token: string): CredentialInfo | undefined {
+  const claims = claimsOf(token);
+  if (claims === undefined) return undefined;
+  const lineage = readLineage(claims.jti) ?? { id: derivedId(token.slice(0, token.lastIndexOf("."))), parents: [], stamp: 0 };
+  return { type: "token", ...lineage, expiresMs: claims.until, generation: claims.gen };
 }
 
 /** SHA-256 in hex digits. */

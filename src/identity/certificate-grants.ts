@@ -17,7 +17,7 @@ export function grantOf({ subjectaltname = "", subject }: PeerCertificate): Gran
 }
 
 /** Node puts a name into quotes, as in JSON, where it could be taken for several: one with a comma, an apostrophe or a quote. */
-function urisIn(names: string): string[] {
+export function urisIn(names: string): string[] {
   const all = names.matchAll(/(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,"]*)/gy);
   return [...all].flatMap(([, type, name = ""]) => (type !== "URI" ? [] : name.startsWith('"') ? String(JSON.parse(name)) : name));
 }

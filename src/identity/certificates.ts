@@ -71,10 +71,12 @@ export interface Issued {
   /** By which others may reach it over protocols that ask for a name. */
   readonly hosts: readonly string[];
   readonly days: number;
+  /** Further subject alternative names. */
+  readonly uris?: readonly string[];
 }
 
 /** A certificate for whoever made this request, in PEM. Rejects when it was not made by the holder of its key. */
-export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts, days }: Issued, now: number): Promise<string> {
+export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts, days, uris = [] }: Issued, now: number): Promise<string> {
   const asked = new Pkcs10CertificateRequest(request);
   if (!(await asked.verify())) throw new Error("the certificate request is not signed with its own key");
   const names = hosts.map((host) => (isIp(host) ? ({ type: "ip", value: host } as const) : ({ type: "dns", value: host } as const)));
@@ -86,7 +88,7 @@ export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts,
     extensions: [
       new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.clientAuth, ExtendedKeyUsage.serverAuth]),
-      new SubjectAlternativeNameExtension([{ type: "url", value: grantText(grant) }, ...names]),
+      new SubjectAlternativeNameExtension([...[grantText(grant), ...uris].map((value) => ({ type: "url", value }) as const), ...names]),
     ],
   };
   const certificate = await sign(fields, await signerOf(issuer));

@@ -11,9 +11,12 @@ import type { Identities } from "../ports/identities.ts";
 import type { TlsMaterial } from "../ports/door-security.ts";
 import { ChangeAuthorityRequest_Change as Change, type EnrollResponse } from "../wire/gen/mesarch/v1/identity.ts";
 import type { Authorities } from "../wire/gen/mesarch/v1/registry.ts";
-import { Authority, certificatesOf, keyName, TokenReader } from "./authority.ts";
+import { Authority, certificatesOf, keyName, tokenInfo, TokenReader } from "./authority.ts";
 import { identityText, isDue, readIdentity } from "./own-identity.ts";
-import { Standings } from "./standings.ts";
+import { type Revocations, revokedReason } from "../model/revocations.ts";
+import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
+import { certificateLineage, issuedIdentity, issuedToken, tokenLineage } from "./issuance.ts";
+import { IssuedRecorder } from "./issued-recorder.ts";
 
 /** What the registry has of it. */
 export interface AuthorityRecords {
@@ -22,6 +25,9 @@ export interface AuthorityRecords {
   readonly isLeading: boolean;
   /** Rejects where this master does not lead, or the registry has others by now than those `before`, from which they were made. */
   write(authorities: Authorities, before: Authorities | undefined): Promise<void>;
+  revocations?(): Revocations | undefined;
+  /** Asks the leader to list these credentials, and to remove what has expired. */
+  recordIssued?(entries: IssuedCredential[]): Promise<void>;
 }
 
 export interface ClusterAuthorityOptions {
@@ -53,10 +59,7 @@ export class ClusterAuthority implements Identities, Disposable {
   #record: Authorities | undefined;
   #authority: Authority | undefined;
   #tokens: TokenReader | undefined;
-  /** Of who came by a token, by its generation: one revocation is for all of them. */
-  readonly #standings = new Standings((generation) =>
-    Number(generation) < (this.#record?.tokenGeneration ?? 0) ? "the token was revoked by mesarch token revoke" : undefined,
-  );
+  readonly #recorder: IssuedRecorder;
   #material: (TlsMaterial & { readonly since: number; readonly until: number }) | undefined;
   /** One after the other: making certificates keeps the process busy. */
   #last: Promise<unknown> = Promise.resolve();
@@ -68,6 +71,7 @@ export class ClusterAuthority implements Identities, Disposable {
 
   constructor(options: ClusterAuthorityOptions) {
     this.#options = options;
+    this.#recorder = new IssuedRecorder(async (entries) => this.#records?.recordIssued?.(entries), options.clock);
   }
 
   /** From then on `look` may be called. */
@@ -105,42 +109,52 @@ export class ClusterAuthority implements Identities, Disposable {
   }
 
   /** Undefined for what is no token of this cluster. */
-  async read(token: string): Promise<(Grant & EdgeCaller) | undefined> {
+  async read(token: string): Promise<Grant | undefined> {
     if (this.#tokens === undefined) throw new MesarchError("unavailable", "this master has not read the registry yet");
-    const standing = this.#standings.of(String(this.#record!.tokenGeneration));
-    const grant = await this.#tokens.read(token, this.#options.clock.wall());
-    return grant && { ...grant, standing };
+    return this.#tokens.read(token, this.#options.clock.wall());
   }
 
   /** `address`: from which it was asked. */
-  async enroll(caller: Caller, request: Uint8Array, address: string): Promise<EnrollResponse> {
+  async enroll(caller: EdgeCaller, request: Uint8Array, address: string): Promise<EnrollResponse> {
     if (!ENROLLED.includes(caller.kind as Kind) || caller.isGuest === true)
       throw new MesarchError("refused", "requesting a certificate requires a token or a certificate issued by this cluster");
     const waiting = this.#waitingBy.get(caller.principal) ?? 0;
     // Of agents that join by one token there may be many.
     if (waiting >= MOST_OF_ONE && caller.principal !== "") throw tooMany();
     this.#waitingBy.set(caller.principal, waiting + 1);
-    return this.#inTurn(() => this.#certificateFor(caller, request, address)).finally(() => {
+    const { response, entries } = await this.#inTurn(() => this.#certificateFor(caller, request, address)).finally(() => {
       const left = this.#waitingBy.get(caller.principal)! - 1;
       if (left > 0) this.#waitingBy.set(caller.principal, left);
       else this.#waitingBy.delete(caller.principal);
     });
+    await this.#recorder.record(entries);
+    return response;
   }
 
-  async #certificateFor(caller: Caller, request: Uint8Array, address: string): Promise<EnrollResponse> {
+  async #certificateFor(
+    caller: EdgeCaller,
+    request: Uint8Array,
+    address: string,
+  ): Promise<{ response: EnrollResponse; entries: IssuedCredential[] }> {
     const authority = this.#need();
     const { publicKeyIn } = await import("./certificates.ts");
     // Whoever joins by a token for all agents is named by its key, so that it stays itself, and nobody else can become it.
     const principal = caller.principal || keyName(publicKeyIn(request));
     const grant = { ...caller, kind: caller.kind as Kind, principal };
     const hosts = caller.kind === "agent" && address !== "" ? [address] : [];
-    return {
-      certificates: await authority.issue(request, grant, hosts, this.#options.clock.wall()),
-      authorities: await authority.trustedBy(grant.kind),
-    };
+    const { credential } = caller;
+    const revocations = this.#records?.revocations?.();
+    // The request has waited for its turn, and only now is the name of a joining agent known.
+    const revoked = credential && revocations && revokedReason(revocations.version!.tokenGeneration, revocations.entries, grant, credential);
+    if (revoked !== undefined)
+      throw new MesarchError("unauthenticated", revoked, { remedy: "Ask an admin to create a new token with mesarch token create." });
+    const now = this.#options.clock.wall();
+    const lineage = certificateLineage(credential);
+    const response = { certificates: await authority.issue(request, grant, hosts, now, lineage), authorities: await authority.trustedBy(grant.kind) };
+    return { response, entries: issuedIdentity({ ...grant, principal: caller.principal }, lineage, credential, now) };
   }
 
-  async createToken(caller: Caller, text: string, lifeMs: number): Promise<string> {
+  async createToken(caller: EdgeCaller, text: string, lifeMs: number): Promise<string> {
     this.#mayManage(caller);
     const grant = readGrant(text);
     if (grant === undefined || !ENROLLED.includes(grant.kind))
@@ -149,7 +163,11 @@ export class ClusterAuthority implements Identities, Disposable {
       throw new MesarchError("invalid", `a token for a ${grant.kind} needs the name of its principal`);
     if (!(lifeMs >= TOKEN_LIFE_MS.min && lifeMs <= TOKEN_LIFE_MS.max))
       throw new MesarchError("invalid", "a token's lifetime must be between 1 minute and 3650 days");
-    return this.#need().token(grant, lifeMs, this.#options.clock.wall());
+    const now = this.#options.clock.wall();
+    const lineage = tokenLineage(caller, grant, lifeMs, this.#records?.revocations?.()?.version?.stamp ?? 0);
+    const token = await this.#need().token(grant, lifeMs, now, lineage);
+    await this.#recorder.record(issuedToken(grant, tokenInfo(token)!, caller.principal, now));
+    return token;
   }
 
   async change(caller: Caller, change: Change): Promise<void> {
@@ -211,7 +229,6 @@ export class ClusterAuthority implements Identities, Disposable {
       this.#authority = opened ?? (await Authority.open(record, keyFile));
       this.#tokens = new TokenReader(certificatesOf(this.#authority.trusted), record.tokenGeneration);
       this.#record = record;
-      this.#standings.look();
       // The present certificate serves until there is the next.
       await this.#renew(this.#authority);
     } else if (this.#material === undefined || isDue(this.#material, clock.wall())) await this.#renew(this.#authority!);
@@ -240,6 +257,7 @@ export class ClusterAuthority implements Identities, Disposable {
 
   [Symbol.dispose](): void {
     this.#cancelLook();
+    this.#recorder[Symbol.dispose]();
   }
 }
 

@@ -7,9 +7,10 @@ import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { parseHostPort } from "../model/host-port.ts";
 import { openClient } from "../wire/channel.ts";
 import { type EnrollResponse, IdentityServiceService } from "../wire/gen/mesarch/v1/identity.ts";
-import { certificatesOf, claimsOf, fingerprint } from "./authority.ts";
+import { certificatesOf, claimsOf, fingerprint, tokenInfo } from "./authority.ts";
 import { identityCredentials } from "./channel-credentials.ts";
 import { type Identity, identityText, readIdentity } from "./own-identity.ts";
+import { certificateInfo } from "./credential-info.ts";
 
 const PATIENCE_MS = 10_000;
 const { enroll } = IdentityServiceService;
@@ -40,6 +41,20 @@ export async function renew(masters: readonly string[], { key, chain: cert, auth
       key,
     ),
   );
+}
+
+/**
+ * For an agent that has a certificate and is started with a token. If something was revoked between the two, the masters are
+ * asked to renew the certificate, and the token is used if they refuse. Resolves with undefined if there is no need to ask.
+ */
+export async function replaceIfRevoked(masters: readonly string[], present: Identity, token: string, now: number): Promise<Identity | undefined> {
+  const given = tokenInfo(token.trim());
+  const own = certificateInfo(certificatesOf(present.chain)[0]!.toLegacyObject());
+  if (given === undefined || given.expiresMs <= now || given.stamp <= own.stamp) return undefined;
+  return renew(masters, present).catch((error: unknown) => {
+    if (toMesarchError(error).code !== "unauthenticated") throw error;
+    return enrolByToken(masters, token, present.key);
+  });
 }
 
 /** One that refuses may only be behind, or have other options than the rest. */

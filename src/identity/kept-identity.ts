@@ -36,6 +36,7 @@ export class KeptIdentity {
   #unsaved: Identity | undefined;
   #looking: Promise<void> = Promise.resolve();
   #said = "";
+  #isRevocationChecked = false;
 
   /** Throws `invalid` for a file that is none, or not there. It is looked after until nobody shows the identity any more. */
   constructor(options: KeptIdentityOptions) {
@@ -138,6 +139,12 @@ export class KeptIdentity {
     const { enrolByToken, isOfOther, renew } = await import("./enrolment.ts");
     // The cluster has begun anew, and knows nobody by the certificates that it gave out before.
     if (present !== undefined && token !== undefined && isOfOther(token, present, now)) return enrolByToken(masters(), token, present.key);
+    if (present !== undefined && token !== undefined && !this.#isRevocationChecked && now < present.until) {
+      const { replaceIfRevoked } = await import("./enrolment.ts");
+      const next = await replaceIfRevoked(masters(), present, token, now);
+      this.#isRevocationChecked = true;
+      if (next !== undefined) return next;
+    }
     if (isCurrent) return undefined;
     if (present !== undefined && now < present.until) return renew(masters(), present);
     if (token !== undefined) return enrolByToken(masters(), token, present?.key);

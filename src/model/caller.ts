@@ -1,5 +1,6 @@
 /** Who asks, as the edge that took the call could tell: it comes with every call, question and subscription. */
 import { memoized } from "../base/memoized.ts";
+import type { AccessCheck, CredentialInfo } from "./access.ts";
 
 /** For how long a token may be good. */
 export const TOKEN_LIFE_MS = { min: 60_000, max: 3_650 * 86_400_000 };
@@ -10,14 +11,6 @@ export type Kind = (typeof KINDS)[number];
 
 /** Keeps what came of a change, or a refusal. `on`: what it is about; `code`: as an HTTP status. */
 export type Audit = (what: string, on: unknown, code: number, answer?: string) => void;
-
-/** Whether what somebody showed of itself still counts. */
-export interface Standing {
-  /** Why it does not; undefined: it does. */
-  readonly trouble: string | undefined;
-  /** Calls back once, when there is trouble, and at once if there is already. Returns what ends the listening. */
-  onTrouble(act: (why: string) => void): () => void;
-}
 
 /** Everything that permissions are decided by. */
 export interface Caller {
@@ -35,8 +28,14 @@ export interface Caller {
 
 /** A caller as the servers and `api` know it, with live links to its credentials and to the audit log. */
 export interface EdgeCaller extends Caller {
-  /** Absent: it is who it is for as long as its stream lasts. */
-  readonly standing?: Standing | undefined;
+  /** Whether the caller still has the access that it was granted. Absent: it cannot lose it. */
+  readonly recheck?: AccessCheck | undefined;
+  /** Adds a check to `recheck` for the rest of this request. */
+  readonly keepChecking?: ((check: AccessCheck) => void) | undefined;
+  /** The certificate or cluster token that it authenticated with. */
+  readonly credential?: CredentialInfo | undefined;
+  /** Describes a caller with a certificate to the leader, when a standby relays its request. */
+  readonly relayText?: (() => string) | undefined;
   /** Absent: nobody wants to know. */
   readonly audit?: Audit | undefined;
 }
@@ -46,11 +45,13 @@ declare const PLAIN: unique symbol;
 /** A caller in a machine's input. Any `Caller` may be an `EdgeCaller` at run time, so only `plainCaller` makes one of these. */
 export type PlainCaller = Caller & { readonly [PLAIN]: true };
 
-const withoutLinks = memoized(({ standing: _standing, audit: _audit, ...caller }: EdgeCaller): Caller => caller);
+const withoutLinks = memoized(
+  ({ recheck: _recheck, keepChecking: _keep, credential: _credential, relayText: _relay, audit: _audit, ...caller }: EdgeCaller): Caller => caller,
+);
 
 /** Drops the live links. A caller that has any is copied once, however many calls it makes. */
 export function plainCaller(caller: EdgeCaller): PlainCaller {
-  return (caller.standing === undefined && caller.audit === undefined ? caller : withoutLinks(caller)) as PlainCaller;
+  return (caller.recheck === undefined && caller.audit === undefined ? caller : withoutLinks(caller)) as PlainCaller;
 }
 
 export const ANONYMOUS: Caller = Object.freeze({ principal: "" });

@@ -13,12 +13,28 @@ export interface TlsMaterial {
 export interface PeerCertificate {
   readonly subjectaltname?: string | undefined;
   readonly subject: object;
+  readonly issuer?: { readonly CN?: unknown } | undefined;
+  readonly valid_from?: string | undefined;
+  readonly valid_to?: string | undefined;
+  readonly pubkey?: Uint8Array | undefined;
+  readonly raw?: Uint8Array | undefined;
+}
+
+/** The TLS handshake of a connection. It is the same object for all of its requests. */
+export interface Handshake {
+  /** Milliseconds since 1970. */
+  readonly atMs: number;
+  /** The CA certificates that were trusted at that time, in PEM. */
+  readonly ca: string;
+  /** The client's certificate and its issuers, in DER. */
+  readonly chain: () => readonly Uint8Array[];
 }
 
 /** What a caller shows of itself. */
 export interface Presented {
   /** Its certificate, if an authority of the cluster vouches for that. */
   readonly certificate: PeerCertificate | undefined;
+  readonly handshake?: Handshake | undefined;
   /** Why the certificate that it has does not count. */
   readonly distrust: string | undefined;
   /** As in the header of HTTP. */

@@ -6,6 +6,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import type { HostPort } from "../model/host-port.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
+import { recordHandshake } from "./handshake.ts";
 
 const HANDSHAKE = 0x16;
 const HANDSHAKE_MS = 10_000;
@@ -39,10 +40,13 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
   const strangers = new Strangers(maxConnections);
   const distrusted: Notes = new Map();
   const refused: Notes = new Map();
+  /** The CA certificates that a handshake began with; they may be reloaded before it ends. */
+  const trustedAtAccept: Notes = new Map();
   const secure = createTlsServer({ ALPNProtocols: [protocol], requestCert: true, rejectUnauthorized: false, handshakeTimeout: HANDSHAKE_MS });
   secure.on("secureConnection", (socket) => {
     const why = distrustOf(socket);
     if (why !== undefined) note(distrusted, socket, why);
+    recordHandshake(socket, trustedAtAccept.get(peerOf(socket))?.why ?? "");
     onSocket(socket);
   });
   // Whoever began it has been told by TLS.
@@ -55,6 +59,7 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
       const material = tls.material();
       if (material === undefined) return void socket.destroy();
       if (material !== used) secure.setSecureContext((used = material) as typeof material);
+      note(trustedAtAccept, socket, material.ca);
       secure.emit("connection", socket);
     } else if (tls.isOptional || (tls.isPlainFromHere === true && isFromHere(socket, options.isNeighbour))) {
       onSocket(socket);

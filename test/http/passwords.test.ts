@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
+import { accessWatch } from "../../src/api/access-watch.ts";
 import { ManualClock } from "../../src/async/manual-clock.ts";
 import { givenGuests } from "../../src/cli/security/given-guests.ts";
 import { openMasterHttp } from "../../src/http/master-door.ts";
@@ -72,7 +73,7 @@ test("Mesos 20.1: a framework subscribes and calls by its password, and is its p
   stream.leave();
 });
 
-test("who has no password any more has no stream either, and one with another password goes on", async (t) => {
+test("1.7: a stream ends if its principal is removed and added with a new password, but not if only the password changes", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "passwords-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "credentials");
@@ -106,7 +107,10 @@ test("who has no password any more has no stream either, and one with another pa
   hangUp();
   await said.until("the news", ({ length }) => length === 1);
   t.false(ads.ended, "the file may not be whole yet");
-  clock.advance(20_000);
+  // The watch has to see the principal missing once; this check runs after that of the stream.
+  await new Promise((resolve) => accessWatch.watch(() => ({ code: "refused", message: "" }), resolve));
+  writeFileSync(file, "ads other\nweb new\n");
+  hangUp();
   await ads.events.until("an end", () => ads.ended);
   t.false(web.ended);
   web.leave();

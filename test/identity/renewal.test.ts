@@ -1,4 +1,5 @@
 /** Certificates that get old, while calls go on; an authority that is replaced; clocks that are wrong. */
+import { X509Certificate } from "node:crypto";
 import { mkdirSync, rmSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -27,6 +28,7 @@ import type { Authorities } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { Collector } from "../support/collector.ts";
 import { eventually } from "../support/eventually.ts";
 import { memoryIo } from "../support/memory-io.ts";
+import { certificateInfo } from "../../src/identity/credential-info.ts";
 
 const DAY = 86_400_000;
 const ADMIN = { kind: "admin", principal: "ann" } as const;
@@ -172,16 +174,26 @@ test("tokens are void once they are revoked; only admins who have logged in may 
   const token = await master.authority.createToken(ADMIN, "mesarch:viewer/v", DAY);
   const callerOf = authentication({ isRequired: true, tokens: [(given) => master.authority.read(given)] });
   const presented = { certificate: undefined, distrust: undefined, authorization: `Bearer ${token}` };
-  const { standing } = await callerOf(presented);
-  const why = new Promise<string>((resolve) => standing!.onTrouble(resolve));
+  const { recheck } = await callerOf(presented);
   await master.change(Change.CHANGE_REVOKE_TOKENS);
-  t.regex(await why, /revoked/, "who has a stream open hears of it");
+  t.regex((await eventually("an open stream's check fails", recheck!)).message, /revoked/);
   await t.throwsAsync(async () => callerOf(presented), { message: /revoked/ }, "also where it was read a moment ago");
   await t.throwsAsync(enrolByToken([master.address], token), { message: /revoked/ });
   for (const caller of [{ principal: "" }, { principal: "o", kind: "operator" as const }]) {
     await t.throwsAsync(master.authority.createToken(caller, "mesarch:admin/me", DAY), { message: /admin|may not/ });
   }
   await t.throwsAsync(master.authority.enroll(ITSELF, new Uint8Array(), ""), { message: /token or a certificate/ });
+});
+
+test("1.8: a renewal for another key keeps the identity, also of a certificate that an older master issued", async (t) => {
+  const master = await AuthorityDouble.open(t);
+  const infoOf = (pem: string) => certificateInfo(new X509Certificate(pem).toLegacyObject());
+  const older = await (await Authority.open(master.record!, KEY_FILE)).issue((await makeRequest()).request, ADMIN, [], Date.now());
+  for (const credential of [infoOf(older), infoOf((await master.identity(ADMIN)).chain)]) {
+    const { certificates } = await master.authority.enroll({ ...ADMIN, credential }, (await makeRequest()).request, "");
+    t.like(infoOf(certificates), { id: credential.id, stamp: 0 });
+    t.deepEqual(infoOf(certificates).parents, credential.parents);
+  }
 });
 
 test("a token for no time, or for ever, is not made", async (t) => {

@@ -1,14 +1,11 @@
 /** Who may come with a password or with a token of others, as the options of a master or agent say. */
-import { backgroundClock } from "../../async/clock.ts";
-import { printable } from "../../base/printable.ts";
 import { ConfigError } from "../../config/compile.ts";
 import { parseJson } from "../../config/file.ts";
 import type { AuthenticationOptions, Credential } from "../../identity/authentication.ts";
 import { readCredentialLines, readCredentials } from "../../identity/guests.ts";
-import { Standings } from "../../identity/standings.ts";
 import { refuse } from "../../model/checked.ts";
 import { givenFile } from "../daemons/given-json.ts";
-import { LOOK_MS, readAgain, type Reader } from "../daemons/read-again.ts";
+import { readAgain, type Reader } from "../daemons/read-again.ts";
 import { type JwtOptions, startJwtVerifier } from "./jwt-verifier.ts";
 
 export interface GivenGuests extends JwtOptions {
@@ -16,22 +13,16 @@ export interface GivenGuests extends JwtOptions {
   readonly httpCredentials?: string | undefined;
 }
 
-export type Guests = Required<Pick<AuthenticationOptions, "credentials" | "standingOf" | "tokens">> & Disposable;
+export type Guests = Required<Pick<AuthenticationOptions, "credentials" | "tokens">> & Disposable;
 
 /** Undefined: there are none. Rejects with `ConfigError` for files that cannot be used; a server of keys may answer later. */
 export async function givenGuests(config: GivenGuests, reader: Reader): Promise<Guests | undefined> {
   const { credentials, httpCredentials = credentials, jwtKeys } = config;
   if (httpCredentials === undefined && jwtKeys === undefined) return undefined;
   const option = credentials === undefined ? "http-credentials" : "credentials";
-  // Another password ends nothing, so that it can be changed while a framework runs.
-  const standings = new Standings((principal) =>
-    known().has(principal) ? undefined : `principal '${printable(principal)}' is no longer in the credentials file`,
-  );
-  // It may have been read while it was written: only who is missing at the next look, too, is gone.
-  const onChange = (): void => void (reader.clock ?? backgroundClock).after(2 * LOOK_MS, () => standings.look());
-  const passwords = { what: `the passwords in --${option}`, read: () => readPasswords(option, httpCredentials!), onChange };
+  const passwords = { what: `the passwords in --${option}`, read: () => readPasswords(option, httpCredentials!) };
   const known: () => ReadonlyMap<string, Credential> = httpCredentials === undefined ? () => new Map() : await readAgain(passwords, reader);
-  const people = { credentials: known, standingOf: (principal: string) => standings.of(principal) };
+  const people = { credentials: known };
   if (jwtKeys === undefined) return { ...people, tokens: [], [Symbol.dispose]: () => {} };
   const foreign = await startJwtVerifier({ ...config, jwtKeys }, reader);
   return { ...people, tokens: [(token) => foreign.read(token)], [Symbol.dispose]: () => foreign[Symbol.dispose]() };

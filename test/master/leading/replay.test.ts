@@ -4,7 +4,6 @@ import { setImmediate as turn } from "node:timers/promises";
 import { MasterMachine } from "../../../src/core/master/machine.ts";
 import { defaultMasterSettings } from "../../../src/core/master/step/settings.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
-import { Standings } from "../../../src/identity/standings.ts";
 import type { EdgeCaller, Kind } from "../../../src/model/caller.ts";
 import { CandidateRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call_Type as OperatorCall } from "../../../src/wire/gen/mesos/v1/master/master.ts";
@@ -70,12 +69,11 @@ function outputOf({ atoms, words, rest }: ReturnType<MasterMachine["step"]>): un
 test("the inputs of a leader with secured and audited callers can be cloned, and replayed with the same results", async (t) => {
   const recording = record(t, "recorded");
   const audited: string[] = [];
-  const standings = new Standings(() => undefined);
   const secured = (kind: Kind): EdgeCaller => ({
     kind,
     principal: kind,
     users: ["root"],
-    standing: standings.of(kind),
+    recheck: () => undefined,
     audit: (what) => void audited.push(what),
   });
   let acls = { permissive: true, entries: {} };

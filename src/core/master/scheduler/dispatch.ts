@@ -16,8 +16,9 @@ import type { Subscription, MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import { updateFramework } from "../frameworks/update.ts";
 import * as updates from "../tasks/updates.ts";
-import { denial } from "../../authorization/policy.ts";
+import { asFramework, denial } from "../../authorization/policy.ts";
 import { callError } from "../../validation/call.ts";
+import { offeredRolesDenial } from "../frameworks/permitted-roles.ts";
 
 const ACCEPTED: Answer = { code: 202, message: "" };
 const TORN_DOWN: Answer = { code: 202, message: "" };
@@ -86,7 +87,12 @@ function callerOf(state: MasterState, { call: asked, caller, subscription: named
   if (subscription === undefined) return { code: 403, message: "Framework is not subscribed" };
   if (named === "") return { code: 400, message: "The call does not name its stream, as 'Mesos-Stream-Id' does over HTTP" };
   if (subscription.id !== named) return { code: 400, message: "The stream of this call is not the framework's current one" };
-  return subscription;
+  return calledBy(state, subscription, caller);
+}
+
+/** Over HTTP a call may come with other credentials than the SUBSCRIBE did. It is judged by its own (1.7). */
+function calledBy({ tables }: MasterState, subscription: Subscription, caller: CallInput["caller"]): Subscription {
+  return { ...subscription, caller: asFramework(caller, tables.frameworks.get(subscription.frameworkId)!.principal) };
 }
 
 /** Whether a call cannot do its work without a write (3.5). */
@@ -116,6 +122,10 @@ function handle(state: MasterState, tx: Tx, input: CallInput, subscription: Subs
       return TORN_DOWN;
     case CallType.ACCEPT: {
       const { token, traceparent, callSpan, traceBaggage } = input;
+      const denied = offeredRolesDenial(state, subscription, asked.accept!);
+      if (denied !== undefined) return { code: 403, message: `Not authorized: ${denied}` };
+      // The later steps of a long ACCEPT find the caller here.
+      state.subscriptions.put(subscription);
       const rest = accept.accept(state, tx, subscription, asked.accept!, traceOf(input));
       if (rest !== undefined) tx.leave({ kind: "acceptRest", subscription: subscription.id, token, traceparent, callSpan, traceBaggage, rest });
       return undefined;

@@ -8,7 +8,7 @@ import type { SubscriptionId } from "../step/input.ts";
 export interface Subscription {
   readonly id: SubscriptionId;
   readonly frameworkId: string;
-  /** Who subscribed. */
+  /** The credentials of the SUBSCRIBE, or of the latest call that needed permissions (1.7). */
   readonly caller: Caller;
   /** Capabilities as the framework announced them, by name: "PARTITION_AWARE", "MULTI_ROLE", "GPU_RESOURCES", … */
   readonly capabilities: ReadonlySet<string>;

@@ -1,0 +1,78 @@
+/**
+ * Callers that authenticate with a bearer token. A token is verified again while it is in use, which detects expiry, a removed
+ * signing key and every other reason that its reader has to reject it (1.7).
+ */
+import type { Clock } from "../async/clock.ts";
+import { MesarchError, toMesarchError } from "../base/errors.ts";
+import { sameContent } from "../base/same-content.ts";
+import type { AccessError } from "../model/access.ts";
+import type { EdgeCaller, Grant } from "../model/caller.ts";
+import { tokenInfo } from "./authority.ts";
+import type { CertificateChecks } from "./certificate-callers.ts";
+
+/** Resolves with undefined for a token of another kind; rejects with `unauthenticated` for an invalid token of its own kind. */
+export type ReadToken = (token: string) => Promise<Grant | undefined>;
+
+const MAX_CACHED = 1_000;
+/** New requests with a token share one verification for this long. */
+const CACHE_MS = 1_000;
+/** The token of an open request is verified again after this long. */
+const REVERIFY_MS = 3_000;
+
+const CHANGED: AccessError = { code: "unavailable", message: "the rights that the token grants have changed; connect again" };
+
+export class TokenCallers {
+  readonly #readers: readonly ReadToken[];
+  readonly #revoked: CertificateChecks["revoked"];
+  readonly #clock: Clock;
+  readonly #cache = new Map<string, { readonly at: number; readonly caller: Promise<EdgeCaller> }>();
+
+  constructor(readers: readonly ReadToken[], revoked: CertificateChecks["revoked"], clock: Clock) {
+    this.#readers = readers;
+    this.#revoked = revoked;
+    this.#clock = clock;
+  }
+
+  /** Rejects with `unauthenticated`. */
+  callerOf(token: string): Promise<EdgeCaller> {
+    const cached = this.#cache.get(token);
+    const at = this.#clock.now();
+    if (cached !== undefined && at - cached.at < CACHE_MS) return cached.caller;
+    const caller = this.#read(token).then((grant) => this.#caller(token, grant));
+    this.#cache.delete(token);
+    this.#cache.set(token, { at, caller });
+    if (this.#cache.size > MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!);
+    caller.catch(() => this.#cache.delete(token));
+    return caller;
+  }
+
+  #caller(token: string, grant: Grant): EdgeCaller {
+    const credential = grant.isGuest === true ? undefined : tokenInfo(token);
+    let rejection: AccessError | undefined;
+    let dueAt = this.#clock.now() + REVERIFY_MS;
+    const verifyAgain = async (): Promise<void> => {
+      dueAt = Infinity;
+      try {
+        if (!sameContent(await this.#read(token), grant)) rejection = CHANGED;
+      } catch (error) {
+        const { code, message } = toMesarchError(error);
+        // Other errors, such as a master that is still starting, say nothing about the token.
+        if (code === "unauthenticated") rejection = { code, message };
+      }
+      dueAt = this.#clock.now() + REVERIFY_MS;
+    };
+    const recheck = (): AccessError | undefined => {
+      if (rejection === undefined && this.#clock.now() >= dueAt) void verifyAgain();
+      return rejection ?? (credential && this.#revoked(grant, credential));
+    };
+    return { ...grant, credential, recheck };
+  }
+
+  async #read(token: string): Promise<Grant> {
+    for (const read of this.#readers) {
+      const grant = await read(token);
+      if (grant !== undefined) return grant;
+    }
+    throw new MesarchError("unauthenticated", "authentication failed: the token was not issued for this cluster");
+  }
+}
