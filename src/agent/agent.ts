@@ -149,10 +149,11 @@ export class Agent implements Component {
       onProblem: (runId, what, error) => telemetry.log.warn(`cannot ${what} a run`, { ...aboutRun(this.state, runId), error }),
     });
     const submit = (input: Input): boolean => this.#mailbox.push(input);
+    const hasRunWithoutToken = (): boolean => this.state.executors.values().some((run) => run.executor?.accepted.hasToken !== true);
     this.executors = new ExecutorSessions(submit, deliver, ({ frameworkId, executorId }) => {
       const run = this.state.executors.get(executorKey(frameworkId?.value, executorId?.value));
       return run && { id: run.id, hasToken: run.executor?.accepted.hasToken === true };
-    });
+    }, hasRunWithoutToken);
     const clusterId = (): string => this.state.identity.clusterId;
     this.#links = new MasterLinks({ dialer: ports.dialer, masters, known: ports.knownMasters, clusterId, submit, deliver, clock, random, log: telemetry.log });
   }

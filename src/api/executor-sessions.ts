@@ -10,6 +10,10 @@ import { executorCallError } from "../core/validation/executor-call.ts";
 import type { Caller } from "../model/caller.ts";
 import { type Call, Call_Type as CallType, type Event } from "../wire/gen/mesos/v1/executor/executor.ts";
 import type { Status } from "./status.ts";
+import { Shares } from "../base/shares.ts";
+import { consumerOf } from "../model/consumer.ts";
+import { limits } from "../model/limits.ts";
+import { pools } from "../model/pools.ts";
 
 export interface ExecutorSink {
   event(event: Event): void;
@@ -38,13 +42,28 @@ export class ExecutorSessions {
   readonly #runOf: RunOf;
   readonly #sinks = new Map<ConnectionId, ExecutorSink>();
   readonly #unanswered = new Map<number, (answer: Status) => void>();
+  readonly #hasRunWithoutToken: () => boolean;
+  readonly #queued = new Shares(limits.mailboxInputs, pools.executorCallsPerConsumer);
   #last = 0;
 
   /** `runOf`: default: nobody is asked for a token. */
-  constructor(submit: (input: Input) => boolean, deliver: (input: Input) => void, runOf: RunOf = () => undefined) {
+  constructor(
+    submit: (input: Input) => boolean,
+    deliver: (input: Input) => void,
+    runOf: RunOf = () => undefined,
+    hasRunWithoutToken: () => boolean = () => false,
+  ) {
+    this.#hasRunWithoutToken = hasRunWithoutToken;
     this.#runOf = runOf;
     this.#submit = submit;
     this.#deliver = deliver;
+  }
+
+  /** Checks the peer before its call is read. Returns a refusal if it cannot be any executor of this agent. */
+  admit({ caller, isFromHere }: Peer): Status | undefined {
+    if (caller.kind === "anybody") return isFromHere && this.#hasRunWithoutToken() ? undefined : { code: 401, message: NO_TOKEN };
+    const why = denial({}, caller, "serveExecutor", { owner: caller.principal });
+    return why === undefined ? undefined : { code: 403, message: why };
   }
 
   /** SUBSCRIBE. Returns what to call when the connection has ended. */
@@ -67,9 +86,14 @@ export class ExecutorSessions {
     if (call.type === CallType.HEARTBEAT) return Promise.resolve(ACCEPTED);
     const denied = this.#denial(call, peer);
     if (denied !== undefined) return Promise.resolve(denied);
+    const consumer = consumerOf(peer.caller);
+    if (!this.#queued.tryAcquire(consumer)) return Promise.resolve(BUSY);
     const token = ++this.#last;
     return new Promise((resolve) => {
-      this.#unanswered.set(token, resolve);
+      this.#unanswered.set(token, (answer) => {
+        this.#queued.release(consumer);
+        resolve(answer);
+      });
       if (!this.#submit({ kind: "executorCall", token, call })) this.#answer(token, BUSY);
     });
   }
@@ -87,14 +111,15 @@ export class ExecutorSessions {
     for (const token of [...this.#unanswered.keys()]) this.#answer(token, BUSY);
   }
 
-  /** Whoever has no token may speak for an executor that was given none, from the same host. One that is not known is refused as such. */
+  /** The machine does not check tokens, and may know the executor by the time it takes the call. So an unknown one is refused here. */
   #denial(call: Call, { caller, isFromHere }: Peer): Status | undefined {
+    if (caller.kind === undefined) return undefined;
     const run = this.#runOf(call);
-    if (run === undefined && caller.kind === "executor") return undefined;
+    // An executor that was given no token may call without one, from this host.
+    if (caller.kind === "anybody") return run?.hasToken === false && isFromHere ? undefined : { code: 401, message: NO_TOKEN };
+    if (run === undefined && caller.kind === "executor") return { code: 400, message: "Executor cannot be found" };
     const why = denial({}, caller, "serveExecutor", { owner: run?.id });
-    if (why === undefined) return undefined;
-    if (caller.kind !== "anybody") return { code: 403, message: why };
-    return run?.hasToken !== true && isFromHere ? undefined : { code: 401, message: NO_TOKEN };
+    return why === undefined ? undefined : { code: 403, message: why };
   }
 
   #close(connection: ConnectionId, refusal?: Status): void {

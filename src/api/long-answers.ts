@@ -15,6 +15,9 @@ import { sightKey } from "../core/views/sight.ts";
 import { type Caller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
+import { type Consumer, Shares } from "../base/shares.ts";
+import { consumerOf } from "../model/consumer.ts";
+import { pools } from "../model/pools.ts";
 
 interface Part {
   readonly number: number;
@@ -42,6 +45,8 @@ interface Pass {
   readonly key: string;
   readonly question: Question;
   readonly caller: Caller;
+  /** The caller that asked first is charged for it. */
+  readonly consumer: Consumer;
   readonly readers: Set<Reader>;
   /** Called as soon as the first part is there: what is said after that is news. */
   readonly onMoment: Set<() => void>;
@@ -64,6 +69,7 @@ export class LongAnswers {
   readonly #open = new Map<string, Pass>();
   /** By question: the last that was begun, as long as it is not over. */
   readonly #begun = new Map<string, { readonly pass: Pass; readonly at: number }>();
+  readonly #shares = new Shares(limits.mailboxInputs, pools.longAnswersPerConsumer);
   #leadership: LeadershipAccess | undefined;
 
   constructor(numbers: Numbers, clock: Clock, policy: Policy = {}) {
@@ -137,12 +143,15 @@ export class LongAnswers {
     const key = `${JSON.stringify(question)}${sightKey(this.#policy, caller)}`;
     const open = this.#open.get(key);
     if (open !== undefined) return open;
+    const consumer = consumerOf(caller);
+    if (!this.#shares.tryAcquire(consumer)) throw new MesarchError("unavailable", "this caller is reading too many responses at once; try again");
     const awaited = awaitedPart(0);
     const pass: Pass = {
       token: this.#numbers.take(),
       key,
       question,
       caller,
+      consumer,
       readers: new Set(),
       onMoment: new Set(),
       first: awaited.promise,
@@ -200,7 +209,7 @@ export class LongAnswers {
 
   #ended(pass: Pass): void {
     pass.cancelWait();
-    this.#passes.delete(pass.token);
+    if (this.#passes.delete(pass.token)) this.#shares.release(pass.consumer);
     if (this.#open.get(pass.key) === pass) this.#open.delete(pass.key);
     if (this.#begun.get(pass.key)?.pass !== pass) return;
     this.#begun.delete(pass.key);

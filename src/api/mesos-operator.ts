@@ -27,6 +27,9 @@ import { demand, refuse, toldTo } from "./permission.ts";
 import { PermittedDaemon } from "./permitted-daemon.ts";
 import { type Asked, responseOf } from "./mesos-responses.ts";
 import { status, type StatusOutcome } from "./status.ts";
+import { Groups } from "../base/groups.ts";
+import { type Consumer, Shares } from "../base/shares.ts";
+import { consumerOf } from "../model/consumer.ts";
 
 export type { ListOf, Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/questions.ts";
 
@@ -55,6 +58,7 @@ export interface MesosEventSink {
 interface Subscriber {
   readonly sink: MesosEventSink;
   readonly caller: Caller;
+  readonly consumer: Consumer;
   /** Events that wait for the end of its snapshot; undefined before it has begun, and once all of it is sent. */
   held: Event[] | undefined;
   isLive: boolean;
@@ -125,6 +129,8 @@ export class MesosOperator {
   readonly #pending = new Map<Token, (outcome: OperatorOutcome) => void>();
   /** The one that came first is first. */
   readonly #subscribers = new Set<Subscriber>();
+  readonly #byConsumer = new Groups<Subscriber>();
+  readonly #streams = new Shares(limits.operatorStreams);
   #leadership: LeadershipAccess | undefined;
   #cancelHeartbeat: () => void = () => {};
 
@@ -231,10 +237,16 @@ export class MesosOperator {
   subscribe(sink: MesosEventSink, caller: Caller): () => void {
     refuse(denial(this.#policy, caller, "viewCluster"));
     if (this.#leadership === undefined) throw new MesarchError("no_leader", "this master is not the leader");
-    const [oldest] = this.#subscribers;
-    if (this.#subscribers.size >= limits.operatorStreams && oldest !== undefined) this.#close(oldest);
-    const subscriber: Subscriber = { sink, caller, held: undefined, isLive: false, leave: () => {} };
+    const consumer = consumerOf(caller);
+    // As in Mesos the oldest stream makes room, but only one of the same caller.
+    while (!this.#streams.tryAcquire(consumer)) {
+      const oldest = this.#byConsumer.oldestOf(consumer.key);
+      if (oldest === undefined) throw new MesarchError("exhausted", "too many event streams are open");
+      this.#close(oldest);
+    }
+    const subscriber: Subscriber = { sink, caller, consumer, held: undefined, isLive: false, leave: () => {} };
     this.#subscribers.add(subscriber);
+    this.#byConsumer.add(consumer.key, subscriber);
     if (this.#subscribers.size === 1) {
       // Before the snapshot, so that nothing lies between.
       this.#leadership.deliver({ kind: "watched", on: true, mesos: true });
@@ -304,6 +316,8 @@ export class MesosOperator {
 
   #remove(subscriber: Subscriber): boolean {
     if (!this.#subscribers.delete(subscriber)) return false;
+    this.#byConsumer.delete(subscriber);
+    this.#streams.release(subscriber.consumer);
     subscriber.leave();
     if (this.#subscribers.size > 0) return true;
     this.#cancelHeartbeat();

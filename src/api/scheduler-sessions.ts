@@ -17,6 +17,8 @@ import { type Call, Call_Type, type Event, Event_Type } from "../wire/gen/mesos/
 import { acceptOrigin, beginCall, endCall, type Origin } from "./call-traces.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { Throttle } from "./throttle.ts";
+import { type Consumer, Shares } from "../base/shares.ts";
+import { consumerOf } from "../model/consumer.ts";
 
 /** Where the events of a subscription go. They come once `subscribe` has returned what names it; its end may come before. */
 export interface EventSink {
@@ -67,6 +69,7 @@ interface Subscription {
   readonly id: SubscriptionId;
   readonly sink: EventSink;
   readonly caller: EdgeCaller;
+  readonly consumer: Consumer;
   /** The principal that it names itself. */
   readonly claimed: string;
   /** The leadership has it. */
@@ -102,7 +105,8 @@ export class SchedulerSessions {
   readonly #subscriptions = new Map<SubscriptionId, Subscription>();
   readonly #unanswered = new Map<Token, (answer: Answer) => void>();
   readonly #held = new Set<Subscription>();
-  #heldBytes = 0;
+  readonly #heldCount = new Shares(limits.heldCalls);
+  readonly #heldBytes = new Shares(limits.heldCallsBytes);
   readonly #throttle: Throttle | undefined;
   #leadership: LeadershipAccess | undefined;
   #hint: LeaderHint | undefined;
@@ -126,6 +130,7 @@ export class SchedulerSessions {
       id: uuid(this.#random),
       sink,
       caller,
+      consumer: consumerOf(caller),
       claimed: asked.call.subscribe?.frameworkInfo?.principal ?? "",
       subscribed: false,
       events: 0,
@@ -282,12 +287,12 @@ export class SchedulerSessions {
   }
 
   #hold(subscription: Subscription, asked: Subscribe, bytes: number): void {
-    if (this.#hint !== undefined || this.#held.size >= limits.heldCalls) return this.#refuse(subscription);
-    if (this.#heldBytes + bytes > limits.heldCallsBytes) return this.#refuse(subscription);
-    subscription.held = asked;
-    subscription.heldBytes = bytes;
-    this.#heldBytes += bytes;
+    const { consumer } = subscription;
+    if (this.#hint !== undefined || !this.#heldCount.tryAcquire(consumer)) return this.#refuse(subscription);
     this.#held.add(subscription);
+    if (!this.#heldBytes.tryAcquire(consumer, Math.ceil(bytes))) return this.#refuse(subscription);
+    subscription.held = asked;
+    subscription.heldBytes = Math.ceil(bytes);
     subscription.cancelHold = this.#clock.after(limits.heldCallMs, () => this.#refuse(subscription));
   }
 
@@ -295,9 +300,9 @@ export class SchedulerSessions {
     subscription.cancelHold?.();
     subscription.cancelHold = undefined;
     subscription.held = undefined;
-    this.#heldBytes -= subscription.heldBytes;
+    this.#heldBytes.release(subscription.consumer, subscription.heldBytes);
     subscription.heldBytes = 0;
-    this.#held.delete(subscription);
+    if (this.#held.delete(subscription)) this.#heldCount.release(subscription.consumer);
   }
 
   /** Says where the leader is, if known, and ends it. */

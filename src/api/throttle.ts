@@ -3,12 +3,14 @@
  * far as the lane has room, and so holds up nobody else.
  */
 import type { Clock } from "../async/clock.ts";
-import { Fifo } from "../async/fifo.ts";
+import { FairQueue } from "../base/fair-queue.ts";
 import { printable } from "../base/printable.ts";
 import { limits } from "../model/limits.ts";
 import type { Rate, RateLimits } from "../model/rate-limits.ts";
+import { type Consumer, Shares } from "../base/shares.ts";
 
 interface Waiting {
+  readonly principal: string;
   readonly bytes: number;
   readonly begin: () => void;
 }
@@ -37,7 +39,7 @@ export class Throttle {
     const isListed = this.#lanes.has(principal);
     const lane = isListed ? this.#lanes.get(principal) : this.#others;
     if (lane === undefined) begin();
-    else if (!lane.pass({ bytes, begin })) {
+    else if (!lane.pass({ principal, bytes, begin })) {
       const who = isListed ? `principal '${printable(principal)}'` : "all frameworks without their own rate limit";
       return `${who} may make ${lane.rate.perSecond} calls per second (--rate-limits), and too many are already queued (${lane.waiting}); call less often`;
     }
@@ -54,22 +56,30 @@ export class Throttle {
   }
 }
 
+/** A principal alone may fill the capacity that `--rate-limits` gives its lane. */
+function consumerIn({ principal }: Waiting): Consumer {
+  return { key: principal, tier: "open" };
+}
+
 class Lane {
   readonly rate: Rate;
   readonly #clock: Clock;
-  readonly #waiting = new Fifo<Waiting>();
-  #bytes = 0;
+  /** Principals without a rate of their own share a lane. They take turns in it, and have a share of its queue each (13.17). */
+  readonly #waiting = new FairQueue<Waiting>();
+  readonly #calls: Shares;
+  readonly #bytes = new Shares(limits.throttledBytes);
   /** When the next one may begin. */
   #next = -Infinity;
   #cancel: () => void = () => {};
 
   constructor(rate: Rate, clock: Clock) {
     this.rate = rate;
+    this.#calls = new Shares(Math.min(rate.capacity, Number.MAX_SAFE_INTEGER));
     this.#clock = clock;
   }
 
   get waiting(): number {
-    return this.#waiting.length;
+    return this.#calls.used;
   }
 
   pass(call: Waiting): boolean {
@@ -79,23 +89,32 @@ class Lane {
       call.begin();
       return true;
     }
-    if (this.waiting >= this.rate.capacity || this.#bytes + call.bytes > limits.throttledBytes) return false;
-    this.#waiting.push(call);
-    this.#bytes += call.bytes;
+    const consumer = consumerIn(call);
+    if (!this.#calls.tryAcquire(consumer)) return false;
+    if (!this.#bytes.tryAcquire(consumer, Math.ceil(call.bytes))) {
+      this.#calls.release(consumer);
+      return false;
+    }
+    this.#waiting.add(call.principal, call);
     if (this.waiting === 1) this.#wait();
     return true;
   }
 
   release(): void {
-    const waiting = this.#waiting.take(Infinity);
-    this.clear();
-    for (const { begin } of waiting) begin();
+    this.#cancel();
+    while (this.waiting > 0) this.#take().begin();
   }
 
   clear(): void {
     this.#cancel();
-    this.#waiting.clear();
-    this.#bytes = 0;
+    while (this.waiting > 0) this.#take();
+  }
+
+  #take(): Waiting {
+    const call = this.#waiting.take()!;
+    this.#calls.release(consumerIn(call));
+    this.#bytes.release(consumerIn(call), Math.ceil(call.bytes));
+    return call;
   }
 
   #wait(): void {
@@ -107,8 +126,7 @@ class Lane {
   #goOn(): void {
     const now = this.#clock.now();
     while (this.waiting > 0 && this.#next <= now) {
-      const { bytes, begin } = this.#waiting.shift()!;
-      this.#bytes -= bytes;
+      const { begin } = this.#take();
       this.#next += 1_000 / this.rate.perSecond;
       begin();
     }

@@ -3,6 +3,7 @@
  * heartbeats have theirs in between (13.8). Until then a message is the bytes that it came in.
  */
 import type { Clock } from "./clock.ts";
+import { FairQueue } from "../base/fair-queue.ts";
 
 /** For short messages, and again for long ones; the last step may take longer. */
 const TURN_MS = 5;
@@ -29,16 +30,46 @@ export function inTurns<T>(decode: (input: Buffer) => DecodingSteps<T>): (input:
 }
 
 interface Waiting {
+  readonly party: string;
   readonly steps: DecodingSteps<unknown>;
   readonly decoded: (message: unknown) => void;
   readonly failed: (error: unknown) => void;
 }
 
+/** Callers take turns message by message, so only one message is partly decoded at a time (13.17). */
+class Lane {
+  /** By their calls: each has one at most, as it is read no further meanwhile. */
+  readonly #byCall = new Map<object, Waiting>();
+  readonly #order = new FairQueue<object>();
+  #current: object | undefined;
+
+  get size(): number {
+    return this.#byCall.size;
+  }
+
+  set(call: object, waiting: Waiting): void {
+    this.#byCall.set(call, waiting);
+    this.#order.add(waiting.party, call);
+  }
+
+  delete(call: object): void {
+    const waiting = this.#byCall.get(call);
+    if (waiting === undefined) return;
+    this.#byCall.delete(call);
+    this.#order.delete(waiting.party, call);
+    if (this.#current === call) this.#current = undefined;
+  }
+
+  /** Yields the same message until it is deleted. */
+  *[Symbol.iterator](): Generator<[object, Waiting], void> {
+    while ((this.#current ??= this.#order.take()) !== undefined) yield [this.#current, this.#byCall.get(this.#current)!];
+  }
+}
+
 export class DecodeTurns {
   readonly #clock: Clock;
-  /** By their calls: each has one at most, as it is read no further meanwhile. */
-  readonly #short = new Map<object, Waiting>();
-  readonly #long = new Map<object, Waiting>();
+  readonly #short = new Lane();
+  readonly #long = new Lane();
   #leftMs = TURN_MS;
   #awaitsTurn = false;
 
@@ -51,9 +82,10 @@ export class DecodeTurns {
     return this.#short.size + this.#long.size;
   }
 
-  add(call: object, { bytes, steps }: Undecoded, decoded: (message: unknown) => void, failed: (error: unknown) => void): void {
+  /** `party` identifies the caller. */
+  add(call: object, { bytes, steps }: Undecoded, decoded: (message: unknown) => void, failed: (error: unknown) => void, party: string = ""): void {
     const isShort = bytes <= SHORT_BYTES;
-    (isShort ? this.#short : this.#long).set(call, { steps, decoded, failed });
+    (isShort ? this.#short : this.#long).set(call, { party, steps, decoded, failed });
     this.#awaitTurn();
     if (isShort) this.#decode(this.#short);
   }
@@ -77,8 +109,8 @@ export class DecodeTurns {
     });
   }
 
-  /** The oldest first, while there is time. */
-  #decode(messages: Map<object, Waiting>): void {
+  /** Decodes while there is time. */
+  #decode(messages: Lane): void {
     for (const [call, { steps, decoded, failed }] of messages) {
       if (this.#leftMs <= 0) return;
       const startedAt = this.#clock.now();

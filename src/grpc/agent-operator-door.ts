@@ -18,6 +18,7 @@ import { endWithError } from "./end-stream.ts";
 import { openServer } from "./listen.ts";
 import { LogReaders } from "./log-readers.ts";
 import { toStatus } from "./status.ts";
+import { consumerOf } from "../model/consumer.ts";
 
 export interface AgentDoorOptions {
   /** Address to bind; default all. */
@@ -82,7 +83,7 @@ async function serve(
     return void call.emit("error", toStatus(error));
   }
   if (call.cancelled) return;
-  using reader = readers.admit();
+  using reader = readers.admit(consumerOf(callerOf(call)));
   let gone = false;
   const leave = (): void => {
     gone = true;

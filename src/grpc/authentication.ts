@@ -19,6 +19,7 @@ import { handshakeOf } from "../wire/handshake.ts";
 import type { SecurePort } from "../wire/secure-port.ts";
 import { endWithError, type EndingStream, http2StreamOf } from "./end-stream.ts";
 import { toStatus } from "./status.ts";
+import { withAddress } from "../model/consumer.ts";
 
 /** What the interceptor and the handler of a call have in common is its metadata. */
 const callers = new WeakMap<Metadata, EdgeCaller>();
@@ -91,7 +92,8 @@ export const authenticating =
     };
     const listener = new ServerListenerBuilder()
       .withOnReceiveMetadata((metadata, next) => {
-        const admit = (caller: EdgeCaller): void => {
+        const admit = (identified: EdgeCaller): void => {
+          const caller = withAddress(identified, call.getPeer());
           if (caller.kind !== "anybody") port()?.identified(call.getPeer());
           const own = (told = audit?.(caller, call.getPeer()));
           const tell: Audit = (...of) => {

@@ -1,7 +1,7 @@
 /** Decoding of what strangers send, within bounds (13.4). */
 import type { BinaryReader } from "@bufbuild/protobuf/wire";
 import { limits } from "../model/limits.ts";
-import { CountingReader } from "../wire/counting-reader.ts";
+import { CountingReader, TooManyWords } from "../wire/counting-reader.ts";
 import type { DecodingSteps } from "../async/decode-turns.ts";
 
 interface Codec<T> {
@@ -35,7 +35,7 @@ export function* decodeItems<T>(codec: Codec<T>, input: Buffer): DecodingSteps<S
       reader.skip(tag & 7);
       continue;
     }
-    if (items.length === limits.messageItems) throw new Error(`more than ${limits.messageItems} items in a message`);
+    if (items.length === limits.messageItems) throw new TooManyWords(limits.messageItems, "items");
     items.push(codec.decode(reader, reader.uint32()));
     yield;
   }

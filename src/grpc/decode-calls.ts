@@ -11,6 +11,8 @@ export interface ReceivedCalls {
   readonly calls: readonly ReceivedCall[];
   /** What they were encoded in. */
   readonly bytes: number;
+  /** The memory of their decoded elements. */
+  readonly size: number;
 }
 
 /** `SchedulerCalls.calls` and `NumberedCall.number`: field number and wire type. */
@@ -41,7 +43,7 @@ export function* decodeCalls(input: Buffer): DecodingSteps<ReceivedCalls> {
     }
     const length = reader.uint32();
     framing = reader.left;
-    if (calls.length === limits.messageItems) throw new Error(`more than ${limits.messageItems} items in a message`);
+    if (calls.length === limits.messageItems) throw new TooManyWords(limits.messageItems, "items");
     const end = reader.pos + length;
     if (end > input.length) throw new RangeError("a call goes beyond the end of its message");
     const bytes = input.subarray(reader.pos, end);
@@ -52,7 +54,7 @@ export function* decodeCalls(input: Buffer): DecodingSteps<ReceivedCalls> {
     reader.pos = end;
     yield;
   }
-  return { calls, bytes: input.length };
+  return { calls, bytes: input.length, size: (limits.messageWords - words) * limits.wordBytes };
 }
 
 /** Undefined when it has more elements than the reader has left. */

@@ -1,5 +1,5 @@
 /** Binds a gRPC server to an address, with an error a person can act on. */
-import { Server, ServerCredentials } from "@grpc/grpc-js";
+import { Server, ServerCredentials, type ServerInterceptor } from "@grpc/grpc-js";
 import { MesarchError } from "../base/errors.ts";
 import { openFilesAllowed } from "../files/open-files.ts";
 import { ANONYMOUS } from "../model/caller.ts";
@@ -9,6 +9,12 @@ import { openSecurePort, type SecurePort } from "../wire/secure-port.ts";
 import { limits } from "../model/limits.ts";
 import { authenticating } from "./authentication.ts";
 import { serverOptions } from "./limits.ts";
+import { systemClock } from "../async/clock.ts";
+import { DecodeTurns } from "../async/decode-turns.ts";
+import { balanceConnections, type Listener } from "../files/balance-connections.ts";
+import { identityOnly } from "../wire/uncompressed.ts";
+import { admission } from "./admission.ts";
+import { flowControl } from "./read-later.ts";
 
 export interface BoundServer {
   readonly port: number;
@@ -16,13 +22,19 @@ export interface BoundServer {
   close(): void;
 }
 
+/** All servers of a process share its decoding time. */
+const turns = new DecodeTurns(systemClock);
+
 const OPEN: DoorSecurity = { callerOf: () => ANONYMOUS };
 
 /** A server of these services, which are told who calls (`callerOf`). */
 export async function openServer(listen: string, security: DoorSecurity = OPEN, addServices: (server: Server) => void): Promise<BoundServer> {
   let port: SecurePort | undefined;
   const identify = authenticating(security, () => port);
-  const server = new Server({ ...serverOptions, interceptors: [...serverOptions.interceptors!, identify] });
+  const server = new Server({
+    ...serverOptions,
+    interceptors: [identityOnly as ServerInterceptor, identify, admission(mostConnections()), flowControl(turns)],
+  });
   addServices(server);
   const { tls } = security;
   if (tls === undefined) return bindServer(server, listen, ServerCredentials.createInsecure());
@@ -68,10 +80,10 @@ function inUse(listen: string, error: Error): MesarchError {
   });
 }
 
-/** Without files of its own left a master reaches neither store nor peers. What is beyond is closed as it comes. */
+/** Without files of its own left a master reaches neither store nor peers. */
 function boundConnections(server: Server): void {
-  const { http2Servers } = server as unknown as { readonly http2Servers?: ReadonlyMap<{ maxConnections: number }, unknown> };
-  for (const listener of http2Servers?.keys() ?? []) listener.maxConnections = mostConnections();
+  const { http2Servers } = server as unknown as { readonly http2Servers?: ReadonlyMap<Listener, unknown> };
+  for (const listener of http2Servers?.keys() ?? []) balanceConnections(listener, mostConnections());
 }
 
 function mostConnections(): number {

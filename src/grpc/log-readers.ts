@@ -1,27 +1,32 @@
 /**
- * Who reads an agent's logs, within bounds (13.12). One that takes nothing for a while is cut off, and where there are too
- * many, the one that has read longest: both are told "unavailable", whereupon an honest client asks again from where it was.
+ * Who reads an agent's logs, within bounds (13.12). One that takes nothing for a while is cut off, and where a caller has too
+ * many, its oldest: both are told "unavailable", whereupon an honest client asks again from where it was.
  */
 import { onAbort } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
 import { limits } from "../model/limits.ts";
+import { Groups } from "../base/groups.ts";
+import { type Consumer, Shares } from "../base/shares.ts";
 
 export class LogReaders {
   readonly #clock: Clock;
-  /** Oldest first. */
-  readonly #readers = new Set<LogReader>();
+  readonly #readers = new Groups<LogReader>();
+  readonly #shares = new Shares(limits.logReaders);
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** To be disposed of when it is served. */
-  admit(): LogReader {
-    const reader = new LogReader(this.#clock, () => this.#readers.delete(reader));
-    this.#readers.add(reader);
-    const [oldest] = this.#readers;
-    if (this.#readers.size > limits.logReaders) oldest!.end(new MesarchError("unavailable", `more than ${limits.logReaders} clients read logs of this agent`));
+  /** To be disposed of when it is served. A reader that finds no room has already ended. */
+  admit(consumer: Consumer): LogReader {
+    const reader: LogReader = new LogReader(this.#clock, () => void (this.#readers.delete(reader) && this.#shares.release(consumer)));
+    while (!this.#shares.tryAcquire(consumer)) {
+      const evicted = this.#readers.oldestOf(consumer.key) ?? reader;
+      evicted.end(new MesarchError("unavailable", "this caller has used up its share of the log readers of this agent"));
+      if (evicted === reader) return reader;
+    }
+    this.#readers.add(consumer.key, reader);
     return reader;
   }
 }

@@ -27,7 +27,7 @@ import { type BoundServer, openServer } from "./listen.ts";
 import { mesosOperatorCall, type MesosOperatorStream, serveMesosCall } from "./mesos-operator-door.ts";
 import { newestOnly } from "./newest-only.ts";
 import type { GrpcPeerLinks } from "./peer-links.ts";
-import { readAfter } from "./read-later.ts";
+import { readAfter, retainMessage } from "./read-later.ts";
 import { SchedulerStream } from "./scheduler-stream.ts";
 import { toStatus } from "./status.ts";
 
@@ -86,7 +86,7 @@ function addServices(server: Server, options: MasterDoorOptions): void {
         void (async () => need().operators.call(call.request, callerOf(call), originOf((name) => call.metadata.get(name)[0]?.toString())))().then(
           (response) => callback(null, response),
           (error: unknown) => callback(toStatus(error, options.doors()?.operators.leaderAddress), null),
-        );
+        ).finally(retainMessage(call));
       }) satisfies OperatorServiceServer["call"],
       events: (stream: ServerWritableStream<EventsRequest, Buffer>) => guarded(stream, () => eventStream(stream, need())),
     },
@@ -97,7 +97,7 @@ function addServices(server: Server, options: MasterDoorOptions): void {
       call: (stream: MesosOperatorStream) => {
         stream.on("error", () => {});
         const served = async (): Promise<void> => serveMesosCall(stream, need().mesosOperator);
-        served().catch((error: unknown) => stream.emit("error", toStatus(error, options.doors()?.operators.leaderAddress)));
+        served().catch((error: unknown) => stream.emit("error", toStatus(error, options.doors()?.operators.leaderAddress))).finally(retainMessage(stream));
       },
     },
   );
@@ -161,7 +161,7 @@ function schedulerStream(stream: ServerDuplexStream<ReceivedCalls, Buffer>, door
     },
     callerOf(stream),
   );
-  stream.on("data", ({ calls, bytes }: ReceivedCalls) => stillHasAccess(stream) && readAfter(session.calls(calls, bytes), stream));
+  stream.on("data", ({ calls, bytes }: ReceivedCalls) => stillHasAccess(stream) && readAfter(session.calls(calls, bytes, () => retainMessage(stream)), stream));
   onEnd(stream, (ours) => {
     session.closed(ours);
     outbox.close();

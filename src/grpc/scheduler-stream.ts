@@ -41,8 +41,11 @@ export class SchedulerStream {
     this.#caller = caller;
   }
 
-  /** `bytes`: what they took on the wire together. Resolves, if there is anything to wait for, when to read on (3.18). */
-  calls(calls: readonly ReceivedCall[], bytes = 0): Promise<void> | undefined {
+  /**
+   * `bytes`: what they took on the wire together. `retain` keeps their memory accounted for while a call waits for the leader.
+   * Resolves, if there is anything to wait for, when to read on (3.18).
+   */
+  calls(calls: readonly ReceivedCall[], bytes = 0, retain?: () => () => void): Promise<void> | undefined {
     const named = new Set<string>();
     for (const call of calls) {
       if (this.#ended) return undefined;
@@ -50,7 +53,7 @@ export class SchedulerStream {
         this.#answer(call.number, this.#schedulers.refusal(call.code, call.message));
         continue;
       }
-      const subscription = this.#receive(call, bytes / calls.length);
+      const subscription = this.#receive(call, bytes / calls.length, retain);
       if (subscription !== undefined) named.add(subscription);
     }
     return this.#ended ? undefined : this.#schedulers.room(named);
@@ -63,12 +66,21 @@ export class SchedulerStream {
   }
 
   /** Returns the subscription that it was for. */
-  #receive({ number, call, traceparent, traceBaggage, epoch, told, ...named }: NumberedCall, bytes: number): string | undefined {
+  #receive(
+    { number, call, traceparent, traceBaggage, epoch, told, ...named }: NumberedCall,
+    bytes: number,
+    retain?: () => () => void,
+  ): string | undefined {
     const own = this.#subscription?.id;
     if (call === undefined) this.#answer(number, this.#schedulers.refusal(400, "the message carries no call"));
     else if (call.type !== Call_Type.SUBSCRIBE) {
       const subscription = named.subscription ?? own;
-      this.#schedulers.call({ call, subscription, traceparent, traceBaggage }, this.#caller, bytes, (answer) => this.#answer(number, answer));
+      const release = retain?.();
+      const answered = (answer: Answer): void => {
+        release?.();
+        this.#answer(number, answer);
+      };
+      this.#schedulers.call({ call, subscription, traceparent, traceBaggage }, this.#caller, bytes, answered);
       return subscription;
     } else if (own !== undefined) this.#answer(number, this.#schedulers.refusal(400, "this stream has subscribed already"));
     else {

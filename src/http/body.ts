@@ -1,83 +1,130 @@
-/** Bodies of requests, within bounds of length and time. */
+/** Reads the body of a request, within limits of length, time and memory (13.12). */
 import type { IncomingMessage } from "node:http";
 import { setImmediate as turn } from "node:timers/promises";
-import { promisify } from "node:util";
-import { gunzip } from "node:zlib";
+import { createGunzip } from "node:zlib";
 import { type Clock, systemClock } from "../async/clock.ts";
+import type { MemoryLease } from "../async/memory-pool.ts";
 import { limits } from "../model/limits.ts";
-import { Refusal } from "./refusal.ts";
+import { Refusal, shareExceeded } from "./refusal.ts";
 
-const unzip = promisify(gunzip);
-const PACKINGS: readonly string[] = ["identity", "gzip", "x-gzip"];
+const ENCODINGS: readonly string[] = ["identity", "gzip", "x-gzip"];
 /** Bytes that are copied within a millisecond or two. */
 const JOINED_AT_ONCE = 1024 * 1024;
-/** What is left of the body is not read. */
+const BLOCK_BYTES = 16 * 1024;
+/** The window and buffers of one decompressor. */
+const GUNZIP_BYTES = 64 * 1024;
+/** The rest of the body is not read. */
 const CLOSE = { Connection: "close" };
 
-export class Bodies {
-  readonly #clock: Clock;
-  /** Of those that are coming. */
-  #bytes = 0;
+export interface BodyOptions {
+  /** Is charged before memory is allocated. The caller releases it. */
+  readonly lease: MemoryLease;
+  /** Applies to the decompressed body too. */
+  readonly maxBytes: number;
+  /** Called once the headers are accepted. */
+  readonly onAccepted: () => void;
+  readonly clock?: Clock;
+}
 
-  constructor(clock: Clock = systemClock) {
-    this.#clock = clock;
-  }
+/** Returns the whole body, decompressed. Throws a refusal if it is too long or too slow, or exceeds the caller's share. */
+export async function readBody(request: IncomingMessage, { lease, maxBytes, onAccepted, clock = systemClock }: BodyOptions): Promise<Buffer> {
+  const encoding = request.headers["content-encoding"]?.toLowerCase() ?? "identity";
+  if (!ENCODINGS.includes(encoding)) throw new Refusal(415, `Content-Encoding '${encoding}' is not supported: use gzip, or none`);
+  const received = new Blocks(lease, maxBytes, Number(request.headers["content-length"] ?? 0));
+  onAccepted();
+  await receive(request, received, clock);
+  const bytes = await received.joined();
+  return encoding === "identity" || bytes.length === 0 ? bytes : gunzip(bytes, lease, maxBytes);
+}
 
-  /**
-   * The whole of it, unpacked. Throws a refusal for one that is too long, takes too long or is packed in an unknown way.
-   * `mayCome`: called when nothing in the headers speaks against it.
-   */
-  async read(request: IncomingMessage, mayCome: () => void): Promise<Buffer> {
-    const packing = request.headers["content-encoding"]?.toLowerCase() ?? "identity";
-    if (!PACKINGS.includes(packing)) throw new Refusal(415, `Content-Encoding '${packing}' is not supported: use gzip, or none`);
-    if (Number(request.headers["content-length"] ?? 0) > limits.callBytes) throw tooLong();
-    mayCome();
-    const bytes = await this.#receive(request);
-    if (packing === "identity" || bytes.length === 0) return bytes;
-    return unzip(bytes, { maxOutputLength: limits.callBytes }).catch((error: NodeJS.ErrnoException) => {
-      throw error.code === "ERR_BUFFER_TOO_LARGE" ? tooLong() : new Refusal(400, `The body is not valid gzip: ${error.message}`);
-    });
-  }
+/** Throws a refusal if the bytes exceed the caller's share. */
+export function charge(lease: MemoryLease, bytes: number): void {
+  if (!lease.tryGrow(bytes)) throw shareExceeded("memory for requests");
+}
 
-  #receive(request: IncomingMessage): Promise<Buffer> {
-    const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
-    const chunks: Buffer[] = [];
-    let length = 0;
-    const take = (chunk: Buffer): void => {
-      chunks.push(chunk);
-      length += chunk.length;
-      this.#bytes += chunk.length;
-      if (length > limits.callBytes) reject(tooLong());
-      else if (this.#bytes > limits.requestBodiesBytes) reject(new Refusal(503, "Too many large requests at once: try again", CLOSE));
-    };
-    const cancel = this.#clock.after(limits.requestBodyMs, () => reject(new Refusal(408, "The body of the request did not come in time", CLOSE)));
-    request.on("data", take);
-    request.once("end", () => resolve(joined(chunks, length)));
-    request.once("close", () => request.complete || reject(new Refusal(400, "The connection ended within the body", CLOSE)));
-    return promise.finally(() => {
-      cancel();
+function receive(request: IncomingMessage, body: Blocks, clock: Clock): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
+  const take = (chunk: Buffer): void => {
+    try {
+      body.append(chunk);
+    } catch (error) {
       request.off("data", take);
-      this.#bytes -= length;
-    });
-  }
-}
-
-/** Some at a time, with turns for others in between (13.8). */
-async function joined(chunks: readonly Buffer[], length: number): Promise<Buffer> {
-  if (chunks.length === 1) return chunks[0]!;
-  const body = Buffer.allocUnsafeSlow(length);
-  let [at, pauseAt] = [0, JOINED_AT_ONCE];
-  for (const chunk of chunks) {
-    if (at > pauseAt) {
-      await turn();
-      pauseAt = at + JOINED_AT_ONCE;
+      reject(error);
     }
-    body.set(chunk, at);
-    at += chunk.length;
-  }
-  return body;
+  };
+  const closed = (): void => void (request.complete || reject(new Refusal(400, "The connection ended within the body", CLOSE)));
+  const cancel = clock.after(limits.requestBodyMs, () => reject(new Refusal(408, "The body of the request did not come in time", CLOSE)));
+  request.on("data", take).once("end", resolve).once("close", closed);
+  // The connection may have ended while the request waited for its turn.
+  if (request.destroyed) reject(new Refusal(400, "The connection ended before the body was read", CLOSE));
+  return promise.finally(() => {
+    cancel();
+    request.off("data", take).off("end", resolve).off("close", closed);
+  });
 }
 
-function tooLong(): Refusal {
-  return new Refusal(413, `The body is larger than ${limits.callBytes} bytes: split the request`, CLOSE);
+async function gunzip(compressed: Buffer, lease: MemoryLease, maxBytes: number): Promise<Buffer> {
+  charge(lease, GUNZIP_BYTES);
+  const body = new Blocks(lease, maxBytes, 0);
+  try {
+    for await (const chunk of createGunzip().end(compressed)) body.append(chunk as Buffer);
+  } catch (error) {
+    throw error instanceof Refusal ? error : new Refusal(400, `The body is not valid gzip: ${(error as Error).message}`);
+  }
+  return body.joined();
+}
+
+/** Copies chunks into blocks. A list of the chunks themselves would take a hundred bytes for each chunk of one byte. */
+class Blocks {
+  readonly #lease: MemoryLease;
+  readonly #maxBytes: number;
+  readonly #blocks: Buffer[] = [];
+  #length = 0;
+  /** Unused bytes at the end of the last block. */
+  #free = 0;
+
+  constructor(lease: MemoryLease, maxBytes: number, expectedBytes: number) {
+    this.#lease = lease;
+    this.#maxBytes = maxBytes;
+    if (expectedBytes > maxBytes) throw tooLong(maxBytes);
+    if (expectedBytes > 0) this.#addBlock(expectedBytes);
+  }
+
+  append(chunk: Buffer): void {
+    this.#length += chunk.length;
+    if (this.#length > this.#maxBytes) throw tooLong(this.#maxBytes);
+    for (let at = 0; at < chunk.length;) {
+      if (this.#free === 0) this.#addBlock(BLOCK_BYTES);
+      const block = this.#blocks.at(-1)!;
+      const copied = chunk.copy(block, block.length - this.#free, at);
+      this.#free -= copied;
+      at += copied;
+    }
+  }
+
+  /** Yields to the event loop between steps (13.8). */
+  async joined(): Promise<Buffer> {
+    const blocks = this.#blocks.splice(0);
+    if (blocks.length === 1) return blocks[0]!.subarray(0, this.#length);
+    const body = Buffer.allocUnsafeSlow(this.#length);
+    let [at, pauseAt] = [0, JOINED_AT_ONCE];
+    for (const block of blocks) {
+      if (at > pauseAt) {
+        await turn();
+        pauseAt = at + JOINED_AT_ONCE;
+      }
+      at += block.copy(body, at);
+    }
+    return body;
+  }
+
+  #addBlock(bytes: number): void {
+    charge(this.#lease, bytes);
+    this.#blocks.push(Buffer.allocUnsafe(bytes));
+    this.#free = bytes;
+  }
+}
+
+function tooLong(maxBytes: number): Refusal {
+  return new Refusal(413, `The body is larger than ${maxBytes} bytes: split the request`, CLOSE);
 }

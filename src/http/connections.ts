@@ -2,28 +2,31 @@
 import type { Socket } from "node:net";
 import { peerName } from "../files/silent-peers.ts";
 import { limits } from "../model/limits.ts";
-import { Refusal } from "./refusal.ts";
+import { Groups } from "../base/groups.ts";
+import { type Consumer, POOL_FACTOR, Shares } from "../base/shares.ts";
 
 export class Connections {
   readonly #most: number;
-  /** Those without a request, the longest so first. Clients may keep one for as long as they like, while there is room. */
-  readonly #idle = new Set<Socket>();
+  /** Connections without a request, by principal or address. Clients may keep one for as long as they like, while there is room. */
+  readonly #idle = new Groups<Socket>();
   /** On each of the others, the requests that are not answered yet: what ends them. */
   readonly #busy = new Map<Socket, Set<() => void>>();
-  /** Answers without end, by principal. */
-  readonly #streams = new Map<string, number>();
+  /** The connections of authenticated callers. */
+  readonly #owners = new Map<Socket, Consumer>();
+  readonly #shares: Shares;
 
-  /** `most`: for one more, the one that has been idle for longest is ended. */
+  /** `most`: for one more, the caller with the most idle connections loses its oldest. */
   constructor(most: number) {
     this.#most = most;
+    this.#shares = new Shares(most / POOL_FACTOR);
   }
 
   opened(socket: Socket): void {
-    if (this.#idle.size + this.#busy.size >= this.#most) this.#idle.values().next().value?.destroy();
-    this.#idle.add(socket);
+    if (this.#idle.size + this.#busy.size >= this.#most) this.#close(this.#idle.oldestOfLargest());
+    this.#setIdle(socket);
     socket.once("close", () => {
       const requests = this.#busy.get(socket) ?? [];
-      this.#idle.delete(socket);
+      this.#forget(socket);
       this.#busy.delete(socket);
       for (const end of requests) end();
     });
@@ -56,18 +59,34 @@ export class Connections {
     const requests = this.#busy.get(socket);
     if (requests?.delete(end) !== true || requests.size > 0) return;
     this.#busy.delete(socket);
-    if (!socket.destroyed) this.#idle.add(socket);
+    if (!socket.destroyed) this.#setIdle(socket);
   }
 
-  /** An answer without end begins; returns what to call when it is over. Throws a refusal when there are too many. */
-  stream(principal: string): () => void {
-    const streams = this.#streams.get(principal) ?? 0;
-    if (streams >= limits.streamsPerPrincipal) throw new Refusal(503, `${streams} streams are open for this principal, and no more are: close some`);
-    this.#streams.set(principal, streams + 1);
-    return () => {
-      const left = this.#streams.get(principal)! - 1;
-      if (left > 0) this.#streams.set(principal, left);
-      else this.#streams.delete(principal);
-    };
+  /** Charges the connection to the caller of its first request. Returns false if all connections of the caller's share are busy. */
+  identified(socket: Socket, consumer: Consumer): boolean {
+    if (this.#owners.has(socket) || socket.destroyed || consumer.tier === "open" || consumer.tier === "unauthenticated") return true;
+    if (!this.#shares.tryAcquire(consumer)) {
+      this.#close(this.#idle.oldestOf(consumer.key));
+      if (!this.#shares.tryAcquire(consumer)) return false;
+    }
+    this.#owners.set(socket, consumer);
+    return true;
+  }
+
+  #close(socket: Socket | undefined): void {
+    if (socket === undefined) return;
+    this.#forget(socket);
+    socket.destroy();
+  }
+
+  #forget(socket: Socket): void {
+    const owner = this.#owners.get(socket);
+    if (owner !== undefined) this.#shares.release(owner);
+    this.#owners.delete(socket);
+    this.#idle.delete(socket);
+  }
+
+  #setIdle(socket: Socket): void {
+    this.#idle.add(this.#owners.get(socket)?.key ?? socket.remoteAddress ?? "", socket);
   }
 }

@@ -14,12 +14,16 @@ import type { AccessError } from "../model/access.ts";
 import { handshakeOf } from "../wire/handshake.ts";
 import { isFromHere, peerOf } from "../wire/secure-port.ts";
 import { limits } from "../model/limits.ts";
-import type { Bodies } from "./body.ts";
+import { charge, readBody } from "./body.ts";
 import type { Connections } from "./connections.ts";
 import { RecordStream } from "./record-stream.ts";
-import { Refusal } from "./refusal.ts";
+import { Refusal, shareExceeded } from "./refusal.ts";
 import { readTarget, type Target } from "./target.ts";
 import { Turn } from "./turn.ts";
+import type { MemoryLease, MemoryPool } from "../async/memory-pool.ts";
+import type { Consumer, Shares } from "../base/shares.ts";
+import { consumerOf, withAddress } from "../model/consumer.ts";
+import { pools } from "../model/pools.ts";
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -29,7 +33,11 @@ export const CALLER_HEADER = "mesarch-caller";
 /** What the exchanges of a server share. */
 export interface Shared {
   readonly connections: Connections;
-  readonly bodies: Bodies;
+  readonly memory: MemoryPool;
+  /** Responses without end. */
+  readonly streams: Shares;
+  /** Requests that hold a file open. */
+  readonly files: Shares;
   /** They come by a socket of this host. */
   readonly isUnix: boolean;
 }
@@ -49,6 +57,7 @@ export class Exchange {
   /** Tells who waits for it to send the body. */
   readonly #mayContinue: () => void;
   #body: Promise<Buffer> | undefined;
+  #bodyMemory: MemoryLease | undefined;
   #isBrokenOff = false;
   #isTakenOver = false;
   #hasEnded = false;
@@ -79,7 +88,8 @@ export class Exchange {
     const { socket } = this.#request;
     this.#isFromHere = this.#shared.isUnix || isFromHere(socket, isNeighbour);
     const certificate = socket instanceof TLSSocket && socket.authorized ? certificateOf(socket) : undefined;
-    const use = (caller: EdgeCaller): void => {
+    const use = (identified: EdgeCaller): void => {
+      const caller = withAddress(identified, this.peer);
       const own = (this.#audit = audit?.(caller, this.peer));
       const tell: Audit = (...of) => {
         this.#audit = undefined;
@@ -117,6 +127,33 @@ export class Exchange {
     return this.#caller;
   }
 
+  get consumer(): Consumer {
+    return consumerOf(this.caller);
+  }
+
+  /** Charges the connection and the headers to the caller (13.17). Throws a refusal if they exceed its shares. */
+  admit(): void {
+    const { connections, memory } = this.#shared;
+    if (!connections.identified(this.#request.socket, this.consumer)) throw shareExceeded("connections", { Connection: "close" });
+    const lease = memory.lease(this.consumer);
+    this.onEnd(() => lease.release());
+    charge(
+      lease,
+      this.#request.rawHeaders.reduce((sum, text) => sum + text.length, pools.requestOverheadBytes + this.target.text.length),
+    );
+  }
+
+  /** Accounts for the body and for what is decoded from it, until `releaseBody`. */
+  get bodyMemory(): MemoryLease {
+    return (this.#bodyMemory ??= this.#shared.memory.lease(this.consumer));
+  }
+
+  /** Called when the route has finished with the body, which may be after the client has left. */
+  releaseBody(): void {
+    this.#body = undefined;
+    this.#bodyMemory?.release();
+  }
+
   /** To be taken before anything is waited for, and to be given up. */
   takeTurn(): Turn {
     return new Turn(this.#request.socket);
@@ -140,8 +177,9 @@ export class Exchange {
   }
 
   /** The whole of it, unpacked. Throws a refusal when that cannot be had. */
-  body(): Promise<Buffer> {
-    return (this.#body ??= this.#shared.bodies.read(this.#request, this.#mayContinue).then((body) => this.#ifAllowed(body)));
+  body(maxBytes: number = limits.callBytes): Promise<Buffer> {
+    const options = { lease: this.bodyMemory, maxBytes, onAccepted: this.#mayContinue };
+    return (this.#body ??= readBody(this.#request, options).then((body) => this.#ifAllowed(body)));
   }
 
   /** The caller may have lost access while it was sending the body. */
@@ -209,7 +247,18 @@ export class Exchange {
 
   /** To be asked before an answer without end begins. Throws a refusal when the caller has too many. */
   claimStream(): void {
-    this.onEnd(this.#shared.connections.stream(this.caller.principal));
+    this.#claim(this.#shared.streams, "open streams");
+  }
+
+  /** Called before a file is opened for this request. Throws a refusal when the caller has too many. */
+  claimFile(): void {
+    this.#claim(this.#shared.files, "open files");
+  }
+
+  #claim(pool: Shares, what: string): void {
+    const { consumer } = this;
+    if (!pool.tryAcquire(consumer)) throw shareExceeded(what);
+    this.onEnd(() => pool.release(consumer));
   }
 
   /** Ends any request that is still open, be it a stream, a download or a wait. The client gets the reason with its next request (1.7). */

@@ -8,6 +8,7 @@ import type { LeaderView } from "../wire/gen/mesarch/v1/cluster.ts";
 import type { Exchange } from "./exchange.ts";
 import { Refusal } from "./refusal.ts";
 import type { Relay } from "./relay.ts";
+import { type Consumer, Shares } from "../base/shares.ts";
 
 /** What a leader has passed on through this master ends so long after the next one leads. */
 const FAREWELL_MS = 2_000;
@@ -16,7 +17,7 @@ export class ForLeader {
   readonly #relay: Relay | undefined;
   readonly #clock: Clock;
   /** Requests that wait for a leader. */
-  #waiting = 0;
+  readonly #waiting = new Shares(limits.heldCalls);
 
   /** Without a relay, clients are told where the leader is. */
   constructor(relay: Relay | undefined, clock: Clock = systemClock) {
@@ -25,11 +26,10 @@ export class ForLeader {
   }
 
   /** Whether this master leads, once any is known to. */
-  async isHere(views: LeaderViews): Promise<boolean> {
-    if (views.leader === undefined && this.#waiting < limits.heldCalls) {
-      this.#waiting += 1;
+  async isHere(views: LeaderViews, consumer: Consumer): Promise<boolean> {
+    if (views.leader === undefined && this.#waiting.tryAcquire(consumer)) {
       await this.#appears(views);
-      this.#waiting -= 1;
+      this.#waiting.release(consumer);
     }
     return views.view.leading;
   }

@@ -82,7 +82,7 @@ export function openMasterHttp({ listen, hostname, relay, log, security, toMaste
 /** Whether this master can answer is seen first, before anything of the request (Mesos 1.6). */
 async function answer(route: MasterRoute, exchange: Exchange, services: MasterServices, forLeader: ForLeader): Promise<void> {
   try {
-    if (route.by === "leader" && !(await forLeader.isHere(services.views))) throw new NotLeading();
+    if (route.by === "leader" && !(await forLeader.isHere(services.views, exchange.consumer))) throw new NotLeading();
     if (route.methods?.includes(exchange.method) === false) throw notAllowed(route.methods.join(", "));
     await route.answer(exchange, services);
   } catch (error) {

@@ -9,22 +9,42 @@ import { decodeGently, SteppedReader } from "../wire/protobuf-steps.ts";
 import { encodeRecord } from "../wire/recordio.ts";
 import { JSON_TYPE, type MessageForm } from "./media-types.ts";
 import { Refusal } from "./refusal.ts";
+import { charge } from "./body.ts";
+import type { Exchange } from "./exchange.ts";
 
 export type Codec<T> = MessageType<T> & Encoder<T> & { decode(input: BinaryReader): T };
 
 const turns = new DecodeTurns(systemClock);
 
-/** In turns with others (13.8). `words`: elements that it may have. Throws a refusal that says what is wrong with it. */
-export function decodeMessage<T>(type: Codec<T>, form: MessageForm, body: Uint8Array, words: number = limits.callWords): Promise<T> {
+/**
+ * Decodes in turns with other callers (13.8), and charges the elements to the request (13.12). `words` limits their number.
+ * Throws a refusal for an invalid message, and for one that exceeds the caller's share.
+ */
+export function decodeMessage<T>(
+  exchange: Exchange,
+  type: Codec<T>,
+  form: MessageForm,
+  body: Uint8Array,
+  words: number = limits.callWords,
+): Promise<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>();
-  turns.add(promise, new Undecoded(body.length, decoding(type, form, body, words)), (message) => resolve(message as T), reject);
+  const steps = function* (): DecodingSteps<T> {
+    let read = 0;
+    const message = yield* decoding(type, form, body, words, (count) => (read = count));
+    charge(exchange.bodyMemory, read * limits.wordBytes);
+    return message;
+  };
+  turns.add(promise, new Undecoded(body.length, steps()), (message) => resolve(message as T), reject, exchange.consumer.key);
   return promise;
 }
 
-function* decoding<T>(type: Codec<T>, form: MessageForm, body: Uint8Array, words: number): DecodingSteps<T> {
+function* decoding<T>(type: Codec<T>, form: MessageForm, body: Uint8Array, words: number, onRead: (words: number) => void): DecodingSteps<T> {
   try {
-    if (form === JSON_TYPE) return yield* decodeJsonInSteps(type, body, words);
-    return yield* decodeGently(type, new SteppedReader(body, words));
+    if (form === JSON_TYPE) return yield* decodeJsonInSteps(type, body, words, onRead);
+    const reader = new SteppedReader(body, words);
+    const message = yield* decodeGently(type, reader);
+    onRead(words - reader.left);
+    return message;
   } catch (error) {
     throw new Refusal(400, `The body cannot be read as ${form === JSON_TYPE ? "JSON" : "protobuf"}: ${(error as Error).message}`);
   }

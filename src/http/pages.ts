@@ -27,8 +27,11 @@ export function refuseForeignPages(exchange: Exchange, { hostname, isLocal }: { 
 
 /** Once it is known who asks. */
 export function refuseForeignScripts(exchange: Exchange): void {
-  if (exchange.caller.principal !== "" && isForeignScript(exchange))
-    throw new Refusal(403, "Pages of other sites may not read in the name of who looks at them");
+  if (exchange.caller.principal === "") return;
+  // Another port or subdomain is the same site, and a task can serve a page there.
+  const isOtherOrigin = ["cross-site", "same-site"].includes(exchange.header("sec-fetch-site") ?? "");
+  if (isOtherOrigin && (exchange.header("sec-fetch-dest") === "script" || exchange.target.query.has("jsonp")))
+    throw new Refusal(403, "Cross-origin script requests are not allowed with credentials");
 }
 
 function isForeignScript(exchange: Exchange): boolean {

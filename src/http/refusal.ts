@@ -18,3 +18,11 @@ export class NotLeading extends Error {
     this.name = "NotLeading";
   }
 }
+
+/** The caller holds its whole share of a pool (13.17). The request had no effect, and clients retry after a 503. */
+export function shareExceeded(what: string, headers: Readonly<Record<string, string>> = {}): Refusal {
+  return new Refusal(503, `This caller has used up its share of ${what}: try again when its other requests have ended`, {
+    "Retry-After": "1",
+    ...headers,
+  });
+}

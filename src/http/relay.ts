@@ -13,6 +13,7 @@ import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 import { CALLER_HEADER, type Exchange } from "./exchange.ts";
 import { Refusal } from "./refusal.ts";
 import { wholeStream } from "./whole-stream.ts";
+import { Shares } from "../base/shares.ts";
 
 /** Says that a master has passed it on already: none does so again. */
 const VIA = "mesarch";
@@ -39,21 +40,22 @@ export interface RelayOptions {
 
 export class Relay {
   readonly #options: RelayOptions;
-  #open = 0;
+  readonly #open = new Shares(limits.relays);
 
   constructor(options: RelayOptions = {}) {
     this.#options = options;
   }
 
-  /** False: the client has to go there itself. */
+  /** Reserves a relay until the exchange ends. False: the client has to go to the leader itself. */
   takes(exchange: Exchange): boolean {
-    return this.#open < limits.relays && exchange.header("via")?.includes(VIA) !== true;
+    const { consumer } = exchange;
+    if (exchange.header("via")?.includes(VIA) === true || !this.#open.tryAcquire(consumer)) return false;
+    exchange.onEnd(() => this.#open.release(consumer));
+    return true;
   }
 
   /** Resolves with what ends the answer, once it begins. Throws a refusal when the leader cannot be reached. */
   async pass(exchange: Exchange, { hostname, ip, port }: Address): Promise<() => void> {
-    this.#open += 1;
-    exchange.onEnd(() => (this.#open -= 1));
     const body = await exchange.body();
     const grant = exchange.caller.relayText?.() ?? grantOf(exchange.caller);
     const leader = await this.#reach(hostname || ip || "", port ?? 0, grant !== undefined);
@@ -61,7 +63,7 @@ export class Relay {
     exchange.onEnd(end);
     const client = exchange.takeOver();
     leader.write(headOf(exchange, grant, body.length), "latin1");
-    leader.write(body);
+    leader.write(body, exchange.bodyMemory.retain());
     // Not `leader` itself: its fault would end the other connection before what is left to say.
     pipeline(wholeStream(leader), client, end);
     return end;

@@ -12,12 +12,15 @@ import { ANONYMOUS } from "../model/caller.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
 import { openSecurePort, type SecurePort } from "../wire/secure-port.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
-import { Bodies } from "./body.ts";
 import { Connections } from "./connections.ts";
 import { Exchange } from "./exchange.ts";
 import { refuseForeignPages, refuseForeignScripts } from "./pages.ts";
 import { Refusal } from "./refusal.ts";
 import { Router } from "./router.ts";
+import { MemoryPool } from "../async/memory-pool.ts";
+import { Shares } from "../base/shares.ts";
+import { pools } from "../model/pools.ts";
+import { balanceConnections } from "../files/balance-connections.ts";
 
 export interface Route {
   /** "/api/v1"; longer paths that begin with it are its own, too, unless another route has more of them. */
@@ -68,7 +71,8 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
   // Idle ones make room while there still is some: beyond `most` the system closes whoever comes.
   const connections = new Connections(Math.floor(most * 0.9));
   const isUnix = "path" in listen;
-  const shared = { connections, bodies: new Bodies(), isUnix };
+  const streams = new Shares(limits.connections, limits.streamsPerPrincipal);
+  const shared = { connections, memory: new MemoryPool(pools.requestMemory), streams, files: new Shares(Math.ceil(most / 3)), isUnix };
   const reach = { hostname, isLocal: !isUnix && isLoopback(listen.host) };
   const serve = async (exchange: Exchange): Promise<void> => {
     if (exchange.isCutOff) return;
@@ -76,11 +80,14 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
       refuseForeignPages(exchange, reach);
       const found = exchange.identify(security, distrust);
       if (found !== undefined) await found;
+      exchange.admit();
       if (exchange.caller.kind !== "anybody") secured?.identified(exchange.peer);
       refuseForeignScripts(exchange);
       await answer(exchange, router);
     } catch (thrown) {
       refuse(exchange, thrown, log);
+    } finally {
+      exchange.releaseBody();
     }
   };
   const server = createServer({
@@ -97,7 +104,8 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
     // Mesos does not ask for the name either.
     requireHostHeader: false,
   });
-  server.maxConnections = most;
+  if (!isUnix && security.tls === undefined) balanceConnections(server, most);
+  else server.maxConnections = most;
   server.on("connection", (socket: Socket) => connections.opened(socket));
   server.on("request", (request, response) => void serve(new Exchange(request, response, shared)));
   // Who asks first whether to send its body hears of a refusal instead.

@@ -44,7 +44,9 @@ export class ExecutorTokens {
     const claims = claimsIn(token);
     if (claims === undefined) return undefined;
     const [given, ours] = [token, this.tokenOf(claims)].map((each) => Buffer.from(each));
-    return given!.length === ours!.length && timingSafeEqual(given!, ours!) ? { kind: "executor", principal: claims.cid } : undefined;
+    return given!.length === ours!.length && timingSafeEqual(given!, ours!)
+      ? { kind: "executor", principal: claims.cid, frameworkId: claims.fid }
+      : undefined;
   }
 }
 

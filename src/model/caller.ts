@@ -24,6 +24,10 @@ export interface Caller {
   readonly users?: readonly string[] | undefined;
   /** Known by a password or by a token of others: it gets no certificate of this cluster, which would outlive them. */
   readonly isGuest?: boolean;
+  /** The network address of a caller without a principal. It selects the caller's share of a pool, and grants nothing. */
+  readonly address?: string;
+  /** The framework of an executor, for the same purpose. */
+  readonly frameworkId?: string;
 }
 
 /** A caller as the servers and `api` know it, with live links to its credentials and to the audit log. */

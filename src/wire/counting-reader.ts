@@ -25,8 +25,8 @@ export class CopyingReader extends BinaryReader {
 }
 
 export class TooManyWords extends Error {
-  constructor(words: number) {
-    super(`more than ${words} elements in a message`);
+  constructor(words: number, unit: string = "elements") {
+    super(`more than ${words} ${unit} in a message`);
     this.name = "TooManyWords";
   }
 }

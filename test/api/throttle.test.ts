@@ -125,3 +125,16 @@ test("what is wrong with rate limits is said with its place", (t) => {
     t.is(read.ok ? "" : read.error, error);
   }
 });
+
+test("13.17 a principal that fills the common lane neither locks out nor delays another", (t) => {
+  const clock = new ManualClock();
+  const throttle = new Throttle({ byPrincipal: new Map(), others: { perSecond: 1, capacity: 100 } }, clock);
+  const begun: string[] = [];
+  while (throttle.pass("greedy", 1, () => begun.push("greedy")) === undefined);
+  t.is(
+    throttle.pass("modest", 1, () => begun.push("modest")),
+    undefined,
+  );
+  clock.advance(2_000);
+  t.deepEqual(begun, ["greedy", "greedy", "modest"]);
+});

@@ -14,6 +14,8 @@ import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { AgentBatch, AgentMessage, AgentServiceClient, AgentServiceService } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { Arrivals } from "../support/arrivals.ts";
 import { eventually } from "../support/eventually.ts";
+import { authenticating } from "../../src/grpc/authentication.ts";
+import { ANONYMOUS } from "../../src/model/caller.ts";
 
 const STREAMS = 10;
 
@@ -112,7 +114,7 @@ test("13.8 a long message is decoded a few items in a turn, and short ones do no
 async function world(t: ExecutionContext) {
   const clock = new Turns();
   const turns = new DecodeTurns(clock);
-  const server = new Server({ interceptors: [flowControl(turns)] });
+  const server = new Server({ interceptors: [authenticating({ callerOf: () => ANONYMOUS }, () => undefined), flowControl(turns)] });
   const heard = new Arrivals<number>();
   const session = { ...AgentServiceService.session, requestDeserialize: inTurns((input) => decodeItems(AgentMessage, input)) };
   server.addService({ session }, {
@@ -161,7 +163,7 @@ test("13.8 a stream that ends leaves nothing that waits, and one that cannot be 
   await eventually("it waits", () => turns.size === 1 || undefined);
   clock.take();
   const { code, details } = await ended;
-  t.deepEqual([code, details], [status.INTERNAL, "Error deserializing request"]);
+  t.deepEqual([code, details], [status.RESOURCE_EXHAUSTED, `the request is too large: more than ${limits.messageWords} elements in a message`]);
   t.is(turns.size, 0);
   t.deepEqual(heard.all, []);
 });

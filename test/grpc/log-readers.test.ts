@@ -68,9 +68,10 @@ test("13.12 who does not read a log is waited for, then cut off, and little wait
 
 test("13.12 of too many readers the one that has read longest makes room", (t) => {
   const readers = new LogReaders(new ManualClock());
-  const all = Array.from({ length: limits.logReaders + 2 }, () => readers.admit());
+  const all = Array.from({ length: limits.logReaders + 2 }, () => readers.admit({ key: "a", tier: "open" }));
   t.deepEqual(all.flatMap(({ signal }, i) => (signal.aborted ? [[i, (signal.reason as { code: string }).code]] : [])), [[0, "unavailable"], [1, "unavailable"]]);
   all[5]![Symbol.dispose]();
-  readers.admit();
+  readers.admit({ key: "a", tier: "open" });
+  t.false(readers.admit({ key: "b", tier: "user" }).signal.aborted, "another caller has its own share");
   t.false(all[2]!.signal.aborted);
 });

@@ -37,7 +37,7 @@ test("nested groups of any depth are skipped or refused", async (t) => {
 test("13.4 a message of millions of empty calls ends its stream, and nothing else", async (t) => {
   await using rig = await Rig.start();
   const hostile = await emptyCalls(rig);
-  t.is(hostile.code, Status.INTERNAL);
+  t.is(hostile.code, Status.RESOURCE_EXHAUSTED);
   t.is(await rig.trouble(), undefined);
 });
 

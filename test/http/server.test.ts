@@ -5,7 +5,7 @@ import { gzipSync } from "node:zlib";
 import test from "ava";
 import { ManualClock } from "../../src/async/manual-clock.ts";
 import { MesarchError } from "../../src/base/errors.ts";
-import { Bodies } from "../../src/http/body.ts";
+import { readBody } from "../../src/http/body.ts";
 import { Connections } from "../../src/http/connections.ts";
 import type { Exchange } from "../../src/http/exchange.ts";
 import { RecordStream } from "../../src/http/record-stream.ts";
@@ -18,6 +18,8 @@ import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Collector } from "../support/collector.ts";
 import { issued } from "../support/issued.ts";
 import { ask, RawClient } from "./raw-client.ts";
+import { MemoryPool } from "../../src/async/memory-pool.ts";
+import { pools } from "../../src/model/pools.ts";
 
 const echo = async (exchange: Exchange): Promise<void> => exchange.answer(200, await exchange.body());
 
@@ -153,45 +155,29 @@ test("13.4 bodies that are too long, packed or not, or cannot be unpacked, are r
   t.is(status(await post(server.port, `X: ${"x".repeat(limits.requestHeadersBytes)}\r\n`)), 431);
 });
 
-test("13.4 a body that does not come in time, and one for which there is no room beside others, are refused", async (t) => {
+const read = (request: EventEmitter, clock: ManualClock): Promise<Buffer> => {
+  const lease = new MemoryPool(pools.requestMemory).lease({ key: "a", tier: "user" });
+  return readBody(request as never, { lease, maxBytes: limits.callBytes, onAccepted: () => {}, clock });
+};
+
+test("13.4 a body that does not come in time is refused", async (t) => {
   const clock = new ManualClock();
-  const bodies = new Bodies(clock);
-  const receive = () => {
-    const request = Object.assign(new EventEmitter(), { headers: {}, complete: false });
-    return {
-      request,
-      status: bodies
-        .read(request as never, () => {})
-        .then(
-          () => 200,
-          ({ status }: Refusal) => status,
-        ),
-    };
-  };
-  const slow = receive();
+  const body = read(Object.assign(new EventEmitter(), { headers: {}, complete: false }), clock);
   clock.advance(limits.requestBodyMs);
-  t.is(await slow.status, 408);
-  const part = Buffer.alloc(limits.callBytes);
-  const most = limits.requestBodiesBytes / part.length;
-  const all = Array.from({ length: most + 1 }, receive);
-  for (const { request } of all) request.emit("data", part);
-  t.is(await all.at(-1)!.status, 503);
-  const next = receive();
-  for (const { request } of [next, ...all]) request.emit("end");
-  t.deepEqual(await Promise.all([next, ...all].map(({ status }) => status)), [200, ...Array.from({ length: most }, () => 200), 503]);
+  t.is(await body.catch(({ status }: Refusal) => status), 408);
 });
 
 test("13.8 a long body is joined in many turns, and is as it came", async (t) => {
   const request = Object.assign(new EventEmitter(), { headers: {}, complete: false });
   const parts = Array.from({ length: 320 }, (_, i) => Buffer.alloc(64 * 1024, i));
-  const read = new Bodies(new ManualClock()).read(request as never, () => {});
+  const reading = read(request, new ManualClock());
   for (const part of parts) request.emit("data", part);
   let turns = 0;
   let isOver = false;
   const count = (): void => void (!isOver && ((turns += 1), setImmediate(count)));
   count();
   request.emit("end");
-  const body = await read;
+  const body = await reading;
   isOver = true;
   t.true(body.equals(Buffer.concat(parts)));
   t.true(turns > 15, `${turns} turns`);

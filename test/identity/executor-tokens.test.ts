@@ -15,7 +15,7 @@ test("executors go on with their tokens when their agent is restarted", async (t
   t.is(statSync(path).mode & 0o777, 0o600);
   // Also while nobody is asked: their tokens are not forgotten.
   const next = await ExecutorTokens.open(path, false);
-  t.deepEqual(next!.grantOf(`Bearer ${token}`), { kind: "executor", principal: "c" });
+  t.deepEqual(next!.grantOf(`Bearer ${token}`), { kind: "executor", principal: "c", frameworkId: "f" });
   writeFileSync(path, "damaged");
   await t.throwsAsync(ExecutorTokens.open(path, true), { message: /is not a valid signing key/ });
 });

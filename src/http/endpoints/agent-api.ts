@@ -29,13 +29,14 @@ import { list, type ListIn, within } from "../json-parts.ts";
 import { formOfAnswer, formOfRequest, formOfResponse, type MessageForm, RECORDS_TYPE } from "../media-types.ts";
 import { decodeMessage, encodeRecordOf } from "../messages.ts";
 import { Refusal } from "../refusal.ts";
+import { charge } from "../body.ts";
 
 const STREAMED: readonly (CallType | undefined)[] = [CallType.LAUNCH_NESTED_CONTAINER_SESSION, CallType.ATTACH_CONTAINER_OUTPUT];
 
 export async function agentCall(exchange: Exchange, operator: AgentOperator): Promise<void> {
   const request = formOfRequest(exchange.header("content-type"), exchange.header("message-content-type"));
   if (request.isStream) return attachInput(exchange, operator, request.form);
-  const call = await decodeMessage(Call, request.form, await exchange.body());
+  const call = await decodeMessage(exchange, Call, request.form, await exchange.body());
   const { form, isStream } = formOfResponse(exchange.header("accept"), exchange.header("message-accept"));
   if (call.type === CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, `The body of this call is a stream: its Content-Type is ${RECORDS_TYPE}`);
   if (isStream && !STREAMED.includes(call.type)) throw new Refusal(406, "The answer to this call is no stream");
@@ -78,7 +79,7 @@ function endOf(exchange: Exchange): AbortSignal {
 /** The one call whose body is a stream. */
 async function attachInput(exchange: Exchange, operator: AgentOperator, form: MessageForm): Promise<void> {
   formOfAnswer(exchange.header("accept"));
-  const calls = callsIn(exchange.chunks(), form);
+  const calls = callsIn(exchange, form);
   const first = await calls.next();
   if (first.done === true) throw new Refusal(400, "The body ended before its first record");
   if (first.value.type !== CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, "The body of this call is no stream");
@@ -90,7 +91,7 @@ async function attachInput(exchange: Exchange, operator: AgentOperator, form: Me
   if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message, { Connection: "close" });
 }
 
-async function* callsIn(chunks: AsyncIterable<Buffer>, form: MessageForm): AsyncGenerator<Call, void> {
+async function* callsIn(exchange: Exchange, form: MessageForm): AsyncGenerator<Call, void> {
   const records = new RecordDecoder(limits.callBytes);
   const read = <T>(act: () => T): T => {
     try {
@@ -99,7 +100,19 @@ async function* callsIn(chunks: AsyncIterable<Buffer>, form: MessageForm): Async
       throw new Refusal(400, `The body cannot be read as records: ${(error as Error).message}`);
     }
   };
-  for await (const chunk of chunks) for (const record of read(() => records.push(chunk))) yield await decodeMessage(Call, form, record);
+  const memory = exchange.bodyMemory;
+  /** The first call stays in memory for as long as the stream lasts. */
+  let firstCallBytes: number | undefined;
+  for await (const chunk of exchange.chunks()) {
+    // The decoder doubles its buffer as a record grows.
+    charge(memory, 2 * chunk.length);
+    for (const record of read(() => records.push(chunk))) {
+      const call = await decodeMessage(exchange, Call, form, record);
+      firstCallBytes ??= memory.size;
+      yield call;
+      memory.shrinkTo(firstCallBytes + 2 * chunk.length);
+    }
+  }
   read(() => records.end());
 }
 

@@ -16,11 +16,13 @@ export const fileRoutes: readonly { readonly path: string; readonly answer: Answ
 ];
 
 async function browse(exchange: Exchange, files: VirtualFiles): Promise<void> {
+  exchange.claimFile();
   answerJson(exchange, array(await files.list(pathIn(exchange)), fileJson));
 }
 
 async function read(exchange: Exchange, files: VirtualFiles): Promise<void> {
   const path = pathIn(exchange);
+  exchange.claimFile();
   const [offset, length] = [numberIn(exchange, "offset"), numberIn(exchange, "length")];
   // Readers first ask how long it is.
   const asksForSize = offset === undefined;
@@ -37,6 +39,7 @@ async function read(exchange: Exchange, files: VirtualFiles): Promise<void> {
 
 async function download(exchange: Exchange, files: VirtualFiles): Promise<void> {
   const path = pathIn(exchange);
+  exchange.claimFile();
   await using file = await files.open(path);
   const headers = {
     "Content-Type": "application/octet-stream",

@@ -18,9 +18,10 @@ import { decodeMessage, encodeRecordOf } from "../messages.ts";
 import type { RecordStream } from "../record-stream.ts";
 import { NotLeading, Refusal } from "../refusal.ts";
 import { JsonSnapshot, ProtobufSnapshot } from "../snapshot.ts";
+import { pools } from "../../model/pools.ts";
 
 export async function operatorCall(exchange: Exchange, services: MasterServices): Promise<void> {
-  const call = await decodeMessage(Call, formOfBody(exchange.header("content-type")), await exchange.body());
+  const call = await decodeMessage(exchange, Call, formOfBody(exchange.header("content-type")), await exchange.body(pools.operatorCallBytes));
   const malformed = operatorCallError(call);
   if (malformed !== undefined) throw new Refusal(400, malformed);
   const form = formOfAnswer(exchange.header("accept"));

@@ -45,7 +45,7 @@ async function handOver(exchange: Exchange, services: MasterServices): Promise<A
     // While too much waits for the leader the rest stays with its senders (3.18).
     if (subscription !== undefined) await services.schedulers.room([subscription]);
     const body = await exchange.body();
-    const call = await decodeMessage(Call, form, body, form === JSON_TYPE ? undefined : elementsOf(body));
+    const call = await decodeMessage(exchange, Call, form, body, form === JSON_TYPE ? undefined : elementsOf(body));
     await turn.comes;
     if (call.type === Call_Type.SUBSCRIBE) return subscribe(exchange, call, body.length, services).then(() => undefined);
     const named = { call, subscription, ...exchange.origin };
@@ -82,28 +82,30 @@ function subscribe(exchange: Exchange, call: Call, bytes: number, { schedulers, 
   if (exchange.header(STREAM_ID) !== undefined) throw new Refusal(400, "SUBSCRIBE begins a stream, so it must not have a 'Mesos-Stream-Id' header");
   const { epoch, told } = besides(exchange);
   exchange.claimStream();
-  return new Promise((begun, notHere) => {
-    let stream: EventStream<Event> | undefined;
-    const begin = (): EventStream<Event> => {
-      begun();
-      const records = exchange.records({ "Content-Type": form, "Mesos-Stream-Id": opened.id, ...reply(exchange) }, (waiting) => {
-        log.warn("a framework does not read its stream; closing it", { framework: call.frameworkId?.value, waiting });
-      });
-      return new EventStream<Event>(records, Event, form);
-    };
-    const opened: OpenSubscription = schedulers.subscribe(
-      { call, epoch, told },
-      exchange.caller,
-      {
-        event: (event) => (stream ??= begin()).send(event),
-        notLeading: () => {},
-        // Without an event it was not taken, here or now.
-        close: () => (stream === undefined ? notHere(new NotLeading()) : stream.close()),
-      },
-      bytes,
-    );
-    exchange.onEnd((ours) => opened.closed(ours));
-  });
+  // The closures below live as long as the stream, so none of them refers to the call, which may be large.
+  const framework = call.frameworkId?.value;
+  const { promise, resolve: begun, reject: notHere } = Promise.withResolvers<void>();
+  let stream: EventStream<Event> | undefined;
+  const begin = (): EventStream<Event> => {
+    begun();
+    const records = exchange.records({ "Content-Type": form, "Mesos-Stream-Id": opened.id, ...reply(exchange) }, (waiting) => {
+      log.warn("a framework does not read its stream; closing it", { framework, waiting });
+    });
+    return new EventStream<Event>(records, Event, form);
+  };
+  const opened: OpenSubscription = schedulers.subscribe(
+    { call, epoch, told },
+    exchange.caller,
+    {
+      event: (event) => (stream ??= begin()).send(event),
+      notLeading: () => {},
+      // Without an event it was not taken, here or now.
+      close: () => (stream === undefined ? notHere(new NotLeading()) : stream.close()),
+    },
+    bytes,
+  );
+  exchange.onEnd((ours) => opened.closed(ours));
+  return promise;
 }
 
 /** What the SDK says besides the call. */

@@ -7,6 +7,7 @@ import { JSON_TYPE } from "../media-types.ts";
 import { decodeMessage } from "../messages.ts";
 import { NotLeading, Refusal } from "../refusal.ts";
 import * as show from "./master-state.ts";
+import { pools } from "../../model/pools.ts";
 
 export const legacyRoutes: readonly MasterRoute[] = [
   { path: "/state", by: "leader", answer: show.state },
@@ -40,15 +41,15 @@ function readOnly(order: number): MasterRoute["answer"] {
 }
 
 async function teardown(exchange: Exchange, services: MasterServices): Promise<void> {
-  const form = new URLSearchParams((await exchange.body()).toString());
+  const form = new URLSearchParams((await exchange.body(pools.smallRequestBytes)).toString());
   const value = form.get("frameworkId");
   if (!value) throw new Refusal(400, "Expecting frameworkId=ID in the body");
   await order(exchange, services, { type: CallType.TEARDOWN, teardown: { frameworkId: { value } } });
 }
 
 async function setWeights(exchange: Exchange, services: MasterServices): Promise<void> {
-  const infos = Buffer.concat([Buffer.from('{"weight_infos":'), await exchange.body(), Buffer.from("}")]);
-  await order(exchange, services, { type: CallType.UPDATE_WEIGHTS, updateWeights: await decodeMessage(UpdateWeights, JSON_TYPE, infos) });
+  const infos = Buffer.concat([Buffer.from('{"weight_infos":'), await exchange.body(pools.operatorCallBytes), Buffer.from("}")]);
+  await order(exchange, services, { type: CallType.UPDATE_WEIGHTS, updateWeights: await decodeMessage(exchange, UpdateWeights, JSON_TYPE, infos) });
 }
 
 async function order(exchange: Exchange, { mesosOperator }: MasterServices, call: Call): Promise<void> {

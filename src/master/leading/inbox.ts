@@ -6,6 +6,8 @@ import { Mailbox, type MailboxOptions } from "../../async/mailbox.ts";
 import type { Input, SessionId, SubscriptionId } from "../../core/master/step/input.ts";
 import { Call_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import * as turns from "./turns.ts";
+import { type Consumer, Shares } from "../../base/shares.ts";
+import { consumerOf } from "../../model/consumer.ts";
 
 /** Whose inputs they are: an agent's stream, or a subscription. */
 type Sender = SessionId | SubscriptionId;
@@ -79,6 +81,8 @@ interface Waiting extends turns.Waiting {
   readonly input: Input;
   readonly bytes: number;
   readonly load: Load | undefined;
+  /** Set for an operator's query, which holds a place in its caller's share until it is taken. */
+  readonly consumer?: Consumer | undefined;
 }
 
 export interface InboxOptions extends MailboxOptions {
@@ -93,9 +97,10 @@ export interface InboxOptions extends MailboxOptions {
 export class Inbox {
   readonly #mailbox: Mailbox<Waiting>;
   readonly #turns: turns.Turns<Waiting>;
-  readonly #loads: { readonly calls: Load; readonly words: Load; readonly questions: Load };
+  readonly #loads: { readonly calls: Load; readonly words: Load };
   /** Calls of each framework that wait, also those that go first. */
   readonly #calls = new Map<SubscriptionId, number>();
+  readonly #queries: Shares;
   /** Taken last. */
   #last: Waiting | undefined;
   #closed = false;
@@ -104,23 +109,25 @@ export class Inbox {
   constructor(options: InboxOptions) {
     this.#turns = new turns.Turns(options.mayBegin, options.mayRefuse);
     this.#mailbox = new Mailbox({ ...options, capacity: Infinity }, this.#turns);
-    this.#loads = { calls: new Load(options), words: new Load(options), questions: new Load(options) };
+    this.#queries = new Shares(options.capacity);
+    this.#loads = { calls: new Load(options), words: new Load(options) };
   }
 
   get size(): number {
     return this.#turns.size;
   }
 
-  /** `bytes`: what it took on the wire. False, and nothing happens, when too many questions wait, or all is over. */
+  /** `bytes`: what it took on the wire. False, and nothing happens, when too many queries of its caller wait, or all is over. */
   push(input: Input, bytes: number): boolean {
-    return (shares[input.kind] !== "questions" || !this.#loads.questions.full) && this.deliver(input, bytes);
+    const consumer = shares[input.kind] === "questions" && "caller" in input ? consumerOf(input.caller) : undefined;
+    return (consumer === undefined || this.#queries.tryAcquire(consumer)) && this.deliver(input, bytes, consumer);
   }
 
   /** Takes it whatever waits; false only once all is over. */
-  deliver(input: Input, bytes = 0): boolean {
+  deliver(input: Input, bytes = 0, consumer?: Consumer): boolean {
     const share = shares[input.kind];
-    const load = share && this.#loads[share];
-    const waiting = { input, bytes, load, lane: this.#laneOf(input) };
+    const load = share === "questions" ? undefined : share && this.#loads[share];
+    const waiting = { input, bytes, load, consumer, lane: this.#laneOf(input) };
     if (!this.#mailbox.deliver(waiting)) return false;
     this.#count(waiting, 1);
     if (input.kind === "schedulerClosed") this.#loads.calls.readOn(input.subscription);
@@ -151,6 +158,7 @@ export class Inbox {
     const [taken] = this.#mailbox.take(1);
     if (taken === undefined) return undefined;
     this.#last = taken;
+    if (taken.consumer !== undefined) this.#queries.release(taken.consumer);
     this.#count(taken, -1);
     return taken.input;
   }

@@ -49,11 +49,11 @@ export function decodeJson<T>(type: MessageType<T>, text: string | Uint8Array, w
   return message;
 }
 
-/** The same in steps of some milliseconds at most: others may have their turn in between. */
-export function* decodeJsonInSteps<T>(type: MessageType<T>, text: Uint8Array, words: number): Generator<void, T> {
-  if (text.length <= STEP_BYTES) return decodeJson(type, text, words);
+/** The same in steps of some milliseconds at most. `onRead` receives the number of elements that the message had. */
+export function* decodeJsonInSteps<T>(type: MessageType<T>, text: Uint8Array, words: number, onRead?: (words: number) => void): Generator<void, T> {
   const input = new JsonInput(text, words);
-  const message = (yield* messageSteps(type.$type, input)) as T;
+  const message = (text.length <= STEP_BYTES ? readerOf(type.$type)(input) : yield* messageSteps(type.$type, input)) as T;
   input.end();
+  onRead?.(input.wordsRead);
   return message;
 }

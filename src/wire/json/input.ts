@@ -65,6 +65,11 @@ export class JsonInput {
     this.#stepLeft = words - STEP_WORDS;
   }
 
+  /** The number of elements that were read. */
+  get wordsRead(): number {
+    return this.#words - this.#left;
+  }
+
   /** Whether so much was read that it is time for a pause; if so, the next step begins. */
   endsStep(): boolean {
     if (this.#at < this.#stepAt && this.#left > this.#stepLeft) return false;

@@ -53,10 +53,15 @@ async function serve(
     passOn(() => world.step(input));
     return true;
   };
-  const sessions = new ExecutorSessions(step, step, (said) => {
-    const run = world.machine.state.executors.get(executorKey(said.frameworkId?.value, said.executorId?.value));
-    return run && { id: run.id, hasToken: run.executor?.accepted.hasToken === true };
-  });
+  const sessions = new ExecutorSessions(
+    step,
+    step,
+    (said) => {
+      const run = world.machine.state.executors.get(executorKey(said.frameworkId?.value, said.executorId?.value));
+      return run && { id: run.id, hasToken: run.executor?.accepted.hasToken === true };
+    },
+    () => !givesTokens,
+  );
   const { log } = new TelemetryRecorder();
   const listen = { host: "127.0.0.1", port: 0 };
   const executors = (): ExecutorSessions => sessions;
