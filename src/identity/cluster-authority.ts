@@ -17,6 +17,8 @@ import { type Revocations, revokedReason } from "../model/revocations.ts";
 import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
 import { certificateLineage, issuedIdentity, issuedToken, tokenLineage } from "./issuance.ts";
 import { IssuedRecorder } from "./issued-recorder.ts";
+import { Shares } from "../base/shares.ts";
+import { consumerOf } from "../model/consumer.ts";
 
 /** What the registry has of it. */
 export interface AuthorityRecords {
@@ -64,7 +66,8 @@ export class ClusterAuthority implements Identities, Disposable {
   /** One after the other: making certificates keeps the process busy. */
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
-  readonly #waitingBy = new Map<string, number>();
+  readonly #joining = new Shares(MOST_WAITING / 2);
+  readonly #renewing = new Shares(MOST_WAITING / 2, MOST_OF_ONE);
   readonly #ready = Promise.withResolvers<void>();
   #cancelLook: () => void = () => {};
   #said = "";
@@ -118,15 +121,11 @@ export class ClusterAuthority implements Identities, Disposable {
   async enroll(caller: EdgeCaller, request: Uint8Array, address: string): Promise<EnrollResponse> {
     if (!ENROLLED.includes(caller.kind as Kind) || caller.isGuest === true)
       throw new MesarchError("refused", "requesting a certificate requires a token or a certificate issued by this cluster");
-    const waiting = this.#waitingBy.get(caller.principal) ?? 0;
-    // Of agents that join by one token there may be many.
-    if (waiting >= MOST_OF_ONE && caller.principal !== "") throw tooMany();
-    this.#waitingBy.set(caller.principal, waiting + 1);
-    const { response, entries } = await this.#inTurn(() => this.#certificateFor(caller, request, address)).finally(() => {
-      const left = this.#waitingBy.get(caller.principal)! - 1;
-      if (left > 0) this.#waitingBy.set(caller.principal, left);
-      else this.#waitingBy.delete(caller.principal);
-    });
+    // Many agents may join with one token, which names no principal: they are counted by address.
+    const consumer = consumerOf({ ...caller, address });
+    const shares = caller.principal === "" ? this.#joining : this.#renewing;
+    if (!shares.tryAcquire(consumer)) throw tooMany();
+    const { response, entries } = await this.#inTurn(() => this.#certificateFor(caller, request, address)).finally(() => shares.release(consumer));
     await this.#recorder.record(entries);
     return response;
   }
