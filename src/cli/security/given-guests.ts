@@ -1,11 +1,7 @@
 /** Who may come with a password or with a token of others, as the options of a master or agent say. */
-import { ConfigError } from "../../config/compile.ts";
-import { parseJson } from "../../config/file.ts";
 import type { AuthenticationOptions, Credential } from "../../identity/authentication.ts";
-import { readCredentialLines, readCredentials } from "../../identity/guests.ts";
-import { refuse } from "../../model/checked.ts";
-import { givenFile } from "../daemons/given-json.ts";
 import { readAgain, type Reader } from "../daemons/read-again.ts";
+import { readPasswords } from "./given-passwords.ts";
 import { type JwtOptions, startJwtVerifier } from "./jwt-verifier.ts";
 
 export interface GivenGuests extends JwtOptions {
@@ -26,17 +22,4 @@ export async function givenGuests(config: GivenGuests, reader: Reader): Promise<
   if (jwtKeys === undefined) return { ...people, tokens: [], [Symbol.dispose]: () => {} };
   const foreign = await startJwtVerifier({ ...config, jwtKeys }, reader);
   return { ...people, tokens: [(token) => foreign.read(token)], [Symbol.dispose]: () => foreign[Symbol.dispose]() };
-}
-
-async function readPasswords(option: string, given: string): Promise<ReadonlyMap<string, Credential>> {
-  const text = await givenFile(option, given);
-  const read = /^\s*\{/.test(text) ? await readJson(text) : readCredentialLines(text);
-  if (!read.ok) throw new ConfigError([`${option}: ${given}: ${read.error}`]);
-  return read.value;
-}
-
-/** Nothing of what is wrong is repeated: it may be a password. */
-async function readJson(text: string): Promise<ReturnType<typeof readCredentials>> {
-  const value = await parseJson(text);
-  return value.ok ? readCredentials(value.value) : refuse(`${/^line \d+/.exec(value.error)?.[0] ?? "it"}: is not valid JSON`);
 }
