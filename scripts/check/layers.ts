@@ -67,7 +67,7 @@ export const rooms: readonly Room[] = [
   { path: "core/pipeline", imports: ["base"] },
   { path: "core/deadlines", imports: ["base"] },
   // Who may do what: decided wherever it is known what it is about.
-  { path: "core/authorization", imports: ["base", "model"] },
+  { path: "core/authorization", imports: CORE },
   { path: "core/registry", imports: CORE },
   { path: "core/election", imports: ["base"] },
   { path: "core/allocator", imports: ["base", "model", "core/deadlines"] },

@@ -131,6 +131,18 @@ export const masterOptions = {
     default: true,
     group: frameworks,
   }),
+  taskPrivileges: text({
+    doc: "Host paths, capabilities and other privileges for frameworks that may not run tasks as root: inline JSON or the path of a file; default: none (see docs/security.md)",
+    rewrite: fromHome,
+    compose: JSON.stringify,
+    placeholder: "json",
+    group: frameworks,
+  }),
+  requireMemoryLimit: onOff({
+    doc: "Refuse tasks without a memory limit from frameworks that may not run tasks as root",
+    default: false,
+    group: frameworks,
+  }),
   filterGpuResources: onOff({
     doc: "Offer agents with GPUs only to frameworks that have the GPU_RESOURCES capability",
     default: true,

@@ -51,6 +51,7 @@ const daemons: Readonly<Record<string, Daemon>> = {
     readings: (config: MasterConfig) => [
       ...securityReadings(config),
       [config.authorityKey, async () => (await import("../security/master-security.ts")).readAuthorityKey(config.authorityKey!)],
+      [config.taskPrivileges, () => givenPolicy({ taskPrivileges: config.taskPrivileges }, reader)],
       [config.rateLimits, () => givenJson("rate-limits", config.rateLimits!, readRateLimits)],
     ],
     here: async (config: MasterConfig) => {

@@ -1,24 +1,27 @@
 /** Who may do what, as the options of a master or agent say. */
 import type { Policy } from "../../core/authorization/policy.ts";
 import { readAcls } from "../../core/authorization/read-acls.ts";
+import { readTaskPrivileges } from "../../core/authorization/task-privileges.ts";
 import { givenJson } from "../daemons/given-json.ts";
 import { readAgain, type Reader } from "../daemons/read-again.ts";
 
 export interface GivenPolicy {
   readonly acls?: string | undefined;
+  readonly taskPrivileges?: string | undefined;
+  readonly requireMemoryLimit?: boolean;
   readonly rootSubmissions?: boolean;
   readonly publicLeader?: boolean;
 }
 
 /** Rejects with `ConfigError`. */
-export async function givenPolicy({ acls, rootSubmissions = true, publicLeader: isLeaderPublic }: GivenPolicy, reader: Reader): Promise<Policy> {
-  if (acls === undefined) return { rootSubmissions, isLeaderPublic };
-  const current = await readAgain({ what: "the ACLs", read: () => givenJson("acls", acls, readAcls) }, reader);
-  return {
-    rootSubmissions,
-    isLeaderPublic,
-    get acls() {
-      return current();
-    },
-  };
+export async function givenPolicy(given: GivenPolicy, reader: Reader): Promise<Policy> {
+  const { acls, taskPrivileges, rootSubmissions = true, publicLeader: isLeaderPublic, requireMemoryLimit } = given;
+  const policy: Policy = { rootSubmissions, isLeaderPublic, ...(requireMemoryLimit === true && { requiresMemoryLimit: true }) };
+  const reloaded = async <K extends keyof Policy>(key: K, what: string, read: () => Promise<Policy[K]>): Promise<void> =>
+    void Object.defineProperty(policy, key, { enumerable: true, get: await readAgain({ what, read }, reader) });
+  if (acls !== undefined) await reloaded("acls", "the ACLs", () => givenJson("acls", acls, readAcls));
+  if (taskPrivileges !== undefined) {
+    await reloaded("taskPrivileges", "the task privileges", () => givenJson("task-privileges", taskPrivileges, readTaskPrivileges));
+  }
+  return policy;
 }

@@ -45,6 +45,7 @@ export function launch(state: AgentState, step: Step, said: Launch, leader: Lead
     refused: refusal !== undefined,
     runId: order.runId,
     group: order.group,
+    ...(order.grant && { grant: order.grant }),
     ...(isOfCustom(order) && { agentTerm: order.agentTerm, generation: state.epoch.generation }),
     heard: [],
     agentAddresses: [],

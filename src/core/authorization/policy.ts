@@ -4,12 +4,17 @@ import type { Caller } from "../../model/caller.ts";
 import { isWithin } from "../../model/roles.ts";
 import { accountOf, type Acls, isAllowed } from "./acls.ts";
 import { type Action, type Rule, rules, type Scope } from "./rules.ts";
+import type { TaskPrivileges } from "./task-privileges.ts";
 
 export interface Policy {
   /** Of Mesos' file, as it is now; undefined: the table decides on everything. */
   readonly acls?: Acls | undefined;
   /** Whether anything may run as root, whoever asks. Default true. */
   readonly rootSubmissions?: boolean;
+  /** What frameworks that may not run as root are allowed to request from hosts. Default: nothing. */
+  readonly taskPrivileges?: TaskPrivileges | undefined;
+  /** The tasks of those frameworks must have a memory limit. */
+  readonly requiresMemoryLimit?: boolean | undefined;
   /** Who leads is told to everybody. */
   readonly isLeaderPublic?: boolean | undefined;
 }
@@ -78,9 +83,9 @@ function rolesOf({ kind, principal, roles }: Caller): readonly string[] {
   return principal.includes("%") ? [COMMON.role] : [COMMON.role, principal, `${principal}/%`];
 }
 
-/** To be root takes being listed for it, not being called so. */
-function usersOf({ principal, users }: Caller): readonly string[] {
-  return users ?? (accountOf(principal) === "root" ? [COMMON.user] : [COMMON.user, principal]);
+/** Returns the users that the caller may run tasks as. A principal's name never grants root, nor a group as in `name:group`. */
+export function usersOf({ principal, users }: Caller): readonly string[] {
+  return users ?? (accountOf(principal) === "root" || principal.includes(":") ? [COMMON.user] : [COMMON.user, principal]);
 }
 
 /** `ads/%` is all below `ads`, as in Mesos; `%` is all there are. */
@@ -88,7 +93,7 @@ function covers(listed: string, role: string): boolean {
   return listed === role || listed === "%" || (listed.endsWith("/%") && isWithin(role, listed.slice(0, -2)));
 }
 
-function nameOf({ principal, kind }: Caller): string {
+export function nameOf({ principal, kind }: Caller): string {
   if (principal === "") return "an unauthenticated caller";
   return `${kind ?? "principal"} '${printable(principal)}'`;
 }

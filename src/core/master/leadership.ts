@@ -46,6 +46,7 @@ export function compatibility(state: MasterState, _tx: Tx, input: Of<"compatibil
 /** Changes the policy in place, so that long answers that are under way follow the new ACLs, too. */
 export function acls(state: MasterState, _tx: Tx, input: Of<"acls">): void {
   state.policy.acls = input.acls;
+  state.policy.taskPrivileges = input.taskPrivileges;
 }
 
 /** 3.5: what was pending has been undone, so the books are made anew and the offers that rested on them are void. */

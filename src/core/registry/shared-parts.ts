@@ -3,6 +3,7 @@
  * third of what rows take in memory. Rows are values, so nobody can tell.
  */
 import { sameBytes, sameContent } from "../../base/same-content.ts";
+import { measure } from "../../model/message-size.ts";
 import type { TaskID, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 
@@ -37,6 +38,7 @@ export class SharedParts {
       role: this.#string(task.role),
       uuid,
       info: task.info && this.#info(task.info),
+      ...(task.grant && { grant: this.#part(task.grant) }),
       status: task.status && this.#status(task.status, task.info, uuid),
     };
   }
@@ -84,6 +86,7 @@ export class SharedParts {
   #part<T extends object | undefined>(value: T, last?: T): T {
     if (value === undefined || this.#known.has(value)) return value;
     if (last !== undefined && sameContent(value, last)) return last;
+    if (measure(value).bytes > PART_SIZE) return value;
     const content = JSON.stringify(value, distinct);
     if (content.length > PART_SIZE) return value;
     const known = this.#parts.get(content);

@@ -235,8 +235,8 @@ export class LeaderLoop {
     const { state } = this.#machine;
     const compatibility = this.#options.compatibility?.() ?? state.compatibility;
     if (compatibility !== state.compatibility) this.#handle({ kind: "compatibility", compatibility }, now);
-    const { acls } = this.#options.machine.settings.policy;
-    if (acls !== state.policy.acls) this.#handle({ kind: "acls", acls }, now);
+    const { acls, taskPrivileges } = this.#options.machine.settings.policy;
+    if (acls !== state.policy.acls || taskPrivileges !== state.policy.taskPrivileges) this.#handle({ kind: "acls", acls, taskPrivileges }, now);
     this.#handle(input, now);
   }
 

@@ -10,7 +10,6 @@ import type { Resources } from "../../../model/resources/resources.ts";
 import type { BatchMark } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { MasterInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Allocator } from "../../allocator/allocator.ts";
-import type { Acls } from "../../authorization/acls.ts";
 import type { Policy } from "../../authorization/policy.ts";
 import type { Deadlines } from "../../deadlines.ts";
 import type { Tables } from "../../registry/tables.ts";
@@ -80,8 +79,8 @@ export interface MasterState {
   readonly leadership: Leadership;
   readonly epoch: Epoch;
   readonly settings: Omit<MasterSettings, "policy">;
-  /** The machine's own copy: only an input changes its ACLs. */
-  readonly policy: Omit<Policy, "acls"> & { acls?: Acls | undefined };
+  /** The machine's own copy: only an input changes its ACLs and task privileges. */
+  readonly policy: { -readonly [K in keyof Policy]: Policy[K] };
   readonly tables: Tables;
   readonly allocator: Allocator;
   readonly deadlines: Deadlines<DeadlineKey>;

@@ -119,9 +119,9 @@ function orderNow(state: MasterState, tx: Tx, stream: AgentStream, record: TaskR
   const { tables, leadership } = state;
   if (!isDeliverable(tables, record, leadership.generation)) return;
   if (record.runId !== undefined && !tables.tasks.has(record.runId)) return end(state, tx, record, EXECUTOR_ENDED);
-  const { launchId, traceparent, role, frameworkId, info: task, runId, group, agentTerm, traceBaggage } = record;
+  const { launchId, traceparent, role, frameworkId, info: task, runId, group, agentTerm, traceBaggage, grant } = record;
   const framework = frameworkFor(state, tx, stream, frameworkId);
-  const value = { launchId, framework, task, traceparent, role, frameworkId, runId, group, agentTerm, traceBaggage };
+  const value = { launchId, framework, task, traceparent, role, frameworkId, runId, group, agentTerm, traceBaggage, ...(grant && { grant }) };
   tell(tx, stream, { $case: "launch", value });
   watch(state, tx, record);
   stream.unread += tx.sizeOf({ table: "tasks", id: launchId, record });

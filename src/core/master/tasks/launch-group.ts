@@ -8,6 +8,7 @@ import { place } from "../executors/placement.ts";
 import type { LaunchTrace } from "../step/input.ts";
 import type { MasterState, Subscription } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
+import { authorizeLaunch, type LaunchGrants } from "./launch-authorization.ts";
 import {
   answerTaken,
   book,
@@ -17,7 +18,6 @@ import {
   normalised,
   normalisedExecutor,
   refuse,
-  runDenial,
   say,
   stagingRecord,
   terminating,
@@ -39,9 +39,14 @@ export function launchGroup(state: MasterState, tx: Tx, subscription: Subscripti
   }
   const checked = check(state, asked, tasks, grant);
   if (typeof checked === "string") return refused(checked);
-  const denied = tasks.map((task) => runDenial(state, subscription, task)).find((why) => why !== undefined);
-  if (denied !== undefined) return refused(denied, Reason.REASON_TASK_GROUP_UNAUTHORIZED);
-  const staging = (info: TaskInfo): NewTask["record"] => stagingRecord(state, tx.now, info, grant, trace);
+  const grants: LaunchGrants[] = [];
+  for (const [i, task] of tasks.entries()) {
+    // The executor is the same for all tasks, so it is authorized only with the first.
+    const authorized = authorizeLaunch(state, subscription, i === 0 ? task : { ...task, executor: undefined }, checked[i]!);
+    if (!authorized.ok) return refused(authorized.error, Reason.REASON_TASK_GROUP_UNAUTHORIZED);
+    grants.push(authorized.value);
+  }
+  const staging = (info: TaskInfo): NewTask["record"] => stagingRecord(state, tx.now, info, grant, trace, grants[0]?.executor);
   const error = groupExecutorError(executor);
   const host = error === undefined ? place(state, grant, executor, staging, checked) : undefined;
   if (host === undefined) return refused(error!);
@@ -50,7 +55,7 @@ export function launchGroup(state: MasterState, tx: Tx, subscription: Subscripti
     for (const task of tasks) say(state, tx, subscription, task, terminating(host.why));
     return;
   }
-  const rows = tasks.map(staging);
+  const rows = tasks.map((task, i) => stagingRecord(state, tx.now, task, grant, trace, grants[i]!.task));
   const group = { id: rows[0]!.launchId, size: rows.length };
   const all = rows.map((row, i) => ({ record: { ...row, runId: host.record.launchId, group }, resources: checked[i]! }));
   book(state, tx, all, host, grant, refused);

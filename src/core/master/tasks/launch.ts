@@ -6,7 +6,7 @@ import { newNameError } from "../../../model/ids.ts";
 import { limits } from "../../../model/limits.ts";
 import { hasTooManyValues } from "../../../model/resources/mesos-resources.ts";
 import { Resources } from "../../../model/resources/resources.ts";
-import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import type { RunGrant, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import {
   type ExecutorInfo,
   ExecutorInfo_Type as ExecutorType,
@@ -32,7 +32,7 @@ import { type Subscription, type MasterState, clusterClock } from "../state/stat
 import { type Verdict, masterStatus } from "../outbound/task-status.ts";
 import type { Tx } from "../step/tx.ts";
 import { inferredType } from "../../validation/checks.ts";
-import { denial, rootDenial } from "../../authorization/policy.ts";
+import { authorizeLaunch } from "./launch-authorization.ts";
 import { taskError, taskIdError } from "../../validation/task.ts";
 
 /** What is left of the accepted offers. */
@@ -64,25 +64,16 @@ export function launch(
   if (!resources.ok) return refused(resources.error);
   const error = taskError({ ...info, resources: asked.resources }, resources.value, grant);
   if (error !== undefined) return refused(error);
-  const denied = runDenial(state, subscription, info);
-  if (denied !== undefined) return refuse(state, tx, subscription, { ...info, agentId: { value: grant.agentId } }, denied, Reason.REASON_TASK_UNAUTHORIZED);
-  const staging = (each: TaskInfo): TaskRecord => stagingRecord(state, tx.now, each, grant, trace);
-  const host = info.executor === undefined ? undefined : place(state, grant, info.executor, staging, [resources.value]);
+  const authorized = authorizeLaunch(state, subscription, info, resources.value);
+  if (!authorized.ok) {
+    return refuse(state, tx, subscription, { ...info, agentId: { value: grant.agentId } }, authorized.error, Reason.REASON_TASK_UNAUTHORIZED);
+  }
+  const staging = (each: TaskInfo, runGrant?: RunGrant): TaskRecord => stagingRecord(state, tx.now, each, grant, trace, runGrant);
+  const host = info.executor && place(state, grant, info.executor, (each) => staging(each, authorized.value.executor), [resources.value]);
   if (host?.kind === "refused") {
     return host.isTerminating ? say(state, tx, subscription, info, terminating(host.why)) : refused(host.why);
   }
-  book(state, tx, [{ record: { ...staging(info), runId: host?.record.launchId }, resources: resources.value }], host, grant, refused);
-}
-
-/** Why the framework may not run this as whom it names, if so. */
-export function runDenial({ tables, policy }: MasterState, { caller, frameworkId }: Subscription, { command, executor }: TaskInfo): string | undefined {
-  const { info, principal: owner } = tables.frameworks.get(frameworkId)!;
-  for (const named of [command, executor?.command].filter((each) => each !== undefined)) {
-    const user = named.user || (info?.user ?? "");
-    const denied = denial(policy, caller, "runTask", { owner, user }) ?? rootDenial(policy, user);
-    if (denied !== undefined) return `Not authorized: ${denied}`;
-  }
-  return undefined;
+  book(state, tx, [{ record: { ...staging(info, authorized.value.task), runId: host?.record.launchId }, resources: resources.value }], host, grant, refused);
 }
 
 export interface NewTask {
@@ -227,6 +218,7 @@ export function stagingRecord(
   info: TaskInfo,
   { frameworkId, agentId, role }: Grant,
   trace: LaunchTrace,
+  runGrant: RunGrant | undefined,
 ): TaskRecord {
   return {
     launchId: state.random.hex(16),
@@ -244,6 +236,7 @@ export function stagingRecord(
     settledTold: false,
     role,
     launchedAt: clusterClock(state, now),
+    ...(runGrant && { grant: runGrant }),
   };
 }
 

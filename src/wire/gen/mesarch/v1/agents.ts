@@ -19,7 +19,7 @@ import {
 } from "@grpc/grpc-js";
 import { AgentInfo, FrameworkInfo, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { MasterAddress } from "./cluster.ts";
-import { BatchMark, EpochId, Incarnation, TaskGroup, TraceBaggage } from "./registry.ts";
+import { BatchMark, EpochId, Incarnation, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -303,7 +303,11 @@ export interface Launch {
     | undefined;
   /** The agent's term that it is of. */
   agentTerm?: number | undefined;
-  traceBaggage?: TraceBaggage | undefined;
+  traceBaggage?:
+    | TraceBaggage
+    | undefined;
+  /** See TaskRecord. */
+  grant?: RunGrant | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2842,6 +2846,7 @@ function createBaseLaunch(): Launch {
     group: undefined,
     agentTerm: undefined,
     traceBaggage: undefined,
+    grant: undefined,
     _unknownFields: {},
   };
 }
@@ -2877,6 +2882,9 @@ export const Launch: MessageFns<Launch> = {
     }
     if (message.traceBaggage !== undefined) {
       TraceBaggage.encode(message.traceBaggage, writer.uint32(82).fork()).join();
+    }
+    if (message.grant !== undefined) {
+      RunGrant.encode(message.grant, writer.uint32(90).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2982,6 +2990,14 @@ export const Launch: MessageFns<Launch> = {
             message.traceBaggage = TraceBaggage.decode(reader, reader.uint32());
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.grant = RunGrant.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3022,6 +3038,9 @@ export const Launch: MessageFns<Launch> = {
     message.agentTerm = object.agentTerm ?? undefined;
     message.traceBaggage = (object.traceBaggage !== undefined && object.traceBaggage !== null)
       ? TraceBaggage.fromPartial(object.traceBaggage)
+      : undefined;
+    message.grant = (object.grant !== undefined && object.grant !== null)
+      ? RunGrant.fromPartial(object.grant)
       : undefined;
     return message;
   },

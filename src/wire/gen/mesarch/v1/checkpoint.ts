@@ -7,7 +7,7 @@
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { FrameworkInfo, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
-import { BatchMark, EpochId, TaskGroup, TraceBaggage } from "./registry.ts";
+import { BatchMark, EpochId, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -87,6 +87,8 @@ export interface TaskAccepted {
     | undefined;
   /** Of an executor: where it may look for its agent, an ip:port or the path of a socket each. None: wherever that is. */
   agentAddresses: string[];
+  /** See TaskRecord in registry.proto. */
+  grant?: RunGrant | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -534,6 +536,7 @@ function createBaseTaskAccepted(): TaskAccepted {
     traceBaggage: undefined,
     hasToken: undefined,
     agentAddresses: [],
+    grant: undefined,
     _unknownFields: {},
   };
 }
@@ -590,6 +593,9 @@ export const TaskAccepted: MessageFns<TaskAccepted> = {
     }
     for (const v of message.agentAddresses) {
       writer.uint32(138).string(v!);
+    }
+    if (message.grant !== undefined) {
+      RunGrant.encode(message.grant, writer.uint32(146).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -751,6 +757,14 @@ export const TaskAccepted: MessageFns<TaskAccepted> = {
             message.agentAddresses.push(reader.string());
             continue;
           }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.grant = RunGrant.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -799,6 +813,9 @@ export const TaskAccepted: MessageFns<TaskAccepted> = {
       : undefined;
     message.hasToken = object.hasToken ?? undefined;
     message.agentAddresses = object.agentAddresses?.map((e) => e) || [];
+    message.grant = (object.grant !== undefined && object.grant !== null)
+      ? RunGrant.fromPartial(object.grant)
+      : undefined;
     return message;
   },
 };

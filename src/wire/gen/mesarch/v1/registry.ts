@@ -235,6 +235,26 @@ export interface TraceBaggage {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** What the master authorized for a run of a framework that may not run as root (6.10). The agent refuses everything else. */
+export interface RunGrant {
+  /** Accounts of the agent's host, as `name` or `name:group`. The run never gets uid 0, whatever these resolve to. */
+  users: string[];
+  /** Keys of PRIVILEGES in src/model/privileges.ts. */
+  privileges: string[];
+  /** Kernel names such as CAP_NET_ADMIN, or CAP_ALL. */
+  capabilities: string[];
+  hostPaths: HostPathGrant[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** A file or directory of the host that may be mounted, with everything below it. */
+export interface HostPathGrant {
+  /** Absolute and normalized. */
+  path: string;
+  readOnly: boolean;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 /** A kill order (6.4). */
 export interface KillMark {
   graceMs: number;
@@ -344,7 +364,11 @@ export interface TaskRecord {
     | TraceBaggage
     | undefined;
   /** TaskSecrets of `info`, in which they are empty (13.16). Absent: they are there. */
-  sealedSecrets?: Uint8Array | undefined;
+  sealedSecrets?:
+    | Uint8Array
+    | undefined;
+  /** Absent if the run is unrestricted, or was launched by an older master. */
+  grant?: RunGrant | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2175,6 +2199,196 @@ export const TraceBaggage: MessageFns<TraceBaggage> = {
   },
 };
 
+function createBaseRunGrant(): RunGrant {
+  return { users: [], privileges: [], capabilities: [], hostPaths: [], _unknownFields: {} };
+}
+
+export const RunGrant: MessageFns<RunGrant> = {
+  encode(message: RunGrant, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.users) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.privileges) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.capabilities) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.hostPaths) {
+      HostPathGrant.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunGrant {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunGrant();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.users.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.privileges.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.capabilities.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.hostPaths.push(HostPathGrant.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RunGrant>): RunGrant {
+    return RunGrant.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RunGrant>): RunGrant {
+    const message = createBaseRunGrant();
+    message.users = object.users?.map((e) => e) || [];
+    message.privileges = object.privileges?.map((e) => e) || [];
+    message.capabilities = object.capabilities?.map((e) => e) || [];
+    message.hostPaths = object.hostPaths?.map((e) => HostPathGrant.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseHostPathGrant(): HostPathGrant {
+  return { path: "", readOnly: false, _unknownFields: {} };
+}
+
+export const HostPathGrant: MessageFns<HostPathGrant> = {
+  encode(message: HostPathGrant, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.readOnly !== false) {
+      writer.uint32(16).bool(message.readOnly);
+    }
+    if (message._unknownFields !== undefined) {
+      for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
+        const tag = parseInt(key, 10);
+        for (const value of values) {
+          writer.uint32(tag).raw(value);
+        }
+      }
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostPathGrant {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostPathGrant();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.readOnly = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        const buf = reader.skip(tag & 7);
+
+        const list = message._unknownFields![tag];
+
+        if (list === undefined) {
+          message._unknownFields![tag] = [buf];
+        } else {
+          list.push(buf);
+        }
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<HostPathGrant>): HostPathGrant {
+    return HostPathGrant.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HostPathGrant>): HostPathGrant {
+    const message = createBaseHostPathGrant();
+    message.path = object.path ?? "";
+    message.readOnly = object.readOnly ?? false;
+    return message;
+  },
+};
+
 function createBaseKillMark(): KillMark {
   return { graceMs: 0, at: 0, traceparent: undefined, ownGrace: undefined, _unknownFields: {} };
 }
@@ -2678,6 +2892,7 @@ function createBaseTaskRecord(): TaskRecord {
     runningSince: undefined,
     traceBaggage: undefined,
     sealedSecrets: undefined,
+    grant: undefined,
     _unknownFields: {},
   };
 }
@@ -2755,6 +2970,9 @@ export const TaskRecord: MessageFns<TaskRecord> = {
     }
     if (message.sealedSecrets !== undefined) {
       writer.uint32(194).bytes(message.sealedSecrets);
+    }
+    if (message.grant !== undefined) {
+      RunGrant.encode(message.grant, writer.uint32(202).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2972,6 +3190,14 @@ export const TaskRecord: MessageFns<TaskRecord> = {
             message.sealedSecrets = reader.bytes();
             continue;
           }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.grant = RunGrant.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3029,6 +3255,9 @@ export const TaskRecord: MessageFns<TaskRecord> = {
       ? TraceBaggage.fromPartial(object.traceBaggage)
       : undefined;
     message.sealedSecrets = object.sealedSecrets ?? undefined;
+    message.grant = (object.grant !== undefined && object.grant !== null)
+      ? RunGrant.fromPartial(object.grant)
+      : undefined;
     return message;
   },
 };

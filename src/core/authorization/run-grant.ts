@@ -1,0 +1,68 @@
+/**
+ * Authorizes the process that a task or executor would start (6.10). A framework that may run as root gains nothing from any privilege,
+ * so its runs are unrestricted. The runs of every other framework carry a grant, which the agent enforces.
+ */
+import type { Caller } from "../../model/caller.ts";
+import { accept, type Checked, refuse } from "../../model/checked.ts";
+import { privilegesRequestedBy } from "../../model/container-requests.ts";
+import { coveringHostPath, describeRequest, isGranted } from "../../model/privileges.ts";
+import { effectiveUser, splitUser } from "../../model/run-user.ts";
+import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
+import type { CommandInfo, ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { denial, nameOf, type Policy, rootDenial, usersOf } from "./policy.ts";
+import { privilegesOf } from "./task-privileges.ts";
+
+export interface Launcher {
+  readonly caller: Caller;
+  /** The principal that the framework belongs to. */
+  readonly owner: string;
+  readonly frameworkUser: string;
+}
+
+/** A TaskInfo or an ExecutorInfo. */
+export interface Runnable {
+  readonly command?: CommandInfo | undefined;
+  readonly container?: ContainerInfo | undefined;
+}
+
+/** An image may name any of the first users that are listed for the caller. The bound keeps the grant in each task's row small. */
+const MAX_LISTED_USERS = 32;
+
+/** Returns the grant of the run, or undefined if the run is unrestricted. */
+export function authorizeRun(policy: Policy, launcher: Launcher, { command, container }: Runnable): Checked<RunGrant | undefined> {
+  const { caller, owner, frameworkUser } = launcher;
+  const hostUser = effectiveUser({ command, frameworkUser });
+  const denied = command && userDenial(policy, launcher, hostUser);
+  if (denied !== undefined) return refuse(denied);
+  if (mayRunAsRoot(policy, launcher)) return accept(undefined);
+
+  const listed = usersOf(caller)
+    .slice(0, MAX_LISTED_USERS)
+    .filter((user) => userDenial(policy, launcher, user) === undefined);
+  const users = new Set(listed);
+  for (const user of command === undefined ? [] : [hostUser, effectiveUser({ command, frameworkUser, container, grantedUsers: listed })]) {
+    // A group is granted only if it was listed with its user. The agent accepts the groups that the account is a member of, too.
+    if (users.has(user)) continue;
+    const { name } = splitUser(user);
+    const nameDenied = userDenial(policy, launcher, name);
+    if (nameDenied !== undefined) return refuse(nameDenied);
+    users.add(name);
+  }
+
+  const allowed = privilegesOf(policy.taskPrivileges, owner);
+  const requests = container === undefined ? [] : privilegesRequestedBy(container);
+  const excess = requests.find((request) => !isGranted(allowed, request));
+  if (excess !== undefined) {
+    return refuse(`${nameOf(caller)} may not ${describeRequest(excess)}: an operator can allow it with --task-privileges on the masters`);
+  }
+  const hostPaths = new Set(requests.flatMap((request) => (request.kind === "hostPath" ? [coveringHostPath(allowed, request)!] : [])));
+  return accept({ ...allowed, users: [...users], hostPaths: [...hostPaths] });
+}
+
+function mayRunAsRoot(policy: Policy, launcher: Launcher): boolean {
+  return ["root", "0"].some((user) => userDenial(policy, launcher, user) === undefined);
+}
+
+function userDenial(policy: Policy, { caller, owner }: Launcher, user: string): string | undefined {
+  return denial(policy, caller, "runTask", { owner, user }) ?? rootDenial(policy, user);
+}

@@ -1,0 +1,62 @@
+/** Parses `--task-privileges`: what frameworks that may not run as root are allowed to request from hosts. */
+import { printable } from "../../base/printable.ts";
+import type { Checked } from "../../model/checked.ts";
+import { capabilityName, pathComponents, type Privilege, PRIVILEGES, type Privileges } from "../../model/privileges.ts";
+import { readWritten, type Written } from "../../model/written.ts";
+import type { HostPathGrant } from "../../wire/gen/mesarch/v1/registry.ts";
+import { CapabilityInfo_Capability as Capability } from "../../wire/gen/mesos/v1/mesos.ts";
+
+/** The privileges of each principal. Those under `EVERY_PRINCIPAL` apply to all frameworks. */
+export type TaskPrivileges = ReadonlyMap<string, Privileges>;
+
+const EVERY_PRINCIPAL = "*";
+const NONE: Privileges = { privileges: [], capabilities: [], hostPaths: [] };
+
+export function readTaskPrivileges(value: unknown): Checked<TaskPrivileges> {
+  return readWritten(value, (whole) => {
+    const byPrincipal = new Map<string, Privileges>();
+    for (const entry of whole.members(["grants"]).grants?.items() ?? []) {
+      const { principals, allow, capabilities, host_paths } = entry.members(["principals", "allow", "capabilities", "host_paths"]);
+      const granted = {
+        privileges: allow?.items().map(readPrivilege) ?? [],
+        capabilities: capabilities?.items().map(readCapability) ?? [],
+        hostPaths: host_paths?.items().map(readHostPath) ?? [],
+      };
+      for (const principal of (principals ?? entry.wrong("principals is missing")).items()) {
+        byPrincipal.set(principal.text(), union(byPrincipal.get(principal.text()), granted));
+      }
+    }
+    return byPrincipal;
+  });
+}
+
+export function privilegesOf(all: TaskPrivileges | undefined, principal: string): Privileges {
+  return all === undefined ? NONE : union(all.get(EVERY_PRINCIPAL), all.get(principal));
+}
+
+function union(first = NONE, second = NONE): Privileges {
+  return {
+    privileges: [...new Set([...first.privileges, ...second.privileges])],
+    capabilities: [...new Set([...first.capabilities, ...second.capabilities])],
+    hostPaths: [...first.hostPaths, ...second.hostPaths],
+  };
+}
+
+function readPrivilege(written: Written): Privilege {
+  const name = written.text();
+  if (Object.hasOwn(PRIVILEGES, name)) return name as Privilege;
+  return written.wrong(`"${printable(name)}" must be one of ${Object.keys(PRIVILEGES).join(", ")}`);
+}
+
+function readCapability(written: Written): string {
+  const name = capabilityName(written.text());
+  const isKnown = name === "CAP_ALL" || Object.hasOwn(Capability, name.slice("CAP_".length));
+  return isKnown ? name : written.wrong(`"${printable(written.text())}" must be ALL or a Linux capability, such as NET_BIND_SERVICE`);
+}
+
+function readHostPath(written: Written): HostPathGrant {
+  const [, path, mode] = /^(\/[^:]*)(?::(ro|rw))?$/.exec(written.text()) ?? [];
+  const components = pathComponents(path ?? "..");
+  if (components.includes("..")) written.wrong(`"${printable(written.text())}" must be an absolute path without "..", optionally followed by :ro`);
+  return { path: `/${components.join("/")}`, readOnly: mode === "ro" };
+}

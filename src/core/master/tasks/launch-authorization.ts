@@ -1,0 +1,33 @@
+/** Authorizes a task together with its executor (6.10). */
+import { accept, type Checked, refuse } from "../../../model/checked.ts";
+import type { Resources } from "../../../model/resources/resources.ts";
+import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
+import type { TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { authorizeRun } from "../../authorization/run-grant.ts";
+import type { MasterState, Subscription } from "../state/state.ts";
+
+/** A grant is undefined if the run is unrestricted. */
+export interface LaunchGrants {
+  readonly task: RunGrant | undefined;
+  readonly executor: RunGrant | undefined;
+}
+
+/** `resources` are those of the task. The error is the message of its TASK_ERROR. */
+export function authorizeLaunch(
+  { tables, policy }: MasterState,
+  { caller, frameworkId }: Subscription,
+  info: TaskInfo,
+  resources: Resources,
+): Checked<LaunchGrants> {
+  const { info: framework, principal: owner } = tables.frameworks.get(frameworkId)!;
+  const launcher = { caller, owner, frameworkUser: framework?.user ?? "" };
+  const task = authorizeRun(policy, launcher, info);
+  if (!task.ok) return refuse(`Not authorized: ${task.error}`);
+  const executor = info.executor === undefined ? accept(undefined) : authorizeRun(policy, launcher, info.executor);
+  if (!executor.ok) return refuse(`Not authorized: ${executor.error}`);
+  const hasMemoryLimit = resources.scalar("mem") > 0 && info.limits?.["mem"]?.value !== Infinity;
+  if (task.value !== undefined && policy.requiresMemoryLimit === true && !hasMemoryLimit) {
+    return refuse("Not authorized: this cluster requires a memory limit (--require-memory-limit): request mem, and set no infinite limit for it");
+  }
+  return accept({ task: task.value, executor: executor.value });
+}

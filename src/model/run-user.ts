@@ -1,0 +1,36 @@
+/** Decides which user a task or executor runs as. The master authorizes the result, and the agent starts the process with it. */
+import { type CommandInfo, type ContainerInfo, ContainerInfo_Type as ContainerType } from "../wire/gen/mesos/v1/mesos.ts";
+import { parameterValues } from "./container-requests.ts";
+
+export interface UserSources {
+  readonly command: Pick<CommandInfo, "user"> | undefined;
+  readonly frameworkUser: string | undefined;
+  readonly container?: ContainerInfo | undefined;
+  /** The `USER` of the image. Only the agent knows it, after the pull. */
+  readonly imageUser?: string | undefined;
+  /** The users in the run's grant. Undefined if the run is unrestricted. */
+  readonly grantedUsers?: readonly string[] | undefined;
+}
+
+/**
+ * Returns `name` or `name:group`. An empty name means the agent's own user, or root in an image. Without `container`, the result is the
+ * host user that fetches the URIs of the run.
+ *
+ * A restricted run never defaults to root. If its image names a user that was not granted, type MESOS ignores that user as Mesos does;
+ * type DOCKER keeps it, and the agent then refuses the run unless the user resolves to a granted account.
+ */
+export function effectiveUser({ command, frameworkUser = "", container, imageUser = "", grantedUsers }: UserSources): string {
+  const named = command?.user ?? "";
+  if (container?.type !== ContainerType.DOCKER && container?.mesos?.image === undefined) return named || frameworkUser;
+  const parameter = parameterValues(container.docker?.parameters, "user").at(-1);
+  if (parameter !== undefined) return parameter;
+  const isDocker = container.docker !== undefined;
+  if (grantedUsers === undefined) return named || imageUser || (isDocker ? "" : frameworkUser);
+  return named || (isDocker || grantedUsers.includes(imageUser) ? imageUser : "") || frameworkUser;
+}
+
+/** Splits `name:group`. A missing part is empty. */
+export function splitUser(user: string): { readonly name: string; readonly group: string } {
+  const [name = "", group = ""] = user.split(":", 2);
+  return { name, group };
+}
