@@ -66,6 +66,8 @@ export async function compileOptions<D extends Declarations>(
     ...(env === undefined ? [] : misspelledVariables(fromEnvironment, io.env)),
     ...check(config),
   ]);
+  if (values !== undefined && Object.keys(values.values).length === 0)
+    io.stderr.write(`note: the configuration file ${values.path} sets no options\n`);
   for (const line of compiled.notes) io.stderr.write(`note: ${line}\n`);
   return compiled;
 }

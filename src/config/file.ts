@@ -14,7 +14,7 @@ const MAX_BYTES = 1024 * 1024;
 
 export const NO_VALUE = "the file has no value";
 
-/** Reads `.yaml`, `.yml`, `.json` or `.toml`. Throws `UsageError` with the place of a syntax error. */
+/** Reads `.yaml`, `.yml`, `.json` or `.toml`. A file of comments only sets no options. Throws `UsageError` with the place of a syntax error. */
 export async function readConfigFile(path: string): Promise<ConfigFile> {
   const unreadable = (error: unknown): never => {
     throw new UsageError(`the configuration file ${path} cannot be read: ${fileTrouble(error)}`);
@@ -29,8 +29,7 @@ export async function readConfigFile(path: string): Promise<ConfigFile> {
     const hint = /[\u00a0\u202f]/.test(source) ? "; the file contains no-break spaces, perhaps copied from a web page" : "";
     return new UsageError(`${path} cannot be parsed: line ${line}: ${what}${hint}`);
   });
-  // A daemon would start with the defaults, which means without security.
-  if (values === null) throw new UsageError(`${path}: ${NO_VALUE}`, { remedy: "Restore its content, or omit --config to use the defaults." });
+  if (values === null) return { path, values: {} };
   if (typeof values !== "object" || Array.isArray(values)) {
     throw new UsageError(`${path} must contain options in the form "name: value"`);
   }

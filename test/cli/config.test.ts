@@ -42,3 +42,10 @@ test("config validate reads what options name or say: JSON in the file is part o
   for (const option of ["acls", "credentials", "authority-key"]) t.regex(elsewhere.out, new RegExp(`^ {2}on this host: ${option}: /nowhere/`, "m"));
   t.is((await validate(t, "name: m1\nacls: { permissive: false }\n")).code, 0);
 });
+
+test("config validate notes each missing file of an agent", async (t) => {
+  const options = ["docker-config", "join-token", "resources", "jwt-keys"];
+  const { code, out } = await validate(t, options.map((option) => `${option}: /nowhere/file\n`).join(""));
+  t.is(code, 0);
+  for (const option of options) t.regex(out, new RegExp(`on this host: ${option}: /nowhere/file cannot be read`));
+});

@@ -63,6 +63,13 @@ test("--resources reads a file, which must have a value", async (t) => {
   }
 });
 
+test("a configuration file of comments only is accepted with a note", async (t) => {
+  const io = memoryIo();
+  t.is(await runCli(["agent", "--config", file(t, "// all options are flags\n"), "--resources", "cpus:4", "--show-config"], io), 0);
+  t.regex(io.out(), /^resources = cpus:4 /m);
+  t.regex(io.err(), /file\.json sets no options/);
+});
+
 test("other users cannot read a log file, whether it is new or existed before", (t) => {
   const path = file(t, "");
   chmodSync(path, 0o644);

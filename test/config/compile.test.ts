@@ -161,7 +161,7 @@ test("YAML, TOML and JSON files are read; others and broken ones are refused", a
     }
     t.deepEqual((await readConfigFile(await write("defaults.yaml", "{}"))).values, {});
     for (const name of ["empty.yaml", "empty.json", "empty.toml"]) {
-      await t.throwsAsync(readConfigFile(await write(name, "# nothing\n")), { code: "invalid", message: /has no value/ });
+      for (const content of ["", "# nothing\n"]) t.deepEqual((await readConfigFile(await write(name, content))).values, {}, name);
     }
     await t.throwsAsync(readConfigFile(await write("a.ini", "")), { code: "invalid", message: /extension/ });
     await t.throwsAsync(readConfigFile(await write("b.toml", "port = = 3")), { code: "invalid", message: /cannot be parsed/ });

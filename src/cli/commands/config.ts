@@ -2,13 +2,16 @@
 import { backgroundClock } from "../../async/clock.ts";
 import { agentOptions, checkAgent, type AgentConfig } from "../../config/agent-options.ts";
 import { compile, ConfigError, describe, settingsOf, type ConfigFile } from "../../config/compile.ts";
-import type { Declarations } from "../../config/declare.ts";
+import { type Declarations, kebab } from "../../config/declare.ts";
 import { checkMaster, masterOptions, type MasterConfig } from "../../config/master-options.ts";
+import { readOptionFiles } from "../../config/option-files.ts";
 import { ownersOf } from "../../config/owners.ts";
 import { unlikelyResources } from "../../config/resources.ts";
 import { readClaimRules } from "../../identity/jwt-claims.ts";
 import { readRateLimits } from "../../model/rate-limits.ts";
 import type { Define } from "../commands.ts";
+import { readDockerConfig } from "../daemons/given-docker-config.ts";
+import { readToken } from "../security/join-token.ts";
 import { readEtcdTls } from "../daemons/etcd-access.ts";
 import { givenGuests, type GivenGuests } from "../security/given-guests.ts";
 import { givenJson } from "../daemons/given-json.ts";
@@ -38,6 +41,10 @@ function securityReadings(config: GivenPolicy & GivenTls & GivenGuests): Reading
   const { acls, tlsCert, credentials, httpCredentials, jwtClaimRules } = config;
   return [
     [acls, () => givenPolicy({ acls }, reader)],
+    [
+      /^https?:/.test(config.jwtKeys ?? "") ? undefined : config.jwtKeys,
+      async () => (await givenGuests({ jwtKeys: config.jwtKeys }, reader))?.[Symbol.dispose](),
+    ],
     [tlsCert, () => givenTls(config, reader)],
     [credentials ?? httpCredentials, () => givenGuests({ credentials, httpCredentials }, reader)],
     [jwtClaimRules, () => givenJson("jwt-claim-rules", jwtClaimRules!, readClaimRules)],
@@ -64,9 +71,21 @@ const daemons: Readonly<Record<string, Daemon>> = {
   agent: {
     options: agentOptions,
     check: (config: AgentConfig) => [...checkAgent(config), ...unlikelyResources(config.resources)],
-    readings: securityReadings,
-    here: ({ workDir, logFile, auditLog }: AgentConfig) =>
-      pathProblems({ directories: { "work-dir": workDir }, files: { "log-file": logFile, "audit-log": auditLog } }),
+    readings: (config: AgentConfig) => [
+      ...securityReadings(config),
+      [config.joinToken, () => readToken(config.joinToken!)],
+      [config.dockerConfig, () => readDockerConfig(config.dockerConfig!)],
+    ],
+    here: async ({ workDir, logFile, auditLog, dockerConfig }: AgentConfig) => [
+      ...(await pathProblems({ directories: { "work-dir": workDir }, files: { "log-file": logFile, "audit-log": auditLog } })),
+      // Its errors are among the readings.
+      ...(dockerConfig === undefined
+        ? []
+        : await readDockerConfig(dockerConfig).then(
+            ({ warnings }) => warnings,
+            () => [],
+          )),
+    ],
   },
 };
 
@@ -101,13 +120,20 @@ function servedBy(file: ConfigFile): string[] {
 
 async function meaning(name: string, file: ConfigFile): Promise<string> {
   const { options, check, readings, here } = daemons[name]!;
-  const compiled = compile(options, { file }, check);
+  const fromFiles = await readOptionFiles(options, { file });
+  const unusable: string[] = [];
+  for (const [key, read] of Object.entries(fromFiles)) {
+    if (!("problem" in read)) continue;
+    unusable.push(`${kebab(key)}: ${read.problem}`);
+    fromFiles[key] = { value: options[key]!.default };
+  }
+  const compiled = compile(options, { file, fromFiles }, check);
   const { json = [], files = [] } = Object.groupBy(readings(compiled.values), ([given]) => (given?.startsWith("{") === true ? "json" : "files"));
   const wrong = await troubleWith(json);
   if (wrong.length > 0) throw new ConfigError(wrong);
   const lines = describe(options, compiled);
   const given = lines.filter((_, i) => compiled.origins[Object.keys(options)[i]!] !== "default").map((line) => line.replace(/ {2}# file .*$/, ""));
-  const notes = [...(await here(compiled.values)), ...(await troubleWith(files))].map((problem) => `  on this host: ${problem}\n`);
+  const notes = [...unusable, ...(await here(compiled.values)), ...(await troubleWith(files))].map((problem) => `  on this host: ${problem}\n`);
   return `mesarch ${name}:\n${given.map((line) => `  ${line}\n`).join("")}  defaults for the ${lines.length - given.length} other options\n${notes.join("")}`;
 }
 

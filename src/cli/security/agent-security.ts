@@ -1,8 +1,5 @@
 /** How an agent proves who it is, and whom it believes. */
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
-import { fileTrouble } from "../../base/file-errors.ts";
-import { savedText } from "../../base/saved-text.ts";
 import { workPaths } from "../../checkpoint/paths.ts";
 import { ConfigError } from "../../config/compile.ts";
 import type { AgentConfig } from "../../config/agent-options.ts";
@@ -14,6 +11,7 @@ import { makeDirectory } from "../../files/make-directory.ts";
 import type { DoorSecurity, TlsMaterial } from "../../ports/door-security.ts";
 import { givenGuests } from "./given-guests.ts";
 import { doubtsOf, givenTls } from "./given-tls.ts";
+import { readToken } from "./join-token.ts";
 import type { Reader } from "../daemons/read-again.ts";
 
 export interface AgentSecurity extends Disposable {
@@ -69,15 +67,4 @@ function tokensBy(material: () => TlsMaterial | undefined): ReadToken {
     if (now !== undefined && now !== used) [used, reader] = [now, new TokenReader(certificatesOf(now.ca))];
     return reader.read(token, Date.now());
   };
-}
-
-/** A token, or the path of a file with one. */
-export async function readToken(given: string): Promise<string> {
-  return readFile(given)
-    .then(savedText)
-    .catch((error: unknown) => {
-      // A token has none, and is not to be repeated.
-      if (!given.includes("/")) return given;
-      throw new ConfigError([`join-token: ${given} cannot be read: ${fileTrouble(error)}`]);
-    });
 }

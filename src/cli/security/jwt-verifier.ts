@@ -42,6 +42,7 @@ export async function startJwtVerifier(options: JwtOptions & { readonly jwtKeys:
   if (isServer) started.catch(verifier.warn);
   else
     await started.catch((error: Error) => {
+      verifier[Symbol.dispose]();
       throw error instanceof ConfigError ? error : new ConfigError([`jwt-keys: ${jwtKeys}: ${error.message}`]);
     });
   const warning = jwtWarning(options);

@@ -1,0 +1,27 @@
+/** Reads the value of `--join-token`. Errors never quote the token. */
+import { existsSync } from "node:fs";
+import { cleanText } from "../../base/clean-text.ts";
+import { valueLines } from "../../base/value-lines.ts";
+import { ConfigError } from "../../config/compile.ts";
+import { NO_VALUE } from "../../config/file.ts";
+import { givenFile } from "../daemons/given-json.ts";
+
+/** The compact form of a JWT. */
+const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]+$/;
+const REMEDY = "create one with mesarch token create agent";
+
+/** `given` is a token, or the path of a file that contains one. Rejects with `ConfigError`. */
+export async function readToken(given: string): Promise<string> {
+  // A token contains no slash.
+  if (!given.includes("/") && !existsSync(given)) {
+    if (TOKEN.test(given)) return given;
+    throw new ConfigError([`join-token: is neither an existing file nor a token: ${REMEDY}`]);
+  }
+  const token = cleanText(
+    valueLines(await givenFile("join-token", given))
+      .map(({ text }) => text)
+      .join("\n"),
+  );
+  if (TOKEN.test(token)) return token;
+  throw new ConfigError([`join-token: ${given}: ${token === "" ? NO_VALUE : "the file must contain exactly one complete token"}: ${REMEDY}`]);
+}
