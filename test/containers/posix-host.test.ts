@@ -9,7 +9,7 @@ import { eventually, ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";
 
 const tools: HostTools = {
-  ...{ emptyEnvironment: true, ownNiceness: true, diskUse: true, startTimes: true },
+  ...{ emptyEnvironment: true, envExpands: false, ownNiceness: true, diskUse: true, startTimes: true },
   ...{ session: false, defaultSignals: false, envNames: false, bashNames: false, terminals: false, changeUser: false, jobGroups: false },
 };
 

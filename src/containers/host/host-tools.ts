@@ -15,6 +15,8 @@ const TRIALS = {
   /** Either gives a program another name than its own. */
   envNames: "env --argv0=name true",
   bashNames: "/bin/bash -p -c 'exec -a name true'",
+  /** Takes arguments from variables, which keeps them out of the process list. */
+  envExpands: "name=true /usr/bin/env -S '${name}'",
   ownNiceness: "nice -n 0 true",
   /** Counts what sandboxes take. */
   diskUse: "du -s -k -x /dev/null > /dev/null",

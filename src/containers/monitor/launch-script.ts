@@ -37,8 +37,8 @@ function oomScoreOf({ memoryBytes = Infinity, keptMemoryBytes = memoryBytes }: R
  * The shell script that turns its shell into the command: exports, then `exec`. It is read from standard input, after
  * the change of user, so that neither the environment's secrets nor its LD_PRELOAD reach anyone but the task.
  *
- * Variables that a shell cannot export (`a.b`, `UID`) go through `env`, where a process listing shows them for a
- * moment. Throws `invalid` for a NUL byte or a name that is empty or holds "=": no process can be given those.
+ * Variables that a shell cannot export (`a.b`, `UID`) go through `env`: see `throughEnv`.
+ * Throws `invalid` for a NUL byte or a name that is empty or holds "=": no process can be given those.
  */
 export function launchScript(spec: Pick<RunSpec, "command" | "environment" | "terminal" | "attended" | "limits">, tools: HostTools): string {
   const { command, environment, terminal } = spec;
@@ -52,16 +52,35 @@ export function launchScript(spec: Pick<RunSpec, "command" | "environment" | "te
   const byEnv = name !== undefined && tools.envNames;
   // Bash has variables of its own, and would change those of the task.
   const byBash = name !== undefined && !byEnv && tools.bashNames && others.length === 0 && !("IFS" in environment);
+  const { carriers, operands } = throughEnv(others, exported, tools);
   const words = [
-    ...(others.length > 0 || byEnv ? ["/usr/bin/env", ...(byEnv ? [`--argv0=${name}`] : []), "--", ...others.map(assignment)] : []),
+    ...(others.length > 0 || byEnv ? ["/usr/bin/env", ...(byEnv ? [`--argv0=${name}`] : []), ...operands] : []),
     ...(byBash ? ["/bin/bash", "-p", "-c", 'exec -a "$0" "$@"', name] : []),
     ...commandWords(command),
   ];
-  const exports = exported.map((variable) => `export ${quote(assignment(variable))}`);
+  const exports = [...exported, ...carriers].map((variable) => `export ${quote(assignment(variable))}`);
   const input = terminal !== undefined || spec.attended === true ? `<&${INPUT} ${INPUT}<&-` : "< /dev/null";
   const run = terminal === undefined ? execLine(words) : inTerminal(execLine(words), terminal, environment["SHELL"]);
   const script = ["{", ...ownState(spec.limits), "} 2> /dev/null", ...exports, `${run} ${input}`];
   return `${script.join("\n")}\n`;
+}
+
+type Variable = [name: string, value: string];
+
+/**
+ * Returns the arguments with which `env` sets `variables`. Every user can read arguments, so each assignment travels in an
+ * exported carrier variable that `env -S` expands and then removes. An `env` without that option gets the assignments themselves.
+ */
+function throughEnv(variables: readonly Variable[], exported: readonly Variable[], tools: HostTools): { carriers: Variable[]; operands: string[] } {
+  if (!tools.envExpands || variables.length === 0) return { carriers: [], operands: ["--", ...variables.map(assignment)] };
+  const taken = new Set(exported.map(([name]) => name));
+  let number = 0;
+  const carriers = variables.map((variable): Variable => {
+    while (taken.has(`_M${number}`)) number += 1;
+    return [`_M${number++}`, assignment(variable)];
+  });
+  const expansions = carriers.map(([name]) => `\${${name}}`);
+  return { carriers, operands: [...carriers.map(([name]) => `-u${name}`), "-S", `-- ${expansions.join(" ")}`] };
 }
 
 /** `line` with a terminal as its streams. Whoever holds it runs the shell that the environment names, which is the task's to choose. */
