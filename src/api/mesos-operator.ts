@@ -23,7 +23,7 @@ import { beginCall, endCall, NO_ORIGIN, type Origin } from "./call-traces.ts";
 import { type DaemonFacts, daemonCalls, setVerbosity } from "./daemon-calls.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
 import { LongAnswers } from "./long-answers.ts";
-import { demand, refuse, toldTo } from "./permission.ts";
+import { demand, refuse, eventFor } from "./permission.ts";
 import { PermittedDaemon } from "./permitted-daemon.ts";
 import { type Asked, responseOf } from "./mesos-responses.ts";
 import { status, type StatusOutcome } from "./status.ts";
@@ -269,7 +269,7 @@ export class MesosOperator {
       return resolve?.(status(output.code, output.message));
     }
     for (const subscriber of this.#subscribers) {
-      if (sees(this.#policy, subscriber.caller, output.seen)) this.#tell(subscriber, toldTo(this.#policy, subscriber.caller, output.event));
+      if (sees(this.#policy, subscriber.caller, output.seen)) this.#tell(subscriber, eventFor(this.#policy, subscriber.caller, output.event));
     }
   }
 

@@ -12,7 +12,7 @@ import { limits } from "../model/limits.ts";
 import type { DrillFaults } from "../ports/drill-faults.ts";
 import type { OperatorEvent, OperatorRequest, OperatorResponse } from "../wire/gen/mesarch/v1/operator.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
-import { refuse, toldTo } from "./permission.ts";
+import { refuse, eventFor, toldTo } from "./permission.ts";
 import { fitted } from "./answer-pages.ts";
 import { beginCall, NO_ORIGIN } from "./call-traces.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
@@ -216,7 +216,7 @@ export class OperatorCalls {
   say(output: Extract<Output, { kind: "operatorReply" | "operatorRefusal" | "notice" | "snapshot" | "handOver" }>, epoch: Epoch, revision: number): void {
     const at = { epoch: { ...epoch }, revision };
     if (output.kind === "notice") {
-      for (const { sink, live, caller } of this.#subscribers.values()) if (live && sees(this.#policy, caller, output.seen)) sink.send({ ...toldTo(this.#policy, caller, output.event), ...at });
+      for (const { sink, live, caller } of this.#subscribers.values()) if (live && sees(this.#policy, caller, output.seen)) sink.send({ ...eventFor(this.#policy, caller, output.event), ...at });
       return;
     }
     if (output.kind === "snapshot") {

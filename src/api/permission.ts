@@ -3,6 +3,7 @@ import { MesarchError } from "../base/errors.ts";
 import { memoized } from "../base/memoized.ts";
 import { type About, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
+import { withVisibleResources } from "../core/views/visible-resources.ts";
 import { withoutSecrets } from "../core/views/without-secrets.ts";
 import type { Caller, EdgeCaller } from "../model/caller.ts";
 import { NAMELESS } from "../model/nameless.ts";
@@ -44,6 +45,14 @@ const secretless = memoized(withoutSecrets<object>);
 /** As somebody is told it: what tasks are given that may be secret is for admins, where anybody is asked who it is. */
 export function toldTo<T extends object>(policy: Policy, caller: Caller, message: T): T {
   return denial(policy, caller, "dumpSecrets") === undefined ? message : (secretless(message) as T);
+}
+
+/** Redacts an event for a subscriber: secrets, and in an event about an agent the resources of roles that it may not view. */
+export function eventFor<T extends object>(policy: Policy, caller: Caller, event: T): T {
+  const { agentAdded, event: own } = event as { readonly agentAdded?: unknown; readonly event?: { readonly $case: string } };
+  if (agentAdded === undefined && own?.$case !== "agent") return toldTo(policy, caller, event);
+  const role = (name: string): boolean => denial(policy, caller, "viewRole", { roles: [name] }) === undefined;
+  return withVisibleResources(event, { isWhole: false, role });
 }
 
 /** Undefined: whoever asks may not have it. */

@@ -5,6 +5,7 @@
 import { basename } from "node:path";
 import { type About, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
+import { withVisibleResources } from "../core/views/visible-resources.ts";
 import type { Caller } from "../model/caller.ts";
 import type { LaunchedContainers } from "../ports/launched-containers.ts";
 import type { AgentFacts, ExecutorOnAgent } from "./agent-operator.ts";
@@ -46,7 +47,7 @@ export class PermittedAgent extends PermittedDaemon implements AgentFacts {
 
   get info(): AgentFacts["info"] {
     this.#ask("viewCluster");
-    return this.#facts.info;
+    return withVisibleResources(this.#facts.info, { isWhole: false, role: (name) => this.#may("viewRole", { roles: [name] }) });
   }
 
   get capabilities(): AgentFacts["capabilities"] {

@@ -31,7 +31,9 @@ async function* nothing(): AsyncGenerator<never, void> {}
 
 /** An agent with a task of `ads`, number 1, one of `web`, number 2, and an operator's shell in each, as root. */
 async function serve(t: ExecutionContext, policy: Policy = {}) {
-  const world = AgentWorld.started();
+  const world = new AgentWorld();
+  world.resources += ";disk(ads):64;disk(web):32";
+  world.restart();
   const link = world.confirmed();
   const directory = mkdtempSync(join(tmpdir(), "mesarch-agent-access-"));
   const sandbox = (run: string): string => join(directory, "sandboxes", run);
@@ -232,6 +234,17 @@ test("only what somebody may see is in the state, in lists and in counts of cont
   const [, all] = await ask(ADS, "/api/v1", { type: "GET_CONTAINERS", get_containers: { show_nested: true, show_standalone: true } });
   t.true(all.includes('"op"'));
   t.false(all.includes('"own"'));
+});
+
+test("a framework sees only the reservations of its own roles", async (t) => {
+  const { ask } = await serve(t);
+  for (const [path, body] of [["/state"], ["/api/v1", { type: "GET_AGENT" }]] as const) {
+    const roles = async (who: string): Promise<string[]> => {
+      const [, text] = await ask(who, path, body);
+      return ["ads", "web"].filter((role) => text.includes(`"${role}"`));
+    };
+    t.deepEqual([await roles(ADS), await roles(WEB), await roles(OPERATOR)], [["ads"], ["web"], ["ads", "web"]], path);
+  }
 });
 
 test("what the process tells of itself is for those who look after it", async (t) => {

@@ -16,6 +16,9 @@ const without: Readonly<Record<string, (value: unknown) => unknown>> = {
   uris: each((uri: CommandInfo_URI) => ({ ...uri, value: uri.value && uriWithoutSecrets(uri.value) })),
   // Of a volume.
   secret: () => undefined,
+  // Of a CSI volume.
+  nodeStageSecrets: () => ({}),
+  nodePublishSecrets: () => ({}),
   // Of an image.
   config: () => undefined,
   // The same in Mesos' first form, with a password in it.

@@ -24,6 +24,23 @@ test("what a task is given as a secret is not told, in whatever form", (t) => {
   t.true(Buffer.from(TaskInfo.encode(task).finish()).includes("hunter2"));
 });
 
+test("the environments of executors and checks, and the secrets of CSI volumes, are hidden", (t) => {
+  const secret = { type: 2, value: { data: Buffer.from("hunter2") } };
+  const command = { value: "true", environment: { variables: [{ name: "PASSWORD", value: "hunter2" }] } };
+  const staticProvisioning = { nodeStageSecrets: { key: secret }, nodePublishSecrets: { key: secret } };
+  for (const part of [
+    { healthCheck: { command } },
+    { check: { command: { command } } },
+    { executor: { command } },
+    { executor: { container: { mesos: { image: { docker: { name: "web", config: secret } } } } } },
+    { container: { volumes: [{ source: { csiVolume: { staticProvisioning } } }] } },
+  ]) {
+    const task = TaskInfo.fromPartial(part as never);
+    const hasSecret = (info: TaskInfo): boolean => Buffer.from(TaskInfo.encode(info).finish()).includes("hunter2");
+    t.deepEqual([hasSecret(task), hasSecret(withoutSecrets(task))], [true, false], Object.keys(part)[0]);
+  }
+});
+
 test("passwords and keys in URIs are not shown, in an answer or in a dump", (t) => {
   const uris = ["https://ann:hunter2@files.example/a.tgz", "https://files.example/b?signature=hunter2", "/srv/c?d@e"].map((value) => ({ value }));
   const task = TaskInfo.fromPartial({ command: { uris }, executor: { command: { uris } } });
