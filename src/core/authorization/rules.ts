@@ -27,6 +27,8 @@ export interface Rule {
 const everybodyWhoReads = { framework: "own", viewer: "any", operator: "any", admin: "any" } as const;
 const operators = { operator: "any", admin: "any" } as const;
 const byRole = { framework: "roles", operator: "roles", admin: "any" } as const;
+/** A framework must not be able to raise its own share of the cluster. */
+const operatorsByRole = { operator: "roles", admin: "any" } as const;
 const inSandboxes = { framework: "own", viewer: "roles", operator: "any", admin: "any" } as const;
 /** An executor's own container is that which its token names. */
 const inContainers = { ...inSandboxes, executor: "own" } as const;
@@ -45,10 +47,10 @@ export const rules = {
   createVolume: { what: "create volumes in these roles", acl: "create_volumes", may: byRole },
   destroyVolume: { what: "destroy volumes of this principal", acl: "destroy_volumes", may: byRole },
   resizeVolume: { what: "resize volumes in these roles", acl: "resize_volumes", may: byRole },
-  updateQuota: { what: "change the quota of these roles", acl: "update_quotas", may: byRole },
-  updateWeight: { what: "change the weight of these roles", acl: "update_weights", may: byRole },
-  updateMaintenance: { what: "change the maintenance schedule", acl: "update_maintenance_schedules", may: byRole },
-  drainAgent: { what: "drain agents", acl: "drain_agents", may: byRole },
+  updateQuota: { what: "change the quota of these roles", acl: "update_quotas", may: operatorsByRole },
+  updateWeight: { what: "change the weight of these roles", acl: "update_weights", may: operatorsByRole },
+  updateMaintenance: { what: "change the maintenance schedule", acl: "update_maintenance_schedules", may: operatorsByRole },
+  drainAgent: { what: "drain agents", acl: "drain_agents", may: operatorsByRole },
 
   viewFramework: { what: "see this framework", acl: "view_frameworks", may: everybodyWhoReads },
   viewTask: { what: "see this task", acl: "view_tasks", may: everybodyWhoReads },

@@ -2,6 +2,7 @@
 import test from "ava";
 import { isAllowed } from "../../../src/core/authorization/acls.ts";
 import { denial } from "../../../src/core/authorization/policy.ts";
+import { readAcls } from "../../../src/core/authorization/read-acls.ts";
 import { rules } from "../../../src/core/authorization/rules.ts";
 import { ANONYMOUS, grantText, ITSELF, type Kind, KINDS, readGrant, STRANGER } from "../../../src/model/caller.ts";
 
@@ -91,4 +92,15 @@ test("grants survive the way through a certificate", (t) => {
   }
   t.deepEqual(readGrant(grantText({ kind: "viewer", principal: "v" })), { kind: "viewer", principal: "v" });
   for (const text of ["", "mesarch:king/a", "mesarch:admin", "mesarch:admin/%zz", "https://a/b"]) t.is(readGrant(text), undefined, text);
+});
+
+test("a framework changes no weights, quota or maintenance and drains no agents, unless an ACL grants it", (t) => {
+  const framework = { kind: "framework", principal: "web", roles: ["%"] } as const;
+  const acls = readAcls({ permissive: false, update_weights: [{ principals: { values: ["web"] }, roles: { values: ["web"] } }] });
+  for (const action of ["updateWeight", "updateQuota", "updateMaintenance", "drainAgent"] as const) {
+    t.regex(denial({}, framework, action, { roles: ["web"] }) ?? "", /may not/, action);
+  }
+  if (!acls.ok) return t.fail(acls.error);
+  t.is(denial({ acls: acls.value }, framework, "updateWeight", { roles: ["web"] }), undefined);
+  t.regex(denial({ acls: acls.value }, framework, "updateWeight", { roles: ["ads"] }) ?? "", /ACLs forbid/);
 });

@@ -9,55 +9,59 @@ import { type Call as MesosCall, Call_Type as MesosType } from "../../../wire/ge
 
 type Asked = readonly [Action, About?];
 
+type Command = OperatorCall["$case"];
+type ValueOf<C extends Command> = Extract<OperatorCall, { readonly $case: C }>["value"];
+
+const NO_PERMISSION = "no permission is defined for this command";
+
+const viewCluster = (): Asked => ["viewCluster"];
+
+/** A command without an entry does not compile. */
+const permissions: { readonly [C in Exclude<Command, "setAuthorities">]: (tables: Tables, value: ValueOf<C>) => Asked } = {
+  getStatus: viewCluster,
+  listMasters: viewCluster,
+  listAgents: viewCluster,
+  listFrameworks: viewCluster,
+  listTasks: viewCluster,
+  getTask: viewCluster,
+  getLeaderHistory: viewCluster,
+  dumpRegistry: () => ["dumpRegistry"],
+  killTask: (tables, { id }) => {
+    const found = findTask(tables, id);
+    return ["killTask", found.kind === "found" ? frameworkAbout(tables, found.record.frameworkId) : {}];
+  },
+  teardownFramework: (tables, { frameworkId }) => ["teardownFramework", frameworkAbout(tables, findKey(tables.frameworks, frameworkId))],
+  explainOffers: (tables, { frameworkId }) => ["viewFramework", frameworkAbout(tables, findKey(tables.frameworks, frameworkId))],
+  markAgentGone: () => ["markAgentGone"],
+  setAgentActive: (_, { active }) => [active ? "reactivateAgent" : "deactivateAgent"],
+  setWeight: (_, { role }) => ["updateWeight", { roles: [role] }],
+  stepDown: () => ["stepDown"],
+  crashLeader: () => ["drill"],
+  hangLeader: () => ["drill"],
+};
+
+type MesosCommand = Extract<keyof typeof MesosType, "TEARDOWN" | "MARK_AGENT_GONE" | "DEACTIVATE_AGENT" | "REACTIVATE_AGENT" | "UPDATE_WEIGHTS">;
+
+/** The Mesos calls that the leader executes. Any other call is denied here. */
+const mesosPermissions: { readonly [C in MesosCommand as (typeof MesosType)[C]]: (tables: Tables, call: MesosCall) => Asked } = {
+  [MesosType.TEARDOWN]: (tables, { teardown }) => ["teardownFramework", frameworkAbout(tables, teardown?.frameworkId?.value)],
+  [MesosType.MARK_AGENT_GONE]: () => ["markAgentGone"],
+  [MesosType.DEACTIVATE_AGENT]: () => ["deactivateAgent"],
+  [MesosType.REACTIVATE_AGENT]: () => ["reactivateAgent"],
+  [MesosType.UPDATE_WEIGHTS]: (_, { updateWeights }) => [
+    "updateWeight",
+    { roles: (updateWeights?.weightInfos ?? []).map(({ role = "" }) => role.trim()) },
+  ],
+};
+
 export function orderDenial(tables: Tables, call: OperatorCall, { policy, caller }: Asker): string | undefined {
   // Also where nobody is asked: whoever is the authority once stays it.
   if (call.$case === "setAuthorities") return caller.kind === "itself" ? undefined : "only masters write the authority of the cluster";
-  const asked = actionOf(tables, call);
-  return asked && denial(policy, caller, ...asked);
+  if (!Object.hasOwn(permissions, call.$case)) return NO_PERMISSION;
+  return denial(policy, caller, ...permissions[call.$case](tables, call.value as never));
 }
 
 export function mesosOrderDenial(tables: Tables, call: MesosCall, { policy, caller }: Asker): string | undefined {
-  const asked = mesosActionOf(tables, call);
-  return asked && denial(policy, caller, ...asked);
-}
-
-/** Undefined for questions. */
-function actionOf(tables: Tables, call: OperatorCall): Asked | undefined {
-  switch (call.$case) {
-    case "killTask": {
-      const found = findTask(tables, call.value.id);
-      return ["killTask", found.kind === "found" ? frameworkAbout(tables, found.record.frameworkId) : {}];
-    }
-    case "teardownFramework":
-      return ["teardownFramework", frameworkAbout(tables, findKey(tables.frameworks, call.value.frameworkId))];
-    case "explainOffers":
-      return ["viewFramework", frameworkAbout(tables, findKey(tables.frameworks, call.value.frameworkId))];
-    case "markAgentGone":
-      return ["markAgentGone"];
-    case "setAgentActive":
-      return [call.value.active ? "reactivateAgent" : "deactivateAgent"];
-    case "setWeight":
-      return ["updateWeight", { roles: [call.value.role] }];
-    case "stepDown":
-      return ["stepDown"];
-    default:
-      return undefined;
-  }
-}
-
-function mesosActionOf(tables: Tables, call: MesosCall): Asked | undefined {
-  switch (call.type) {
-    case MesosType.TEARDOWN:
-      return ["teardownFramework", frameworkAbout(tables, call.teardown?.frameworkId?.value)];
-    case MesosType.MARK_AGENT_GONE:
-      return ["markAgentGone"];
-    case MesosType.DEACTIVATE_AGENT:
-      return ["deactivateAgent"];
-    case MesosType.REACTIVATE_AGENT:
-      return ["reactivateAgent"];
-    case MesosType.UPDATE_WEIGHTS:
-      return ["updateWeight", { roles: (call.updateWeights?.weightInfos ?? []).map(({ role = "" }) => role.trim()) }];
-    default:
-      return undefined;
-  }
+  const permission = mesosPermissions[call.type as keyof typeof mesosPermissions] as ((tables: Tables, call: MesosCall) => Asked) | undefined;
+  return permission === undefined ? NO_PERMISSION : denial(policy, caller, ...permission(tables, call));
 }
