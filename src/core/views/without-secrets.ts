@@ -16,7 +16,7 @@ const without: Readonly<Record<string, (value: unknown) => unknown>> = {
   uris: each((uri: CommandInfo_URI) => ({ ...uri, value: uri.value && uriWithoutSecrets(uri.value) })),
   // Of a volume.
   secret: () => undefined,
-  // Of a CSI volume.
+  // The credentials of a CSI volume.
   nodeStageSecrets: () => ({}),
   nodePublishSecrets: () => ({}),
   // Of an image.
