@@ -2,6 +2,9 @@
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { parseBytes } from "../config/units.ts";
+import { disablesSeccomp, isSwitchedOn, parameterValues, parseVolumeParameter } from "../model/container-requests.ts";
+import { dockerParameterName } from "../model/docker-parameter-name.ts";
+import { capabilityName } from "../model/privileges.ts";
 import type { RunSpec } from "../ports/containers.ts";
 import type { RunContainer, RunVolume } from "../ports/run-container.ts";
 import type { Parameter } from "../wire/gen/mesos/v1/mesos.ts";
@@ -23,7 +26,6 @@ function adding<T>(spec: Contained, list: T[], entry: T): Contained {
   list.push(entry);
   return spec;
 }
-const isOn = (value: string): boolean => value === "" || value === "true";
 /** What means nothing here: names and labels are the task's, its output is in its sandbox. */
 const ignored: Option = (spec) => spec;
 
@@ -33,17 +35,17 @@ const OPTIONS: Readonly<Record<string, Option>> = {
     return name === undefined ? undefined : adding(spec, variables, [name, text]);
   },
   volume: (spec, value, { volumes }) => {
-    const [, source, target, mode] = /^(\/[^:]*):(\/[^:]*)(?::(ro|rw))?$/.exec(value) ?? [];
-    if (source === undefined || target === undefined) return undefined;
-    return adding(spec, volumes, { source, target, isReadOnly: mode === "ro", isMade: true });
+    const volume = parseVolumeParameter(value);
+    return volume && adding(spec, volumes, { ...volume, isMade: true });
   },
-  user: (spec, user) => ({ ...spec, user }),
+  // `effectiveUser` reads it.
+  user: (spec) => spec,
   workdir: (spec, workingDirectory) => (workingDirectory.startsWith("/") ? has(spec, { workingDirectory }) : undefined),
   hostname: (spec, hostname) => has(spec, { hostname }),
-  privileged: (spec, value) => (isOn(value) ? has(spec, { isPrivileged: true }) : spec),
-  "read-only": (spec, value) => has(spec, { isReadOnly: isOn(value) }),
-  "cap-add": (spec, value, { addedCapabilities }) => adding(spec, addedCapabilities, capability(value)),
-  "cap-drop": (spec, value, { droppedCapabilities }) => adding(spec, droppedCapabilities, capability(value)),
+  privileged: (spec, value) => (isSwitchedOn(value) ? has(spec, { isPrivileged: true }) : spec),
+  "read-only": (spec, value) => has(spec, { isReadOnly: isSwitchedOn(value) }),
+  "cap-add": (spec, value, { addedCapabilities }) => adding(spec, addedCapabilities, capabilityName(value)),
+  "cap-drop": (spec, value, { droppedCapabilities }) => adding(spec, droppedCapabilities, capabilityName(value)),
   "shm-size": (spec, value) => {
     const shmBytes = parseBytes(value);
     return shmBytes === undefined ? undefined : has(spec, { shmBytes });
@@ -59,7 +61,7 @@ const OPTIONS: Readonly<Record<string, Option>> = {
   ipc: (spec, value) => (value === "host" ? has(spec, { sharesMemory: true }) : value === "private" ? spec : undefined),
   "security-opt": (spec, value) => {
     if (/^no-new-privileges(?:[:=]true)?$/.test(value)) return has(spec, { noNewPrivileges: true });
-    return /^seccomp[:=]unconfined$/.test(value) ? has(spec, { filtersCalls: false }) : undefined;
+    return disablesSeccomp(value) ? has(spec, { filtersCalls: false }) : undefined;
   },
   label: ignored,
   "label-file": ignored,
@@ -69,18 +71,18 @@ const OPTIONS: Readonly<Record<string, Option>> = {
   rm: ignored,
 };
 
-const SHORT: Readonly<Record<string, string>> = { e: "env", h: "hostname", l: "label", u: "user", v: "volume", w: "workdir" };
-
 /** `entrypoint` is not among them: see `entryPointOf`. Throws `invalid` for what cannot be had here. */
 export function withParameters(spec: Contained, parameters: readonly Parameter[]): RunSpec {
   const added: Additions = { variables: [], volumes: [], addedCapabilities: [], droppedCapabilities: [], rlimits: [] };
   const changed = parameters.reduce((before, { key = "", value = "" }) => {
-    const name = longName(key);
+    const name = dockerParameterName(key);
     if (name === "entrypoint") return before;
     const option = Object.hasOwn(OPTIONS, name) ? OPTIONS[name] : undefined;
     const after = option?.(before, value, added);
     if (after !== undefined) return after;
-    const why = option === undefined ? "is not supported" : `does not accept the value ${JSON.stringify(printable(value))}`;
+    // The message becomes the task's status, and the value of a variable may be secret.
+    const shown = name === "env" ? "this value" : `the value ${JSON.stringify(printable(value))}`;
+    const why = option === undefined ? "is not supported" : `does not accept ${shown}`;
     throw new MesarchError("invalid", `parameter ${printable(key)} of DockerInfo ${why}`, {
       remedy: `Supported parameters: ${Object.keys(OPTIONS).join(", ")} and entrypoint.`,
     });
@@ -100,14 +102,5 @@ export function withParameters(spec: Contained, parameters: readonly Parameter[]
 
 /** Undefined: that of the image. */
 export function entryPointOf(parameters: readonly Parameter[]): string | undefined {
-  return parameters.findLast(({ key = "" }) => longName(key) === "entrypoint")?.value;
-}
-
-function longName(key: string): string {
-  const name = key.replace(/^-+/, "");
-  return SHORT[name] ?? name;
-}
-
-function capability(name: string): string {
-  return `CAP_${name.toUpperCase().replace(/^CAP_/, "")}`;
+  return parameterValues(parameters, "entrypoint").at(-1);
 }

@@ -45,10 +45,10 @@ export function probeOf(
     const { scheme = "http", port = 0, path = "" } = http ?? {};
     return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}` };
   }
-  const { runId, user, environment } = runSpecOf(task, sandbox, agentId, undefined, { MESOS_CONTAINER_IP: reachedAt(networks, hostIp) });
+  const { runId, user, grant, environment } = runSpecOf(task, sandbox, agentId, undefined, { MESOS_CONTAINER_IP: reachedAt(networks, hostIp) });
   const own = command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? [];
   const inner = { runId, name: which, sandbox, command: commandOf(command), environment: { ...environment, ...Object.fromEntries(own) } };
-  return { kind: "command", command: { ...inner, ...(user !== undefined && { user }) } };
+  return { kind: "command", command: { ...inner, ...(user !== undefined && { user }), ...(grant && { grant }) } };
 }
 
 /** A check has less than a health check, and its command one level deeper. */

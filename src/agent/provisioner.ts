@@ -1,6 +1,7 @@
 /** Makes ready what a run needs beside files before it is started: the root of an image, networks. All of it outlives this process. */
 import { MesarchError } from "../base/errors.ts";
 import { networkInfosOf, networksOf, reachedAt } from "../core/agent/networks.ts";
+import { splitUser, type UserIds } from "../model/run-user.ts";
 import type { RunSpec } from "../ports/containers.ts";
 import type { Images } from "../ports/images.ts";
 import type { JoinedNetworks, Networks, WantedNetwork } from "../ports/networks.ts";
@@ -12,6 +13,8 @@ export interface ProvisionerOptions {
   readonly images?: Images | undefined;
   readonly networks?: Networks | undefined;
   readonly isolation: Isolation;
+  /** Looks up a user of this host. Without it, restricted runs get no images. */
+  readonly findUser?: (name: string) => Promise<UserIds>;
 }
 
 /** What a run is started for, as far as it is told of its container. */
@@ -47,10 +50,11 @@ export class Provisioner {
     const image = container && imageOf(container);
     const volumes = container === undefined ? [] : imageVolumesOf(container);
     if (images === undefined && (image !== undefined || volumes.length > 0)) throw lacking("container images");
-    const root = image && (await images!.rootFor(spec.runId, image, signal));
+    const restricted = image !== undefined || volumes.length > 0 ? await this.#restriction(spec) : {};
+    const root = image && (await images!.rootFor(spec.runId, { ...image, ...restricted }, signal));
     const shown = [];
     for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {
-      const { mounts } = await images!.rootFor(`${spec.runId}/volume-${at}`, wanted, signal);
+      const { mounts } = await images!.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...restricted }, signal);
       shown.push({ target, isReadOnly, mounts });
     }
     const joined = await this.#join(spec.runId, wish);
@@ -67,6 +71,13 @@ export class Provisioner {
     const found = networksBehind(runId, wish);
     const network = found && (await this.#options.networks?.joined(found.runId));
     return network && networkInfosOf(network, found.wanted);
+  }
+
+  async #restriction({ grant, user = "" }: RunSpec): Promise<{ readonly user?: UserIds }> {
+    const { findUser } = this.#options;
+    if (grant === undefined) return {};
+    if (findUser === undefined) throw lacking("container images");
+    return { user: await findUser(splitUser(user).name) };
   }
 
   async #join(runId: string, wish: ContainerWish): Promise<{ network: JoinedNetworks; infos: NetworkInfo[] } | undefined> {

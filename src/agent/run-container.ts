@@ -2,12 +2,13 @@
 import { MesarchError } from "../base/errors.ts";
 import { networksOf } from "../core/agent/networks.ts";
 import { entryPointOf, withParameters } from "./docker-parameters.ts";
+import { capabilityNames, volumeSource } from "../model/container-requests.ts";
+import { effectiveUser } from "../model/run-user.ts";
 import type { RunCommand, RunSpec } from "../ports/containers.ts";
 import type { ImageConfig, RootFileSystem, WantedImage } from "../ports/images.ts";
 import type { JoinedNetworks } from "../ports/networks.ts";
 import type { RunContainer, RunVolume } from "../ports/run-container.ts";
 import {
-  CapabilityInfo_Capability as Capability,
   type CapabilityInfo,
   type CommandInfo,
   type ContainerInfo,
@@ -129,13 +130,13 @@ export function asContainer(
     })),
   };
   if (root === undefined) return { ...spec, container: contained };
-  const user = command.user || root.config.user || (docker === undefined ? spec.user : undefined);
+  const user = effectiveUser({ command, frameworkUser: spec.user, container, imageUser: root.config.user, grantedUsers: spec.grant?.users });
   const { user: _, ...rest } = spec;
   const entryPoint = entryPointOf(docker?.parameters ?? []);
   const image = entryPoint === undefined ? root.config : { ...root.config, entrypoint: entryPoint === "" ? [] : [entryPoint], command: [] };
   const made = {
     ...rest,
-    ...(user !== undefined && { user }),
+    ...(user !== "" && { user }),
     command: commandIn(image, command, docker !== undefined),
     environment: { ...environmentOf(root.config), ...spec.environment, MESOS_SANDBOX: sandbox },
     container: contained,
@@ -167,12 +168,12 @@ function environmentOf({ environment }: ImageConfig): Record<string, string> {
 }
 
 /** `isDocker`: `docker run` makes a directory of the host that is missing, and those who ask for such containers count on it. */
-function volumeOf({ mode, containerPath = "", hostPath, source }: Volume, groupSandbox: string | undefined, isDocker: boolean): RunVolume {
-  const from = source?.sandboxPath?.path ?? source?.hostPath?.path ?? hostPath ?? "";
+function volumeOf(volume: Volume, groupSandbox: string | undefined, isDocker: boolean): RunVolume {
+  const { mode, containerPath = "", source } = volume;
   const followsHost = source?.hostPath?.mountPropagation?.mode === Propagation.HOST_TO_CONTAINER;
   const isShared = source?.sandboxPath?.type === SandboxPathType.PARENT && groupSandbox !== undefined;
   return {
-    source: from,
+    source: volumeSource(volume),
     ...(isShared && { within: groupSandbox }),
     target: containerPath,
     isReadOnly: mode === VolumeMode.RO,
@@ -183,8 +184,7 @@ function volumeOf({ mode, containerPath = "", hostPath, source }: Volume, groupS
 
 function capabilitiesOf(bounding: CapabilityInfo | undefined, effective: CapabilityInfo | undefined): RunContainer["capabilities"] {
   if (bounding === undefined && effective === undefined) return undefined;
-  const names = ({ capabilities }: CapabilityInfo): string[] => capabilities.map((capability) => `CAP_${nameOf(Capability, capability)}`);
-  return { ...(bounding && { bounding: names(bounding) }), ...(effective && { effective: names(effective) }) };
+  return { ...(bounding && { bounding: capabilityNames(bounding) }), ...(effective && { effective: capabilityNames(effective) }) };
 }
 
 function nameOf(names: Readonly<Record<string, number>>, number: number | undefined): string {

@@ -1,4 +1,5 @@
 import { livingIn, type Run, runIdOf } from "../core/agent/state.ts";
+import { effectiveUser } from "../model/run-user.ts";
 import { valueOf } from "../model/secrets.ts";
 import type { RunCommand, RunLimits, RunSpec, WindowSize } from "../ports/containers.ts";
 import type { SandboxOwner } from "../ports/sandboxes.ts";
@@ -35,7 +36,7 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
   const task = accepted.task!;
   const command = commandBehind(accepted)!;
   // An empty name is none: without any, the task runs as the agent does.
-  const user = command.user || accepted.framework?.user;
+  const user = effectiveUser({ command, frameworkUser: accepted.framework?.user });
   return {
     runId: runIdOf(accepted),
     command: commandOf(command),
@@ -53,7 +54,8 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
       ...Object.fromEntries(command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? []),
     },
     sandbox,
-    ...(user !== undefined && user !== "" && { user }),
+    ...(user !== "" && { user }),
+    ...(accepted.grant && { grant: accepted.grant }),
     limits: limitsOf(task),
     ...(task.container?.ttyInfo && { terminal: terminalOf(task.container.ttyInfo) }),
   };

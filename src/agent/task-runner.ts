@@ -117,13 +117,13 @@ export class TaskRunner {
     const uris = wish?.command.uris ?? [];
     const isContainer = wish !== undefined && provisioner.isNeededFor(wish);
     if (uris.length === 0 && !isContainer) return spec;
-    const { runId, sandbox, user } = spec;
+    const { runId, sandbox, user, grant } = spec;
     const preparation = new AbortController();
     this.#preparations.set(runId, preparation);
     using either = anySignal([preparation.signal, signal]);
     let failure: "fetchFailed" | "provisionFailed" = "fetchFailed";
     try {
-      if (uris.length > 0) await fetcher.fetch({ runId, sandbox, user, uris }, either.signal);
+      if (uris.length > 0) await fetcher.fetch({ runId, sandbox, user, uris, ...(grant && { grant }) }, either.signal);
       failure = "provisionFailed";
       const ready = isContainer ? await provisioner.provide(spec, wish, either.signal) : { spec, networks: undefined };
       if (either.signal.aborted) return undefined;

@@ -24,12 +24,12 @@ export class PermittedContainers implements LaunchedContainers {
 
   async launch(order: ContainerOrder): Promise<boolean> {
     this.#askToLaunch(order, "launchContainer", "launchContainerAs");
-    return this.#containers.launch(order);
+    return this.#containers.launch(this.#bound(order));
   }
 
   async session(order: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
     this.#askToLaunch(order, "startSession", "startSessionAs");
-    return this.#containers.session(order, signal);
+    return this.#containers.session(this.#bound(order), signal);
   }
 
   async wait(name: string, signal: AbortSignal): Promise<ContainerEnd> {
@@ -77,6 +77,11 @@ export class PermittedContainers implements LaunchedContainers {
 
   taskOf(run: string): string | undefined {
     return this.#containers.taskOf(run);
+  }
+
+  #bound(order: ContainerOrder): ContainerOrder {
+    const { kind } = this.#asker.caller;
+    return kind === "framework" || kind === "executor" ? { ...order, isBoundByGrant: true } : order;
   }
 
   /** `otherwise`: what it is called where the container belongs to no task. One that nobody knows is not found by whoever asks. */

@@ -3,8 +3,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { anySignal, onAbort } from "../async/abort.ts";
 import { MesarchError } from "../base/errors.ts";
+import { needsNoNewPrivileges } from "../model/privileges.ts";
 import type { InnerCommand, InnerEnd } from "../ports/containers.ts";
-import { type Account, findAccount } from "./host/account.ts";
+import { type Account, findRunAccount } from "./host/account.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import type { HostTools } from "./host/host-tools.ts";
 import { DEFAULT_PATH, joining, launcher, launchScript } from "./monitor/launch-script.ts";
@@ -38,7 +39,7 @@ export class InnerProcesses {
     const command = inside === undefined ? marked(inner, this.#directory) : { command: inside, environment: {} };
     const script = launchScript(command, this.#tools);
     // In a container it is the runtime that changes the user.
-    const account = inside === undefined ? await findAccount(inner.user, this.#tools.changeUser) : undefined;
+    const account = inside === undefined ? await findRunAccount(inner, this.#tools.changeUser) : undefined;
     const child = await this.#start(inner, account, either.signal);
     // While it waits for its script it is there to be identified.
     const leader = identify(child.pid!);
@@ -67,7 +68,7 @@ export class InnerProcesses {
   }
 
   /** A shell that waits for its script. */
-  async #start({ runId, name, sandbox }: InnerCommand, account: Account | undefined, signal: AbortSignal): Promise<ChildProcess> {
+  async #start({ runId, name, sandbox, grant }: InnerCommand, account: Account | undefined, signal: AbortSignal): Promise<ChildProcess> {
     const groups = (await this.#groups?.createInner(runId, name)) ?? [];
     // What an earlier process of the agent left there.
     this.#groups?.endBeside(runId, name);
@@ -75,7 +76,7 @@ export class InnerProcesses {
     await using output = await openOutput(sandbox, "stderr", account).catch(() => undefined);
     const log = output?.fd ?? "ignore";
     signal.throwIfAborted();
-    const [program, ...words] = [...joining(groups), ...launcher(account, this.#tools, true)];
+    const [program, ...words] = [...joining(groups), ...launcher(account, this.#tools, true, account !== undefined && needsNoNewPrivileges(grant))];
     const child = spawn(program!, words, {
       cwd: sandbox,
       detached: true,

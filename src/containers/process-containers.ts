@@ -4,8 +4,9 @@ import { assert } from "../base/assert.ts";
 import { MesarchError, type ErrorCode } from "../base/errors.ts";
 import { systemClock, type Clock } from "../async/clock.ts";
 import { makeDirectory } from "../files/make-directory.ts";
+import { needsNoNewPrivileges } from "../model/privileges.ts";
 import type { Containers, InnerCommand, InnerCommands, InnerEnd, RunLimits, RunListener, RunSpec, RunState, RunUsage } from "../ports/containers.ts";
-import { type Account, findAccount } from "./host/account.ts";
+import { type Account, findRunAccount } from "./host/account.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import type { DiskLimiter } from "./disk/host-disk-limits.ts";
 import { type DiskBounds, defaultDiskBounds, DiskUse } from "./disk/disk-use.ts";
@@ -15,7 +16,7 @@ import { InnerProcesses } from "./inner-processes.ts";
 import { inspectRun, isFinal, type Finding } from "./monitor/inspect-run.ts";
 import { KillEnforcer } from "./monitor/kill-enforcer.ts";
 import { type ContainerRuntime, isContainer, removeContainer } from "./oci/runtime.ts";
-import { findContainerUser } from "./oci/users.ts";
+import { findRunUser } from "./oci/granted-user.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
 import { append, ledgerPath } from "./monitor/ledger.ts";
 import { DEFAULT_PATH } from "./monitor/launch-script.ts";
@@ -57,6 +58,8 @@ interface Order {
   readonly account: Account | undefined;
   readonly owner: Account | undefined;
   readonly joined?: readonly string[] | undefined;
+  /** For a plain process. In a container the runtime sets the flag. */
+  readonly noNewPrivileges?: boolean;
 }
 
 /** Control group within that of a run. */
@@ -145,14 +148,14 @@ export class ProcessContainers implements Containers, InnerCommands {
       const controlGroups = spec.within === undefined ? ((await groups?.create(runId, limits, spec.container !== undefined)) ?? []) : [];
       // From here on groups cannot be made either.
       groups?.anticipate();
-      const { command, account, owner, joined = [] } = await this.#command(runDirectory, spec, devices);
+      const { command, account, owner, joined = [], noNewPrivileges = false } = await this.#command(runDirectory, spec, devices);
       await prepareRun(runDirectory, command, owner, this.tools);
       await using files = await openRunFiles(spec, runDirectory, owner);
       if (files.attended !== undefined) this.streams.attend(runId, files.attended);
       this.#watch?.add(runId, { kind: "absent" });
       const onExit = (): void => void this.#watch?.lookAfterMonitor(runId);
       const shell = this.#options.shell ?? "/bin/sh";
-      await spawnMonitor({ shell, runDirectory, sandbox, controlGroups, joined, account, tools: this.tools, files }, onExit);
+      await spawnMonitor({ shell, runDirectory, sandbox, controlGroups, joined, account, noNewPrivileges, tools: this.tools, files }, onExit);
     });
   }
 
@@ -160,23 +163,26 @@ export class ProcessContainers implements Containers, InnerCommands {
   async #command(runDirectory: string, spec: RunSpec, devices: RunDevices | undefined): Promise<Order> {
     const { container, user, within } = spec;
     const { runtime, controlGroups } = this.#options;
-    // Who looks into a container does so from within.
-    const inside = within !== undefined && spec.attended === true ? await runtime?.enter(within, { ...spec, user: spec.userInside }) : undefined;
+    // A session or nested container of a task that is a container runs inside it, and sees no more of the host than the task.
+    const visitor = { ...spec, user: spec.userInside };
+    const nested = within !== undefined && spec.attended !== true ? await runtime?.nest(within, runDirectory, visitor) : undefined;
+    const inside = nested?.command ?? (within !== undefined && spec.attended === true ? await runtime?.enter(within, visitor) : undefined);
     if (inside !== undefined) {
       // What the runtime itself needs is not taken from the container.
       const joined = await controlGroups?.createInner(within!, VISITORS);
-      return { command: { ...spec, command: inside, environment: {} }, account: undefined, owner: undefined, joined };
+      return { command: { ...spec, command: inside, environment: {} }, account: undefined, owner: nested?.owner, joined };
     }
     if (container === undefined) {
-      const account = await findAccount(user, this.tools.changeUser);
-      return { command: spec, account, owner: account, joined: within === undefined ? [] : controlGroups?.limitedBy(within) };
+      const account = await findRunAccount(spec, this.tools.changeUser);
+      const joined = within === undefined ? [] : controlGroups?.limitedBy(within);
+      return { command: spec, account, owner: account, joined, noNewPrivileges: needsNoNewPrivileges(spec.grant) };
     }
     if (runtime === undefined || controlGroups === undefined) {
       throw new MesarchError("refused", "this host cannot run containers", {
         remedy: "Its agent needs root, control groups, and runc and unshare (packages runc and util-linux). Then restart it.",
       });
     }
-    const owner = await findContainerUser(user, container.root?.layers);
+    const owner = await findRunUser(user, container.root?.layers, spec.grant);
     const account = { name: String(owner.uid), uid: owner.uid, gid: owner.gid };
     await makeDirectory(runDirectory, 0o700);
     await makeSandbox(spec.sandbox, account);

@@ -4,7 +4,7 @@ import { type Clock, systemClock } from "../async/clock.ts";
 import { whileHolds } from "../async/while-holds.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
-import { type Account, findAccount } from "../containers/host/account.ts";
+import { type Account, findRunAccount } from "../containers/host/account.ts";
 import { type HostTools, tryTools } from "../containers/host/host-tools.ts";
 import { DEFAULT_PATH } from "../containers/monitor/launch-script.ts";
 import { append, readLedger } from "../containers/monitor/ledger.ts";
@@ -73,9 +73,9 @@ export class SandboxFetcher implements Fetcher {
     }
   }
 
-  async #fetchAll({ runId, sandbox, user, uris }: FetchOrder, signal: AbortSignal): Promise<void> {
+  async #fetchAll({ runId, sandbox, user, grant, uris }: FetchOrder, signal: AbortSignal): Promise<void> {
     const tools = this.#options.tools ?? (await (this.#tools ??= tryTools(DEFAULT_PATH)));
-    const person = { account: await findAccount(user, tools.changeUser), tools };
+    const person = { account: await findRunAccount({ user, grant }, tools.changeUser), tools };
     const makeAnew = async (): Promise<void> => {
       await this.#empty(runId, sandbox);
       await makeSandbox(sandbox, person.account);

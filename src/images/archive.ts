@@ -1,8 +1,8 @@
 /** Reads an image from a file that `docker save` made, or that has the layout of OCI: a tar file without compression. */
-import { constants } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import { MesarchError } from "../base/errors.ts";
-import { fileTrouble } from "../base/file-errors.ts";
+import type { UserIds } from "../model/run-user.ts";
+import { openArchiveFile } from "./archive-file.ts";
 import { type Descriptor, digestOf, readConfigFile } from "./manifest.ts";
 import type { ArchiveReference } from "./reference.ts";
 import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
@@ -27,12 +27,9 @@ export class ArchiveSource implements Source {
   }
 
   /** Rejects with `not_found` or `invalid`. */
-  static async open({ path, tag }: ArchiveReference): Promise<ArchiveSource> {
-    // Of a pipe the opening would wait for whoever writes to it.
-    const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch((cause: NodeJS.ErrnoException) => {
-      const remedy = "It must be a file on the agent's host, as written by docker save.";
-      throw new MesarchError(cause.code === "ENOENT" ? "not_found" : "invalid", `${path} cannot be read: ${fileTrouble(cause)}`, { remedy, cause });
-    });
+  static async open(reference: ArchiveReference, user?: UserIds): Promise<ArchiveSource> {
+    const { path, tag } = reference;
+    const file = await openArchiveFile(reference, user);
     try {
       if (!(await file.stat()).isFile()) throw new MesarchError("invalid", "it is not a file");
       return new ArchiveSource(path, file, await readIndex(file), tag);

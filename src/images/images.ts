@@ -10,6 +10,7 @@ import type { Images, RootFileSystem, WantedImage } from "../ports/images.ts";
 import { ImagesService } from "../wire/gen/containerd/images.ts";
 import { type Info, SnapshotsService } from "../wire/gen/containerd/snapshots.ts";
 import type { Mount } from "../wire/gen/containerd/types.ts";
+import { accessProof, privateScope, provesAccess } from "./access.ts";
 import { type Containerd, hasStatus, inWords, isGone, wasInTheWay } from "./containerd.ts";
 import { ContainerdHost } from "./containerd-host.ts";
 import { readConfigFile } from "./manifest.ts";
@@ -150,9 +151,10 @@ class ContainerdImages implements Images {
       return this.#describe(containerd, before, mounts);
     }
     const name = nameOf(reference);
-    const { isCached, credentials } = wanted;
+    const { isCached, credentials, user } = wanted;
+    const proof = await accessProof(reference, wanted);
     const bring = (): Promise<KnownImage> =>
-      this.#pulls.join(JSON.stringify([name, credentials]), (whole) => this.#pull(containerd, reference, credentials, whole), signal);
+      this.#pulls.join(JSON.stringify([name, credentials, proof]), (whole) => this.#pull(containerd, reference, wanted, proof, whole), signal);
     const found = isCached ? (await containerd.ask(ImagesService.get, { name }, { signal }).catch(unlessMissing))?.image : undefined;
     const prepare = async (known?: KnownImage): Promise<RootFileSystem> => {
       const image = known ?? (await bring());
@@ -160,7 +162,8 @@ class ContainerdImages implements Images {
       const { mounts } = await containerd.ask(SnapshotsService.prepare, { snapshotter, key, parent: image.chainId ?? "", labels }, { signal });
       return this.#describe(containerd, image, mounts);
     };
-    return prepare(found && knownImage(snapshotter, found.labels)).catch((error: unknown) => {
+    const isUsable = found !== undefined && (user === undefined || provesAccess(found.labels, proof));
+    return prepare(isUsable ? knownImage(snapshotter, found.labels) : undefined).catch((error: unknown) => {
       if (!hasStatus(error, status.NOT_FOUND)) throw error;
       // Somebody removed it just now, or a part of it; or, while it was brought, an image that had its lower layers.
       return prepare();
@@ -175,15 +178,22 @@ class ContainerdImages implements Images {
     };
   }
 
-  async #pull(containerd: Containerd, reference: Reference, credentials: string | undefined, signal: AbortSignal): Promise<KnownImage> {
+  async #pull(
+    containerd: Containerd,
+    reference: Reference,
+    wanted: WantedImage,
+    proof: string | undefined,
+    signal: AbortSignal,
+  ): Promise<KnownImage> {
     const { directory } = containerd;
     const checkDisk = async (): Promise<void> => (directory === undefined ? undefined : checkRoom(directory));
     const name = nameOf(reference);
     const tell = (line: string): void => this.#options.onProgress?.(name, line);
-    await using source = await this.#sources.open(reference, credentials);
+    await using source = await this.#sources.open(reference, wanted.credentials, wanted.user);
+    const scope = await privateScope(reference, wanted);
     const bring = (either: AbortSignal): Promise<KnownImage> =>
       this.#leased(containerd, (lease) =>
-        pull({ containerd, lease, source, name, agent: this.#options.directory, parts: this.#parts, tell, clock: this.#clock }, either),
+        pull({ containerd, lease, source, name, proof, scope, agent: this.#options.directory, parts: this.#parts, tell, clock: this.#clock }, either),
       );
     return await whileHolds(checkDisk, LOOK_AT_DISK_MS, bring, signal, this.#clock);
   }

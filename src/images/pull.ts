@@ -7,6 +7,7 @@ import { MesarchError } from "../base/errors.ts";
 import { DiffService } from "../wire/gen/containerd/diff.ts";
 import { ImagesService } from "../wire/gen/containerd/images.ts";
 import { SnapshotsService } from "../wire/gen/containerd/snapshots.ts";
+import { accessLabels } from "./access.ts";
 import { type Containerd, hasStatus } from "./containerd.ts";
 import { chainIds, choose, type Descriptor, digestOf, type Document, ownPlatform, readConfigFile, readDocument } from "./manifest.ts";
 import type { SharedWork } from "./shared-work.ts";
@@ -19,6 +20,10 @@ export interface PullOptions {
   readonly source: Source;
   /** Under which it is found again. */
   readonly name: string;
+  /** See access.ts. */
+  readonly proof?: string | undefined;
+  /** For a private image. Its layers are shared only within this scope, so another image cannot obtain them by naming their digests. */
+  readonly scope?: string | undefined;
   /** Whose pull it is, among those who share a containerd. */
   readonly agent: string;
   /** Parts that several images want. */
@@ -82,13 +87,20 @@ export async function pull(options: PullOptions, signal: AbortSignal): Promise<K
       yield content.subarray(offset);
     });
   }
-  const known = { config: manifest.config.digest, chainId: chainIds(diffIds).at(-1) };
-  const image = { name, target, labels: imageLabels(containerd.snapshotter, known) };
-  await containerd.ask(ImagesService.create, { image }, { signal }).catch((error: unknown) => {
+  const known = { config: manifest.config.digest, chainId: scopedChain(options, diffIds).at(-1) };
+  const labels = imageLabels(containerd.snapshotter, known);
+  const image = { name, target, labels: { ...labels, ...accessLabels(options.proof) } };
+  await containerd.ask(ImagesService.create, { image }, { signal }).catch(async (error: unknown) => {
     if (!hasStatus(error, status.ALREADY_EXISTS)) throw error;
-    return containerd.ask(ImagesService.update, { image }, { signal });
+    const earlier = (await containerd.ask(ImagesService.get, { name }, { signal })).image?.labels;
+    const access = accessLabels(options.proof, earlier?.[CONFIG] === known.config ? earlier : {});
+    return containerd.ask(ImagesService.update, { image: { ...image, labels: { ...labels, ...access } } }, { signal });
   });
   return known;
+}
+
+function scopedChain({ scope }: PullOptions, diffIds: readonly string[]): string[] {
+  return scope === undefined ? chainIds(diffIds) : chainIds([scope, ...diffIds]).slice(1);
 }
 
 async function findManifest(
@@ -107,7 +119,7 @@ async function findManifest(
 
 async function bringLayers(options: PullOptions, layers: readonly Descriptor[], diffIds: readonly string[], signal: AbortSignal): Promise<void> {
   const { containerd, parts, clock = systemClock, tell } = options;
-  const chain = chainIds(diffIds);
+  const chain = scopedChain(options, diffIds);
   const present = await countPresent(containerd, chain, signal);
   const missing = layers.slice(present);
   if (missing.length === 0) return;

@@ -1,5 +1,6 @@
 import type { Clock } from "../async/clock.ts";
 import { hostOf, isLoopback } from "../model/host-port.ts";
+import type { UserIds } from "../model/run-user.ts";
 import { ArchiveSource } from "./archive.ts";
 import { credentialsFor } from "./docker-config.ts";
 import { parseReference, type Reference } from "./reference.ts";
@@ -37,9 +38,9 @@ export class Sources {
     return parseReference(reference, this.#home);
   }
 
-  /** `own`: the credentials of who wants it. */
-  async open(reference: Reference, own: string | undefined): Promise<Source & AsyncDisposable> {
-    if (reference.kind === "archive") return ArchiveSource.open(reference);
+  /** `own`: the credentials of who wants it. `user`: see `WantedImage`. */
+  async open(reference: Reference, own: string | undefined, user?: UserIds): Promise<Source & AsyncDisposable> {
+    if (reference.kind === "archive") return ArchiveSource.open(reference, user);
     const { registry } = reference;
     const { stallMs, clock, plainRegistries = [] } = this.#options;
     const isToldPlain = registry === this.#home && this.#scheme !== undefined ? this.#scheme === "http" : undefined;

@@ -2,6 +2,13 @@
 import { type CommandInfo, type ContainerInfo, ContainerInfo_Type as ContainerType } from "../wire/gen/mesos/v1/mesos.ts";
 import { parameterValues } from "./container-requests.ts";
 
+/** A resolved user. */
+export interface UserIds {
+  readonly uid: number;
+  readonly gid: number;
+  readonly groups: readonly number[];
+}
+
 export interface UserSources {
   readonly command: Pick<CommandInfo, "user"> | undefined;
   readonly frameworkUser: string | undefined;
@@ -19,12 +26,13 @@ export interface UserSources {
  * A restricted run never defaults to root. If its image names a user that was not granted, type MESOS ignores that user as Mesos does;
  * type DOCKER keeps it, and the agent then refuses the run unless the user resolves to a granted account.
  */
-export function effectiveUser({ command, frameworkUser = "", container, imageUser = "", grantedUsers }: UserSources): string {
+export function effectiveUser({ command, frameworkUser = "", container, imageUser: given, grantedUsers }: UserSources): string {
   const named = command?.user ?? "";
-  if (container?.type !== ContainerType.DOCKER && container?.mesos?.image === undefined) return named || frameworkUser;
-  const parameter = parameterValues(container.docker?.parameters, "user").at(-1);
+  const hasImage = given !== undefined || container?.type === ContainerType.DOCKER || container?.mesos?.image !== undefined;
+  if (!hasImage) return named || frameworkUser;
+  const parameter = parameterValues(container?.docker?.parameters, "user").at(-1);
   if (parameter !== undefined) return parameter;
-  const isDocker = container.docker !== undefined;
+  const [imageUser, isDocker] = [given ?? "", container?.docker !== undefined];
   if (grantedUsers === undefined) return named || imageUser || (isDocker ? "" : frameworkUser);
   return named || (isDocker || grantedUsers.includes(imageUser) ? imageUser : "") || frameworkUser;
 }

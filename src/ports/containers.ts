@@ -6,6 +6,7 @@
  */
 
 import type { RunContainer } from "./run-container.ts";
+import type { RunGrant } from "../wire/gen/mesarch/v1/registry.ts";
 import type { ResourceStatistics } from "../wire/gen/mesos/v1/mesos.ts";
 
 export type RunCommand =
@@ -24,6 +25,8 @@ export interface RunSpec {
   readonly environment: Readonly<Record<string, string>>;
   /** A user of this host; default: the agent's. Another one needs an agent that is root. */
   readonly user?: string;
+  /** What the master authorized (6.10). Absent if the run is unrestricted. */
+  readonly grant?: RunGrant;
   /** Absolute path of the working directory; created if missing. Output is appended to `stdout` and `stderr` in it. */
   readonly sandbox: string;
   /** Kept only by hosts with control groups and an agent that may use them; else `cpuLimit` is refused, the rest ignored. */
@@ -34,7 +37,7 @@ export interface RunSpec {
   readonly attended?: boolean;
   /** Another run, in whose control groups it is, and with which it ends. */
   readonly within?: string;
-  /** Of one that is attended within a container: a user of that. Default: whoever runs the container. */
+  /** For a run within a container: a user of that container. Default: the user of the container's own process. */
   readonly userInside?: string;
   /** What it has apart from its host; absent: nothing, so it is a plain process. Its environment and user are then the container's. */
   readonly container?: RunContainer;
@@ -60,7 +63,7 @@ export interface RunLimits {
 }
 
 /** A command beside those of a run that is running: with its limits, and where there are control groups ended with it. */
-export interface InnerCommand extends Pick<RunSpec, "runId" | "command" | "environment" | "user" | "sandbox"> {
+export interface InnerCommand extends Pick<RunSpec, "runId" | "command" | "environment" | "user" | "sandbox" | "grant"> {
   /** Lower-case letters. Of one name a run has one command at a time. */
   readonly name: string;
 }

@@ -2,7 +2,7 @@
 import type { CommandInfo_URI } from "../wire/gen/mesos/v1/mesos.ts";
 import type { RunSpec } from "./containers.ts";
 
-export interface FetchOrder extends Pick<RunSpec, "runId" | "sandbox" | "user"> {
+export interface FetchOrder extends Pick<RunSpec, "runId" | "sandbox" | "user" | "grant"> {
   readonly uris: readonly CommandInfo_URI[];
 }
 

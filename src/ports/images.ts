@@ -1,4 +1,5 @@
 /** Root file systems from container images: brought to this host, unpacked once, and given to each run as its own. */
+import type { UserIds } from "../model/run-user.ts";
 
 export interface WantedImage {
   /** As people write it: `nginx`, `user/app:1.2`, `registry:5000/app@sha256:…`, or `file:` with the path of an archive. */
@@ -7,6 +8,8 @@ export interface WantedImage {
   readonly credentials?: string;
   /** False: its registry is asked whether it has another one by now. */
   readonly isCached: boolean;
+  /** The host user of a restricted run. It must be able to read an archive, and a cached image needs the right to pull it. */
+  readonly user?: UserIds | undefined;
 }
 
 export interface RootFileSystem {

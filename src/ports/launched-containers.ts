@@ -11,6 +11,8 @@ export interface ContainerOrder {
   readonly container: ContainerInfo | undefined;
   readonly resources: readonly Resource[];
   readonly limits: Readonly<Record<string, Value_Scalar>>;
+  /** The caller is the task's framework or executor, so it cannot become root in a restricted task, whatever user it names. */
+  readonly isBoundByGrant?: boolean;
 }
 
 export interface ContainerSeen {

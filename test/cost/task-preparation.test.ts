@@ -5,7 +5,7 @@ import { MesarchError } from "../../src/base/errors.ts";
 import { networksOf } from "../../src/core/agent/networks.ts";
 import { readUri } from "../../src/fetcher/uri.ts";
 import { parseReference } from "../../src/images/reference.ts";
-import { uriWithoutSecrets } from "../../src/model/secrets.ts";
+import { uriWithoutSecrets } from "../../src/base/uri-secrets.ts";
 import type { RunSpec } from "../../src/ports/containers.ts";
 import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { AGENT, AgentWorld, RUNNING } from "../core/agent/agent-world.ts";

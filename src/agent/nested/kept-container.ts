@@ -2,7 +2,7 @@
 import type { RunSpec, RunState } from "../../ports/containers.ts";
 import type { SandboxPlace } from "../../ports/sandboxes.ts";
 
-export interface KeptContainer extends Pick<RunSpec, "sandbox" | "environment" | "user"> {
+export interface KeptContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant"> {
   /** See `containerName`. */
   readonly name: string;
   /** Run whose control groups it is in: its own, or that of the outermost container it lies in. */

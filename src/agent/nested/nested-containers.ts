@@ -9,18 +9,20 @@ import type { Random } from "../../base/random.ts";
 import { excessOf } from "../../core/agent/statuses.ts";
 import { parentName } from "../../model/container-ids.ts";
 import { limits } from "../../model/limits.ts";
+import { splitUser } from "../../model/run-user.ts";
 import { valueOf } from "../../model/secrets.ts";
 import type { Containers, RunSpec, RunState } from "../../ports/containers.ts";
 import type { Fetcher, FetchOrder } from "../../ports/fetcher.ts";
 import type { ContainerEnd, ContainerInput, ContainerOrder, ContainerSeen, LaunchedContainers, Place } from "../../ports/launched-containers.ts";
 import type { OpenRuns, RunOutput } from "../../ports/open-runs.ts";
 import type { LaunchedSandboxes } from "../../ports/sandboxes.ts";
+import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import { commandOf, limitsOf, terminalOf } from "../run-spec.ts";
 import { Held, isOver } from "./held.ts";
 import { type KeptContainer, readKept, unknown, waitStatus } from "./kept-container.ts";
 
 /** The container of a task, as far as others can lie in it. */
-export interface TaskContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "terminal"> {
+export interface TaskContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant" | "terminal"> {
   readonly isRunning: boolean;
   /** For which the agent kills it. */
   readonly takenPorts?: readonly number[];
@@ -50,6 +52,16 @@ export interface NestedOptions {
 
 /** Between two orders to end what is to be ended, if the first was not taken. */
 const AGAIN_MS = 1_000;
+
+/**
+ * A container in a restricted task is restricted, too. The API has authorized the user that the request names, and only a caller that is
+ * not bound by the task's grant can name root.
+ */
+function nestedGrant(grant: RunGrant, { command: { user }, isBoundByGrant = false }: ContainerOrder): RunGrant | undefined {
+  if (!user) return grant;
+  if (isBoundByGrant) return { ...grant, users: [...grant.users, splitUser(user).name] };
+  return ["root", "0"].includes(splitUser(user).name) ? undefined : { ...grant, users: [...grant.users, user] };
+}
 
 export class NestedContainers implements LaunchedContainers {
   readonly #options: NestedOptions;
@@ -221,6 +233,7 @@ export class NestedContainers implements LaunchedContainers {
     const sandbox = isSession ? parent!.sandbox : sandboxes.path(runId);
     const terminal = container?.ttyInfo && terminalOf(container.ttyInfo);
     const user = command.user || parent?.user;
+    const grant = parent?.grant && nestedGrant(parent.grant, order);
     const kept: KeptContainer = {
       name,
       root: parent?.root ?? runId,
@@ -231,6 +244,7 @@ export class NestedContainers implements LaunchedContainers {
         ...Object.fromEntries(command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? []),
       },
       ...(user && { user }),
+      ...(grant && { grant }),
       ...(parent !== undefined && !isSession && { place: { sandbox: parent.sandbox, name: name.slice(inside!.length + 1) } }),
       hasTerminal: terminal !== undefined,
       isSession,
@@ -240,13 +254,14 @@ export class NestedContainers implements LaunchedContainers {
     try {
       // The next agent is to find one of that name at most.
       await isFree;
-      if (command.uris.length > 0) await this.#fetch(held, { runId, sandbox, user, uris: command.uris });
+      if (command.uris.length > 0) await this.#fetch(held, { runId, sandbox, user, uris: command.uris, ...(grant && { grant }) });
       await containers.start({
         runId,
         command: commandOf(command),
         environment: kept.environment,
         sandbox,
         ...(user && { user }),
+        ...(grant && { grant }),
         ...(command.user && { userInside: command.user }),
         ...(terminal && { terminal }),
         ...(parent === undefined ? { limits: limitsOf(order) } : { within: parent.root }),
@@ -291,8 +306,17 @@ export class NestedContainers implements LaunchedContainers {
         `container ${name} belongs to a task group's executor, which has no process: use the container of one of the group's tasks as the parent`,
       );
     }
-    const { sandbox, environment, user } = task;
-    return { name, root: name, sandbox, environment, ...(user !== undefined && { user }), hasTerminal: false, isSession: false };
+    const { sandbox, environment, user, grant } = task;
+    return {
+      name,
+      root: name,
+      sandbox,
+      environment,
+      ...(user !== undefined && { user }),
+      ...(grant && { grant }),
+      hasTerminal: false,
+      isSession: false,
+    };
   }
 
   /** Or never was: whoever asks again may have had no answer. */

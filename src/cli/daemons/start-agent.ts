@@ -24,6 +24,7 @@ import { SandboxLogs } from "../../checkpoint/sandbox-logs.ts";
 import { HostChecks } from "../../checks/checks.ts";
 import { ControlGroups } from "../../containers/cgroups/control-groups.ts";
 import { openDiskLimits } from "../../containers/disk/open-disk-limits.ts";
+import { findHostUser } from "../../containers/host/account.ts";
 import type { HostTools } from "../../containers/host/host-tools.ts";
 import { ContainerRuntime } from "../../containers/oci/runtime.ts";
 import { OwnProcess } from "../../containers/host/own-process.ts";
@@ -247,6 +248,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const checks = new HostChecks({ commands: containers, clock, onTrouble: (error) => log.warn("cannot run a task's check", { error }) });
   const provisioner = new Provisioner({
     isolation: options.isolation,
+    findUser: findHostUser,
     images,
     networks: runtime && openNetworks({ ...options.networks, directory: paths.networks }),
   });

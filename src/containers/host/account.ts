@@ -2,6 +2,8 @@ import { execFile } from "node:child_process";
 import { userInfo } from "node:os";
 import { promisify } from "node:util";
 import { MesarchError } from "../../base/errors.ts";
+import type { UserIds } from "../../model/run-user.ts";
+import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 
 /** A user of this host other than ours. */
 export interface Account {
@@ -12,8 +14,12 @@ export interface Account {
 
 /** Users may lie on a server that does not answer, and starts wait for one another. */
 const LOOKUP_MS = 10_000;
+/** LOGIN_NAME_MAX of Linux. */
+const MAX_NAME_LENGTH = 256;
 /** Exit status of getent(1) for what it does not find. */
 const NOT_FOUND = 2;
+/** The kernel's overflow gid, which owns no files. */
+const NO_GROUP = 65_534;
 
 /**
  * Undefined if `user` is who we are. Rejects with `invalid` for an unknown user, `refused` if we may not change to it (see
@@ -38,6 +44,46 @@ export async function findAccount(user: string | undefined, mayChange: boolean, 
   });
 }
 
+/** Like `findAccount`, for a run. Rejects with `refused` if the run is restricted and its user has uid 0, under whatever name (6.10). */
+export async function findRunAccount(
+  { user, grant }: { readonly user?: string | undefined; readonly grant?: RunGrant | undefined },
+  mayChange: boolean,
+): Promise<Account | undefined> {
+  const account = await findAccount(user, mayChange);
+  if (grant !== undefined) refuseRoot(user ?? "", account?.uid ?? process.getuid?.());
+  return account;
+}
+
+export function refuseRoot(user: string, uid: number | undefined): void {
+  if (uid !== 0) return;
+  throw new MesarchError("refused", `user ${JSON.stringify(user)} resolves to uid 0, and this framework may not run tasks as root`, {
+    remedy: "Set command.user to one of the framework's users.",
+  });
+}
+
+/** Looks up a user with its groups. A number without an account is a uid in no group. Rejects as `findAccount` does. */
+export async function findHostUser(user: string): Promise<Account & UserIds> {
+  const account = await lookUp(user, LOOKUP_MS).catch((error: unknown) => {
+    if (!isId(user) || (error as MesarchError).code !== "invalid") throw error;
+  });
+  if (account === undefined) return { name: user, uid: Number(user), gid: NO_GROUP, groups: [NO_GROUP] };
+  const { stdout } = await promisify(execFile)("id", ["-G", "--", account.name], { timeout: LOOKUP_MS });
+  return { ...account, groups: stdout.trim().split(" ").map(Number) };
+}
+
+/** Rejects with `invalid` for a name that this host does not have. */
+export async function findGroupId(group: string): Promise<number> {
+  if (isId(group)) return Number(group);
+  const { stdout } = await promisify(execFile)("getent", ["group", "--", group], { timeout: LOOKUP_MS }).catch((cause: unknown) => {
+    throw new MesarchError("invalid", `this host has no group ${JSON.stringify(group)}`, { cause });
+  });
+  return Number(stdout.split(":")[2]);
+}
+
+function isId(text: string): boolean {
+  return /^\d{1,10}$/.test(text) && Number(text) < 2 ** 31;
+}
+
 /** What we are called: by number if we have no name, as in many containers. */
 export function ownName(): string {
   try {
@@ -48,6 +94,7 @@ export function ownName(): string {
 }
 
 async function lookUp(user: string, lookupMs: number): Promise<Account> {
+  if (user.includes("\0") || user.length > MAX_NAME_LENGTH) throw new MesarchError("invalid", "the name of the user is not valid");
   const options = { timeout: lookupMs, killSignal: "SIGKILL" } as const;
   try {
     const { stdout } = await promisify(execFile)("getent", ["passwd", "--", user], options);

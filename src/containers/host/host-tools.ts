@@ -27,6 +27,7 @@ const LINUX_TRIALS = {
   session: "setsid true",
   /** Only root, and in some containers not even that. */
   changeUser: '[ "$(id -u)" = 0 ] && setpriv --reuid=0 --regid=0 --init-groups true && setpriv --reuid=1 --regid=1 --clear-groups true',
+  noNewPrivileges: "setpriv --no-new-privs true",
   terminals: "script -qefc 'stty rows 24 columns 80' /dev/null < /dev/null > /dev/null",
 } as const;
 

@@ -107,8 +107,12 @@ export function joining(groups: readonly string[]): string[] {
 }
 
 /** Program and arguments that make a shell reading a launch script: as that user, nothing inherited, in a session of its own unless it has one. */
-export function launcher(account: Account | undefined, tools: HostTools, hasSession = false): string[] {
-  const changeUser = account === undefined ? [] : ["setpriv", `--reuid=${account.name}`, `--regid=${account.gid}`, "--init-groups"];
+export function launcher(account: Account | undefined, tools: HostTools, hasSession = false, noNewPrivileges = false): string[] {
+  const options = [
+    ...(account === undefined ? [] : [`--reuid=${account.name}`, `--regid=${account.gid}`, "--init-groups"]),
+    ...(noNewPrivileges && tools.noNewPrivileges ? ["--no-new-privs"] : []),
+  ];
+  const changeUser = options.length === 0 ? [] : ["setpriv", ...options];
   // Shells start background jobs with INT and QUIT ignored and cannot undo it.
   const defaultSignals = tools.defaultSignals ? ["--default-signal"] : [];
   return [...(tools.ownNiceness ? ownNiceness() : []), ...(hasSession ? [] : ["setsid"]), ...changeUser, "env", "-i", ...defaultSignals, "/bin/sh"];

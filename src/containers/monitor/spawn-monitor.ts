@@ -17,6 +17,7 @@ export interface MonitorSpec {
   readonly sandbox: string;
   readonly controlGroups: readonly string[];
   readonly account: Account | undefined;
+  readonly noNewPrivileges?: boolean;
   readonly tools: HostTools;
   readonly files: RunFiles;
   /** Control groups that are another run's: it joins them, and leaves them as they are. */
@@ -29,7 +30,10 @@ export interface MonitorSpec {
  */
 export async function spawnMonitor(spec: MonitorSpec, onExit: () => void): Promise<void> {
   const { stdout, stderr, input } = spec.files;
-  const words = [...(spec.joined.length === 0 ? [] : joining(spec.joined)), ...launcher(spec.account, spec.tools, !hasProcessFiles)];
+  const words = [
+    ...(spec.joined.length === 0 ? [] : joining(spec.joined)),
+    ...launcher(spec.account, spec.tools, !hasProcessFiles, spec.noNewPrivileges),
+  ];
   const place = hasProcessFiles ? spec.controlGroups.join(" ") : bootId();
   const monitor = spawn(spec.shell, [MONITOR, spec.runDirectory, place, ...words], {
     argv0: "sh",

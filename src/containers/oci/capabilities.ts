@@ -1,23 +1,6 @@
 /** What a container may do of what is root's alone. */
+import { DEFAULT_CAPABILITIES } from "../../model/privileges.ts";
 import type { Isolator } from "./configuration.ts";
-
-/** What programs that begin as root need to set themselves up; none of it reaches beyond the container. */
-const USUAL = [
-  "AUDIT_WRITE",
-  "CHOWN",
-  "DAC_OVERRIDE",
-  "FOWNER",
-  "FSETID",
-  "KILL",
-  "MKNOD",
-  "NET_BIND_SERVICE",
-  "NET_RAW",
-  "SETFCAP",
-  "SETGID",
-  "SETPCAP",
-  "SETUID",
-  "SYS_CHROOT",
-].map((name) => `CAP_${name}`);
 
 export const capabilities: Isolator = ({ process }, { container, user, ownCapabilities }) => {
   const { bounding, effective } = container.capabilities ?? {};
@@ -25,7 +8,7 @@ export const capabilities: Isolator = ({ process }, { container, user, ownCapabi
   const { addedCapabilities: added = [], droppedCapabilities } = container;
   const dropped = new Set(droppedCapabilities);
   const isEach = container.isPrivileged === true || added.includes("CAP_ALL");
-  const given = dropped.has("CAP_ALL") ? [] : (bounding ?? effective ?? USUAL).filter((name) => !dropped.has(name));
+  const given = dropped.has("CAP_ALL") ? [] : (bounding ?? effective ?? DEFAULT_CAPABILITIES).filter((name) => !dropped.has(name));
   const most = allowed(isEach ? [...ownCapabilities].filter((name) => !dropped.has(name)) : new Set([...given, ...added]));
   // As after any change to a user who is not root, unless they are asked for.
   const now = effective === undefined ? (user.uid === 0 ? most : []) : allowed(effective);

@@ -1,4 +1,5 @@
 /** The configuration that an OCI runtime is given: made by isolators, each of which sees to one thing. Only what is used here is named. */
+import type { UserIds } from "../../model/run-user.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../ports/containers.ts";
 import type { RunContainer } from "../../ports/run-container.ts";
 import type { RunDevices } from "../host/gpus.ts";
@@ -8,6 +9,7 @@ import { devices } from "./devices.ts";
 import { filesystem } from "./filesystem.ts";
 import { limits } from "./limits.ts";
 import { namespaces } from "./namespaces.ts";
+import { restriction } from "./restriction.ts";
 import { rlimits } from "./rlimits.ts";
 import { systemCalls } from "./system-calls.ts";
 
@@ -33,12 +35,20 @@ export interface Process extends Terminal {
   noNewPrivileges: boolean;
 }
 
+export interface Hook {
+  path: string;
+  args: string[];
+  env: string[];
+}
+
 export interface Configuration {
   ociVersion: string;
   process: Process;
   root: { path: string; readonly: boolean };
   hostname?: string;
   mounts: Mount[];
+  /** `createRuntime` hooks run on the host, after the mounts and before the container's process. */
+  hooks?: { createRuntime: Hook[] };
   linux: {
     namespaces: { type: string; path?: string }[];
     cgroupsPath: string;
@@ -74,16 +84,12 @@ export interface ContainerOrder {
   readonly devices?: RunDevices | undefined;
 }
 
-export interface ContainerUser {
-  readonly uid: number;
-  readonly gid: number;
-  readonly groups: readonly number[];
-}
+export type ContainerUser = UserIds;
 
 /** Adds its part to the configuration; what others have added is there already, in the order below. */
 export type Isolator = (configuration: Configuration, order: ContainerOrder) => void;
 
-const isolators: readonly Isolator[] = [filesystem, namespaces, capabilities, systemCalls, rlimits, limits, devices];
+const isolators: readonly Isolator[] = [filesystem, namespaces, capabilities, systemCalls, rlimits, limits, devices, restriction];
 
 export function configurationOf(order: ContainerOrder): Configuration {
   const { spec, container, user, rootDirectory, groupPath } = order;

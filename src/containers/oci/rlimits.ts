@@ -1,8 +1,19 @@
 /** Limits of each process in a container. */
+import { readFileSync } from "node:fs";
 import type { Isolator } from "./configuration.ts";
 
 /** What the kernel takes for no limit, as near as a double comes to it. */
 export const NO_LIMIT = 2 ** 64;
+
+/** In the order of the kernel's numbers, which is that of /proc/self/limits. */
+const TYPES = "CPU FSIZE DATA STACK CORE RSS NPROC NOFILE MEMLOCK AS LOCKS SIGPENDING MSGQUEUE NICE RTPRIO RTTIME".split(" ");
+
+/** Returns the hard limits of this process, which every task inherits, by names such as RLIMIT_NOFILE. */
+export function ownHardLimits(): ReadonlyMap<string, number> {
+  const rows = readFileSync("/proc/self/limits", "latin1").split("\n").slice(1);
+  const hardLimit = (row = ""): number => Number(row.slice(47, 67).replace("unlimited", "Infinity"));
+  return new Map(TYPES.map((type, at) => [`RLIMIT_${type}`, hardLimit(rows[at])]));
+}
 
 export const rlimits: Isolator = ({ process }, { container }) => {
   const amount = (limit: number): number => (Number.isFinite(limit) ? limit : NO_LIMIT);

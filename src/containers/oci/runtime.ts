@@ -6,16 +6,19 @@ import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, readFile, rm, rmdir, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
+import { makeDirectory } from "../../files/make-directory.ts";
 import { replaceFile } from "../../files/replace-file.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../ports/containers.ts";
 import type { RunContainer } from "../../ports/run-container.ts";
 import { CapabilityInfo_Capability as Capability } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { RuntimeGroups, VisitorGroup } from "../cgroups/control-groups.ts";
+import type { Account } from "../host/account.ts";
 import type { RunDevices } from "../host/gpus.ts";
 import { DEFAULT_PATH, quote } from "../monitor/launch-script.ts";
+import { makeSandbox } from "../monitor/prepare-run.ts";
 import {
   type Configuration,
   type ContainerUser,
@@ -26,11 +29,14 @@ import {
   processTerminal,
   processUser,
 } from "./configuration.ts";
+import { findRunUser } from "./granted-user.ts";
 import { namesOfHost } from "./host-names.ts";
 import { mountLine } from "./mount-line.ts";
-import { NO_LIMIT } from "./rlimits.ts";
-import { findContainerUser } from "./users.ts";
-import { readyImages, readySecrets, readyVolumes } from "./volumes.ts";
+import { type ProtectedMountPoints, protectMountPoints } from "./mount-points.ts";
+import { mountNestedSandbox, nestedSandboxPath, shareNestedSandboxes, unmountNestedSandbox } from "./nested-sandboxes.ts";
+import { checkGrant, withoutImageDevices } from "./restriction.ts";
+import { NO_LIMIT, ownHardLimits } from "./rlimits.ts";
+import { readyImages, readySecrets, readyVolumes, stageVolumes } from "./volumes.ts";
 
 const run = promisify(execFile);
 /** Node has it; the compiler's library does not say so yet. */
@@ -40,6 +46,7 @@ const raw = JSON as unknown as { rawJSON(text: string): unknown };
 const BUNDLE = "container";
 const ROOT = "root";
 const IMAGES = "images";
+const VOLUMES = "volumes";
 const STATE = "state";
 const USERS = "users.json";
 
@@ -49,7 +56,7 @@ interface Users {
 }
 
 /** What is run beside the command of a container. */
-export interface Visitor extends Pick<RunSpec, "command" | "environment" | "terminal"> {
+export interface Visitor extends Pick<RunSpec, "command" | "environment" | "terminal" | "sandbox" | "grant"> {
   readonly user: string | undefined;
   /** Default: that of the container. */
   readonly group?: VisitorGroup | undefined;
@@ -109,17 +116,26 @@ export class ContainerRuntime {
    * Rejects with a system error, or `invalid`.
    */
   async prepare(runDirectory: string, spec: RunSpec, user: ContainerUser, groups: RuntimeGroups, devices?: RunDevices): Promise<RunCommand> {
-    const container = spec.container!;
+    const { grant, sandbox } = spec;
+    if (grant !== undefined) checkGrant(spec.container!, grant, ownHardLimits());
+    const container = grant === undefined ? spec.container! : withoutImageDevices(spec.container!);
     const bundle = join(runDirectory, BUNDLE);
     const rootDirectory = join(bundle, ROOT);
     await mkdir(rootDirectory, { recursive: true, mode: 0o700 });
     const files = await namesOfHost(bundle, container);
-    const volumes = await readyVolumes(container, spec.sandbox, user);
+    const own =
+      grant === undefined
+        ? { volumes: await readyVolumes(container, sandbox, user), lines: [] }
+        : await stageVolumes(container, { sandbox, grant }, user, join(bundle, VOLUMES));
     const images = await readyImages(container.images, join(bundle, IMAGES));
     const secrets = await readySecrets(container.secrets, bundle, user);
+    const nested = await shareNestedSandboxes(bundle, container, this.#options.hidden[0]);
+    const volumes = [...images.volumes, ...secrets.volumes, ...own.volumes];
+    const points: ProtectedMountPoints =
+      grant !== undefined && container.root === undefined ? await protectMountPoints(volumes, sandbox, user) : { volumes, lines: [] };
     const configuration = configurationOf({
       spec,
-      container: { ...container, volumes: [...images.volumes, ...secrets.volumes, ...volumes] },
+      container: { ...container, volumes: [...nested.volumes, ...points.volumes] },
       user,
       rootDirectory,
       groupPath: groups.path,
@@ -131,10 +147,12 @@ export class ContainerRuntime {
       ...(this.#options.swaps === false && { swaps: false }),
       devices,
     });
+    if (points.hook !== undefined) configuration.hooks = { createRuntime: [points.hook] };
     const users: Users = { layers: container.root?.layers };
     await replaceFile(join(bundle, USERS), JSON.stringify(users), { mode: 0o600 });
     await replaceFile(join(bundle, "config.json"), inJson(configuration), { mode: 0o600 });
-    const script = this.#script(bundle, spec, container, [...images.lines, ...secrets.lines], groups.own);
+    const lines = [images, secrets, own, nested, points].flatMap((part) => part.lines);
+    const script = this.#script(bundle, spec, container, lines, groups.own);
     return { shell: false, value: "unshare", arguments: ["unshare", "--mount", "--propagation", "slave", "/bin/sh", "-c", script] };
   }
 
@@ -146,22 +164,48 @@ export class ContainerRuntime {
     return bundle;
   }
 
-  /** What runs a command in the container of that run, as its user unless another is named. Undefined: the run is none. */
-  async enter(runId: string, { command, environment, user, terminal, group }: Visitor): Promise<RunCommand | undefined> {
+  /**
+   * Like `enter`, for a nested container: it gets its own sandbox, which this creates for `owner` and mounts into the container.
+   * `runDirectory` is that of the nested run.
+   */
+  async nest(runId: string, runDirectory: string, visitor: Visitor): Promise<{ readonly command: RunCommand; readonly owner: Account } | undefined> {
     const bundle = await this.made(runId);
     if (bundle === undefined) return undefined;
-    const text = await readFile(join(bundle, "config.json"), "utf8");
-    const { process } = JSON.parse(text) as Configuration;
-    const { layers } = JSON.parse(await readFile(join(bundle, USERS), "utf8")) as Users;
+    const configuration = await readConfiguration(bundle);
+    const { uid, gid } = await visitorUser(bundle, configuration, visitor);
+    const owner = { name: String(uid), uid, gid };
+    await makeDirectory(runDirectory, 0o700);
+    await makeSandbox(visitor.sandbox, owner);
+    if (nestedSandboxPath(bundle, configuration, visitor.sandbox) !== undefined) {
+      const state = JSON.parse(await readFile(join(bundle, STATE, runId, "state.json"), "utf8")) as { readonly init_process_pid: number };
+      await mountNestedSandbox(bundle, state.init_process_pid, visitor.sandbox, runDirectory);
+    }
+    return { command: (await this.enter(runId, visitor))!, owner };
+  }
+
+  /** What runs a command in the container of that run, as its user unless another is named. Undefined: the run is none. */
+  async enter(runId: string, given: Visitor): Promise<RunCommand | undefined> {
+    const { command, environment, terminal, group, sandbox } = given;
+    const bundle = await this.made(runId);
+    if (bundle === undefined) return undefined;
+    const configuration = await readConfiguration(bundle);
+    const { process } = configuration;
+    const nestedSandbox = basename(sandbox) === runId ? undefined : nestedSandboxPath(bundle, configuration, sandbox);
     const file = join(bundle, `visitor-${randomBytes(8).toString("hex")}.json`);
     // Where it is, the container knows better.
     const places = process.env.filter((variable) => /^(?:MESOS_SANDBOX|PATH)=/.test(variable));
     const visitor: Process = {
       ...process,
       ...processTerminal(terminal),
-      ...(user !== undefined && { user: processUser(await findContainerUser(user, layers)) }),
+      user: await visitorUser(bundle, configuration, given),
+      cwd: nestedSandbox ?? process.cwd,
       args: processArguments(command),
-      env: [...process.env, ...processEnvironment(environment), ...places],
+      env: [
+        ...process.env,
+        ...processEnvironment(environment),
+        ...places,
+        ...(nestedSandbox === undefined ? [] : [`MESOS_SANDBOX=${nestedSandbox}`]),
+      ],
     };
     await writeFile(file, inJson(visitor), { mode: 0o600 });
     // There may be one every second for years, so none leaves its file.
@@ -186,6 +230,18 @@ export class ContainerRuntime {
   #runcLine(bundle: string, ...words: readonly string[]): string {
     return [this.#runc, "--root", join(bundle, STATE), ...words].map(quote).join(" ");
   }
+}
+
+async function readConfiguration(bundle: string): Promise<Configuration> {
+  return JSON.parse(await readFile(join(bundle, "config.json"), "utf8")) as Configuration;
+}
+
+async function visitorUser(bundle: string, { process }: Configuration, { user, grant }: Visitor): Promise<Process["user"]> {
+  if (user === undefined) return process.user;
+  const { layers } = JSON.parse(await readFile(join(bundle, USERS), "utf8")) as Users;
+  const found = await findRunUser(user, layers, grant);
+  // `restriction` explains why a restricted container may have no supplementary groups.
+  return processUser(grant !== undefined && process.user.additionalGids === undefined ? { ...found, groups: [] } : found);
 }
 
 /** What comes from the terminal of a container is complete. The runtime says so to that around it, but only after the first of it has gone through. */
@@ -213,6 +269,7 @@ export function isContainer(runDirectory: string): boolean {
 /** Removes what the runtime left in the run's directory. Nothing is mounted there, so nothing but that is removed. */
 export async function removeContainer(runDirectory: string): Promise<void> {
   const bundle = join(runDirectory, BUNDLE);
+  await unmountNestedSandbox(runDirectory);
   await rmdir(join(bundle, ROOT)).catch(unlessMissing);
   await rm(bundle, { recursive: true, force: true });
 }

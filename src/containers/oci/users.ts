@@ -1,11 +1,9 @@
 /** Users as an image names them, which the host need not know. */
-import { execFile } from "node:child_process";
 import { constants } from "node:fs";
 import { lstat, open } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { promisify } from "node:util";
 import { MesarchError } from "../../base/errors.ts";
-import { findAccount } from "../host/account.ts";
+import { findAccount, findHostUser } from "../host/account.ts";
 import type { ContainerUser } from "./configuration.ts";
 
 const ROOT: ContainerUser = { uid: 0, gid: 0, groups: [] };
@@ -42,8 +40,8 @@ function isId(number: number): boolean {
 async function onHost(user: string | undefined): Promise<ContainerUser> {
   const account = await findAccount(user, true);
   if (account === undefined) return ROOT;
-  const { stdout } = await promisify(execFile)("id", ["-G", "--", account.name]);
-  return { uid: account.uid, gid: account.gid, groups: stdout.trim().split(" ").map(Number) };
+  const { uid, gid, groups } = await findHostUser(account.name);
+  return { uid, gid, groups };
 }
 
 function numberOf(text: string): number | undefined {

@@ -6,19 +6,18 @@ import { MesarchError } from "../../base/errors.ts";
 import { fileTrouble } from "../../base/file-errors.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
 import { replaceFile } from "../../files/replace-file.ts";
+import { pathComponents } from "../../model/privileges.ts";
 import type { RunContainer, RunVolume } from "../../ports/run-container.ts";
+import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser } from "./configuration.ts";
-import { makeWithin } from "./make-within.ts";
 import { mountLine } from "./mount-line.ts";
+import { openInSandbox, stageVolume } from "./volume-sources.ts";
 
 /** With sources that are there. Rejects with a system error, or `invalid`. */
-export async function readyVolumes(
-  { root, volumes, images = [], secrets = [] }: RunContainer,
-  sandbox: string,
-  user: ContainerUser,
-): Promise<RunVolume[]> {
-  if (root === undefined) for (const { target } of [...images, ...secrets, ...volumes]) await checkPlace(target, sandbox, user);
+export async function readyVolumes(container: RunContainer, sandbox: string, user: ContainerUser): Promise<RunVolume[]> {
+  const { volumes } = container;
+  await checkPlaces(container, sandbox, user);
   return Promise.all(
     volumes.map(async (volume) => {
       const { source, within = sandbox, isMade } = volume;
@@ -27,6 +26,30 @@ export async function readyVolumes(
       return volume;
     }),
   );
+}
+
+/** Like `readyVolumes`, for a restricted run: the shell commands mount each source in `directory`, from where it is a volume. */
+export async function stageVolumes(
+  container: RunContainer,
+  { sandbox, grant }: { readonly sandbox: string; readonly grant: RunGrant },
+  user: ContainerUser,
+  directory: string,
+): Promise<{ volumes: RunVolume[]; lines: string[] }> {
+  await checkPlaces(container, sandbox, user);
+  const volumes = container.volumes.map((volume, at) => ({ ...volume, source: join(directory, String(at)) }));
+  const lines: string[] = [];
+  for (const [at, volume] of container.volumes.entries()) lines.push(...(await stageVolume(volume, sandbox, user, grant, volumes[at]!.source)));
+  return { volumes, lines };
+}
+
+/** Returns the path of a file below the sandbox, which becomes a directory of the user if it is missing. */
+async function makeWithin(sandbox: string, path: string, user: ContainerUser): Promise<string> {
+  await (await openInSandbox(sandbox, path, user)).close();
+  return join(sandbox, ...pathComponents(path));
+}
+
+async function checkPlaces({ root, volumes, images = [], secrets = [] }: RunContainer, sandbox: string, user: ContainerUser): Promise<void> {
+  if (root === undefined) for (const { target } of [...images, ...secrets, ...volumes]) await checkPlace(target, sandbox, user);
 }
 
 /**

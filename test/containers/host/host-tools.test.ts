@@ -28,7 +28,7 @@ const SMALL = {
 
 test("tools that know less are told by what they do, and done without", async (t) => {
   const tools = await tryTools(await toolbox(t, SMALL));
-  t.deepEqual(tools, { session: true, emptyEnvironment: true, defaultSignals: false, ownNiceness: false, terminals: false, diskUse: tools.diskUse, envExpands: tools.envExpands, changeUser: false, envNames: false, bashNames: tools.bashNames, startTimes: false, jobGroups: false });
+  t.deepEqual(tools, { session: true, noNewPrivileges: true, emptyEnvironment: true, defaultSignals: false, ownNiceness: false, terminals: false, diskUse: tools.diskUse, envExpands: tools.envExpands, changeUser: false, envNames: false, bashNames: tools.bashNames, startTimes: false, jobGroups: false });
   t.deepEqual(launcher(undefined, tools), ["setsid", "env", "-i", "/bin/sh"]);
   t.is(shortcomingsOf(tools, false).length, 3);
   await using host = await ProcessHost.make({ tools });

@@ -1,0 +1,55 @@
+/** Holds a container to the grant of its run (6.10). It checks what the runtime is about to get, however the task expressed it. */
+import { MesarchError } from "../../base/errors.ts";
+import { flagRequests } from "../../model/container-requests.ts";
+import { capabilityRequests, describeRequest, isGranted, needsNoNewPrivileges, type PrivilegeRequest } from "../../model/privileges.ts";
+import type { RootMount, RunContainer } from "../../ports/run-container.ts";
+import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
+import type { Isolator } from "./configuration.ts";
+
+/** Throws `refused` for the first request that the grant does not cover. `hardLimits` are the agent's own, by their kernel names. */
+export function checkGrant(container: RunContainer, grant: RunGrant, hardLimits: ReadonlyMap<string, number>): void {
+  const { capabilities, addedCapabilities = [], rlimits = [], volumes } = container;
+  const requests: PrivilegeRequest[] = [
+    ...flagRequests({
+      privileged: container.isPrivileged,
+      host_pid: container.sharesProcesses,
+      host_ipc: container.sharesMemory,
+      unconfined: container.filtersCalls === false,
+      rlimits: rlimits.some(({ type, hard }) => !(hard <= (hardLimits.get(type) ?? 0))),
+    }),
+    ...capabilityRequests(capabilities?.effective ?? [], [...(capabilities?.bounding ?? []), ...addedCapabilities]),
+    ...volumes.flatMap(({ source: path, isReadOnly }) => (path.startsWith("/") ? [{ kind: "hostPath", path, isReadOnly } as const] : [])),
+  ];
+  const excess = requests.find((request) => !isGranted(grant, request));
+  if (excess === undefined) return;
+  throw new MesarchError("refused", `this framework may not ${describeRequest(excess)}`, {
+    remedy: "An operator can allow it with --task-privileges on the masters.",
+  });
+}
+
+/** A device node in an image could be opened from the host through /proc/PID/root, where no device cgroup applies. */
+export function withoutImageDevices({ root, images, ...container }: RunContainer): RunContainer {
+  const nodev = (mounts: readonly RootMount[]): RootMount[] => mounts.map((mount) => ({ ...mount, options: [...mount.options, "nodev"] }));
+  return {
+    ...container,
+    ...(root && { root: { ...root, mounts: nodev(root.mounts) } }),
+    ...(images && { images: images.map((image) => ({ ...image, mounts: nodev(image.mounts) })) }),
+  };
+}
+
+/** Closes the ways by which the files of an image or a volume could give a restricted process more than its user has. */
+export const restriction: Isolator = ({ process, root, mounts }, { spec: { grant }, container, user, rootDirectory }) => {
+  if (grant === undefined) return;
+  process.noNewPrivileges ||= needsNoNewPrivileges(grant);
+  // runc matches these ids against the group *names* in the container's /etc/group, where a group named "100" can have gid 0.
+  const hasOwnGroupFile = container.root !== undefined || container.volumes.some(({ target }) => /^\/etc(?:\/group)?$/.test(target));
+  if (hasOwnGroupFile) process.user = { uid: user.uid, gid: user.gid, umask: process.user.umask };
+  const sources = new Set<string | undefined>(container.volumes.map(({ source }) => source));
+  // runc drops nodev when it makes a mount read-only, and leaves the mounts below it writable unless it gets rro.
+  for (const { type, source, options } of mounts) {
+    if (type === "bind" && options?.includes("ro") === true && sources.has(source)) options.push("nodev", "rro");
+  }
+  if (!root.readonly) return;
+  root.readonly = false;
+  mounts.push({ destination: "/", type: "bind", source: rootDirectory, options: ["bind", "remount", "ro", "nodev"] });
+};
