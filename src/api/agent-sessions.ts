@@ -13,6 +13,7 @@ import type { AgentMessage, Greeting, MasterBatch, MasterList, MasterMessage } f
 import { HeldParts } from "./held-parts.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { admit } from "./permission.ts";
+import type { RevocationFeed } from "./revocation-feed.ts";
 
 /** What every batch to an agent carries. */
 export type BatchFence = Pick<MasterBatch, "clusterId" | "epoch" | "session" | "mark">;
@@ -44,6 +45,7 @@ interface Stream {
   readonly parts: HeldParts;
   /** Bytes of the present batch: the parts of a list in it count once, together. */
   uncounted: number;
+  stopRevocations?: (() => void) | undefined;
   ended: boolean;
 }
 
@@ -59,7 +61,10 @@ export class AgentSessions {
 
   readonly #policy: Policy;
 
-  constructor(numbers: Numbers, policy: Policy = {}) {
+  readonly #revocations: RevocationFeed | undefined;
+
+  constructor(numbers: Numbers, policy: Policy = {}, revocations?: RevocationFeed) {
+    this.#revocations = revocations;
     this.#numbers = numbers;
     this.#policy = policy;
   }
@@ -177,6 +182,9 @@ export class AgentSessions {
   #greeted(stream: Stream, greeting: Greeting): void {
     if (stream.greeting !== undefined) return this.#close(stream, "greeted twice");
     stream.greeting = greeting;
+    const { revocations: known } = greeting;
+    stream.stopRevocations =
+      known && this.#revocations?.follow(known, (value) => stream.sink.send({ body: { $case: "revocations", value } }, nobody));
     if (this.#leadership === undefined) return this.#sayStandby(stream);
     this.#admit(stream, greeting);
     this.#tellMasters(stream);
@@ -221,6 +229,7 @@ export class AgentSessions {
   #forget(stream: Stream): void {
     if (stream.ended) return;
     stream.ended = true;
+    stream.stopRevocations?.();
     stream.parts.clear();
     this.#streams.delete(stream);
     if (stream.session === 0) return;

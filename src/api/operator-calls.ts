@@ -67,6 +67,7 @@ const orders: ReadonlySet<OperatorCall["$case"]> = new Set([
   "markAgentGone",
   "setAgentActive",
   "setWeight",
+  "revoke",
   "stepDown",
   "crashLeader",
   "hangLeader",

@@ -9,6 +9,7 @@
  *     ├── lock                held by the agent that uses the directory
  *     ├── masters             those that masters named, for the next start
  *     ├── identity.pem        its certificate and key, if it got them by a token
+ *     ├── revocations         its copy of the revoked tokens and identities
  *     ├── executor-key        makes the tokens of executors, if they have some
  *     ├── http-port           where it served HTTP, if it may choose
  *     ├── owners/<run id>     whose the sandbox of a forgotten task is, where anybody is asked who it is
@@ -35,6 +36,7 @@ export interface WorkPaths {
   readonly masters: string;
   readonly httpPort: string;
   readonly identity: string;
+  readonly revocations: string;
   readonly executorKey: string;
   readonly owners: string;
   readonly quotas: string;
@@ -59,6 +61,7 @@ export function workPaths(root: string): WorkPaths {
     masters: join(root, "masters"),
     httpPort: join(root, "http-port"),
     identity: join(root, "identity.pem"),
+    revocations: join(root, "revocations"),
     executorKey: join(root, "executor-key"),
     owners: join(root, "owners"),
     quotas: join(root, "quotas"),

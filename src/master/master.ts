@@ -13,6 +13,7 @@ import { OperatorCalls } from "../api/operator-calls.ts";
 import { SchedulerSessions } from "../api/scheduler-sessions.ts";
 import { epochText } from "../base/epoch.ts";
 import { MesarchError } from "../base/errors.ts";
+import { sameContent } from "../base/same-content.ts";
 import type { Random } from "../base/random.ts";
 import { httpText } from "../model/host-port.ts";
 import type { DrillFaults } from "../ports/drill-faults.ts";
@@ -22,7 +23,7 @@ import { StoreError } from "../ports/store-errors.ts";
 import type { TaskSeal } from "../ports/task-seal.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import type { PeerHeartbeat } from "../wire/gen/mesarch/v1/peers.ts";
-import type { Authorities, CandidateRecord } from "../wire/gen/mesarch/v1/registry.ts";
+import type { Authorities, CandidateRecord, MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";
 import { Campaign, type CampaignResult, type Victory } from "./election/campaign.ts";
 import { bootstrap, clearOwnName, mayQueue, STORE_RETRY_MS } from "./election/entrance.ts";
 import { Follower } from "./standby/follower.ts";
@@ -38,6 +39,7 @@ import { tellReach } from "./election/reach.ts";
 import { rehearse } from "./standby/rehearsal.ts";
 import { tellOutages } from "./standby/store-outage.ts";
 import { type KnownCandidate, Watchtower } from "./election/watchtower.ts";
+import { RevocationFeed } from "../api/revocation-feed.ts";
 
 export interface MasterDeps {
   readonly store: Store;
@@ -66,6 +68,7 @@ export class Master implements AsyncDisposable {
   readonly operators: OperatorCalls;
   readonly mesosOperator: MesosOperator;
   readonly views: LeaderViews;
+  readonly revocations: RevocationFeed;
   /** Rejects when the master cannot go on (another master has its name, the store went back in time). */
   readonly done: Promise<void>;
 
@@ -104,7 +107,8 @@ export class Master implements AsyncDisposable {
     this.#own = new OwnCandidate({ self, store, clock, telemetry, lease: this.#lease });
     this.schedulers = new SchedulerSessions(this.#numbers, clock, deps.random, telemetry, options.rateLimits);
     const { policy } = options.machine;
-    this.agents = new AgentSessions(this.#numbers, policy);
+    this.revocations = new RevocationFeed(clock);
+    this.agents = new AgentSessions(this.#numbers, policy, this.revocations);
     this.views = new LeaderViews(options.name, clock, policy);
     this.#watchtower = new Watchtower({
       self: { master: options.name, incarnation: this.#incarnation, address: options.address },
@@ -160,8 +164,11 @@ export class Master implements AsyncDisposable {
   }
 
   /** From the registry, or from a leadership that has written them. */
-  authoritiesAre(authorities: Authorities | undefined): void {
-    if (authorities === this.#authorities) return;
+  metaIs(meta: MetaRecord | undefined): void {
+    if (meta !== undefined) this.revocations.update(meta);
+    const authorities = meta?.authorities;
+    // Every write of the row decodes to a new object, and a new authority makes this master renew its certificate.
+    if (sameContent(authorities, this.#authorities)) return;
     this.#authorities = authorities;
     this.#onAuthorities();
   }
@@ -265,7 +272,7 @@ export class Master implements AsyncDisposable {
   async #follow(signal: AbortSignal): Promise<undefined> {
     await this.#follower.follow(signal, () => {
       this.#campaign?.poke();
-      this.authoritiesAre(this.#follower.tables.meta?.authorities);
+      this.metaIs(this.#follower.tables.meta);
     });
     return undefined;
   }
@@ -366,7 +373,7 @@ export class Master implements AsyncDisposable {
       victory,
       fence,
     );
-    this.authoritiesAre(this.#follower.tables.meta?.authorities);
+    this.metaIs(this.#follower.tables.meta);
     this.#leaderIs(undefined);
     this.#leads.abort();
     this.#leadership = leadership;

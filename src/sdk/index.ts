@@ -30,6 +30,7 @@ export type { ContainerOptions } from "./tasks/container.ts";
 export type { HealthCheckOptions } from "./tasks/health.ts";
 export { OperatorClient, type OperatorOptions, type ReadOptions, type Succession, type TaskFilter } from "./operator/operator.ts";
 export type { EventOptions, OperatorNews } from "./operator/operator-events.ts";
+export type { CredentialList, CredentialView, RevokeOptions } from "./operator/credentials.ts";
 export type { LogOptions, LogPart } from "./operator/logs.ts";
 export { LeaderTracker, type Leader, type LeaderTrackerOptions } from "./discovery/leader.ts";
 export { DEFAULT_MASTER_PORT, parseMasters } from "./discovery/masters.ts";

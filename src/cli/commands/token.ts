@@ -8,6 +8,7 @@ import { type Grant, type Kind, KINDS, TOKEN_LIFE_MS } from "../../model/caller.
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { compileOptions } from "../options.ts";
+import { printCredentials, tokens } from "../output/credentials.ts";
 
 const given: readonly Kind[] = KINDS.filter((kind) => kind !== "master" && kind !== "executor");
 
@@ -40,13 +41,21 @@ export const define: Define = (command, io) => {
     if (values.authorityKey !== undefined) return print(await createHere(values, grant));
     return withClient(create, io, async ({ operator }) => print(await operator.createToken(grant, values.for)), tokenOptions);
   });
-  const revoke = command.command("revoke").description("revoke all tokens created so far; certificates remain valid");
-  clientCommand(revoke, connectionOptions).action(() =>
-    withClient(revoke, io, async (client) => {
-      await client.operator.changeAuthority("revokeTokens");
-      client.note("all previously created tokens are revoked");
-    }),
-  );
+  const listing = command.command("list").alias("ls").description("list the tokens that have not expired");
+  clientCommand(listing).action(() => withClient(listing, io, async (client) => printCredentials(client, tokens, await client.operator.tokens())));
+  const revoke = command
+    .command("revoke [id]")
+    .description("revoke one token and the certificates obtained with it; without an id, revoke all tokens created so far, but no certificates");
+  clientCommand(revoke)
+    .option("--keep-certificates", "revoke only the token; certificates obtained with it remain valid")
+    .option("--force", "accept an id that is not listed, or a token that agents have joined with")
+    .action((id: string | undefined, options: { keepCertificates?: boolean; force?: boolean }) =>
+      withClient(revoke, io, async (client) => {
+        if (id !== undefined) return client.done("revoke", id, await client.operator.revokeToken(id, options));
+        await client.operator.changeAuthority("revokeTokens");
+        await client.done("revoke", "", "all previously created tokens are revoked");
+      }),
+    );
 };
 
 function grantOf(kind: string, principal: string, roles: readonly string[], users: readonly string[]): Grant {
@@ -69,9 +78,11 @@ async function createHere(options: Options, grant: Grant): Promise<string> {
   if (problems.length > 0) throw new UsageError(problems.join("; "));
   const key = await readAuthorityKey(options.authorityKey!);
   const found = await withRegistry(options, (port, signal) => port.read(signal));
-  const authorities = found && MetaRecord.decode(found.meta).authorities;
+  const { authorities, revocations } = found === undefined ? {} : MetaRecord.decode(found.meta);
   if (authorities === undefined) {
     throw new MesarchError("not_found", "the cluster has no certificate authority yet", { remedy: "Start the masters with --authority-key first." });
   }
-  return (await Authority.open(authorities, key)).token(grant, options.for, Date.now());
+  const { newCredentialId } = await import("../../identity/credential-info.ts");
+  const lineage = { id: newCredentialId(), parents: [], stamp: revocations?.stamp ?? 0 };
+  return (await Authority.open(authorities, key)).token(grant, options.for, Date.now(), lineage);
 }

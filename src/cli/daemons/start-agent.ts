@@ -54,6 +54,7 @@ import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { audited } from "../security/audit-log.ts";
 import { type AgentOptions, type CompiledAgentOptions, compileAgentOptions } from "./agent-start-options.ts";
 import { openOnPort } from "./open-on-port.ts";
+import { withRevocations } from "../../agent/revocation-links.ts";
 
 export interface AgentDeps {
   readonly telemetry: Telemetry;
@@ -259,7 +260,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     clock,
     onProblem: (sandbox, error) => log.warn("cannot write the agent's CA certificates to an executor's sandbox; retrying", { sandbox, error }),
   });
-  const ports = { introduceTo: (sandbox: string) => authorities.give(sandbox), checkpoint, containers, checks, fetcher: fetcherFor(paths.runs), provisioner, sandboxes, portBounds: options.ports, dialer, knownMasters, clock, random, telemetry, mesos, onRun, certificateDoubt: security?.doubts && (() => security.doubts!().join("; ")), acceptsAnyIssuer: options.acceptsAnyIssuer, executorToken: executorTokens && ((executor: ExecutorClaims) => executorTokens.tokenOf(executor)) };
+  const ports = { introduceTo: (sandbox: string) => authorities.give(sandbox), checkpoint, containers, checks, fetcher: fetcherFor(paths.runs), provisioner, sandboxes, portBounds: options.ports, dialer: security?.revocations === undefined ? dialer : withRevocations(dialer, security.revocations, () => agent?.state.identity.clusterId ?? ""), knownMasters, clock, random, telemetry, mesos, onRun, certificateDoubt: security?.doubts && (() => security.doubts!().join("; ")), acceptsAnyIssuer: options.acceptsAnyIssuer, executorToken: executorTokens && ((executor: ExecutorClaims) => executorTokens.tokenOf(executor)) };
   const running = await scope.start(() => Agent.start(settings, options.masters, ports));
   agent = running;
   scope.run((signal) => authorities.keep(signal));

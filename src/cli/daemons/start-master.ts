@@ -119,7 +119,8 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
     { store, peers, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => troubles.describe(), mesos, seal: security?.seal },
   );
   const running = master;
-  if (security?.authority !== undefined) useAuthority(security.authority, running);
+  security?.useRevocations?.(() => running.revocations.current);
+  if (security?.authority !== undefined) useAuthority(security.authority, running, credentials);
   running.start();
   const publication = http && options.zooKeeper && publishLeader(options.zooKeeper, http, running.views, telemetry.log);
   return {

@@ -13,11 +13,14 @@ import { givenGuests } from "./given-guests.ts";
 import { doubtsOf, givenTls } from "./given-tls.ts";
 import { readToken } from "./join-token.ts";
 import type { Reader } from "../daemons/read-again.ts";
+import { RevocationsFile } from "../../checkpoint/revocations-file.ts";
 
 export interface AgentSecurity extends Disposable {
   readonly door: DoorSecurity;
   /** Absent: connections are plain. */
   readonly material: (() => TlsMaterial | undefined) | undefined;
+  /** Absent: it accepts neither certificates nor cluster tokens. */
+  readonly revocations?: RevocationsFile;
   /** What operators are to be told of its certificate. */
   readonly doubts?: () => readonly string[];
 }
@@ -45,10 +48,21 @@ export async function agentSecurity(config: AgentConfig, reader: Reader): Promis
     throw new ConfigError(["require-security needs join-token at the first start, or tls-cert, tls-key and tls-ca"]);
   }
   const tls = { material, isOptional: !isRequired, isPlainFromHere: true };
+  const revocations = await RevocationsFile.open(workPaths(workDir).revocations, reader.log);
   return {
     material,
+    revocations,
     doubts: () => (given === undefined ? doubtsOfKept(kept!) : doubtsOf(given())),
-    door: { tls, callerOf: authentication({ isRequired, ...guests, tokens: [tokensBy(material), ...(guests?.tokens ?? [])] }) },
+    door: {
+      tls,
+      callerOf: authentication({
+        isRequired,
+        ...guests,
+        material,
+        revocations: () => revocations.current,
+        tokens: [tokensBy(material), ...(guests?.tokens ?? [])],
+      }),
+    },
     [Symbol.dispose]: () => guests?.[Symbol.dispose](),
   };
 }

@@ -15,6 +15,7 @@ import { givenGuests } from "./given-guests.ts";
 import { doubtsOf, givenTls } from "./given-tls.ts";
 import { advertisedHost, advertisedIp } from "../daemons/own-address.ts";
 import type { Reader } from "../daemons/read-again.ts";
+import type { Revocations } from "../../model/revocations.ts";
 
 export interface MasterSecurity extends Disposable {
   readonly door: DoorSecurity;
@@ -25,6 +26,8 @@ export interface MasterSecurity extends Disposable {
   readonly authority: ClusterAuthority | undefined;
   /** Absent: secrets of tasks are stored as they are. */
   readonly seal?: TaskSeal;
+  /** Sets where `door` looks up revocations. Absent: it accepts neither certificates nor cluster tokens. */
+  readonly useRevocations?: (current: () => Revocations | undefined) => void;
   /** What operators are to be told of its certificates. */
   readonly doubts?: () => readonly string[];
 }
@@ -48,7 +51,8 @@ export async function masterSecurity(config: MasterConfig, policy: Policy, reade
       : new ClusterAuthority({ keyFile, mayReset, master, hosts, policy, clock: systemClock, log: reader.log });
   const material = given ?? (() => authority!.material());
   const tokens = [...(authority === undefined ? [] : [(token: string) => authority.read(token)]), ...(guests?.tokens ?? [])];
-  const callerOf = authentication({ isRequired, ...guests, tokens });
+  let revocations = (): Revocations | undefined => undefined;
+  const callerOf = authentication({ isRequired, ...guests, tokens, material, revocations: () => revocations() });
   const dispose = (): void => {
     authority?.[Symbol.dispose]();
     guests?.[Symbol.dispose]();
@@ -59,6 +63,7 @@ export async function masterSecurity(config: MasterConfig, policy: Policy, reade
     material,
     isRequired,
     authority,
+    useRevocations: (current) => void (revocations = current),
     ...(keyFile && { seal: await KeyFileSeal.of(keyFile) }),
     ...(given && { doubts: () => doubtsOf(given()) }),
     [Symbol.dispose]: dispose,

@@ -70,6 +70,8 @@ export const rules = {
   pruneImages: { what: "remove container images", acl: "prune_images", may: operators },
   stepDown: { what: "hand leadership over", may: { admin: "any" } },
   drill: { what: "cause faults", may: { admin: "any" } },
+  viewCredentials: { what: "list tokens and identities", may: operators },
+  revokeCredentials: { what: "revoke a token or an identity", may: { admin: "any" } },
   manageIdentities: { what: "create tokens, or replace the authority", may: { admin: "any" } },
 
   registerAgent: { what: "register as this agent", acl: "register_agents", may: { agent: "own" } },

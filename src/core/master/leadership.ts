@@ -12,6 +12,7 @@ import * as prune from "./upkeep/prune.ts";
 import { type MasterState, clusterClock } from "./state/state.ts";
 import type { Tx } from "./step/tx.ts";
 import * as updates from "./tasks/updates.ts";
+import { closeForbiddenSubscriptions } from "./frameworks/permitted-roles.ts";
 
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
@@ -44,8 +45,9 @@ export function compatibility(state: MasterState, _tx: Tx, input: Of<"compatibil
 }
 
 /** Changes the policy in place, so that long answers that are under way follow the new ACLs, too. */
-export function acls(state: MasterState, _tx: Tx, input: Of<"acls">): void {
+export function acls(state: MasterState, tx: Tx, input: Of<"acls">): void {
   state.policy.acls = input.acls;
+  closeForbiddenSubscriptions(state, tx);
   state.policy.taskPrivileges = input.taskPrivileges;
 }
 

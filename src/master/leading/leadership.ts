@@ -21,7 +21,7 @@ import type { TaskSeal } from "../../ports/task-seal.ts";
 import type { HandoverOrder } from "../../telemetry/traces/handover.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { OperatorRequest } from "../../wire/gen/mesarch/v1/operator.ts";
-import type { Authorities } from "../../wire/gen/mesarch/v1/registry.ts";
+import type { MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { sizeOfChange } from "../../wire/registry-codec.ts";
 import { BatchMarks } from "./batch-marks.ts";
 import type { Victory } from "../election/campaign.ts";
@@ -48,7 +48,7 @@ export interface Doors {
   readonly mesosOperator: MesosOperator;
   readonly views: LeaderViews;
   /** As the registry has them. */
-  authoritiesAre(authorities: Authorities | undefined): void;
+  metaIs(meta: MetaRecord): void;
 }
 
 export interface LeadershipDeps {
@@ -277,7 +277,7 @@ export class Leadership {
       case "rows":
         return doors.mesosOperator.say(output);
       case "authorities":
-        return doors.authoritiesAre(output.authorities);
+        return doors.metaIs(output.meta);
       case "alarm":
         return report.alarm(output.cause, output.message, telemetry.log, output.traceparent);
       case "setBack":

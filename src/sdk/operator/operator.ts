@@ -34,6 +34,7 @@ import { agentHttp, type OwnCredentials, ownCredentials } from "../transport/own
 import { newPauses } from "../transport/pauses.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
 import { traceCall, type TraceHeaders } from "../tracing.ts";
+import { type CredentialList, listCredentials, type RevokeOptions } from "./credentials.ts";
 
 export interface OperatorOptions {
   /** Comma list or array of `host:port`; the port is 6050 unless named. */
@@ -257,6 +258,36 @@ export class OperatorClient implements Disposable {
   async changeAuthority(change: AuthorityChange, options: CallOptions = {}): Promise<void> {
     const { address } = await this.nextLeader(NO_EPOCH, options);
     return changeAuthority(this.#masters, address, change, options.timeoutMs ?? this.#timeoutMs);
+  }
+
+  /** Tokens that have not expired, oldest first. */
+  async tokens(options: CallOptions = {}): Promise<CredentialList> {
+    return listCredentials((after) => this.#ask({ $case: "listCredentials", value: { tokens: true, after } }, "credentials", options));
+  }
+
+  /** Holders of certificates of the built-in CA, oldest first, followed by the agents. */
+  async identities(options: CallOptions = {}): Promise<CredentialList> {
+    return listCredentials((after) => this.#ask({ $case: "listCredentials", value: { tokens: false, after } }, "credentials", options));
+  }
+
+  /** Revokes a token and, unless `keepCertificates` is set, the certificates that were obtained with it. For admins. */
+  async revokeToken(id: string, options: RevokeOptions & { readonly keepCertificates?: boolean } = {}): Promise<string> {
+    const { keepCertificates = false, force = false } = options;
+    return this.#order({ $case: "revoke", value: { target: { $case: "tokenId", value: id }, keepCertificates, force } }, options);
+  }
+
+  /** Revokes a certificate with all of its earlier and later renewals. For admins. */
+  async revokeIdentity(id: string, options: RevokeOptions = {}): Promise<string> {
+    const { force = false } = options;
+    return this.#order({ $case: "revoke", value: { target: { $case: "identityId", value: id }, keepCertificates: false, force } }, options);
+  }
+
+  /** Revokes all tokens and certificates that were issued to this principal so far, listed or not. For admins. */
+  async revokePrincipal(principal: string, options: CallOptions = {}): Promise<string> {
+    return this.#order(
+      { $case: "revoke", value: { target: { $case: "principal", value: principal }, keepCertificates: false, force: false } },
+      options,
+    );
   }
 
   /** Share of a role against others; 1 unless set. */

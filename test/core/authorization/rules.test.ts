@@ -313,6 +313,13 @@ const tries: Readonly<Record<string, Tries | string>> = {
     grpc: { crashLeader: order(() => ({ $case: "crashLeader", value: {} })), hangLeader: order(() => ({ $case: "hangLeader", value: {} })) },
     http: {},
   },
+  viewCredentials: { grpc: { listCredentials: order(() => ({ $case: "listCredentials", value: { tokens: true } })) }, http: {} },
+  revokeCredentials: {
+    grpc: {
+      revoke: order(() => ({ $case: "revoke", value: { target: { $case: "principal", value: "nobody" }, keepCertificates: false, force: false } })),
+    },
+    http: {},
+  },
   manageIdentities: {
     grpc: {
       CreateToken: (by) => identities(by, "createToken", { grant: "mesarch:viewer/v", lifeMs: 1_000 }),

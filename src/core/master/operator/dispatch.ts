@@ -14,6 +14,8 @@ import { type Asker, type OperatorAnswer, type OperatorCall, type Refusal, EMPTY
 import { orderDenial } from "./permission.ts";
 import { explainOffers } from "./explain-offers.ts";
 import { isWeight, setWeights, weightedRoleError } from "./weights.ts";
+import * as credentials from "./credentials.ts";
+import { credentialPage } from "../../views/credentials.ts";
 
 /** Rows told in one step, so that other inputs are not kept waiting. */
 const SNAPSHOT_PAGE = 128;
@@ -59,6 +61,7 @@ function answerTo(
   }
   if (known !== undefined) return known;
   if (asked.$case === "explainOffers") return explainOffers(state, tx.now, asked.value) ?? unknown("framework", asked.value.frameworkId);
+  if (asked.$case === "listCredentials") return { $case: "credentials", value: credentialPage(state.tables, asked.value, wallClock(state, tx.now)) };
   if (asked.$case === "stepDown") return undefined;
   return state.readOnly === "" ? order(state, tx, asked, traceparent) : { refused: "unavailable", message: state.readOnly };
 }
@@ -93,13 +96,17 @@ function order(state: MasterState, tx: Tx, asked: OperatorCall, traceparent: str
     }
     case "setAuthorities": {
       const { authorities, before } = asked.value;
+      tx.open();
       const meta = state.tables.meta!;
       // Neither a replacement nor a revocation that came between is taken back.
       if (!sameContent(meta.authorities, before)) return { refused: "refused", message: "another master has changed the authority meanwhile" };
-      tx.put({ table: "meta", id: "", record: { ...meta, authorities } });
-      tx.say({ kind: "authorities", authorities });
+      credentials.setAuthorities(state, tx, authorities);
       return done("the authority is changed");
     }
+    case "revoke":
+      return credentials.revoke(state, tx, asked.value);
+    case "recordIssued":
+      return credentials.recordIssued(state, tx, asked.value);
     case "setWeight":
       return weigh(state, tx, asked.value.role, asked.value.weight);
     default:

@@ -6,6 +6,7 @@ import type { Tables } from "../../registry/tables.ts";
 import type { Asker, OperatorCall } from "../../views/queries.ts";
 import { frameworkAbout } from "../../views/sight.ts";
 import { type Call as MesosCall, Call_Type as MesosType } from "../../../wire/gen/mesos/v1/master/master.ts";
+import { type CredentialCall, credentialCallDenial, isCredentialCall } from "./credentials.ts";
 
 type Asked = readonly [Action, About?];
 
@@ -17,7 +18,7 @@ const NO_PERMISSION = "no permission is defined for this command";
 const viewCluster = (): Asked => ["viewCluster"];
 
 /** A command without an entry does not compile. */
-const permissions: { readonly [C in Exclude<Command, "setAuthorities">]: (tables: Tables, value: ValueOf<C>) => Asked } = {
+const permissions: { readonly [C in Exclude<Command, "setAuthorities" | CredentialCall["$case"]>]: (tables: Tables, value: ValueOf<C>) => Asked } = {
   getStatus: viewCluster,
   listMasters: viewCluster,
   listAgents: viewCluster,
@@ -57,6 +58,7 @@ const mesosPermissions: { readonly [C in MesosCommand as (typeof MesosType)[C]]:
 export function orderDenial(tables: Tables, call: OperatorCall, { policy, caller }: Asker): string | undefined {
   // Also where nobody is asked: whoever is the authority once stays it.
   if (call.$case === "setAuthorities") return caller.kind === "itself" ? undefined : "only masters write the authority of the cluster";
+  if (isCredentialCall(call)) return credentialCallDenial(policy, caller, call);
   if (!Object.hasOwn(permissions, call.$case)) return NO_PERMISSION;
   return denial(policy, caller, ...permissions[call.$case](tables, call.value as never));
 }

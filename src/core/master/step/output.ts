@@ -2,7 +2,7 @@
 import type { Seen } from "../../views/sight.ts";
 import type { MasterMessage } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { OperatorEvent, OperatorResponse } from "../../../wire/gen/mesarch/v1/operator.ts";
-import type { Authorities } from "../../../wire/gen/mesarch/v1/registry.ts";
+import type { MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { Event_Type, type Event } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Event as MesosEvent } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { Row } from "../../views/mesos/questions.ts";
@@ -47,7 +47,7 @@ export type Output =
   /** Something an operator must know; logged once per cause. `traceparent`: of the task that it is about. */
   | { readonly kind: "alarm"; readonly cause: string; readonly message: string; readonly traceparent?: string }
   /** Whose certificates and tokens count from now on. */
-  | { readonly kind: "authorities"; readonly authorities: Authorities | undefined }
+  | { readonly kind: "authorities"; readonly meta: MetaRecord }
   /** The registry's store was set back: the leadership is over, and nobody leads on it (9.6). */
   | { readonly kind: "setBack"; readonly reason: string }
   /** Hand over (operator's step-down). Comes last in its step. */

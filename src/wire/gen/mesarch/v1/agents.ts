@@ -19,6 +19,7 @@ import {
 } from "@grpc/grpc-js";
 import { AgentInfo, FrameworkInfo, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { MasterAddress } from "./cluster.ts";
+import { RevocationUpdate, RevocationVersion } from "./credentials.ts";
 import { BatchMark, EpochId, Incarnation, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -57,7 +58,11 @@ export interface Greeting {
   storedEpoch?: EpochId | undefined;
   address: string;
   /** The newest batch that it has acted on (9.6). */
-  actedOn?: BatchMark | undefined;
+  actedOn?:
+    | BatchMark
+    | undefined;
+  /** The revocations that it has. Absent: it wants none, like older agents (1.9). */
+  revocations?: RevocationVersion | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -208,6 +213,7 @@ export interface MasterMessage {
     | { $case: "resendUpdates"; value: ResendUpdates }
     | { $case: "executorMessage"; value: ExecutorMessage }
     | { $case: "masters"; value: MasterList }
+    | { $case: "revocations"; value: RevocationUpdate }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -657,6 +663,7 @@ function createBaseGreeting(): Greeting {
     storedEpoch: undefined,
     address: "",
     actedOn: undefined,
+    revocations: undefined,
     _unknownFields: {},
   };
 }
@@ -683,6 +690,9 @@ export const Greeting: MessageFns<Greeting> = {
     }
     if (message.actedOn !== undefined) {
       BatchMark.encode(message.actedOn, writer.uint32(58).fork()).join();
+    }
+    if (message.revocations !== undefined) {
+      RevocationVersion.encode(message.revocations, writer.uint32(66).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -764,6 +774,14 @@ export const Greeting: MessageFns<Greeting> = {
             message.actedOn = BatchMark.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.revocations = RevocationVersion.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -801,6 +819,9 @@ export const Greeting: MessageFns<Greeting> = {
     message.address = object.address ?? "";
     message.actedOn = (object.actedOn !== undefined && object.actedOn !== null)
       ? BatchMark.fromPartial(object.actedOn)
+      : undefined;
+    message.revocations = (object.revocations !== undefined && object.revocations !== null)
+      ? RevocationVersion.fromPartial(object.revocations)
       : undefined;
     return message;
   },
@@ -2108,6 +2129,9 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "masters":
         MasterList.encode(message.body.value, writer.uint32(106).fork()).join();
         break;
+      case "revocations":
+        RevocationUpdate.encode(message.body.value, writer.uint32(114).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2237,6 +2261,14 @@ export const MasterMessage: MessageFns<MasterMessage> = {
             message.body = { $case: "masters", value: MasterList.decode(reader, reader.uint32()) };
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.body = { $case: "revocations", value: RevocationUpdate.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2338,6 +2370,12 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "masters": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "masters", value: MasterList.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "revocations": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "revocations", value: RevocationUpdate.fromPartial(object.body.value) };
         }
         break;
       }

@@ -21,6 +21,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { AgentInfo, FrameworkInfo, Resource, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
+import { CredentialPage, ListCredentials, RecordIssued, Revoke } from "./credentials.ts";
 import { Authorities, EpochId } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -53,6 +54,11 @@ export interface OperatorRequest {
     | //
     /** Of a master to itself. */
     { $case: "setAuthorities"; value: SetAuthorities }
+    | { $case: "listCredentials"; value: ListCredentials }
+    | { $case: "revoke"; value: Revoke }
+    | //
+    /** From a master to the leader. */
+    { $case: "recordIssued"; value: RecordIssued }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -183,6 +189,7 @@ export interface OperatorResponse {
     | { $case: "registry"; value: RegistryPage }
     | { $case: "done"; value: Done }
     | { $case: "offerExplanations"; value: OfferExplanations }
+    | { $case: "credentials"; value: CredentialPage }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -612,6 +619,15 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "setAuthorities":
         SetAuthorities.encode(message.call.value, writer.uint32(154).fork()).join();
         break;
+      case "listCredentials":
+        ListCredentials.encode(message.call.value, writer.uint32(162).fork()).join();
+        break;
+      case "revoke":
+        Revoke.encode(message.call.value, writer.uint32(170).fork()).join();
+        break;
+      case "recordIssued":
+        RecordIssued.encode(message.call.value, writer.uint32(178).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -789,6 +805,30 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
             message.call = { $case: "setAuthorities", value: SetAuthorities.decode(reader, reader.uint32()) };
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.call = { $case: "listCredentials", value: ListCredentials.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.call = { $case: "revoke", value: Revoke.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.call = { $case: "recordIssued", value: RecordIssued.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -921,6 +961,24 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "setAuthorities": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "setAuthorities", value: SetAuthorities.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "listCredentials": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "listCredentials", value: ListCredentials.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "revoke": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "revoke", value: Revoke.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "recordIssued": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "recordIssued", value: RecordIssued.fromPartial(object.call.value) };
         }
         break;
       }
@@ -2314,6 +2372,9 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
       case "offerExplanations":
         OfferExplanations.encode(message.answer.value, writer.uint32(98).fork()).join();
         break;
+      case "credentials":
+        CredentialPage.encode(message.answer.value, writer.uint32(106).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -2435,6 +2496,14 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
             message.answer = { $case: "offerExplanations", value: OfferExplanations.decode(reader, reader.uint32()) };
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.answer = { $case: "credentials", value: CredentialPage.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2517,6 +2586,12 @@ export const OperatorResponse: MessageFns<OperatorResponse> = {
       case "offerExplanations": {
         if (object.answer?.value !== undefined && object.answer?.value !== null) {
           message.answer = { $case: "offerExplanations", value: OfferExplanations.fromPartial(object.answer.value) };
+        }
+        break;
+      }
+      case "credentials": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "credentials", value: CredentialPage.fromPartial(object.answer.value) };
         }
         break;
       }

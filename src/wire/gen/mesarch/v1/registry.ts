@@ -7,6 +7,7 @@
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Address, AgentInfo, FrameworkInfo, Resource, Secret, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
+import { IssuedList, RevocationList } from "./credentials.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -40,7 +41,12 @@ export interface MetaRecord {
     | Lineage
     | undefined;
   /** Makes the cluster's certificates and tokens; absent where masters have no key for it. */
-  authorities?: Authorities | undefined;
+  authorities?:
+    | Authorities
+    | undefined;
+  /** These two are here, and not in rows of their own, because older masters preserve unknown fields but reject unknown keys (1.9). */
+  revocations?: RevocationList | undefined;
+  issued?: IssuedList | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -569,6 +575,8 @@ function createBaseMetaRecord(): MetaRecord {
     lastEpochBefore: undefined,
     lineage: undefined,
     authorities: undefined,
+    revocations: undefined,
+    issued: undefined,
     _unknownFields: {},
   };
 }
@@ -592,6 +600,12 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     }
     if (message.authorities !== undefined) {
       Authorities.encode(message.authorities, writer.uint32(50).fork()).join();
+    }
+    if (message.revocations !== undefined) {
+      RevocationList.encode(message.revocations, writer.uint32(58).fork()).join();
+    }
+    if (message.issued !== undefined) {
+      IssuedList.encode(message.issued, writer.uint32(66).fork()).join();
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -665,6 +679,22 @@ export const MetaRecord: MessageFns<MetaRecord> = {
             message.authorities = Authorities.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.revocations = RevocationList.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.issued = IssuedList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -701,6 +731,12 @@ export const MetaRecord: MessageFns<MetaRecord> = {
       : undefined;
     message.authorities = (object.authorities !== undefined && object.authorities !== null)
       ? Authorities.fromPartial(object.authorities)
+      : undefined;
+    message.revocations = (object.revocations !== undefined && object.revocations !== null)
+      ? RevocationList.fromPartial(object.revocations)
+      : undefined;
+    message.issued = (object.issued !== undefined && object.issued !== null)
+      ? IssuedList.fromPartial(object.issued)
       : undefined;
     return message;
   },
