@@ -9,6 +9,9 @@ interface Waiter {
   readonly resolve: () => void;
 }
 
+/** A release stops after this many other consumers whose amounts do not fit. The next release continues behind them. */
+const MAX_MISSES = 32;
+
 export class ShareQueue {
   readonly #what: string;
   readonly #held: Shares;
@@ -40,14 +43,30 @@ export class ShareQueue {
 
   release(consumer: Consumer, amount: number = 1): void {
     this.#held.release(consumer, amount);
-    for (const [key, queue] of this.#queues) {
-      for (let next = queue.peek(); next !== undefined && this.#held.tryAcquire(next.consumer, next.amount); next = queue.peek()) {
-        queue.shift();
-        this.#waiting.release(next.consumer);
-        next.resolve();
-      }
-      if (queue.length === 0) this.#queues.delete(key);
+    const missed: string[] = [];
+    for (const key of this.#queues.keys()) {
+      if (!this.#admit(key) && missed.push(key) === MAX_MISSES) break;
     }
+    if (missed.length < MAX_MISSES) return;
+    for (const key of missed) {
+      const queue = this.#queues.get(key)!;
+      this.#queues.delete(key);
+      this.#queues.set(key, queue);
+    }
+    this.#admit(consumer.key);
+  }
+
+  /** Admits the waiters of one consumer that fit. Returns true if none is left. */
+  #admit(key: string): boolean {
+    const queue = this.#queues.get(key);
+    for (let next = queue?.peek(); next !== undefined; next = queue!.peek()) {
+      if (!this.#held.tryAcquire(next.consumer, next.amount)) return false;
+      queue!.shift();
+      this.#waiting.release(next.consumer);
+      next.resolve();
+    }
+    this.#queues.delete(key);
+    return true;
   }
 
   /** Runs `work` while it holds one unit. It starts synchronously if it does not have to wait. */

@@ -23,6 +23,8 @@ export interface Consumer {
   /** Consumers with the same key have one share together. */
   readonly key: string;
   readonly tier: Tier;
+  /** The key may stand for any number of clients, so the fixed limit for one consumer does not apply. */
+  readonly isGroup?: boolean;
 }
 
 /** The size of a pool, as a multiple of its capacity. */
@@ -57,11 +59,11 @@ export class Shares {
   }
 
   /** Returns false, and changes nothing, if the amount exceeds the consumer's share. */
-  tryAcquire({ key, tier }: Consumer, amount: number = 1): boolean {
+  tryAcquire({ key, tier, isGroup = false }: Consumer, amount: number = 1): boolean {
     if (amount === 0) return true;
     const held = (this.#byKey.get(key) ?? 0) + amount;
     const free = this.#freeFor(tier) - amount;
-    if (held > (tier === "open" ? OPEN_WEIGHT * free : Math.min(free, this.#maxPerConsumer))) return false;
+    if (held > (tier === "open" ? OPEN_WEIGHT * free : Math.min(free, isGroup ? Infinity : this.#maxPerConsumer))) return false;
     this.#byKey.set(key, held);
     this.#byTier[tier] += amount;
     this.#used += amount;

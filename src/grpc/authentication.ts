@@ -109,7 +109,7 @@ export const authenticating =
         const refusal = port()?.refusal(call.getPeer());
         if (refusal !== undefined) return refuse(new MesarchError("unauthenticated", refusal));
         try {
-          const found = find({ certificate, handshake, distrust: port()?.distrust(call.getPeer()), authorization });
+          const found = find({ certificate, handshake, distrust: port()?.distrust(call.getPeer()), authorization, peer: call.getPeer() });
           if (found instanceof Promise) void found.then(admit, refuse);
           else admit(found);
         } catch (error) {

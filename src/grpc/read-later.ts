@@ -116,7 +116,7 @@ export function flowControl(turns: DecodeTurns): ServerInterceptor {
       .withOnReceiveMetadata((given, next) => {
         metadata = given;
         consumer = consumerOf(anybodyOf({ metadata }));
-        if (consumer.tier === "open" && openTier !== undefined) consumer = { key: `${openTier} ${consumer.key}`, tier: openTier };
+        if (consumer.tier === "open" && openTier !== undefined) consumer = { key: `${openTier} ${consumer.key}`, tier: openTier, isGroup: true };
         next(given);
       })
       .withOnReceiveMessage((bytes: Buffer, next) => {

@@ -101,7 +101,8 @@ export class Exchange {
     this.#audit = audit?.(STRANGER, this.peer);
     const [authorization, onBehalfOf] = [this.header("authorization"), this.header(CALLER_HEADER)];
     try {
-      const found = callerOf({ certificate, handshake: handshakeOf(socket), distrust: distrust(this.peer), authorization, onBehalfOf });
+      const { peer } = this;
+      const found = callerOf({ certificate, handshake: handshakeOf(socket), distrust: distrust(peer), authorization, onBehalfOf, peer });
       if (found instanceof Promise) return found.then(use);
       use(found);
       return undefined;

@@ -31,10 +31,10 @@ export function authentication(options: AuthenticationOptions): DoorSecurity["ca
   };
   const byToken = new TokenCallers(tokens, revoked, clock);
   const byCertificate = new CertificateCallers({ material, revoked, now: () => clock.wall() });
-  return ({ certificate, handshake, distrust, authorization, onBehalfOf }: Presented) => {
+  return ({ certificate, handshake, distrust, authorization, onBehalfOf, peer }: Presented) => {
     const [, scheme = "", rest = ""] = /^(\w+) +(.*)$/s.exec(authorization?.trim() ?? "") ?? [];
     if (/^basic$/i.test(scheme)) return passwordCaller(credentials, rest);
-    if (/^bearer$/i.test(scheme)) return byToken.callerOf(rest.trim()).then(checked);
+    if (/^bearer$/i.test(scheme)) return byToken.callerOf(rest.trim(), peer).then(checked);
     if (authorization !== undefined) throw unknown("the Authorization header is neither Basic nor Bearer");
     if (distrust !== undefined) throw unknown(`the client certificate is not trusted: ${distrust}`);
     if (certificate !== undefined) {

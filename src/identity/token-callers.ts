@@ -3,10 +3,14 @@
  * signing key and every other reason that its reader has to reject it (1.7).
  */
 import type { Clock } from "../async/clock.ts";
+import { ShareQueue } from "../async/share-queue.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { sameContent } from "../base/same-content.ts";
+import { Shares } from "../base/shares.ts";
 import type { AccessError } from "../model/access.ts";
-import type { EdgeCaller, Grant } from "../model/caller.ts";
+import { type EdgeCaller, type Grant, STRANGER } from "../model/caller.ts";
+import { consumerOf, withAddress } from "../model/consumer.ts";
+import { pools } from "../model/pools.ts";
 import { tokenInfo } from "./authority.ts";
 import type { CertificateChecks } from "./certificate-callers.ts";
 
@@ -25,7 +29,14 @@ export class TokenCallers {
   readonly #readers: readonly ReadToken[];
   readonly #revoked: CertificateChecks["revoked"];
   readonly #clock: Clock;
-  readonly #cache = new Map<string, { readonly at: number; readonly caller: Promise<EdgeCaller> }>();
+  /** Only valid tokens enter the cache, so invalid ones cannot evict them. */
+  readonly #cache = new Map<string, { readonly at: number; readonly caller: EdgeCaller }>();
+  readonly #pending = new Map<string, Promise<EdgeCaller>>();
+  readonly #queue = new ShareQueue(
+    "token verifications",
+    new Shares(pools.tokenChecks, pools.tokenChecksPerConsumer),
+    new Shares(pools.waitingTokens, pools.waitingTokensPerConsumer),
+  );
 
   constructor(readers: readonly ReadToken[], revoked: CertificateChecks["revoked"], clock: Clock) {
     this.#readers = readers;
@@ -33,16 +44,28 @@ export class TokenCallers {
     this.#clock = clock;
   }
 
-  /** Rejects with `unauthenticated`. */
-  callerOf(token: string): Promise<EdgeCaller> {
+  /**
+   * Rejects with `unauthenticated`, or with `exhausted` past the caller's share (13.17). A token that was valid before counts for
+   * its principal, and any other for the address in `peer`.
+   */
+  callerOf(token: string, peer: string = ""): Promise<EdgeCaller> {
     const cached = this.#cache.get(token);
+    if (cached !== undefined && this.#clock.now() - cached.at < CACHE_MS) return Promise.resolve(cached.caller);
+    let pending = this.#pending.get(token);
+    if (pending === undefined) {
+      const consumer = consumerOf(withAddress(cached?.caller ?? STRANGER, peer));
+      pending = this.#queue.run(consumer, () => this.#verify(token)).finally(() => this.#pending.delete(token));
+      this.#pending.set(token, pending);
+    }
+    return pending;
+  }
+
+  async #verify(token: string): Promise<EdgeCaller> {
     const at = this.#clock.now();
-    if (cached !== undefined && at - cached.at < CACHE_MS) return cached.caller;
-    const caller = this.#read(token).then((grant) => this.#caller(token, grant));
     this.#cache.delete(token);
+    const caller = this.#caller(token, await this.#read(token));
     this.#cache.set(token, { at, caller });
     if (this.#cache.size > MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!);
-    caller.catch(() => this.#cache.delete(token));
     return caller;
   }
 
@@ -53,6 +76,7 @@ export class TokenCallers {
     const verifyAgain = async (): Promise<void> => {
       dueAt = Infinity;
       try {
+        // This bypasses the queue: a caller that fills its share must not escape the check.
         if (!sameContent(await this.#read(token), grant)) rejection = CHANGED;
       } catch (error) {
         const { code, message } = toMesarchError(error);

@@ -22,6 +22,11 @@ export const pools = Object.freeze({
   /** Pages of lists that are prepared at a time, in all and for one caller. Further queries wait. */
   listQueries: 64,
   listQueriesPerConsumer: 4,
+  /** Tokens that are verified at a time, and tokens that wait for that: in all and for one caller. */
+  tokenChecks: 64,
+  tokenChecksPerConsumer: 4,
+  waitingTokens: 10_000,
+  waitingTokensPerConsumer: 1_000,
   /** Different responses about the whole cluster that one caller is reading: each refers to all rows. */
   longAnswersPerConsumer: 100,
   /** Calls of one framework's executors that wait in the agent's mailbox, which the masters' messages need too. */

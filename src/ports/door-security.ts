@@ -39,6 +39,8 @@ export interface Presented {
   readonly distrust: string | undefined;
   /** As in the header of HTTP. */
   readonly authorization: string | undefined;
+  /** The client's "address:port". */
+  readonly peer?: string | undefined;
   /** For whom a master passes this on; others who say so are not believed. A grant as text. */
   readonly onBehalfOf?: string | undefined;
 }

@@ -4,12 +4,16 @@
  */
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
+import { PacedQueue } from "../async/paced-queue.ts";
+import { Groups } from "../base/groups.ts";
 import type { HostPort } from "../model/host-port.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";
 import { recordHandshake } from "./handshake.ts";
 
 const HANDSHAKE = 0x16;
 const HANDSHAKE_MS = 10_000;
+/** The first step of a handshake takes about a millisecond. */
+const HANDSHAKES_PER_TURN = 4;
 
 export interface SecurePortOptions {
   readonly listen: HostPort;
@@ -53,8 +57,7 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
   secure.on("tlsClientError", (_error, socket) => socket.destroy());
   let used: unknown;
   const begin = (socket: Socket, first: Buffer): void => {
-    socket.pause();
-    socket.unshift(first);
+    if (socket.destroyed) return;
     if (first[0] === HANDSHAKE) {
       const material = tls.material();
       if (material === undefined) return void socket.destroy();
@@ -70,10 +73,16 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
       setImmediate(() => socket.resume());
     }
   };
+  const handshakes = new PacedQueue(HANDSHAKES_PER_TURN, setImmediate);
   const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 20_000 }, (socket) => {
     strangers.add(socket);
     socket.on("error", () => {});
-    socket.once("data", (first) => begin(socket, first));
+    socket.once("data", (first) => {
+      socket.pause();
+      socket.unshift(first);
+      const cancel = handshakes.add(socket.remoteAddress ?? "", () => begin(socket, first));
+      socket.once("close", cancel);
+    });
   });
   server.maxConnections = maxConnections;
   await listening(server, listen);
@@ -91,14 +100,14 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
 
 /**
  * Connections of clients of which nobody knows yet who they are: silent, in the middle of a handshake, without a certificate.
- * They must keep out nobody, so the oldest of them makes room for the next connection.
+ * They must not keep other clients out, so the address that has the most loses its oldest to a new connection (13.17).
  */
 class Strangers {
   readonly #most: number;
   /** Of all clients. */
   #open = 0;
-  /** The oldest first. */
-  readonly #sockets = new Set<Socket>();
+  /** By address. */
+  readonly #sockets = new Groups<Socket>();
   readonly #byPeer = new Map<string, Set<Socket>>();
 
   constructor(most: number) {
@@ -109,7 +118,7 @@ class Strangers {
     if (this.#sockets.size >= this.#most / 2 || this.#open >= this.#most - 1) this.#endOldest();
     const peer = peerOf(socket);
     this.#open += 1;
-    this.#sockets.add(socket);
+    this.#sockets.add(socket.remoteAddress ?? "", socket);
     this.#byPeer.set(peer, (this.#byPeer.get(peer) ?? new Set()).add(socket));
     socket.once("close", () => {
       this.#open -= 1;
@@ -125,11 +134,11 @@ class Strangers {
   }
 
   end(): void {
-    for (const socket of this.#sockets) socket.destroy();
+    while (this.#sockets.size > 0) this.#endOldest();
   }
 
   #endOldest(): void {
-    const [oldest] = this.#sockets;
+    const oldest = this.#sockets.oldestOfLargest();
     if (oldest === undefined) return;
     this.#sockets.delete(oldest);
     oldest.destroy();

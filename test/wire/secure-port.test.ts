@@ -69,7 +69,7 @@ for (const isOptional of [true, false]) {
       }).finally(() => client.close());
     };
     t.is(await call(identityCredentials({ material: () => admin, server: "master" })), "done");
-    t.deepEqual(JSON.parse(seen[0]!), { kind: "admin", principal: "ann" });
+    t.like(JSON.parse(seen[0]!), { kind: "admin", principal: "ann" });
     const plain = await call(credentials.createInsecure());
     if (isOptional) t.is(plain, "done");
     else t.regex(plain, /takes TLS only/);
@@ -156,4 +156,24 @@ test("so do half handshakes and those who show no certificate; who said who it i
   t.is(String((await once(known, "data"))[0]), "again");
   port.close();
   for (const socket of [known, ...strangers]) socket.destroy();
+});
+
+test("13.17 an address that opens many connections loses its own, not the older one of another address", async (t) => {
+  const port = await openSecurePort({
+    listen: { host: "127.0.0.1", port: 0 },
+    tls: { material: () => master, isOptional: false },
+    protocol: "http/1.1",
+    maxConnections: 8,
+    onSocket: (socket) => void socket.on("error", () => {}).pipe(socket),
+    onPlainRefused: () => t.fail(),
+  });
+  const open = (localAddress: string): Socket => connect({ host: "127.0.0.1", port: port.port, localAddress }).on("error", () => {});
+  const slow = open("127.0.0.2");
+  await once(slow, "connect");
+  const many = Array.from({ length: 20 }, () => open("127.0.0.1").resume());
+  t.teardown(() => (port.close(), [slow, ...many].forEach((socket) => socket.destroy())));
+  await eventually("most are closed", async () => many.filter((socket) => socket.closed).length >= 16);
+  const secure = connectTls({ socket: slow, servername: "localhost", ca: master.ca });
+  secure.write("hello");
+  t.is(String((await once(secure, "data"))[0]), "hello");
 });

@@ -127,7 +127,9 @@ export class Inbox {
   deliver(input: Input, bytes = 0, consumer?: Consumer): boolean {
     const share = shares[input.kind];
     const load = share === "questions" ? undefined : share && this.#loads[share];
-    const waiting = { input, bytes, load, consumer, lane: this.#laneOf(input) };
+    const lane = this.#laneOf(input);
+    const party = lane !== undefined && input.kind === "call" ? consumerOf(input.caller).key : undefined;
+    const waiting = { input, bytes, load, consumer, lane, party };
     if (!this.#mailbox.deliver(waiting)) return false;
     this.#count(waiting, 1);
     if (input.kind === "schedulerClosed") this.#loads.calls.readOn(input.subscription);
@@ -147,8 +149,8 @@ export class Inbox {
 
   /** What a step left of its input keeps its place: calls of a framework take effect in their order (10.8). */
   putBack(of: Input, rest: Input): void {
-    const { bytes, load, lane } = this.#last?.input === of ? this.#last : { bytes: 0, load: undefined, lane: undefined };
-    const waiting = { input: rest, bytes, load, lane, isBegun: true };
+    const { bytes, load, lane, party } = this.#last?.input === of ? this.#last : { bytes: 0, load: undefined, lane: undefined, party: undefined };
+    const waiting = { input: rest, bytes, load, lane, party, isBegun: true };
     this.#count(waiting, 1);
     this.#mailbox.putBack(waiting);
   }

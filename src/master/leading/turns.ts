@@ -1,6 +1,6 @@
 /**
  * In which order a leader takes what waits (3.17): what goes on with work or ends it first, then what may begin new work,
- * for which frameworks take turns. What came in one lane keeps its order.
+ * for which callers take turns, and within each caller its subscriptions. What came in one lane keeps its order.
  */
 import { Fifo } from "../../async/fifo.ts";
 import type { Queue } from "../../async/mailbox.ts";
@@ -8,8 +8,16 @@ import type { Queue } from "../../async/mailbox.ts";
 export interface Waiting {
   /** Whose turn it has to wait for; undefined: it goes first. */
   readonly lane: string | undefined;
+  /** The lanes of one party share a turn (13.17). A lane stays with the party of the item that opened it. */
+  readonly party?: string | undefined;
   /** What is left of something that was taken before. */
   readonly isBegun?: boolean;
+}
+
+interface Lane<T> {
+  readonly name: string;
+  readonly party: string;
+  readonly items: Fifo<T>;
 }
 
 /** So much goes first at most before a lane has its turn, whatever agents say. */
@@ -19,8 +27,10 @@ export class Turns<T extends Waiting> implements Queue<T> {
   readonly #mayBegin: () => boolean;
   readonly #mayRefuse: () => boolean;
   readonly #first = new Fifo<T>();
-  /** Lanes in which something waits; the next one first. */
-  readonly #lanes = new Map<string, Fifo<T>>();
+  /** Lanes in which something waits. */
+  readonly #lanes = new Map<string, Lane<T>>();
+  /** The same lanes by party. Both levels are in the order of their turns. */
+  readonly #parties = new Map<string, Set<Lane<T>>>();
   #inLanes = 0;
   /** Taken while a lane waited. */
   #passed = 0;
@@ -66,27 +76,39 @@ export class Turns<T extends Waiting> implements Queue<T> {
       return this.#first.shift()!;
     }
     this.#passed = 0;
-    const lane = this.#open() ?? this.#lanes.keys().next().value!;
-    const waiting = this.#lanes.get(lane)!;
+    const lane = this.#open() ?? this.#nextLane()!;
+    const next = lane.items.shift()!;
     this.#inLanes -= 1;
-    this.#lanes.delete(lane);
-    const next = waiting.shift()!;
-    if (waiting.length > 0) this.#lanes.set(lane, waiting);
+    const lanes = this.#parties.get(lane.party)!;
+    lanes.delete(lane);
+    if (lane.items.length > 0) lanes.add(lane);
+    else this.#lanes.delete(lane.name);
+    this.#parties.delete(lane.party);
+    if (lanes.size > 0) this.#parties.set(lane.party, lanes);
     return next;
   }
 
   /** The lane whose turn it is, if anything may be taken of one. */
-  #open(): string | undefined {
-    if (this.#inLanes === 0 || this.#mayBegin()) return this.#lanes.keys().next().value;
-    if (this.#mayRefuse()) for (const [lane, waiting] of this.#lanes) if (waiting.peek()?.isBegun !== true) return lane;
+  #open(): Lane<T> | undefined {
+    if (this.#inLanes === 0 || this.#mayBegin()) return this.#nextLane();
+    if (!this.#mayRefuse()) return undefined;
+    for (const lanes of this.#parties.values()) for (const lane of lanes) if (lane.items.peek()?.isBegun !== true) return lane;
     return undefined;
   }
 
-  #queueOf({ lane }: T): Fifo<T> {
-    if (lane === undefined) return this.#first;
+  #nextLane(): Lane<T> | undefined {
+    return this.#parties.values().next().value?.values().next().value;
+  }
+
+  #queueOf({ lane: name, party = "" }: T): Fifo<T> {
+    if (name === undefined) return this.#first;
     this.#inLanes += 1;
-    let queue = this.#lanes.get(lane);
-    if (queue === undefined) this.#lanes.set(lane, (queue = new Fifo()));
-    return queue;
+    let lane = this.#lanes.get(name);
+    if (lane === undefined) {
+      lane = { name, party, items: new Fifo() };
+      this.#lanes.set(name, lane);
+      this.#parties.set(party, (this.#parties.get(party) ?? new Set<Lane<T>>()).add(lane));
+    }
+    return lane.items;
   }
 }

@@ -134,3 +134,16 @@ test("3.18 who leaves, and the end of the leadership, ends the wait", async (t) 
   t.deepEqual(await resolved(...held), [true, true, true]);
   t.is(box.room("words", 1), undefined);
 });
+
+test("13.17 a principal has one turn, however many subscriptions it has, and they share it", (t) => {
+  const { box, takeAll } = inbox();
+  const by = (principal: string, input: Input): Input => ({ ...input, caller: { kind: "framework", principal } }) as Input;
+  for (const [session, token] of [[1, 11], [1, 12], [2, 21], [3, 31]] as const) box.push(by("greedy", call(session, token)), 0);
+  const long = by("modest", call(4, 41));
+  box.push(long, 0);
+  box.push(by("modest", call(4, 42)), 0);
+  t.like(box.take(), { token: 11 });
+  t.is(box.take(), long);
+  box.putBack(long, { kind: "acceptRest", subscription: "4", token: 41, traceparent: "", rest: { items: [], offerIds: [], refuseSeconds: undefined } });
+  t.deepEqual(takeAll(), ["call 21", "acceptRest 4", "call 31", "call 42", "call 12"]);
+});
