@@ -2,6 +2,7 @@
 import { type About, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import type { Caller } from "../model/caller.ts";
+import { consumerOf } from "../model/consumer.ts";
 import type { ContainerEnd, ContainerInput, ContainerOrder, ContainerSeen, LaunchedContainers, Place } from "../ports/launched-containers.ts";
 import type { RunOutput } from "../ports/open-runs.ts";
 import { demand } from "./permission.ts";
@@ -79,9 +80,14 @@ export class PermittedContainers implements LaunchedContainers {
     return this.#containers.taskOf(run);
   }
 
+  /** All frameworks and executors of one principal have one share, outside the room that is reserved for operators and admins (13.17). */
   #bound(order: ContainerOrder): ContainerOrder {
-    const { kind } = this.#asker.caller;
-    return kind === "framework" || kind === "executor" ? { ...order, isBoundByGrant: true } : order;
+    const { caller, ownerOf } = this.#asker;
+    if (caller.kind === undefined) return order;
+    if (caller.kind !== "framework" && caller.kind !== "executor") return { ...order, consumer: consumerOf(caller) };
+    const { task } = this.#containers.placeOf(order.name);
+    const owner = caller.kind === "framework" ? caller.principal : task && ownerOf(task)?.owner;
+    return { ...order, isBoundByGrant: true, consumer: { key: owner ? `tasks of ${owner}` : consumerOf(caller).key, tier: "node" } };
   }
 
   /** `otherwise`: what it is called where the container belongs to no task. One that nobody knows is not found by whoever asks. */

@@ -59,15 +59,21 @@ export class Shares {
   }
 
   /** Returns false, and changes nothing, if the amount exceeds the consumer's share. */
-  tryAcquire({ key, tier, isGroup = false }: Consumer, amount: number = 1): boolean {
+  tryAcquire(consumer: Consumer, amount: number = 1): boolean {
+    const { key, tier, isGroup = false } = consumer;
     if (amount === 0) return true;
     const held = (this.#byKey.get(key) ?? 0) + amount;
     const free = this.#freeFor(tier) - amount;
     if (held > (tier === "open" ? OPEN_WEIGHT * free : Math.min(free, isGroup ? Infinity : this.#maxPerConsumer))) return false;
-    this.#byKey.set(key, held);
+    this.acquire(consumer, amount);
+    return true;
+  }
+
+  /** Counts an amount that is already in use, even if it exceeds the consumer's share. */
+  acquire({ key, tier }: Consumer, amount: number = 1): void {
+    this.#byKey.set(key, (this.#byKey.get(key) ?? 0) + amount);
     this.#byTier[tier] += amount;
     this.#used += amount;
-    return true;
   }
 
   release({ key, tier }: Consumer, amount: number = 1): void {

@@ -141,7 +141,7 @@ export const limits = Object.freeze({
   relays: 1_000,
   /** Answers without end, to one principal. */
   streamsPerPrincipal: 10_000,
-  /** Containers that run on an agent because operators launched them there, and those that have ended and are still known. */
+  /** Containers that run on an agent because callers of its API launched them there (13.17), and those that have ended and are still known. */
   launchedContainers: 1_000,
   endedContainers: 1_000,
   /** Readers of an agent's logs; the one that reads longest makes room, and asks again from where it was. */

@@ -1,4 +1,5 @@
 /** Containers that are launched through the agent's API, in those of tasks or by themselves (Mesos 13.2). */
+import type { Consumer } from "../base/shares.ts";
 import type { Response_WaitContainer } from "../wire/gen/mesos/v1/agent/agent.ts";
 import type { CommandInfo, ContainerInfo, Resource, ResourceStatistics, Value_Scalar } from "../wire/gen/mesos/v1/mesos.ts";
 import type { WindowSize } from "./containers.ts";
@@ -13,6 +14,8 @@ export interface ContainerOrder {
   readonly limits: Readonly<Record<string, Value_Scalar>>;
   /** The caller is the task's framework or executor, so it cannot become root in a restricted task, whatever user it names. */
   readonly isBoundByGrant?: boolean;
+  /** The container counts for this consumer's share (13.17). Absent for anonymous callers. */
+  readonly consumer?: Consumer;
 }
 
 export interface ContainerSeen {

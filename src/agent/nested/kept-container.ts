@@ -1,4 +1,5 @@
 /** What is kept on disk of a container that was launched through the agent's API, so that the next agent knows it. */
+import type { Consumer } from "../../base/shares.ts";
 import type { RunSpec, RunState } from "../../ports/containers.ts";
 import type { SandboxPlace } from "../../ports/sandboxes.ts";
 
@@ -12,6 +13,8 @@ export interface KeptContainer extends Pick<RunSpec, "sandbox" | "environment" |
   readonly hasTerminal: boolean;
   /** It ends with the connection that launched it. */
   readonly isSession: boolean;
+  /** See `ContainerOrder`. */
+  readonly consumer?: Consumer;
 }
 
 /** A run of which nothing is known: nobody can name it, and it is ended as a session without its connection. */

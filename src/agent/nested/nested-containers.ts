@@ -18,6 +18,7 @@ import type { OpenRuns, RunOutput } from "../../ports/open-runs.ts";
 import type { LaunchedSandboxes } from "../../ports/sandboxes.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import { commandOf, limitsOf, terminalOf } from "../run-spec.ts";
+import { ContainerShares } from "./container-shares.ts";
 import { Held, isOver } from "./held.ts";
 import { type KeptContainer, readKept, unknown, waitStatus } from "./kept-container.ts";
 
@@ -69,6 +70,7 @@ export class NestedContainers implements LaunchedContainers {
   readonly #held = new Map<string, Held>();
   readonly #byRun = new Map<string, Held>();
   readonly #ended = new Set<Held>();
+  readonly #shares = new ContainerShares();
   /** Of those that are not started yet. */
   readonly #fetches = new Map<Held, AbortController>();
   /** The agent is gone, and takes nothing more. */
@@ -83,7 +85,8 @@ export class NestedContainers implements LaunchedContainers {
     const nested = new NestedContainers(options);
     const { containers, streams } = options;
     for (const runId of await containers.list()) {
-      nested.#hold(new Held(runId, readKept(await streams.note(runId)) ?? unknown(runId), streams));
+      const { kept } = nested.#hold(new Held(runId, readKept(await streams.note(runId)) ?? unknown(runId), streams));
+      nested.#shares.restore(runId, kept);
     }
     containers.watch((runId, state) => nested.#changed(runId, state));
     // Those that an agent could not see to when it died.
@@ -217,12 +220,6 @@ export class NestedContainers implements LaunchedContainers {
     const { containers, streams, sandboxes, random } = this.#options;
     const inside = parentName(name);
     const parent = inside === undefined ? undefined : this.#parent(inside);
-    if (this.#held.size - this.#ended.size >= limits.launchedContainers) {
-      throw new MesarchError(
-        "exhausted",
-        `the limit of ${limits.launchedContainers} running containers launched by operators has been reached: kill some first`,
-      );
-    }
     // What is fetched comes into an empty sandbox, and a session is in that of its container.
     if (isSession && command.uris.length > 0) {
       throw new MesarchError("invalid", "a session cannot fetch URIs, because it shares the sandbox of its parent container", {
@@ -248,7 +245,9 @@ export class NestedContainers implements LaunchedContainers {
       ...(parent !== undefined && !isSession && { place: { sandbox: parent.sandbox, name: name.slice(inside!.length + 1) } }),
       hasTerminal: terminal !== undefined,
       isSession,
+      ...(order.consumer && { consumer: order.consumer }),
     };
+    this.#shares.acquire(runId, kept);
     const isFree = before && this.#forget(before);
     const held = this.#hold(new Held(runId, kept, streams));
     try {
@@ -377,6 +376,7 @@ export class NestedContainers implements LaunchedContainers {
     if (held.isOver) return;
     held.is(state);
     this.#ended.add(held);
+    this.#shares.release(held.runId);
     for (const other of [...this.#held.values()]) if (parentName(other.name) === held.name) void this.#end(other);
     for (const oldest of this.#ended) {
       if (this.#ended.size <= limits.endedContainers) return;
@@ -402,6 +402,7 @@ export class NestedContainers implements LaunchedContainers {
     this.#held.delete(held.name);
     this.#byRun.delete(held.runId);
     this.#ended.delete(held);
+    this.#shares.release(held.runId);
     return held.isTask ? Promise.resolve() : this.#drop(held.runId);
   }
 
