@@ -52,3 +52,32 @@ test("13.17 a message past its caller's share waits and is not lost, while other
   held!.destroy();
   t.is(await received.next(), 45_000_000);
 });
+
+test("13.17 messages arrive in order however they are split, and calls that are cut off return their memory", async (t) => {
+  const { received, send } = await serve(t);
+  const lengths = Array.from({ length: 300 }, (_, index) => (index % 3 === 0 ? 0 : (index * 7_919) % 70_000));
+  const frames = Buffer.concat(
+    lengths.map((length) => {
+      const frame = Buffer.alloc(5 + length);
+      frame.writeUInt32BE(length, 1);
+      return frame;
+    }),
+  );
+  const stream = send(session.path, "ads", 0);
+  t.is(await received.next(), 0);
+  for (let [at, step] = [0, 0]; at < frames.length; step += 1) {
+    const end = at + (step % 4 === 0 ? (step * 104_729) % 90_000 : step % 4);
+    await new Promise((written) => stream.write(frames.subarray(at, end), written));
+    at = end;
+  }
+  stream.end();
+  for (const length of lengths) t.is(await received.next(), length);
+  // Two of these fill the share, and the others wait for it.
+  const cutOff = Array.from({ length: 20 }, () => send(session.path, "ads", limits.messageBytes, Buffer.alloc(1_000)));
+  send(session.path, "web", 1, Buffer.alloc(1));
+  t.is(await received.next(), 1);
+  for (const each of cutOff) each.destroy();
+  send(session.path, "ads", limits.messageBytes);
+  send(session.path, "ads", 50_000_000, Buffer.alloc(50_000_000));
+  t.is(await received.next(), 50_000_000);
+});
