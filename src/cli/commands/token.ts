@@ -28,6 +28,9 @@ const tokenOptions = {
   ...etcdOptions,
 };
 
+const SHARED_USER_WARNING =
+  "warning: this framework may run tasks as nobody, and all tasks of one user can read each other's secrets; give it its own user with --user\n";
+
 const sources = { env: [...Object.keys(connectionOptions), ...Object.keys(etcdOptions)] };
 
 export const define: Define = (command, io) => {
@@ -37,6 +40,7 @@ export const define: Define = (command, io) => {
   clientCommand(create, connectionOptions, tokenOptions).action(async (kind: string, name = "") => {
     const { values } = await compileOptions(create, { ...connectionOptions, ...tokenOptions }, io, () => [], sources);
     const grant = grantOf(kind, name, values.role, values.user);
+    if (grant.kind === "framework" && (grant.users?.includes("nobody") ?? true)) io.stderr.write(SHARED_USER_WARNING);
     const print = (token: string): void => void io.stdout.write(`${token}\n`);
     if (values.authorityKey !== undefined) return print(await createHere(values, grant));
     return withClient(create, io, async ({ operator }) => print(await operator.createToken(grant, values.for)), tokenOptions);

@@ -21,6 +21,8 @@ export class FrameworkDouble {
   readonly events: Event[] = [];
   /** Offers not yet used, declined or rescinded. */
   readonly offers = new Map<string, Offer>();
+  /** The caller of the last SUBSCRIBE, if it was authenticated. Calls come with the same credentials. */
+  #authenticated: SubscribeOptions["caller"];
 
   constructor(scenario: Scenario, info: FrameworkInfo) {
     this.#scenario = scenario;
@@ -36,6 +38,7 @@ export class FrameworkDouble {
     const { info } = this;
     this.session = this.#scenario.newSession(this);
     this.open = true;
+    this.#authenticated = caller.kind === undefined ? undefined : caller;
     this.offers.clear();
     const call: Call = {
       type: Call_Type.SUBSCRIBE,
@@ -58,7 +61,7 @@ export class FrameworkDouble {
     const words = this.#scenario.step({
       kind: "call",
       subscription: String(more.session ?? this.session),
-      caller: { principal: more.principal ?? "" },
+      caller: (more.principal === undefined && this.#authenticated) || { principal: more.principal ?? "" },
       call: { frameworkId: { value: this.id }, ...call },
       token,
       traceparent: "",
