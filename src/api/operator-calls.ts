@@ -16,6 +16,10 @@ import { refuse, eventFor, toldTo } from "./permission.ts";
 import { fitted } from "./answer-pages.ts";
 import { beginCall, NO_ORIGIN } from "./call-traces.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
+import { ShareQueue } from "../async/share-queue.ts";
+import { type Consumer, Shares } from "../base/shares.ts";
+import { consumerOf } from "../model/consumer.ts";
+import { pools } from "../model/pools.ts";
 
 export interface OperatorEventSink {
   send(event: OperatorEvent): void;
@@ -39,6 +43,7 @@ export interface MasterFacts {
 interface Subscriber {
   readonly sink: OperatorEventSink;
   readonly caller: Caller;
+  readonly consumer: Consumer;
   /** Hears the news: from its snapshot on, even if that is empty. What was said before may be contradicted by what nobody listened to. */
   live: boolean;
 }
@@ -81,6 +86,9 @@ export class OperatorCalls {
   readonly #telemetry: Telemetry;
   readonly #pending = new Map<Token, Pending>();
   readonly #subscribers = new Map<Token, Subscriber>();
+  readonly #streams = new Shares(limits.operatorStreams);
+  /** Lists are prepared one after the other, so a caller may have only a few ahead of the others'. */
+  readonly #lists = new ShareQueue("queries", new Shares(pools.listQueries, pools.listQueriesPerConsumer), new Shares(limits.mailboxInputs));
   #leadership: LeadershipAccess | undefined;
   #hint: LeaderHint | undefined;
   /** The list that is being made ready, or was last. */
@@ -110,6 +118,7 @@ export class OperatorCalls {
     }
     this.#pending.clear();
     for (const { sink } of this.#subscribers.values()) sink.close();
+    for (const { consumer } of this.#subscribers.values()) this.#streams.release(consumer);
     this.#subscribers.clear();
   }
 
@@ -140,6 +149,7 @@ export class OperatorCalls {
   async #answer(request: OperatorRequest, caller: EdgeCaller, origin: typeof NO_ORIGIN): Promise<OperatorResponse> {
     if (request.call === undefined) throw new MesarchError("invalid", "the request contains no call");
     const { $case } = request.call;
+    if (lists.has($case)) return this.#lists.run(consumerOf(caller), () => this.#call(request, $case, caller, undefined));
     if (!orders.has($case) || this.#leadership === undefined) return this.#call(request, request.call.$case, caller, undefined);
     const span = beginCall(this.#telemetry, `mesarch.v1.OperatorService/${$case.replace(/[A-Z]/g, "_$&").toUpperCase()}`, origin, {
       "mesarch.epoch": epochText(this.#leadership.epoch),
@@ -205,9 +215,10 @@ export class OperatorCalls {
   subscribe(sink: OperatorEventSink, snapshot: boolean, caller: Caller): () => void {
     refuse(denial(this.#policy, caller, "viewCluster"));
     if (this.#leadership === undefined) throw new MesarchError("no_leader", "this master is not the leader");
-    if (this.#subscribers.size >= limits.operatorStreams) throw new MesarchError("exhausted", "too many event streams are open");
+    const consumer = consumerOf(caller);
+    if (!this.#streams.tryAcquire(consumer)) throw new MesarchError("exhausted", "too many event streams are open for this caller");
     const token = this.#numbers.take();
-    this.#subscribers.set(token, { sink, caller, live: false });
+    this.#subscribers.set(token, { sink, caller, consumer, live: false });
     // Before anything that it could ask for now.
     if (this.#subscribers.size === 1) this.#leadership.deliver({ kind: "watched", on: true });
     this.#wantPage(token, snapshot ? undefined : "end");
@@ -253,6 +264,8 @@ export class OperatorCalls {
   }
 
   #unsubscribe(token: Token): void {
+    const subscriber = this.#subscribers.get(token);
+    if (subscriber !== undefined) this.#streams.release(subscriber.consumer);
     if (this.#subscribers.delete(token) && this.#subscribers.size === 0) this.#leadership?.deliver({ kind: "watched", on: false });
   }
 }

@@ -2,6 +2,7 @@ import test from "ava";
 import { OperatorCalls } from "../../src/api/operator-calls.ts";
 import type { Clock } from "../../src/async/clock.ts";
 import { ManualClock } from "../../src/async/manual-clock.ts";
+import { limits } from "../../src/model/limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { OperatorRequest, OperatorResponse } from "../../src/wire/gen/mesarch/v1/operator.ts";
 
@@ -30,4 +31,25 @@ test("who crashes the leader is told before it dies with that", async (t) => {
   const audit = (what: string, _on: unknown, code: number): void => void said.push(`${what} ${code}`);
   await t.throwsAsync(calls.call(OperatorRequest.fromPartial({ call: { $case: "crashLeader", value: {} } }), { principal: "", audit }));
   t.deepEqual(said.slice(0, 2), ["crashLeader 200", "crash"]);
+});
+
+test("13.17 one principal cannot take all event streams, and gets its share back when they end", (t) => {
+  let token = 0;
+  const calls = new OperatorCalls({ take: () => ++token } as never, new ManualClock(), {} as never, new TelemetryRecorder());
+  const lead = (): void => calls.begin({ epoch: { generation: 1, revision: 1 }, deliver: () => {}, submit: () => true } as never);
+  const open = (principal: string) => calls.subscribe({ send: () => {}, close: () => {} } as never, false, { principal, kind: "viewer" });
+  const fill = (): (() => void)[] => {
+    const opened: (() => void)[] = [];
+    t.throws(() => Array.from({ length: limits.operatorStreams }, () => opened.push(open("eve"))), { code: "exhausted" });
+    return opened;
+  };
+  lead();
+  const first = fill();
+  t.true(first.length > 0);
+  open("bob")();
+  for (const close of first) close();
+  t.is(fill().length, first.length);
+  calls.end();
+  lead();
+  t.is(fill().length, first.length);
 });
