@@ -7,7 +7,7 @@ import type { MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";
 
 /** Work for one turn of the event loop, counted in entries: a few milliseconds. */
 const ENTRIES_PER_TURN = 4_000;
-/** What sending a message costs, in the same unit. */
+/** The cost of sending one message, in the same unit. */
 const MESSAGE_COST = 20;
 
 interface Follower {

@@ -80,7 +80,7 @@ export class TokenCallers {
         if (!sameContent(await this.#read(token), grant)) rejection = CHANGED;
       } catch (error) {
         const { code, message } = toMesarchError(error);
-        // Other errors, such as a master that is still starting, say nothing about the token.
+        // Other errors, such as a master that is still starting, do not make the token invalid.
         if (code === "unauthenticated") rejection = { code, message };
       }
       dueAt = this.#clock.now() + REVERIFY_MS;

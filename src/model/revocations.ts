@@ -16,7 +16,7 @@ const ENTRY_OVERHEAD_BYTES = 24;
 
 export const NO_REVOCATIONS: RevocationList = Object.freeze({ stamp: 0, entries: [] });
 
-/** What a master or agent knows about revocations. It is an update with `since` 0. */
+/** The complete list of revocations on a master or agent: an update with `since` 0. */
 export type Revocations = RevocationUpdate;
 
 const indexOf = memoized((entries: readonly Revocation[]) => ({
@@ -47,8 +47,7 @@ export function withRevocation(list: RevocationList, entry: Omit<Revocation, "st
   const isSame = ({ id, principal }: Revocation): boolean => id === entry.id && principal === entry.principal;
   const valid = unexpired(list.entries, nowMs);
   const earlier = valid.find(isSame);
-  // The wall clock keeps stamps rising when the registry is restored from a backup.
-  const stamp = Math.max(list.stamp + 1, nowMs);
+  const stamp = nextStamp(list, nowMs);
   const keepsCertificates = entry.keepsCertificates && (earlier?.keepsCertificates ?? true);
   const expiresMs = Math.max(entry.expiresMs, earlier?.expiresMs ?? 0);
   const entries = [...valid.filter((each) => !isSame(each)), { ...entry, stamp, keepsCertificates, expiresMs }];
@@ -56,9 +55,22 @@ export function withRevocation(list: RevocationList, entry: Omit<Revocation, "st
   return bytes > MAX_LIST_BYTES ? undefined : { ...list, stamp, entries };
 }
 
-/** After all tokens were revoked, an entry is needed only until the certificates that it applies to have expired. */
+/**
+ * After all tokens were revoked, an entry is needed only until the certificates that it applies to have expired. The new stamp
+ * lets agents shorten their entries in the same way, so that they need not receive the whole list again.
+ */
 export function afterAllTokensRevoked(list: RevocationList, nowMs: number): RevocationList {
-  return { ...list, entries: list.entries.map((entry) => ({ ...entry, expiresMs: Math.min(entry.expiresMs, nowMs + CERTIFICATE_RETENTION_MS) })) };
+  const stamp = nextStamp(list, nowMs);
+  return { ...list, stamp, entries: shortened(list.entries, stamp) };
+}
+
+/** The wall clock keeps stamps rising when the registry is restored from a backup. */
+function nextStamp({ stamp }: RevocationList, nowMs: number): number {
+  return Math.max(stamp + 1, nowMs);
+}
+
+function shortened(entries: readonly Revocation[], fromMs: number): Revocation[] {
+  return entries.map((entry) => ({ ...entry, expiresMs: Math.min(entry.expiresMs, fromMs + CERTIFICATE_RETENTION_MS) }));
 }
 
 /** Returns the same array if nothing has expired. */
@@ -71,23 +83,23 @@ export function utf8Bound(text: string): number {
   return /^[ -~]*$/.test(text) ? text.length : 3 * text.length;
 }
 
-/** What a master sends to an agent that has the given version; undefined if the agent is up to date or ahead. */
+/** Returns the update for an agent that has the given version, or undefined if the agent is up to date or ahead. */
 export function updateFor(current: Revocations, known: RevocationVersion): RevocationUpdate | undefined {
   const version = current.version!;
   if (!isNewer(version, known)) return undefined;
-  // Revoking all tokens also changes the expiry of older entries.
-  if (!isSameRegistry(version, known) || version.tokenGeneration !== known.tokenGeneration) return current;
+  if (!isSameRegistry(version, known)) return current;
   return { version, since: known.stamp, entries: current.entries.filter(({ stamp }) => stamp > known.stamp) };
 }
 
-/** What an agent knows after an update. Every master sends updates, so duplicates and outdated ones return `known` itself. */
+/** Applies an update to an agent's list. Every master sends updates, so duplicates and outdated ones return `known` itself. */
 export function afterUpdate(known: Revocations, update: RevocationUpdate): Revocations {
   const [before, after] = [known.version!, update.version];
   if (after === undefined || !isNewer(after, before)) return known;
   if (update.since === 0) return update;
   if (!isSameRegistry(after, before) || update.since > before.stamp) return known;
   const { byId, byPrincipal } = indexOf(update.entries);
-  const retained = known.entries.filter(({ id, principal }) => (id === "" ? !byPrincipal.has(principal) : !byId.has(id)));
+  const older = after.tokenGeneration === before.tokenGeneration ? known.entries : shortened(known.entries, after.stamp);
+  const retained = older.filter(({ id, principal }) => (id === "" ? !byPrincipal.has(principal) : !byId.has(id)));
   // The stamp stands in for the leader's clock, so a wrong clock on the agent cannot drop an entry early.
   return { version: after, since: 0, entries: [...unexpired(retained, after.stamp), ...update.entries] };
 }

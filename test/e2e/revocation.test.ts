@@ -1,5 +1,5 @@
 /** Revocation and changed rights with real masters and a real agent (1.7 to 1.9). */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import { Agent, request, type RequestOptions } from "node:https";
@@ -9,7 +9,7 @@ import test, { type ExecutionContext } from "ava";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { renew } from "../../src/identity/enrolment.ts";
 import { loadIdentity } from "../../src/identity/identity-file.ts";
-import { OperatorClient, taskStateName } from "../../src/sdk/index.ts";
+import { commandTask, OperatorClient, taskStateName } from "../../src/sdk/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { TestScheduler } from "../support/test-scheduler.ts";
 import { ownCluster } from "./own-cluster.ts";
@@ -95,7 +95,11 @@ test.serial("1.8, 1.9: revocations apply at masters and agents, and survive fail
   t.regex((await cluster.command("identity", "revoke", bobsId, `--identity=${file("bob")}`)).err, /operator 'bob' may not revoke/);
   t.regex((await cluster.command("token", "revoke", await idOf("token", ""), `--identity=${file("ann")}`)).err, /would disconnect every agent/);
 
-  await admin("identity", "revoke", bobsId);
+  const tokenId = await idOf("token", "bob");
+  t.is(
+    await operator.revokeIdentity(bobsId),
+    `identity ${bobsId} is revoked, but its token can still be used to log in: see mesarch token revoke ${tokenId}`,
+  );
   for (const each of [bob, { key: renewed.key, cert: renewed.chain }]) await everywhere(401, each);
   await t.throwsAsync(renew(cluster.addresses, original), { message: `identity ${bobsId} was revoked` });
   await everywhere(200, eve);
@@ -187,4 +191,33 @@ test.serial("1.7: streams end with their credentials, tasks keep running, and ea
   t.like(await eventually("the framework is disconnected", async () => (await web())?.standing?.$case !== "subscribed" && web()), {
     lostByMaster: true,
   });
+});
+
+test.serial("1.7: an exec session and a followed log end with their identity, and the CLI and SDK report the cause", async (t) => {
+  const { cluster, file, admin, login, idOf } = await securedCluster(t);
+  await login("ads", await admin("token", "create", "framework", "ads", "--user=root"));
+  const ads = await TestScheduler.start(cluster.addresses, { identity: file("ads") });
+  t.teardown(() => ads.close());
+  await ads.launch([commandTask({ id: "service", command: "echo started; exec sleep 600", cpus: 0.1, mem: 64 })]);
+  await ads.until("service", "TASK_RUNNING");
+  await login("bob", await admin("token", "create", "admin", "bob"));
+  const id = await idOf("identity", "bob");
+  const asBob = `--identity=${file("bob")}`;
+  using bob = new OperatorClient({ masters: cluster.addresses, identity: file("bob"), timeoutMs: 30_000 });
+  const log = bob.logs("service", { follow: true });
+  t.is(Buffer.from((await log.next()).value!.data).toString(), "started\n");
+  const session = cluster.command("task", "exec", asBob, "service", "--", `echo $$ > ${file("pid")}; exec sleep 600`);
+  const pid = await eventually("the command has started", () => existsSync(file("pid")) && Number(readFileSync(file("pid"), "utf8")));
+  t.true(existsSync(`/proc/${pid}`));
+
+  await admin("identity", "revoke", id);
+  const cause = new RegExp(`identity ${id} was revoked`);
+  await t.throwsAsync(log.next(), { code: "unauthenticated", message: cause });
+  await t.throwsAsync(bob.status(), { code: "unauthenticated", message: cause });
+  for (const { code, err } of [await session, await cluster.command("status", asBob)]) {
+    t.not(code, 0);
+    t.regex(err, cause);
+  }
+  await eventually("the command has ended", () => !existsSync(`/proc/${pid}`));
+  t.like(await cluster.command("task", "exec", `--identity=${file("ann")}`, "service", "--", "echo", "running"), { code: 0, out: "running\n" });
 });

@@ -127,7 +127,8 @@ test("a certificate is renewed when two thirds of its life are over, for the sam
   t.is(await ask(master.address, identityCredentials({ material: () => kept.material(), server: "master" })), "done");
 });
 
-test("a command waits until the certificate of its user is renewed, whatever its exit code is", async (t) => {
+// A command waits for at most 3 s, which the key derivations and signatures of concurrent tests can use up.
+test.serial("a command waits until the certificate of its user is renewed, whatever its exit code is", async (t) => {
   const master = await AuthorityDouble.open(t);
   const path = join(await folder(t), "identity.pem");
   const old = await master.identity(ADMIN, 25);

@@ -1,9 +1,17 @@
-/** What revocations reject, their bounds, and how agents follow them (1.8, 1.9). */
+/** The list of revocations: the credentials that it rejects, its bounds, and its replication to agents (1.8, 1.9). */
 import test from "ava";
 import { RevocationFeed } from "../../src/api/revocation-feed.ts";
 import type { Clock } from "../../src/async/clock.ts";
 import { NONE_ISSUED, withIssued } from "../../src/model/issued-credentials.ts";
-import { afterUpdate, NO_REVOCATIONS, type Revocations, revokedReason, updateFor, withRevocation } from "../../src/model/revocations.ts";
+import {
+  afterAllTokensRevoked,
+  afterUpdate,
+  NO_REVOCATIONS,
+  type Revocations,
+  revokedReason,
+  updateFor,
+  withRevocation,
+} from "../../src/model/revocations.ts";
 import { IssuedCredential, Revocation, type RevocationList, RevocationVersion } from "../../src/wire/gen/mesarch/v1/credentials.ts";
 import { MetaRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 
@@ -63,6 +71,16 @@ test("1.9: an agent gets only what it lacks, ignores outdated updates, and follo
   t.is(afterUpdate(known, update), known);
   t.is(afterUpdate(known, state(first)), known);
   t.deepEqual(afterUpdate(known, updateFor(state(first, 2), known.version!)!), state(first, 2));
+});
+
+test("1.9: revoking all tokens sends no entries, and the agent shortens its own like the leader", (t) => {
+  const before = add(NO_REVOCATIONS, { principal: "ann", expiresMs: 1e12 });
+  const after = state(afterAllTokensRevoked(before, 5_000));
+  const current = { ...after, version: { ...after.version!, tokenGeneration: 1 } };
+  const update = updateFor(current, state(before).version!)!;
+  t.deepEqual(update.entries, []);
+  t.deepEqual(afterUpdate(state(before), update), current);
+  t.is(current.entries[0]!.expiresMs, 5_000 + 32 * 86_400_000);
 });
 
 test("1.9: the work of one turn does not grow with the number of agents", (t) => {

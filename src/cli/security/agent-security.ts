@@ -19,7 +19,7 @@ export interface AgentSecurity extends Disposable {
   readonly door: DoorSecurity;
   /** Absent: connections are plain. */
   readonly material: (() => TlsMaterial | undefined) | undefined;
-  /** Absent: it accepts neither certificates nor cluster tokens. */
+  /** Undefined if the daemon accepts neither certificates nor cluster tokens. */
   readonly revocations?: RevocationsFile;
   /** What operators are to be told of its certificate. */
   readonly doubts?: () => readonly string[];

@@ -26,7 +26,7 @@ export interface MasterSecurity extends Disposable {
   readonly authority: ClusterAuthority | undefined;
   /** Absent: secrets of tasks are stored as they are. */
   readonly seal?: TaskSeal;
-  /** Sets where `door` looks up revocations. Absent: it accepts neither certificates nor cluster tokens. */
+  /** Sets the source of revocations for authentication. Undefined if the daemon accepts neither certificates nor cluster tokens. */
   readonly useRevocations?: (current: () => Revocations | undefined) => void;
   /** What operators are to be told of its certificates. */
   readonly doubts?: () => readonly string[];

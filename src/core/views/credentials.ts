@@ -19,6 +19,12 @@ export function credentialPage(tables: Tables, { tokens, after }: ListCredential
   return { credentials, next: tokens ? undefined : "", incomplete: incompleteUntilMs > nowMs };
 }
 
+/** Whether the token is listed and can still be used to log in. */
+export function isUsableToken(meta: MetaRecord, id: string | undefined, nowMs: number): boolean {
+  const token = meta.issued?.entries.find((each) => each.isToken && each.id === id);
+  return token !== undefined && token.expiresMs > nowMs && viewOf(meta, token)?.revoked === false;
+}
+
 function viewOf({ authorities, revocations = NO_REVOCATIONS }: MetaRecord, entry: IssuedCredential): CredentialView | undefined {
   const { id, isToken, parents, stamp, issuedMs, expiresMs, createdBy, tokenGeneration } = entry;
   const grant = readGrant(entry.grant);

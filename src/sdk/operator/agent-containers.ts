@@ -30,6 +30,8 @@ const MAX_RECORD_BYTES = 16 * 1024 * 1024;
 /** Agents say something every 30 s. */
 const SILENCE_MS = 100_000;
 const HEARTBEAT_MS = 30_000;
+/** The longest wait for the reason why a stream was reset. */
+const DIAGNOSIS_MS = 5_000;
 
 export interface OutputPart {
   readonly from: "stdout" | "stderr";
@@ -140,10 +142,10 @@ export class AgentContainers implements Disposable {
   async #output(call: Call, signal: AbortSignal): Promise<AsyncGenerator<OutputPart, void>> {
     const headers = { "Content-Type": PROTOBUF, Accept: RECORDS, "Message-Accept": PROTOBUF };
     const sent = this.#http.open(this.#address, { path: PATH, body: Call.encode(call).finish(), headers, silenceMs: 0, signal });
-    return this.#parts(await this.#answered(sent));
+    return this.#parts(await this.#answered(sent), signal);
   }
 
-  async *#parts(answer: IncomingMessage): AsyncGenerator<OutputPart, void> {
+  async *#parts(answer: IncomingMessage, signal: AbortSignal): AsyncGenerator<OutputPart, void> {
     const records = new RecordDecoder(MAX_RECORD_BYTES);
     // Only while we listen: it may be us who take their time.
     const silent = (): void => void answer.destroy(new Error("nothing was said"));
@@ -152,8 +154,9 @@ export class AgentContainers implements Disposable {
       const timer = setTimeout(silent, SILENCE_MS);
       const next = await chunks
         .next()
-        .catch((error: Error) => {
-          throw new MesarchError("unavailable", `the agent at ${this.#address} ended the connection`, { cause: error });
+        .catch(async (error: Error) => {
+          const rejection = signal.aborted ? undefined : await this.#credentialError();
+          throw rejection ?? new MesarchError("unavailable", `the agent at ${this.#address} ended the connection`, { cause: error });
         })
         .finally(() => clearTimeout(timer));
       if (next.done === true) return;
@@ -162,6 +165,14 @@ export class AgentContainers implements Disposable {
         if (data?.data !== undefined) yield { from: data.type === DataType.STDERR ? "stderr" : "stdout", data: data.data };
       }
     }
+  }
+
+  /** An agent resets the streams of a caller whose credentials are no longer valid. Only a new request gets the reason. */
+  async #credentialError(): Promise<MesarchError | undefined> {
+    return this.#ask({ type: CallType.GET_VERSION }, AbortSignal.timeout(DIAGNOSIS_MS)).then(
+      () => undefined,
+      (error: unknown) => (error instanceof MesarchError && error.code === "unauthenticated" ? error : undefined),
+    );
   }
 
   async #answered(sent: ClientRequest): Promise<IncomingMessage> {

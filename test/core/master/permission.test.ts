@@ -111,3 +111,36 @@ test("Mesos 20.4: without root submissions nothing runs as root, whoever does no
     [false, false, true],
   );
 });
+
+test("1.7: reloaded ACLs close the subscriptions that they forbid, and the tasks keep running", (t) => {
+  const allowing = (...names: string[]) => {
+    const acls = readAcls({
+      register_frameworks: [
+        ...names.map((name) => ({ principals: { values: [name] }, roles: { values: [name] } })),
+        { principals: { type: "ANY" }, roles: { type: "NONE" } },
+      ],
+    });
+    if (!acls.ok) throw new Error(acls.error);
+    return acls.value;
+  };
+  const s = new Scenario({ settings: { policy: { acls: allowing("ads", "web") } } });
+  const agent = s.agent();
+  const ads = s.subscribe({ principal: "ads", role: "ads", failoverTimeout: 0 });
+  ads.accept([task("service", agent.id)]);
+  const web = s.subscribe({ principal: "web", role: "web" });
+  s.step({ kind: "acls", acls: allowing("web", "ads") });
+  t.deepEqual([ads.open, web.open], [true, true]);
+
+  s.step({ kind: "acls", acls: allowing("web") });
+  t.deepEqual([ads.open, web.open], [false, true]);
+  ads.disconnect(true);
+  ads.subscribe();
+  t.regex(ads.events.at(-1)?.error?.message ?? "", /^Not authorized/);
+  s.advance(60_000);
+
+  s.step({ kind: "acls", acls: allowing("ads", "web") });
+  ads.subscribe();
+  t.true(ads.open);
+  t.truthy(s.tables.taskById(ads.id, "service"));
+  t.false(s.said("agent").some(({ message }) => message.body?.$case === "kill"));
+});

@@ -10,9 +10,10 @@ import {
   unexpired,
   withRevocation,
 } from "../../../model/revocations.ts";
-import type { IssuedCredential, RecordIssued, Revocation, Revoke } from "../../../wire/gen/mesarch/v1/credentials.ts";
+import type { RecordIssued, Revocation, Revoke } from "../../../wire/gen/mesarch/v1/credentials.ts";
 import type { Authorities, MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { denial, type Policy } from "../../authorization/policy.ts";
+import { isUsableToken } from "../../views/credentials.ts";
 import type { OperatorAnswer, OperatorCall, Refusal } from "../../views/queries.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
@@ -34,8 +35,8 @@ export function credentialCallDenial(policy: Policy, caller: Caller, call: Crede
 
 export function revoke(state: MasterState, tx: Tx, request: Revoke): OperatorAnswer | Refusal {
   const nowMs = Math.floor(wallClock(state, tx.now));
-  const { issued = NONE_ISSUED, revocations: before = NO_REVOCATIONS } = state.tables.meta!;
-  const planned = plan(request, issued.entries, nowMs);
+  const { revocations: before = NO_REVOCATIONS } = state.tables.meta!;
+  const planned = plan(request, state.tables.meta!, nowMs);
   if ("refused" in planned) return planned;
   const revocations = withRevocation(before, planned.entry, nowMs);
   if (revocations === undefined) {
@@ -68,7 +69,7 @@ function putMeta({ tables }: MasterState, tx: Tx, changes: Partial<MetaRecord>):
   tx.say({ kind: "authorities", meta });
 }
 
-function plan({ target, keepCertificates, force }: Revoke, issued: readonly IssuedCredential[], nowMs: number): Planned | Refusal {
+function plan({ target, keepCertificates, force }: Revoke, meta: MetaRecord, nowMs: number): Planned | Refusal {
   if (target === undefined || target.value === "") return { refused: "invalid", message: "the request names no token, identity or principal" };
   if (target.$case === "principal") {
     if (target.value.length > MAX_PRINCIPAL_LENGTH)
@@ -79,6 +80,7 @@ function plan({ target, keepCertificates, force }: Revoke, issued: readonly Issu
   const [id, isToken] = [target.value, target.$case === "tokenId"];
   const noun = isToken ? "token" : "identity";
   if (!/^[0-9a-f]{16}$/.test(id)) return { refused: "invalid", message: `an id has 16 hexadecimal digits, as shown by mesarch ${noun} list` };
+  const { entries: issued } = meta.issued ?? NONE_ISSUED;
   const listed = issued.find((each) => each.id === id);
   if (listed !== undefined && listed.isToken !== isToken) {
     return { refused: "invalid", message: `${id} is ${isToken ? "an identity: use mesarch identity" : "a token: use mesarch token"} revoke` };
@@ -96,5 +98,9 @@ function plan({ target, keepCertificates, force }: Revoke, issued: readonly Issu
   }
   const tokenExpiresMs = isToken ? (listed?.expiresMs ?? nowMs + LONGEST_RETENTION_MS) : 0;
   const entry = { id, principal: "", keepsCertificates, expiresMs: Math.max(nowMs, tokenExpiresMs) + CERTIFICATE_RETENTION_MS };
+  const tokenId = listed?.parents[0];
+  if (!isToken && isUsableToken(meta, tokenId, nowMs)) {
+    return { entry, message: `identity ${id} is revoked, but its token can still be used to log in: see mesarch token revoke ${tokenId}` };
+  }
   return { entry, message: `${noun} ${id} is revoked${isToken && !keepsCertificates ? ", and so are the certificates obtained with it" : ""}` };
 }
