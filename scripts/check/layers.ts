@@ -75,7 +75,7 @@ export const rooms: readonly Room[] = [
   { path: "ports", imports: ["base", "model"], types: ["wire/gen"] },
   // Where connections come in that may be TLS.
   { path: "wire/handshake", imports: [], types: ["ports"] },
-  { path: "wire/secure-port", imports: ["base", "async", "model", "wire/handshake"], types: ["ports"] },
+  { path: "wire/secure-port", imports: ["base", "model", "wire/handshake"], types: ["ports"] },
   // Pure shape and rules of messages, for whoever takes them.
   { path: "core/validation", imports: CORE },
   // What operators see of rows; it declares what it wants to know of the leader, and never sees the machine.

@@ -4,7 +4,7 @@
  */
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
-import { PacedQueue } from "../async/paced-queue.ts";
+import { PacedQueue } from "../base/paced-queue.ts";
 import { Groups } from "../base/groups.ts";
 import type { HostPort } from "../model/host-port.ts";
 import type { DoorSecurity } from "../ports/door-security.ts";

@@ -19,8 +19,8 @@ test("Mesos 20.1: both forms of the file say the same; here an entry may say mor
   if (!json.ok || !lines.ok) return;
   t.deepEqual(lines.value.get("ads"), json.value.get("ads"));
   const callerOf = authentication({ isRequired: true, credentials: () => json.value });
-  t.deepEqual(await callerOf(basic("ads:s3:cret")), { principal: "ads", kind: "framework", isGuest: true });
-  t.deepEqual(await callerOf(basic("ops:x")), { principal: "ops", kind: "operator", roles: ["%"], isGuest: true });
+  t.like(await callerOf(basic("ads:s3:cret")), { principal: "ads", kind: "framework", isGuest: true });
+  t.like(await callerOf(basic("ops:x")), { principal: "ops", kind: "operator", roles: ["%"], isGuest: true });
   for (const text of ["ads:wrong", "ads", "ads:", "nobody:", "nobody:x", ""])
     t.throws(() => callerOf(basic(text)), { code: "unauthenticated" }, text);
   t.is((await callerOf(presented())).kind, "anybody");

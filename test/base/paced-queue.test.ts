@@ -1,5 +1,5 @@
 import test from "ava";
-import { PacedQueue } from "../../src/async/paced-queue.ts";
+import { PacedQueue } from "../../src/base/paced-queue.ts";
 
 test("13.17 each turn runs a limited amount of work, parties alternate, and cancelled work never runs", (t) => {
   const turns: (() => void)[] = [];

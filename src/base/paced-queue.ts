@@ -1,5 +1,5 @@
 /** Runs a few pieces of work in each turn of the event loop. Parties take turns, so one that has many delays only itself (13.17). */
-import { FairQueue } from "../base/fair-queue.ts";
+import { FairQueue } from "./fair-queue.ts";
 
 export class PacedQueue {
   readonly #perTurn: number;
