@@ -141,7 +141,8 @@ export class SchedulerSessions {
     };
     this.#subscriptions.set(subscription.id, subscription);
     this.#begin(subscription, asked, bytes);
-    return { id: subscription.id, closed: (ours) => this.#forget(subscription, ours) };
+    // A client may close its stream after a rejected call, before the master does. That must not cost it its tasks (1.7).
+    return { id: subscription.id, closed: (ours) => this.#forget(subscription, ours || caller.recheck?.() !== undefined) };
   }
 
   /** Any call but SUBSCRIBE. `answer` is called once, unless the caller is gone by then. */

@@ -7,6 +7,7 @@ import { ManualClock } from "../../src/async/manual-clock.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
 import { seededRandom } from "../../src/base/random.ts";
 import { SchedulerStream } from "../../src/grpc/scheduler-stream.ts";
+import type { AccessCheck } from "../../src/model/access.ts";
 import { ANONYMOUS } from "../../src/model/caller.ts";
 import { limits } from "../../src/model/limits.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
@@ -231,4 +232,17 @@ test("the audit log has each change that may have been made, and no refusal of w
   schedulers.say({ kind: "event", subscription: first!.id, event: { type: Event_Type.UPDATE, update: { status } } }, 1);
   schedulers.end();
   t.deepEqual(told, ["LAUNCH 403", "KILL 503"]);
+});
+
+test("1.7 a subscription that its framework closes after losing access counts as lost by the master", (t) => {
+  const isLostByMaster = (recheck: AccessCheck): boolean[] => {
+    const sessions = new SchedulerSessions(new Numbers(), new ManualClock(), seededRandom(1), new TelemetryRecorder());
+    const { inputs, ...access } = leadership();
+    sessions.begin(access);
+    const sink = { event: () => {}, notLeading: () => {}, close: () => {} };
+    sessions.subscribe({ call: Call.fromPartial({ type: Call_Type.SUBSCRIBE }) }, { principal: "ads", recheck }, sink).closed(false);
+    return inputs.flatMap((input) => (input.kind === "schedulerClosed" ? [input.ours] : []));
+  };
+  t.deepEqual(isLostByMaster(() => ({ code: "unauthenticated", message: "revoked" })), [true]);
+  t.deepEqual(isLostByMaster(() => undefined), [false]);
 });
