@@ -40,7 +40,7 @@ export class InnerProcesses {
     const script = launchScript(command, this.#tools);
     // In a container it is the runtime that changes the user.
     const account = inside === undefined ? await findRunAccount(inner, this.#tools.changeUser) : undefined;
-    const child = await this.#start(inner, account, either.signal);
+    const child = await this.#start(inner, account, inside === undefined && needsNoNewPrivileges(inner.grant), either.signal);
     // While it waits for its script it is there to be identified.
     const leader = identify(child.pid!);
     child.stdin!.on("error", () => {}).end(script);
@@ -68,7 +68,12 @@ export class InnerProcesses {
   }
 
   /** A shell that waits for its script. */
-  async #start({ runId, name, sandbox, grant }: InnerCommand, account: Account | undefined, signal: AbortSignal): Promise<ChildProcess> {
+  async #start(
+    { runId, name, sandbox }: InnerCommand,
+    account: Account | undefined,
+    noNewPrivileges: boolean,
+    signal: AbortSignal,
+  ): Promise<ChildProcess> {
     const groups = (await this.#groups?.createInner(runId, name)) ?? [];
     // What an earlier process of the agent left there.
     this.#groups?.endBeside(runId, name);
@@ -76,7 +81,7 @@ export class InnerProcesses {
     await using output = await openOutput(sandbox, "stderr", account).catch(() => undefined);
     const log = output?.fd ?? "ignore";
     signal.throwIfAborted();
-    const [program, ...words] = [...joining(groups), ...launcher(account, this.#tools, true, account !== undefined && needsNoNewPrivileges(grant))];
+    const [program, ...words] = [...joining(groups), ...launcher(account, this.#tools, true, noNewPrivileges)];
     const child = spawn(program!, words, {
       cwd: sandbox,
       detached: true,

@@ -15,7 +15,7 @@ import { gpusKept, type HostTools, limitsKept, shortcomingsOf, tryTools } from "
 import { InnerProcesses } from "./inner-processes.ts";
 import { inspectRun, isFinal, type Finding } from "./monitor/inspect-run.ts";
 import { KillEnforcer } from "./monitor/kill-enforcer.ts";
-import { type ContainerRuntime, isContainer, removeContainer } from "./oci/runtime.ts";
+import { type ContainerRuntime, isUnderRuntime, removeContainer } from "./oci/runtime.ts";
 import { findRunUser } from "./oci/granted-user.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
 import { append, ledgerPath } from "./monitor/ledger.ts";
@@ -318,7 +318,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     const memoryLimit = this.#options.controlGroups?.exceededMemory(runId);
     const { returned, ...state } = finding.state;
     // Of a container it is the runtime that returned: its command may have been ended by a signal.
-    const isSure = returned === true && !isContainer(this.#directoryOf(runId));
+    const isSure = returned === true && !isUnderRuntime(this.#directoryOf(runId));
     return { ...finding, state: { ...state, ...(isSure && { returned }), ...(memoryLimit !== undefined && { memoryLimit }) } };
   }
 
@@ -402,6 +402,8 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
   ENOMEM: "exhausted",
   E2BIG: "invalid",
   ENAMETOOLONG: "invalid",
+  // A NUL byte in a path or an argument.
+  ERR_INVALID_ARG_VALUE: "invalid",
 };
 
 async function translateErrors<T>(operation: string, run: () => Promise<T>): Promise<T> {

@@ -10,7 +10,7 @@ import { O_PATH, wayTo } from "./open-path.ts";
 export const ACCESS = { read: 4, write: 2, search: 1 } as const;
 
 /** Applies the permission bits of a file. POSIX ACLs are not consulted. */
-function mayAccess({ uid, gid, mode }: Stats, user: UserIds, access: number): boolean {
+export function mayAccess({ uid, gid, mode }: Stats, user: UserIds, access: number): boolean {
   const shift = uid === user.uid ? 6 : gid === user.gid || user.groups.includes(gid) ? 3 : 0;
   return user.uid === 0 || ((mode >> shift) & access) === access;
 }

@@ -99,8 +99,12 @@ export async function pull(options: PullOptions, signal: AbortSignal): Promise<K
   return known;
 }
 
+/** A private key must not look like a digest: the key of an image's first layer is whatever digest its configuration names. */
 function scopedChain({ scope }: PullOptions, diffIds: readonly string[]): string[] {
-  return scope === undefined ? chainIds(diffIds) : chainIds([scope, ...diffIds]).slice(1);
+  if (scope === undefined) return chainIds(diffIds);
+  return chainIds([scope, ...diffIds])
+    .slice(1)
+    .map((id) => `private-${id}`);
 }
 
 async function findManifest(

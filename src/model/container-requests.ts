@@ -14,7 +14,8 @@ import { capabilityName, capabilityRequests, type Privilege, type PrivilegeReque
 const CAPABILITY_NAMES: ReadonlyMap<number, string> = new Map(Object.entries(Capability).map(([name, number]) => [number, capabilityName(name)]));
 
 /** Lists the requests that need a grant. Resource limits are missing, because only the agent knows which ones exceed its own. */
-export function privilegesRequestedBy({ docker, linuxInfo, volumes, networkInfos }: ContainerInfo): PrivilegeRequest[] {
+export function privilegesRequestedBy(container: ContainerInfo): PrivilegeRequest[] {
+  const { docker, linuxInfo, networkInfos } = container;
   const values = (name: string): string[] => parameterValues(docker?.parameters, name);
   const flags: { readonly [P in Privilege]?: boolean } = {
     privileged: docker?.privileged === true || values("privileged").some(isSwitchedOn),
@@ -25,14 +26,25 @@ export function privilegesRequestedBy({ docker, linuxInfo, volumes, networkInfos
   };
   const effective = capabilityNames(linuxInfo?.effectiveCapabilities ?? linuxInfo?.capabilityInfo);
   const bounding = [...capabilityNames(linuxInfo?.boundingCapabilities), ...values("cap-add").map(capabilityName)];
-  const mounts = [
-    ...volumes.map((volume) => ({ source: volumeSource(volume), isReadOnly: volume.mode === VolumeMode.RO })),
-    ...values("volume").flatMap((value) => parseVolumeParameter(value) ?? []),
-  ];
+  const mounts = mountsRequestedBy(container);
   return [
     ...flagRequests(flags),
     ...capabilityRequests(effective, bounding),
     ...mounts.flatMap(({ source: path, isReadOnly }) => (path.startsWith("/") ? [{ kind: "hostPath", path, isReadOnly } as const] : [])),
+  ];
+}
+
+export interface MountRequest {
+  readonly source: string;
+  readonly target: string;
+  readonly isReadOnly: boolean;
+}
+
+/** Lists the volumes of a container, including those in Docker parameters. */
+export function mountsRequestedBy({ docker, volumes }: ContainerInfo): MountRequest[] {
+  return [
+    ...volumes.map((volume) => ({ source: volumeSource(volume), target: volume.containerPath ?? "", isReadOnly: volume.mode === VolumeMode.RO })),
+    ...parameterValues(docker?.parameters, "volume").flatMap((value) => parseVolumeParameter(value) ?? []),
   ];
 }
 
@@ -56,7 +68,7 @@ export function parameterValues(parameters: readonly Parameter[] = [], name: str
 }
 
 /** Parses `SOURCE:TARGET[:ro|rw]`. Returns undefined for any other form. */
-export function parseVolumeParameter(value: string): { readonly source: string; readonly target: string; readonly isReadOnly: boolean } | undefined {
+export function parseVolumeParameter(value: string): MountRequest | undefined {
   const [, source, target, mode] = /^(\/[^:]*):(\/[^:]*)(?::(ro|rw))?$/.exec(value) ?? [];
   return source === undefined || target === undefined ? undefined : { source, target, isReadOnly: mode === "ro" };
 }

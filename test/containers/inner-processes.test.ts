@@ -108,3 +108,17 @@ test("where groups can be made: what an agent left when it was killed goes with 
   );
   t.is(identify(second), undefined);
 });
+
+test.serial("6.10: a command beside a restricted run has no_new_privs also if it runs as the agent's own user", async (t) => {
+  await using host = await ProcessHost.make();
+  await using containers = await host.open();
+  if (!containers.tools.noNewPrivileges) return t.pass("this host has no setpriv");
+  const { spec } = await started(host, containers);
+  // A restricted run is refused as the user of an agent that is root.
+  const { getuid } = process;
+  process.getuid = () => 1000;
+  t.teardown(() => void (process.getuid = getuid!));
+  const grant = { users: [], privileges: [], capabilities: [], hostPaths: [] };
+  await containers.execute(beside(spec, "grep NoNewPrivs /proc/self/status", { grant }), forEver);
+  t.is(await host.output(spec.runId, "stderr"), "NoNewPrivs:\t1\n");
+});

@@ -1,6 +1,18 @@
 /** Tasks of a framework that may not run as root, on a real master and agent (6.10). Each test looks at the process that was started. */
 import { execFileSync } from "node:child_process";
-import { chmodSync, chownSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  lchownSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
@@ -38,7 +50,7 @@ test.before(async (t) => {
   writeFileSync(path("marker"), "of the host", { mode: 0o644 });
   writeFileSync(path("public/file"), "public");
   writeFileSync(path("passwords.json"), JSON.stringify({ credentials: [{ principal: "ads", secret: "password", users: ["nobody", "root"] }] }));
-  grant({ host_paths: [path("shared"), `${path("public")}:ro`], capabilities: ["NET_BIND_SERVICE"] });
+  grant({ host_paths: [path("shared"), path("linked"), `${path("public")}:ro`], capabilities: ["NET_BIND_SERVICE"] });
   [agentPort] = await freePorts(1);
   [registry, layer] = await Promise.all([TestRegistry.start(), makeLayer(HOSTILE_ROOT)]);
   image = await imageOf("plain");
@@ -78,6 +90,13 @@ async function run(command, container, options) {
   const status = await eventually(`the end of ${id}`, () => scheduler.told(id).find(({ state }) => isTerminal(state)));
   const [out, err] = ["stdout", "stderr"].map((name) => read(join(sandboxOf(status), name)));
   return { state: taskStateName(status.state), message: `${status.message ?? ""} ${err}`, out, sandbox: sandboxOf(status) };
+}
+
+async function call(type, body) {
+  const headers = { "content-type": "application/json", accept: "application/json", authorization: `Basic ${btoa("ads:password")}` };
+  const request = JSON.stringify({ type, [type.toLowerCase()]: body });
+  const response = await fetch(`http://127.0.0.1:${agentPort}/api/v1`, { method: "POST", headers, body: request });
+  return { code: response.status, text: await response.text() };
 }
 
 async function assertOutput(t, expected, ...task) {
@@ -169,12 +188,6 @@ onHost("6.10: a device node in an image cannot be opened, also with a read-only 
 onHost("6.10: a nested container runs in the image of its task, with its own sandbox, and never as root", async (t) => {
   const id = await launch("sleep 600", docker());
   const status = await scheduler.until(id, "TASK_RUNNING");
-  const call = async (type, body) => {
-    const headers = { "content-type": "application/json", accept: "application/json", authorization: `Basic ${btoa("ads:password")}` };
-    const request = JSON.stringify({ type, [type.toLowerCase()]: body });
-    const response = await fetch(`http://127.0.0.1:${agentPort}/api/v1`, { method: "POST", headers, body: request });
-    return { code: response.status, text: await response.text() };
-  };
   const nested = (value) => ({ container_id: { value, parent: status.containerStatus.containerId } });
   const value = `cat ${path("marker")}; id -u; grep NoNewPrivs /proc/self/status; echo own > $MESOS_SANDBOX/file; cat file; exit 3`;
   for (const user of [undefined, "nobody"]) {
@@ -197,6 +210,66 @@ onHost("6.10: a nested container runs in the image of its task, with its own san
   await call("LAUNCH_NESTED_CONTAINER", { ...nested("count"), command: { value: count } });
   t.is(JSON.parse((await call("WAIT_NESTED_CONTAINER", nested("count"))).text).wait_nested_container.exit_status, 5 << 8);
   await scheduler.kill(id, 0);
+});
+
+onHost("6.10: a nested container keeps its PATH and reports its signal, also if a volume covers /mnt", async (t) => {
+  const id = await launch("sleep 600", docker({}, { volumes: [volume(path("public"), "/mnt", RO)] }));
+  const status = await scheduler.until(id, "TASK_RUNNING");
+  const nested = { container_id: { value: "signaled", parent: status.containerStatus.containerId } };
+  const environment = { variables: [{ name: "PATH", value: "/own:/bin" }] };
+  await call("LAUNCH_NESTED_CONTAINER", { ...nested, command: { value: "echo $PATH > path; kill $$", environment } });
+  t.is(JSON.parse((await call("WAIT_NESTED_CONTAINER", nested)).text).wait_nested_container.exit_status, 15);
+  t.is(read(join(sandboxOf(status), "containers/signaled/path")), "/own:/bin");
+  await scheduler.kill(id, 0);
+});
+
+onHost("6.10: a mount point or working directory inside a volume of the host needs the rights of the task's user", async (t) => {
+  const data = volume(path("shared"), "/data");
+  const working = (workdir) => docker(parameters({ workdir }), { volumes: [data] });
+  const mounting = (target) => docker({}, { volumes: [data, volume("own", target)] });
+  await assertOutput(t, "/data/work/here", "pwd", working("/data/work/here"));
+  await assertOutput(t, "", "touch /data/inner/file", mounting("/data/inner"));
+  mkdirSync(path("shared/foreign"));
+  await assertRefused(t, /permission denied/, working("/data/closed/open"));
+  await assertRefused(t, /volume .*planted/, working("/data/foreign/planted"));
+  await assertRefused(t, /volume .*planted/, mounting("/data/foreign/planted"));
+  t.false(existsSync(path("shared/foreign/planted")));
+});
+
+onHost("6.10: a granted path may be a symbolic link of root, but may not lead through a link of the task's user", async (t) => {
+  const container = docker({}, { volumes: [volume(path("linked"), "/data")] });
+  symlinkSync("shared/next", path("linked"));
+  symlinkSync(path("public"), path("shared/next"));
+  await assertOutput(t, "public", "cat /data/file", container);
+  lchownSync(path("shared/next"), NOBODY, NOBODY);
+  await assertRefused(t, /next is a symbolic link/, container);
+});
+
+onHost("6.10: a volume cannot replace the devices that the runtime opens as root", async (t) => {
+  for (const target of ["/dev", "//dev/./"]) {
+    const volumes = [volume("own", target)];
+    for (const container of [{ type: 2, volumes }, docker({}, { volumes })]) await assertRefused(t, /which the runtime uses/, container);
+  }
+  await assertOutput(t, "", "touch /dev/shm/file", docker({}, { volumes: [volume("own", "/dev/shm")] }));
+});
+
+onHost("6.10: tasks with unusable volumes do not make the agent pause the starts of others", async (t) => {
+  for (const source of ["stdout", "a\0b"]) {
+    const ids = [];
+    for (let count = 0; count < 3; count += 1) ids.push(await launch("true", { type: 2, volumes: [volume(source, "v")] }));
+    for (const id of ids) {
+      const { message } = await eventually(`the end of ${id}`, () => scheduler.told(id).find(({ state }) => isTerminal(state)));
+      t.regex(message, /is not the file that the agent created|null bytes/);
+    }
+    await assertOutput(t, "started", "echo started");
+  }
+});
+
+onHost("6.10: the number of volumes and the length of their paths are bounded, and many volumes work", async (t) => {
+  const many = (count) => ({ type: 2, volumes: Array.from({ length: count }, (_, at) => volume("own", `${"d".repeat(200)}${at}/v`)) });
+  await assertOutput(t, "100", "touch own/file; ls d*/v/file | wc -l", many(100));
+  await assertRefused(t, /may not mount more than 256 volumes/, many(257));
+  await assertRefused(t, /may not use a volume path of more than/, { type: 2, volumes: [volume("own", "d/".repeat(17))] });
 });
 
 onHost("6.10: a changed --task-privileges file applies to the next launch", async (t) => {

@@ -7,7 +7,7 @@ import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import anyTest from "ava";
 import { endOwnContainerd } from "../../src/images/end-own-containerd.ts";
-import { digestOf } from "../../src/images/manifest.ts";
+import { chainIds, digestOf } from "../../src/images/manifest.ts";
 import { eventually } from "../support/eventually.ts";
 import { SmallDisk } from "../support/small-disk.ts";
 import { buildImage, ImageWorld, lacking, type Layer, makeLayer, run, shellLayer, someRun, TestRegistry } from "./image-world.ts";
@@ -251,3 +251,16 @@ address = "${inside}/socket"
     await ended;
   }
 }
+
+test("6.10: an image cannot obtain a layer of a private image by naming its digest or its key", async (t) => {
+  await using registry = await TestRegistry.start();
+  await using w = await ImageWorld.make();
+  const [secret, decoy] = [await makeLayer("echo private > file"), await makeLayer("echo decoy > file")];
+  const reference = await registry.push("team/private:1", buildImage([secret]));
+  await w.rootFor(someRun(), reference, { credentials: JSON.stringify({ auths: {} }) });
+  const key = chainIds([reference.replace(/:1$/, ""), secret.diffId]).at(-1)!;
+  for (const diffId of [secret.diffId, key]) {
+    const forged = await registry.push(`forged:${diffId.slice(-8)}`, buildImage([{ ...decoy, diffId }]));
+    await t.throwsAsync(w.rootFor(someRun(), forged, { user: { uid: 7, gid: 7, groups: [] } }), { message: /does not match/ });
+  }
+});

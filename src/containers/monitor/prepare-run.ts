@@ -11,6 +11,9 @@ import type { HostTools } from "../host/host-tools.ts";
 import { launchScript } from "./launch-script.ts";
 import { createLedger } from "./ledger.ts";
 
+/** The errors of opening a directory, a symbolic link, a pipe or socket, and a running program. A task can put each in place of its log. */
+const NOT_A_LOG = ["EISDIR", "ELOOP", "ENXIO", "ETXTBSY"];
+
 /** Makes run directory and ledger, which is all a mark needs. Rejects with a system error. */
 export async function prepareLedger(runDirectory: string): Promise<void> {
   await makeDirectory(runDirectory, 0o700);
@@ -40,7 +43,12 @@ export async function prepareRun(runDirectory: string, spec: RunSpec, account: A
 export async function openOutput(sandbox: string, name: "stdout" | "stderr", account: Account | undefined): Promise<FileHandle> {
   const { O_APPEND, O_CREAT, O_WRONLY, O_NOFOLLOW, O_NONBLOCK } = constants;
   // The sandbox belongs to the task's user, who must not choose where root writes, nor let it wait for a pipe's reader.
-  const file = await open(join(sandbox, name), O_APPEND | O_CREAT | O_WRONLY | O_NOFOLLOW | O_NONBLOCK, 0o640);
+  const file = await open(join(sandbox, name), O_APPEND | O_CREAT | O_WRONLY | O_NOFOLLOW | O_NONBLOCK, 0o640).catch(
+    (cause: NodeJS.ErrnoException) => {
+      if (!NOT_A_LOG.includes(cause.code ?? "")) throw cause;
+      throw new MesarchError("invalid", `${name} in ${sandbox} is not the file that the agent created`, { cause });
+    },
+  );
   try {
     const stat = await file.stat();
     // An empty one was just made, now or before an agent died, and is given to the task.

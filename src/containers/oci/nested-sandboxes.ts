@@ -3,6 +3,7 @@
  * the runtime's mount namespace, and the container sees what is mounted below it later. Nothing is mounted in the host's namespace.
  */
 import { execFile } from "node:child_process";
+import { lstatSync } from "node:fs";
 import { mkdir, readFile, readlink, rmdir, symlink } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
@@ -18,20 +19,28 @@ const MOUNT_POINT = "mount-point";
 /** `hidden` is a directory of the host that the container sees empty. Without that or an image, there is no place for the mount point. */
 export async function shareNestedSandboxes(
   bundle: string,
-  { root }: RunContainer,
+  { root, volumes }: RunContainer,
   hidden: string | undefined,
 ): Promise<{ readonly volumes: RunVolume[]; readonly lines: string[] }> {
-  const parent = root === undefined ? hidden : "/mnt/mesos";
-  if (parent === undefined) return { volumes: [], lines: [] };
+  const parents = root === undefined ? [hidden ?? []].flat() : ["/mnt/mesos", "/dev/mesos"];
+  // Inside a volume, the runtime would create the mount point on the host, or fail if the volume is read-only.
+  const isFree = (place: string): boolean => !volumes.some(({ target }) => overlap(place, target));
+  const target = parents.map((parent) => join(parent, "containers")).find(isFree);
+  if (target === undefined) return { volumes: [], lines: [] };
   const source = join(bundle, SHARED);
   await mkdir(source, { recursive: true, mode: 0o755 });
   return {
-    volumes: [{ source, target: join(parent, "containers"), isReadOnly: true, followsHost: true }],
+    volumes: [{ source, target, isReadOnly: true, followsHost: true }],
     lines: [`mount --bind --make-shared ${quote(source)} ${quote(source)}`],
   };
 }
 
-/** Returns where the container sees this sandbox of a nested run. Returns undefined if an older agent started the container. */
+function overlap(first: string, second: string): boolean {
+  const [a, b] = [join(first, "/"), join(second, "/")];
+  return a.startsWith(b) || b.startsWith(a);
+}
+
+/** Returns where the container sees this sandbox of a nested run. Returns undefined if it has no such place, as under an older agent. */
 export function nestedSandboxPath(bundle: string, { mounts }: Configuration, sandbox: string): string | undefined {
   const shared = mounts.find(({ source }) => source === join(bundle, SHARED));
   return shared && join(shared.destination, basename(sandbox));
@@ -44,6 +53,10 @@ export async function mountNestedSandbox(bundle: string, initPid: number, sandbo
   await symlink(mountPoint, join(runDirectory, MOUNT_POINT));
   const [, runtimePid = ""] = /^PPid:\t(\d+)$/m.exec(await readFile(`/proc/${initPid}/status`, "latin1")) ?? [];
   await promisify(execFile)("nsenter", ["--target", runtimePid, "--mount", "mount", "--bind", sandbox, mountPoint], { env: { PATH: DEFAULT_PATH } });
+}
+
+export function hasNestedSandbox(runDirectory: string): boolean {
+  return lstatSync(join(runDirectory, MOUNT_POINT), { throwIfNoEntry: false }) !== undefined;
 }
 
 /** Removing a mount point detaches what other namespaces have mounted on it. Most runs have none. */

@@ -1,8 +1,9 @@
 /** Holds a container to the grant of its run (6.10). It checks what the runtime is about to get, however the task expressed it. */
+import { join } from "node:path";
 import { MesarchError } from "../../base/errors.ts";
 import { flagRequests } from "../../model/container-requests.ts";
 import { capabilityRequests, describeRequest, isGranted, needsNoNewPrivileges, type PrivilegeRequest } from "../../model/privileges.ts";
-import type { RootMount, RunContainer } from "../../ports/run-container.ts";
+import type { RootMount, RunContainer, RunVolume } from "../../ports/run-container.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Isolator } from "./configuration.ts";
 
@@ -27,6 +28,18 @@ export function checkGrant(container: RunContainer, grant: RunGrant, hardLimits:
   });
 }
 
+/** The runtime opens and creates these files as root after it has mounted the volumes, and follows symbolic links there. */
+const RUNTIME_PATHS = /^\/(?:dev\/(?:console|null|ptmx|pts)\/.*|dev\/|proc\/.*)?$/s;
+
+/** Throws `refused` for a volume that would let the task choose the files that the runtime works on. */
+export function checkMountPoints(volumes: readonly RunVolume[], grant: RunGrant): void {
+  const covering = volumes.find(({ target }) => RUNTIME_PATHS.test(join(target, "/")));
+  if (covering === undefined || isGranted(grant, { kind: "privileged" })) return;
+  throw new MesarchError("refused", `this framework may not mount a volume at ${JSON.stringify(covering.target)}, which the runtime uses`, {
+    remedy: "Choose another container path.",
+  });
+}
+
 /** A device node in an image could be opened from the host through /proc/PID/root, where no device cgroup applies. */
 export function withoutImageDevices({ root, images, ...container }: RunContainer): RunContainer {
   const nodev = (mounts: readonly RootMount[]): RootMount[] => mounts.map((mount) => ({ ...mount, options: [...mount.options, "nodev"] }));
@@ -46,8 +59,10 @@ export const restriction: Isolator = ({ process, root, mounts }, { spec: { grant
   if (hasOwnGroupFile) process.user = { uid: user.uid, gid: user.gid, umask: process.user.umask };
   const sources = new Set<string | undefined>(container.volumes.map(({ source }) => source));
   // runc drops nodev when it makes a mount read-only, and leaves the mounts below it writable unless it gets rro.
+  // That option needs Linux 5.12, and only a path of the host can have mounts below it.
+  const readOnly = grant.hostPaths.length > 0 ? ["nodev", "rro"] : ["nodev"];
   for (const { type, source, options } of mounts) {
-    if (type === "bind" && options?.includes("ro") === true && sources.has(source)) options.push("nodev", "rro");
+    if (type === "bind" && options?.includes("ro") === true && sources.has(source)) options.push(...readOnly);
   }
   if (!root.readonly) return;
   root.readonly = false;

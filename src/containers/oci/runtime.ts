@@ -33,8 +33,8 @@ import { findRunUser } from "./granted-user.ts";
 import { namesOfHost } from "./host-names.ts";
 import { mountLine } from "./mount-line.ts";
 import { type ProtectedMountPoints, protectMountPoints } from "./mount-points.ts";
-import { mountNestedSandbox, nestedSandboxPath, shareNestedSandboxes, unmountNestedSandbox } from "./nested-sandboxes.ts";
-import { checkGrant, withoutImageDevices } from "./restriction.ts";
+import { hasNestedSandbox, mountNestedSandbox, nestedSandboxPath, shareNestedSandboxes, unmountNestedSandbox } from "./nested-sandboxes.ts";
+import { checkGrant, checkMountPoints, withoutImageDevices } from "./restriction.ts";
 import { NO_LIMIT, ownHardLimits } from "./rlimits.ts";
 import { readyImages, readySecrets, readyVolumes, stageVolumes } from "./volumes.ts";
 
@@ -49,6 +49,7 @@ const IMAGES = "images";
 const VOLUMES = "volumes";
 const STATE = "state";
 const USERS = "users.json";
+const MOUNTS = "mounts.sh";
 
 /** Where users of a container are looked up, for those who come later. */
 interface Users {
@@ -129,10 +130,11 @@ export class ContainerRuntime {
         : await stageVolumes(container, { sandbox, grant }, user, join(bundle, VOLUMES));
     const images = await readyImages(container.images, join(bundle, IMAGES));
     const secrets = await readySecrets(container.secrets, bundle, user);
-    const nested = await shareNestedSandboxes(bundle, container, this.#options.hidden[0]);
     const volumes = [...images.volumes, ...secrets.volumes, ...own.volumes];
+    const nested = await shareNestedSandboxes(bundle, { ...container, volumes }, this.#options.hidden[0]);
     const points: ProtectedMountPoints =
       grant !== undefined && container.root === undefined ? await protectMountPoints(volumes, sandbox, user) : { volumes, lines: [] };
+    if (grant !== undefined) checkMountPoints(points.volumes, grant);
     const configuration = configurationOf({
       spec,
       container: { ...container, volumes: [...nested.volumes, ...points.volumes] },
@@ -151,7 +153,7 @@ export class ContainerRuntime {
     const users: Users = { layers: container.root?.layers };
     await replaceFile(join(bundle, USERS), JSON.stringify(users), { mode: 0o600 });
     await replaceFile(join(bundle, "config.json"), inJson(configuration), { mode: 0o600 });
-    const lines = [images, secrets, own, nested, points].flatMap((part) => part.lines);
+    const lines = [...images.lines, ...secrets.lines, ...nested.lines, ...(await inFile(join(bundle, MOUNTS), [...own.lines, ...points.lines]))];
     const script = this.#script(bundle, spec, container, lines, groups.own);
     return { shell: false, value: "unshare", arguments: ["unshare", "--mount", "--propagation", "slave", "/bin/sh", "-c", script] };
   }
@@ -193,7 +195,8 @@ export class ContainerRuntime {
     const nestedSandbox = basename(sandbox) === runId ? undefined : nestedSandboxPath(bundle, configuration, sandbox);
     const file = join(bundle, `visitor-${randomBytes(8).toString("hex")}.json`);
     // Where it is, the container knows better.
-    const places = process.env.filter((variable) => /^(?:MESOS_SANDBOX|PATH)=/.test(variable));
+    const kept = nestedSandbox !== undefined && "PATH" in environment ? /^MESOS_SANDBOX=/ : /^(?:MESOS_SANDBOX|PATH)=/;
+    const places = process.env.filter((variable) => kept.test(variable));
     const visitor: Process = {
       ...process,
       ...processTerminal(terminal),
@@ -232,6 +235,13 @@ export class ContainerRuntime {
   }
 }
 
+/** Returns shell commands that run `lines` from a file. Those for many volumes do not fit into one argument. */
+async function inFile(file: string, lines: readonly string[]): Promise<string[]> {
+  if (lines.length === 0) return [];
+  await replaceFile(file, lines.join(" &&\n"), { mode: 0o600 });
+  return [`. ${quote(file)}`];
+}
+
 async function readConfiguration(bundle: string): Promise<Configuration> {
   return JSON.parse(await readFile(join(bundle, "config.json"), "utf8")) as Configuration;
 }
@@ -262,8 +272,13 @@ function hostRoot(directory: string): string[] {
 }
 
 /** Whether the run with this directory is one. */
-export function isContainer(runDirectory: string): boolean {
+function isContainer(runDirectory: string): boolean {
   return existsSync(join(runDirectory, BUNDLE));
+}
+
+/** Whether the runtime stands between the monitor and the command of this run: it is a container, or is nested in one. */
+export function isUnderRuntime(runDirectory: string): boolean {
+  return isContainer(runDirectory) || hasNestedSandbox(runDirectory);
 }
 
 /** Removes what the runtime left in the run's directory. Nothing is mounted there, so nothing but that is removed. */

@@ -1,18 +1,20 @@
 /** Finds the files that volumes come from. Tasks can change these paths meanwhile, so no symbolic link of theirs is followed. */
-import { type FileHandle, lstat, mkdir, realpath, writeFile } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
+import { type FileHandle, lstat, mkdir, readlink, realpath, writeFile } from "node:fs/promises";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { MesarchError } from "../../base/errors.ts";
 import { fileTrouble } from "../../base/file-errors.ts";
 import { wayTo } from "../../files/open-path.ts";
-import { walkPath } from "../../files/path-walk.ts";
+import { ACCESS, mayAccess, walkPath } from "../../files/path-walk.ts";
 import { coveringHostPath, pathComponents } from "../../model/privileges.ts";
 import type { RunVolume } from "../../ports/run-container.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser } from "./configuration.ts";
 
-/** The errors that a task causes by its own path. Any other error is a problem of the host. */
-const PATH_ERRORS = ["ELOOP", "ENOTDIR", "EINVAL", "EACCES", "ENOENT", "EROFS"];
+/** A task can cause any other error by its choice of a path, even a full disk, and must not make the agent pause all starts that way. */
+const HOST_ERRORS = ["EMFILE", "ENFILE", "ENOMEM", "EAGAIN"];
+/** As in Linux. */
+const MAX_LINKS = 40;
 
 /** Opens a path below a sandbox, and creates its missing directories for the user. The caller closes it. */
 export function openInSandbox(sandbox: string, path: string, user: ContainerUser): Promise<FileHandle> {
@@ -30,10 +32,29 @@ export async function stageVolume(volume: RunVolume, sandbox: string, user: Cont
   await mkdir(stats.isDirectory() ? staging : dirname(staging), { recursive: true, mode: 0o700 });
   if (!stats.isDirectory()) await writeFile(staging, "");
   const identity = `${stats.dev}:${stats.ino}:${stats.uid}`;
+  const real = await realpath(wayTo(found, source)).catch((error: unknown) => rejectVolume(source, error));
   return [
-    `mount --rbind ${quote(await realpath(wayTo(found, source)))} ${quote(staging)}`,
+    `mount --rbind ${quote(real)} ${quote(staging)}`,
     orFail(`[ "$(stat -c %d:%i:%u ${quote(staging)})" = ${identity} ]`, `volume ${source} was replaced while the task was starting`),
   ];
+}
+
+/**
+ * The runtime creates a missing mount point or working directory, and enters the latter, as root. Rejects with `invalid` if `path` is
+ * inside a volume from the host where the user could not do that. This does not cover a path that gets there through a symbolic link.
+ */
+export async function checkPathInVolume(path: string, volumes: readonly RunVolume[], user: ContainerUser, grant: RunGrant): Promise<void> {
+  const enclosing = volumes.filter(({ target }) => path.startsWith(join(target, "/")));
+  const volume = enclosing.toSorted((a, b) => a.target.length - b.target.length).at(-1);
+  if (volume?.source.startsWith("/") !== true || path === volume.target) return;
+  const source = join(volume.source, relative(volume.target, path));
+  await using parent = await openHostPath({ ...volume, source: dirname(source), isMade: !volume.isReadOnly }, user, grant);
+  try {
+    await (await walkPath(wayTo(parent, source), [basename(source)], { as: user })).close();
+  } catch (error) {
+    const isCreatable = (error as NodeJS.ErrnoException).code === "ENOENT" && mayAccess(await parent.stat(), user, ACCESS.write);
+    if (!isCreatable) rejectVolume(source, error);
+  }
 }
 
 /** Returns a shell command that prints the message and fails if `test` does. */
@@ -57,19 +78,23 @@ async function openHostPath({ source: path, isReadOnly, isMade }: RunVolume, use
   }
 }
 
-async function followLinksOfRoot(path: string): Promise<string> {
-  let resolved = "/";
-  for (const name of pathComponents(path)) {
-    resolved = join(resolved, name);
-    const stats = await lstat(resolved);
-    if (stats.isSymbolicLink() && stats.uid === 0) resolved = await realpath(resolved);
+/** Resolves the symbolic links that root owns, one at a time, because their targets may lead through links of a task. */
+async function followLinksOfRoot(path: string, linksLeft = MAX_LINKS): Promise<string> {
+  const components = pathComponents(path);
+  let directory = "/";
+  for (const [at, name] of components.entries()) {
+    const stats = await lstat(join(directory, name));
+    if (stats.isSymbolicLink() && stats.uid === 0 && linksLeft > 0) {
+      return followLinksOfRoot(resolve(directory, await readlink(join(directory, name)), ...components.slice(at + 1)), linksLeft - 1);
+    }
+    directory = join(directory, name);
   }
-  return resolved;
+  return directory;
 }
 
 /** Throws `invalid` if the task's path caused the error, and the error itself otherwise. */
 export function rejectVolume(path: string, cause: unknown): never {
   const { code = "", message, errno } = cause as NodeJS.ErrnoException;
-  if (!PATH_ERRORS.includes(code)) throw cause;
+  if (cause instanceof MesarchError || code === "" || HOST_ERRORS.includes(code)) throw cause;
   throw new MesarchError("invalid", `volume ${JSON.stringify(path)}: ${errno === undefined ? message : fileTrouble(cause)}`, { cause });
 }

@@ -1,7 +1,7 @@
 /** What a container is to see of its host and its sandbox, made ready for the runtime, which makes whatever is missing as root. */
 import { existsSync } from "node:fs";
 import { chown, lstat } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { MesarchError } from "../../base/errors.ts";
 import { fileTrouble } from "../../base/file-errors.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
@@ -12,7 +12,7 @@ import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser } from "./configuration.ts";
 import { mountLine } from "./mount-line.ts";
-import { openInSandbox, stageVolume } from "./volume-sources.ts";
+import { checkPathInVolume, openInSandbox, stageVolume } from "./volume-sources.ts";
 
 /** With sources that are there. Rejects with a system error, or `invalid`. */
 export async function readyVolumes(container: RunContainer, sandbox: string, user: ContainerUser): Promise<RunVolume[]> {
@@ -36,10 +36,18 @@ export async function stageVolumes(
   directory: string,
 ): Promise<{ volumes: RunVolume[]; lines: string[] }> {
   await checkPlaces(container, sandbox, user);
+  if (container.root !== undefined) await checkPathsInVolumes(container, user, grant);
   const volumes = container.volumes.map((volume, at) => ({ ...volume, source: join(directory, String(at)) }));
   const lines: string[] = [];
   for (const [at, volume] of container.volumes.entries()) lines.push(...(await stageVolume(volume, sandbox, user, grant, volumes[at]!.source)));
   return { volumes, lines };
+}
+
+async function checkPathsInVolumes(container: RunContainer, user: ContainerUser, grant: RunGrant): Promise<void> {
+  const { sandbox, workingDirectory, images = [], secrets = [] } = container;
+  const volumes = container.volumes.map((volume) => ({ ...volume, target: resolve(sandbox, volume.target) }));
+  const paths = [workingDirectory, ...[...images, ...secrets, ...volumes].map(({ target }) => target)];
+  for (const path of paths) await checkPathInVolume(resolve(sandbox, path), volumes, user, grant);
 }
 
 /** Returns the path of a file below the sandbox, which becomes a directory of the user if it is missing. */

@@ -4,8 +4,8 @@
  */
 import type { Caller } from "../../model/caller.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
-import { privilegesRequestedBy } from "../../model/container-requests.ts";
-import { coveringHostPath, describeRequest, isGranted } from "../../model/privileges.ts";
+import { mountsRequestedBy, privilegesRequestedBy } from "../../model/container-requests.ts";
+import { coveringHostPath, describeRequest, isGranted, pathComponents } from "../../model/privileges.ts";
 import { effectiveUser, splitUser } from "../../model/run-user.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { CommandInfo, ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -28,6 +28,10 @@ export interface Runnable {
 /** An image may name any of the first users that are listed for the caller. The bound keeps the grant in each task's row small. */
 const MAX_LISTED_USERS = 32;
 
+/** The agent checks each component of each volume's paths as root, before the task's own limits apply. */
+const MAX_VOLUMES = 256;
+const MAX_PATH = { length: 512, components: 16 };
+
 /** Returns the grant of the run, or undefined if the run is unrestricted. */
 export function authorizeRun(policy: Policy, launcher: Launcher, { command, container }: Runnable): Checked<RunGrant | undefined> {
   const { caller, owner, frameworkUser } = launcher;
@@ -49,6 +53,8 @@ export function authorizeRun(policy: Policy, launcher: Launcher, { command, cont
     users.add(name);
   }
 
+  const oversize = container && volumeBoundError(container);
+  if (oversize !== undefined) return refuse(`${nameOf(caller)} may not ${oversize}`);
   const allowed = privilegesOf(policy.taskPrivileges, owner);
   const requests = container === undefined ? [] : privilegesRequestedBy(container);
   const excess = requests.find((request) => !isGranted(allowed, request));
@@ -57,6 +63,15 @@ export function authorizeRun(policy: Policy, launcher: Launcher, { command, cont
   }
   const hostPaths = new Set(requests.flatMap((request) => (request.kind === "hostPath" ? [coveringHostPath(allowed, request)!] : [])));
   return accept({ ...allowed, users: [...users], hostPaths: [...hostPaths] });
+}
+
+function volumeBoundError(container: ContainerInfo): string | undefined {
+  const mounts = mountsRequestedBy(container);
+  if (mounts.length > MAX_VOLUMES) return `mount more than ${MAX_VOLUMES} volumes in one container: mount a common parent directory instead`;
+  const { length, components } = MAX_PATH;
+  const isTooLong = (path: string): boolean => path.length > length || pathComponents(path).length > components;
+  if (!mounts.some(({ source, target }) => isTooLong(source) || isTooLong(target))) return undefined;
+  return `use a volume path of more than ${length} characters or ${components} components: use a shorter path`;
 }
 
 function mayRunAsRoot(policy: Policy, launcher: Launcher): boolean {
