@@ -1,6 +1,7 @@
 /** Commands beside those of a run, such as its checks: they have its limits, and with each goes all that it started. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { type FileHandle, stat } from "node:fs/promises";
 import { anySignal, onAbort } from "../async/abort.ts";
 import { MesarchError } from "../base/errors.ts";
 import { needsNoNewPrivileges } from "../model/privileges.ts";
@@ -69,7 +70,7 @@ export class InnerProcesses {
 
   /** A shell that waits for its script. */
   async #start(
-    { runId, name, sandbox }: InnerCommand,
+    { runId, name, sandbox, grant }: InnerCommand,
     account: Account | undefined,
     noNewPrivileges: boolean,
     signal: AbortSignal,
@@ -78,7 +79,7 @@ export class InnerProcesses {
     // What an earlier process of the agent left there.
     this.#groups?.endBeside(runId, name);
     // Whatever its task has put in the place of its log, it is checked.
-    await using output = await openOutput(sandbox, "stderr", account).catch(() => undefined);
+    await using output = await openLog(sandbox, account, grant !== undefined).catch(() => undefined);
     const log = output?.fd ?? "ignore";
     signal.throwIfAborted();
     const [program, ...words] = [...joining(groups), ...launcher(account, this.#tools, true, noNewPrivileges)];
@@ -97,4 +98,11 @@ export class InnerProcesses {
     this.#runs.set(runId, end);
     return end.signal;
   }
+}
+
+/** A container's command has no `account`. The runtime gives its output file to the container's user, so that user must own it already. */
+async function openLog(sandbox: string, account: Account | undefined, isRestricted: boolean): Promise<FileHandle> {
+  if (account !== undefined || !isRestricted) return openOutput(sandbox, "stderr", account);
+  const { uid, gid } = await stat(sandbox);
+  return openOutput(sandbox, "stderr", { name: String(uid), uid, gid });
 }

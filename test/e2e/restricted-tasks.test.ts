@@ -8,6 +8,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -24,8 +25,8 @@ import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 
-const isPossible = Runc.possible && lacking === undefined;
-const onHost = test.serial.runIf(isPossible);
+const Host = { runsImages: Runc.possible && lacking === undefined };
+const onHost = test.serial.runIf(Host.runsImages);
 const NOBODY = Number(execFileSync("id", ["-u", "nobody"]));
 const [RW, RO] = [1, 2];
 
@@ -41,7 +42,7 @@ const path = (...names) => join(directory, ...names);
 const grant = (entry) => writeFileSync(path("privileges.json"), JSON.stringify({ grants: [{ principals: ["ads"], ...entry }] }));
 
 test.before(async (t) => {
-  if (!isPossible) return;
+  if (!Host.runsImages) return;
   t.timeout(110_000);
   directory = mkdtempSync(join(tmpdir(), "mesarch-restricted-"));
   chmodSync(directory, 0o755);
@@ -251,6 +252,26 @@ onHost("6.10: a volume cannot replace the devices that the runtime opens as root
     for (const container of [{ type: 2, volumes }, docker({}, { volumes })]) await assertRefused(t, /which the runtime uses/, container);
   }
   await assertOutput(t, "", "touch /dev/shm/file", docker({}, { volumes: [volume("own", "/dev/shm")] }));
+});
+
+onHost("6.10: a health check in a container does not write to a file of another user that was moved in place of stderr", async (t) => {
+  const command = "echo output; echo check >> $MESOS_SANDBOX/checks";
+  const id = await launch("sleep 600", docker(), { healthCheck: { command, delayMs: 0, intervalMs: 200 } });
+  const sandbox = sandboxOf(await scheduler.until(id, "TASK_RUNNING"));
+  const [log, checks] = [join(sandbox, "stderr"), () => read(join(sandbox, "checks")).split("\n").length];
+  await eventually("the output of a check", () => read(log).includes("output"));
+  writeFileSync(join(sandbox, "foreign"), "of root", { mode: 0o600 });
+  renameSync(join(sandbox, "foreign"), log);
+  const before = checks();
+  await eventually("two more checks", () => checks() >= before + 2);
+  t.deepEqual([read(log), statSync(log).uid], ["of root", 0]);
+  await scheduler.kill(id, 0);
+});
+
+onHost("6.10: a CPU limit beyond the kernel's largest quota is not a failure of the host", async (t) => {
+  await scheduler.launch([{ ...commandTask({ id: "limited", command: "true", mem: 64 }), limits: { cpus: { value: 1e9 } } }]);
+  const { state, message } = await eventually("its end", () => scheduler.told("limited").find((status) => isTerminal(status.state)));
+  t.is(taskStateName(state), "TASK_FINISHED", message);
 });
 
 onHost("6.10: tasks with unusable volumes do not make the agent pause the starts of others", async (t) => {

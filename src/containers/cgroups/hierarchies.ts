@@ -43,6 +43,8 @@ export type ReadNumbers = (file: string) => ReadonlyMap<string, number>;
 export const PERIOD_US = 100_000;
 /** The least that the kernel takes. */
 const LEAST_QUOTA_US = 1_000;
+/** The kernel rejects a larger quota, which would look like a failure of the host. */
+const MAX_QUOTA_US = 2 ** 44 - 1;
 const PROCESSOR = ["cpu shares", "cpu limits"];
 export const PROCESSES = "processes";
 export const GPUS = "gpus";
@@ -295,7 +297,7 @@ function diskWeightOf(processors: number): number {
 }
 
 export function quotaOf(processors: number): number {
-  return Math.max(LEAST_QUOTA_US, Math.round(processors * PERIOD_US));
+  return Math.min(MAX_QUOTA_US, Math.max(LEAST_QUOTA_US, Math.round(processors * PERIOD_US)));
 }
 
 function isUnified(root: string): boolean {
