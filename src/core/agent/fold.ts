@@ -102,12 +102,30 @@ function accepted(state: AgentState, read: TaskAccepted): void {
     run.executor = task;
     if (!hasProcess(run)) run.phase = "running";
     state.executors.set(executorKeyOf(task), run);
-  } else {
-    host?.members.set(record.task?.taskId?.value ?? "", task);
+  } else if (host !== undefined) {
+    addMember(host, task);
   }
   state.tasks.set(record.launchId, task);
   state.digest.add(record.launchId);
   state.used = state.used.add(task.resources);
+}
+
+function addMember(host: Run, task: AgentTask): void {
+  const { group, task: info } = task.accepted;
+  const taskId = info?.taskId?.value ?? "";
+  const replaced = host.members.get(taskId);
+  if (replaced !== undefined) removeFromIndexes(host, replaced);
+  host.members.set(taskId, task);
+  host.livingMembers.add(task);
+  if (group !== undefined) host.groups.set(group.id, (host.groups.get(group.id) ?? new Set<AgentTask>()).add(task));
+}
+
+function removeFromIndexes({ livingMembers, groups }: Run, task: AgentTask): void {
+  livingMembers.delete(task);
+  const { group } = task.accepted;
+  if (group === undefined) return;
+  groups.get(group.id)?.delete(task);
+  if (groups.get(group.id)?.size === 0) groups.delete(group.id);
 }
 
 function updated(state: AgentState, update: UpdateMade): void {
@@ -122,6 +140,7 @@ function updated(state: AgentState, update: UpdateMade): void {
   if (isMember(task) && executor !== undefined && update.status?.source === Source.SOURCE_EXECUTOR) remember(executor, update.status.uuid);
   if (!isTerminal(update.status?.state ?? TaskState.TASK_STAGING) || task.ended) return;
   task.ended = true;
+  task.host?.livingMembers.delete(task);
   release(state, task);
 }
 
@@ -152,7 +171,9 @@ function forgotten(state: AgentState, launchId: string): void {
   }
   const taskId = task.accepted.task?.taskId?.value ?? "";
   if (host?.members.get(taskId) === task) host.members.delete(taskId);
-  if (task.accepted.group !== undefined) for (const other of host?.members.values() ?? []) leaves(other, task.accepted.group.id);
+  if (host !== undefined) removeFromIndexes(host, task);
+  const { group } = task.accepted;
+  if (group !== undefined) for (const other of host?.groups.get(group.id) ?? []) leaves(other, group.id);
   state.digest.remove(launchId);
   const frameworkId = task.accepted.framework?.id?.value ?? "";
   const known = state.frameworks.get(frameworkId);
@@ -195,6 +216,8 @@ function runOf({ runs }: AgentState, id: string): Run {
     failure: undefined,
     executor: undefined,
     members: new Map(),
+    livingMembers: new Set(),
+    groups: new Map(),
     connection: undefined,
     listenedOnce: false,
     awaited: { until: 0, isSecondHalf: false },

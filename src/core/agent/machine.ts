@@ -9,8 +9,9 @@ import { Resources } from "../../model/resources/resources.ts";
 import type { JournalRecord } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { Deadlines } from "../deadlines.ts";
 import { checkDue, checked } from "./checks.ts";
-import { endOthers, executorDue } from "./executor/members.ts";
-import { called, closed, subscribed } from "./executor/session.ts";
+import { completeResizes, endOthers, executorDue } from "./executor/members.ts";
+import { deferBehindReplay } from "./executor/replay.ts";
+import { called, closed, replayDue, subscribed } from "./executor/session.ts";
 import { fold, snapshot } from "./fold.ts";
 import type { Input } from "./input.ts";
 import { killer } from "./launches.ts";
@@ -71,6 +72,7 @@ export class AgentMachine {
       runs: new Map(),
       executors: new Map(),
       connections: new Map(),
+      replays: new Map(),
       frameworks: new Map(),
       digest: new Digest(),
       used: Resources.none,
@@ -87,9 +89,9 @@ export class AgentMachine {
   /** Handles one input. `now`: monotonic milliseconds, never less than before; `wall`: the time to show. */
   step(input: Input, now: number, wall: number): StepResult {
     const step = new Step(this.#state, now, wall);
-    const handle = handlers[input.kind] as Handler<typeof input.kind>;
-    handle(this.#state, step, input as never);
+    if (!deferBehindReplay(this.#state, input)) handle(this.#state, step, input);
     endOthers(this.#state, step, killer(this.#state, step));
+    completeResizes(step);
     leaveWhenEmpty(this.#state, step);
     return step;
   }
@@ -108,6 +110,10 @@ export class AgentMachine {
   get state(): Readonly<AgentState> {
     return this.#state;
   }
+}
+
+function handle(state: AgentState, step: Step, input: Input): void {
+  (handlers[input.kind] as Handler<typeof input.kind>)(state, step, input as never);
 }
 
 function started(state: AgentState, step: Step, runs: Extract<Input, { kind: "started" }>["runs"]): void {
@@ -130,6 +136,7 @@ const deadlines: { readonly [K in DeadlineKind]: (state: AgentState, step: Step,
   run: runDue,
   retry: headDue,
   executor: (state, step, runId) => executorDue(state, step, runId, killer(state, step)),
+  replay: (state, step, runId) => replayDue(state, step, runId).forEach((input) => handle(state, step, input)),
   check: (state, step, launchId) => checkDue(state, step, launchId, "check"),
   health: (state, step, launchId) => checkDue(state, step, launchId, "health"),
 };

@@ -2,14 +2,14 @@
 import type { Epoch } from "../../base/epoch.ts";
 import type { Random } from "../../base/random.ts";
 import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
-import { ExecutorInfo_Type as ExecutorType, type FrameworkInfo, type NetworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { ExecutorInfo_Type as ExecutorType, type FrameworkInfo, type NetworkInfo, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Digest } from "../../model/digest.ts";
 import type { Resources } from "../../model/resources/resources.ts";
 import type { Storage } from "../../ports/checkpoint.ts";
 import type { IdentityTaken, TaskAccepted, UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Deadlines } from "../deadlines.ts";
-import type { LinkId } from "./input.ts";
+import type { Input, LinkId } from "./input.ts";
 import type { AgentSettings } from "./settings.ts";
 import type { Verdict } from "./statuses.ts";
 
@@ -39,6 +39,10 @@ export interface Run {
   executor: AgentTask | undefined;
   /** What the executor has been given to run, by task id, until it is forgotten. */
   readonly members: Map<string, AgentTask>;
+  /** The members that have not ended. */
+  readonly livingMembers: Set<AgentTask>;
+  /** The members that belong to a task group, by group id. */
+  readonly groups: Map<string, Set<AgentTask>>;
   /** Where the executor listens now. */
   connection: ConnectionId | undefined;
   /** It has listened to this process. */
@@ -47,6 +51,19 @@ export interface Run {
   awaited: { readonly until: number; readonly isSecondHalf: boolean };
   /** Of its own, as far as this process knows; undefined: it has the network of its host. */
   networks: readonly NetworkInfo[] | undefined;
+}
+
+/** The part of an executor's SUBSCRIBE that did not fit into its first step. */
+export interface Replay {
+  readonly run: Run;
+  /** The repeated updates, not validated yet. */
+  readonly statuses: readonly TaskStatus[];
+  /** The index of the next one to store. */
+  next: number;
+  /** Updates of earlier tasks whose ids were used again; they are only acknowledged. */
+  readonly outdated: ReadonlySet<TaskStatus>;
+  /** Inputs of this run that arrived meanwhile, oldest first. */
+  readonly deferred: Input[];
 }
 
 /** A task stands where its run does, until its last update is made. */
@@ -113,8 +130,8 @@ export interface Leader {
 export type CheckKind = "check" | "health";
 
 /** What can be due: for the session with the leader, for a run or its executor by its id, for the updates and checks of a launch. */
-export type DeadlineKind = "ping" | "report" | "run" | "retry" | "executor" | CheckKind;
-type DeadlineKey = "ping" | "report" | `${"run" | "retry" | "executor" | CheckKind}/${string}`;
+export type DeadlineKind = "ping" | "report" | "run" | "retry" | "executor" | "replay" | CheckKind;
+type DeadlineKey = "ping" | "report" | `${"run" | "retry" | "executor" | "replay" | CheckKind}/${string}`;
 
 export interface AgentState {
   readonly settings: AgentSettings;
@@ -135,6 +152,8 @@ export interface AgentState {
   readonly executors: Map<string, Run>;
   /** Streams to executors. */
   readonly connections: Map<ConnectionId, Run>;
+  /** By run id. */
+  readonly replays: Map<string, Replay>;
   /**
    * The FrameworkInfo that the last task of each framework was launched with, and how many of `tasks` have it: with the last
    * of them it goes, as a new journal has it from them only (8.14).

@@ -9,7 +9,7 @@ import type { UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import { replacedBy } from "./backlog.ts";
 import { hasNetworks } from "./networks.ts";
-import { type AgentState, type AgentTask, idOf, latestUpdate, livingIn } from "./state.ts";
+import { type AgentState, type AgentTask, idOf, latestUpdate } from "./state.ts";
 import { type Verdict, statusOf } from "./statuses.ts";
 import type { Step } from "./step.ts";
 
@@ -30,7 +30,7 @@ export function addUpdate(state: AgentState, step: Step, task: AgentTask, status
   step.journal({ $case: "update", value: { launchId, seq, status, replaces: replacedBy(status, task.updates) } });
   if (isTerminal(status.state)) step.ended.push({ task, state: status.state! });
   if (isTerminal(status.state)) for (const kind of ["check", "health"] as const) state.deadlines.clear(`${kind}/${launchId}`);
-  if (isTerminal(status.state) && livingIn(task.run).length === 0) {
+  if (isTerminal(status.state) && task.run.tasks.values().every(({ ended }) => ended)) {
     state.deadlines.clear(`run/${task.run.id}`);
     task.run.cancelling = false;
     // Before anybody hears that its resources are free.

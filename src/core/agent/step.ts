@@ -9,8 +9,8 @@ import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
 import { fold } from "./fold.ts";
 import type { LinkId } from "./input.ts";
 import type { Output } from "./output.ts";
-import type { AgentState, AgentTask } from "./state.ts";
-import type { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { AgentState, AgentTask, Run } from "./state.ts";
+import type { TaskInfo, TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 
 export type RecordBody = NonNullable<JournalRecord["record"]>;
 
@@ -34,6 +34,8 @@ export class Step implements StepResult {
   readonly writes: Write[] = [];
   readonly outputs: Output[] = [];
   readonly ended: { readonly task: AgentTask; readonly state: TaskState }[] = [];
+  /** The `launches` of each run's `resize` output, which are filled in at the end of the step. */
+  readonly resizes = new Map<Run, TaskInfo[]>();
   readonly #state: AgentState;
   #mark: BatchMark | undefined;
 

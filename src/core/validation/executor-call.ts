@@ -18,9 +18,8 @@ export function executorCallError(call: Call): string | undefined {
  * What a SUBSCRIBE says again, without what is malformed: an executor may keep an update that was refused, and would not come back
  * to a restarted agent for it. Who says it is known.
  */
-export function repeatedStatuses({ subscribe, executorId }: Call): TaskStatus[] {
-  const isMeant = (status: TaskStatus): boolean => statusError({ ...status, source: Source.SOURCE_EXECUTOR }, executorId?.value) === undefined;
-  return subscribe?.unacknowledgedUpdates.flatMap(({ status }) => (status !== undefined && isMeant(status) ? status : [])) ?? [];
+export function validRepeatedStatuses(statuses: readonly TaskStatus[], executorId: string | undefined): TaskStatus[] {
+  return statuses.filter((status) => statusError({ ...status, source: Source.SOURCE_EXECUTOR }, executorId) === undefined);
 }
 
 function whyMalformed({ type, executorId, frameworkId, subscribe, update, message }: Call): string | undefined {

@@ -1,5 +1,5 @@
 /** Executors and their tasks: when each may begin, and what the end of one means for the others (6.8, 6.9). */
-import { TaskState, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { type TaskInfo, TaskState, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { actOnKill, start } from "../run-control.ts";
 import { type AgentState, type AgentTask, hasProcess, isExecutor, isMember, latestUpdate, livingIn, phaseOf, type Run } from "../state.ts";
 import { makeUpdate } from "../status-stream.ts";
@@ -44,7 +44,7 @@ export function clear(state: AgentState, step: Step, task: AgentTask, killTask: 
 /** Kills all tasks of the default executor, which is over with the last of them; another one is asked, then made, to end. */
 export function shutDown(state: AgentState, step: Step, run: Run, killTask: (task: AgentTask) => void): void {
   if (hasProcess(run)) return actOnKill(state, step, run);
-  const living = livingMembers(run);
+  const living = [...run.livingMembers];
   for (const task of living) killTask(task);
   if (living.length === 0) makeUpdate(state, step, run.executor!, OVER);
 }
@@ -60,22 +60,29 @@ export function endOthers(state: AgentState, step: Step, killTask: (task: AgentT
     for (const other of others) if (!other.ended && (!isMember(task) || other.given === false)) killTask(other);
     if (isMember(task) && host.phase === "running") resize(step, host);
     const isUseless = hasProcess(host) ? host.phase !== "running" && host.connection === undefined : true;
-    if (!isUseless || livingMembers(host).length > 0) continue;
+    if (!isUseless || host.livingMembers.size > 0) continue;
     if (hasProcess(host)) killTask(executor);
     else makeUpdate(state, step, executor, OVER);
   }
 }
 
-/** An executor and its tasks share what they take. */
+/** An executor and its tasks share what they take. A run is resized once in a step, however many of its tasks start or end. */
 function resize(step: Step, run: Run): void {
-  const launches = livingIn(run).flatMap(({ accepted }) => accepted.task ?? []);
+  if (step.resizes.has(run)) return;
+  const launches: TaskInfo[] = [];
+  step.resizes.set(run, launches);
   step.output({ kind: "resize", runId: run.id, launches });
+}
+
+/** Called last in each step. */
+export function completeResizes({ resizes }: Step): void {
+  for (const [run, launches] of resizes) for (const { accepted } of livingIn(run)) if (accepted.task !== undefined) launches.push(accepted.task);
 }
 
 /** The default executor after a restart of the agent. */
 export function recoverDefault(state: AgentState, step: Step, run: Run): void {
   const executor = run.executor!;
-  if (executor.ended || livingMembers(run).length > 0) return;
+  if (executor.ended || run.livingMembers.size > 0) return;
   if (executor.accepted.bootId !== state.settings.bootId) makeUpdate(state, step, executor, HOST_RESTARTED);
   else if (run.members.size > 0) makeUpdate(state, step, executor, OVER);
   else awaitExecutor(state, step, run);
@@ -125,8 +132,4 @@ function isOpen(host: Run | undefined): boolean {
 
 function hasFailed(task: AgentTask): boolean {
   return task.ended && latestUpdate(task)?.status?.state !== TaskState.TASK_FINISHED;
-}
-
-function livingMembers({ members }: Run): AgentTask[] {
-  return [...members.values()].filter(({ ended }) => !ended);
 }

@@ -7,39 +7,45 @@ import { fromMilliseconds } from "../../../model/duration.ts";
 import type { ExecutorMessage } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { type Call, type Event, Event_Type as EventType } from "../../../wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskStatus, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { repeatedStatuses } from "../../validation/executor-call.ts";
+import { validRepeatedStatuses } from "../../validation/executor-call.ts";
 import type { Input } from "../input.ts";
 import { agentAddresses } from "../settings.ts";
-import { type AgentState, type AgentTask, executorKey, hasProcess, latestUpdate, type Leader, type Run } from "../state.ts";
+import { type AgentState, type AgentTask, executorKey, hasProcess, latestUpdate, type Leader, type Replay, type Run } from "../state.ts";
 import { addUpdate, makeUpdate } from "../status-stream.ts";
 import { dropped, filledIn, KILLED_DURING_LAUNCH } from "../statuses.ts";
 import type { Step } from "../step.ts";
+import { CHUNK_ITEMS, chunkOf, scheduleReplay } from "./replay.ts";
 
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
 const UNKNOWN = "Executor cannot be found";
 const UNHEARD = "Executor is not subscribed";
 const RECOVERING = "Agent has not finished recovery";
+const REPLAYING = "The agent is still storing the updates of this executor's previous SUBSCRIBE; try again";
 
 /** SUBSCRIBE: answered by SUBSCRIBED, or by the end of the stream. */
 export function subscribed(state: AgentState, step: Step, { connection, call }: Of<"executorSubscribed">): void {
   const run = runOf(state, call);
   if (run === undefined) return step.output({ kind: "closeExecutor", connection, code: 400, message: UNKNOWN });
+  if (state.replays.has(run.id)) return step.output({ kind: "closeExecutor", connection, code: 503, message: REPLAYING });
   const executor = run.executor!;
   // Of two streams the newer one counts: its process may not have noticed yet that the other is dead.
   if (run.connection !== undefined) leave(state, step, run);
-  const updates = repeatedStatuses(call);
+  const statuses = call.subscribe?.unacknowledgedUpdates.map(({ status }) => status).filter((status) => status !== undefined) ?? [];
+  const first = chunkOf(statuses, 0);
+  const [updates, rest] = [validRepeatedStatuses(first, call.executorId?.value), statuses.slice(first.length)];
   if (isEnding(run)) {
     // It will not say again how its tasks ended.
-    for (const status of updates) take(state, step, run, status);
+    takeRepeated(state, step, run, updates, rest);
     tellOn(step, connection, { type: EventType.SHUTDOWN });
     return step.output({ kind: "closeExecutor", connection });
   }
   run.connection = connection;
   run.listenedOnce = true;
   state.connections.set(connection, run);
-  const has = new Set(call.subscribe?.unacknowledgedTasks.map(({ taskId }) => taskId?.value));
-  for (const status of updates) if (isOfEarlierTask(run, status)) has.delete(status.taskId?.value);
+  // Only known ids enter the set: many long strings of one length would collide in it.
+  const has = new Set(call.subscribe?.unacknowledgedTasks.map(({ taskId }) => taskId?.value).filter((id) => run.members.has(id ?? "")));
+  for (const status of updates.concat(rest)) if (isOfEarlierTask(run, status)) has.delete(status.taskId?.value);
   for (const [taskId, task] of run.members) task.given = has.has(taskId) || latestUpdate(task) !== undefined;
   const { framework, task } = executor.accepted;
   tell(step, run, {
@@ -52,12 +58,41 @@ export function subscribed(state: AgentState, step: Step, { connection, call }: 
     },
   });
   // Before it is given anything, as its tasks may have ended meanwhile.
-  for (const status of updates) take(state, step, run, status);
+  takeRepeated(state, step, run, updates, rest);
   state.deadlines.clear(`executor/${run.id}`);
   if (isUnused(run)) awaitExecutor(state, step, run);
   for (const member of run.members.values())
     if (!member.ended && member.given === true && member.killGraceMs !== undefined) tellKill(step, run, member);
   give(state, step, run);
+}
+
+/** Stores the first updates of a SUBSCRIBE, and leaves the rest to later steps. */
+function takeRepeated(state: AgentState, step: Step, run: Run, first: readonly TaskStatus[], rest: readonly TaskStatus[]): void {
+  const outdated = new Set(rest.filter((status) => isOfEarlierTask(run, status)));
+  for (const status of first) take(state, step, run, status);
+  // The executor has these tasks, so they must not be sent to it again meanwhile.
+  for (const status of rest) {
+    const task = run.members.get(status.taskId?.value ?? "");
+    if (task !== undefined && !outdated.has(status)) task.given = true;
+  }
+  if (rest.length > 0) scheduleReplay(state, step, { run, statuses: rest, next: 0, outdated, deferred: [] });
+}
+
+/** The deadline `replay/<run id>`: stores the next repeated updates, or else returns the next deferred inputs. */
+export function replayDue(state: AgentState, step: Step, runId: string): Input[] {
+  const replay: Replay = state.replays.get(runId)!;
+  const { run, statuses, outdated, deferred } = replay;
+  if (run.executor === undefined) replay.next = statuses.length;
+  const chunk = chunkOf(statuses, replay.next);
+  replay.next += chunk.length;
+  for (const status of validRepeatedStatuses(chunk, run.executor?.accepted.task?.executor?.executorId?.value)) {
+    if (outdated.has(status)) tell(step, run, { type: EventType.ACKNOWLEDGED, acknowledged: { taskId: status.taskId, uuid: status.uuid } });
+    else take(state, step, run, status);
+  }
+  const inputs = chunk.length > 0 ? [] : deferred.splice(0, CHUNK_ITEMS);
+  if (replay.next < statuses.length || deferred.length > 0) scheduleReplay(state, step, replay);
+  else state.replays.delete(runId);
+  return inputs;
 }
 
 /** No task has ever reached it. One that has none now may wait for more, whatever becomes of its agent. */
@@ -80,11 +115,11 @@ export function awaitExecutor(state: AgentState, step: Step, run: Run, isSecondH
  * It has to listen, and does not. Whoever has listened may go on without a stream, as with Mesos, and so may one that looks for
  * its agent where that was before; until it has to hear that one of its tasks is to end.
  */
-export function isMissed({ settings }: AgentState, { phase, connection, listenedOnce, executor, members }: Run): boolean {
+export function isMissed({ settings }: AgentState, { phase, connection, listenedOnce, executor, livingMembers }: Run): boolean {
   if (phase !== "running" || connection !== undefined) return false;
   const here = agentAddresses(settings);
   const isExpected = !listenedOnce && executor?.accepted.agentAddresses.every((address) => here.includes(address)) === true;
-  return isExpected || [...members.values()].some(({ ended, killGraceMs }) => !ended && killGraceMs !== undefined);
+  return isExpected || livingMembers.values().some(({ killGraceMs }) => killGraceMs !== undefined);
 }
 
 /** It has ended, or was told to. */
@@ -131,7 +166,7 @@ export function closed(state: AgentState, step: Step, { connection }: Of<"execut
 /** Unless it is to end itself: that has a time of its own. */
 export function awaitMissed(state: AgentState, step: Step, run: Run): void {
   const isEnding = run.executor?.killGraceMs !== undefined;
-  if (isMissed(state, run) && !isEnding && !state.deadlines.has(`executor/${run.id}`)) awaitExecutor(state, step, run);
+  if (!isEnding && !state.deadlines.has(`executor/${run.id}`) && isMissed(state, run)) awaitExecutor(state, step, run);
 }
 
 /** From its framework. Best effort: who does not listen does not hear it. */
@@ -191,7 +226,7 @@ const TOO_LATE = dropped(Reason.REASON_AGENT_RESTARTED, "Its agent was away befo
 export function groupOf(task: AgentTask): AgentTask[] {
   const { host, accepted } = task;
   const { group } = accepted;
-  return group === undefined ? [task] : [...host!.members.values()].filter((each) => each.accepted.group?.id === group.id);
+  return group === undefined ? [task] : [...(host!.groups.get(group.id) ?? [])];
 }
 
 /** A kill was ordered: what an executor has it ends itself, and tells so. What it never got is over. */
