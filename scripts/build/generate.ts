@@ -53,6 +53,11 @@ function generate(): void {
   }
 }
 
+/** Lets a reader with a `skipsMapKey` method leave entries out of maps: see `src/grpc/bounded-decode.ts`. */
+function withMapKeyFilter(code: string): string {
+  return code.replace(/^( +)const (entry\d+) = \w+\.decode\(.*\);$/gm, "$&\n$1if ((reader as any).skipsMapKey?.($2.key)) continue;");
+}
+
 function generateInto(fresh: string): void {
   const env = withTools("generators");
   // Mesos last: the generator also emits what our own packages import, in their style; its own style must win.
@@ -70,7 +75,7 @@ function generateInto(fresh: string): void {
   // Maps without a prototype: `__proto__` and `constructor` are keys as any other.
   for (const name of files(fresh)) {
     const code = readFileSync(join(fresh, name), "utf8");
-    writeFileSync(join(fresh, name), code.replace(/\b(?!_unknownFields\b)(\w+): \{\}/g, "$1: globalThis.Object.create(null)"));
+    writeFileSync(join(fresh, name), withMapKeyFilter(code.replace(/\b(?!_unknownFields\b)(\w+): \{\}/g, "$1: globalThis.Object.create(null)")));
   }
   const image = execFileSync("buf", ["build", "--path", "mesos", "--exclude-source-info", "--output", "-#format=json"], {
     cwd: join(root, "proto"),

@@ -2,6 +2,7 @@
 import type { BinaryReader } from "@bufbuild/protobuf/wire";
 import { limits } from "../model/limits.ts";
 import { CountingReader, TooManyWords } from "../wire/counting-reader.ts";
+import { MAX_KEY_LENGTH } from "../wire/json/map-bounds.ts";
 import type { DecodingSteps } from "../async/decode-turns.ts";
 
 interface Codec<T> {
@@ -25,9 +26,20 @@ export interface SizedItems<T> {
   readonly size: number;
 }
 
+/**
+ * Skips map entries with overlong keys, which would take quadratic time to insert. Refusing the message instead would lock out
+ * an agent that holds such an entry from an earlier release.
+ */
+class ShortKeysReader extends CountingReader {
+  /** Called by the generated decoders. */
+  skipsMapKey(key: string = ""): boolean {
+    return key.length > MAX_KEY_LENGTH;
+  }
+}
+
 /** Decodes a message that is a batch of items and nothing else, an item at each step. Throws for one beyond the bounds. */
 export function* decodeItems<T>(codec: Codec<T>, input: Buffer): DecodingSteps<SizedItems<T>> {
-  const reader = new CountingReader(input, limits.messageWords);
+  const reader = new ShortKeysReader(input, limits.messageWords);
   const items: T[] = [];
   while (reader.pos < input.length) {
     const tag = reader.uint32();

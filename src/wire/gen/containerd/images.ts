@@ -132,6 +132,7 @@ export const Image: MessageFns<Image> = {
             }
 
             const entry2 = Image_LabelsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry2.key)) continue;
             if (entry2.value !== undefined) {
               message.labels[entry2.key] = entry2.value;
             }

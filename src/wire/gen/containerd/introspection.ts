@@ -248,6 +248,7 @@ export const Plugin: MessageFns<Plugin> = {
             }
 
             const entry5 = Plugin_ExportsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry5.key)) continue;
             if (entry5.value !== undefined) {
               message.exports[entry5.key] = entry5.value;
             }

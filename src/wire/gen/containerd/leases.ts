@@ -97,6 +97,7 @@ export const CreateRequest: MessageFns<CreateRequest> = {
             }
 
             const entry3 = CreateRequest_LabelsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry3.key)) continue;
             if (entry3.value !== undefined) {
               message.labels[entry3.key] = entry3.value;
             }

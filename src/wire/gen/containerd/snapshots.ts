@@ -176,6 +176,7 @@ export const PrepareSnapshotRequest: MessageFns<PrepareSnapshotRequest> = {
             }
 
             const entry4 = PrepareSnapshotRequest_LabelsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry4.key)) continue;
             if (entry4.value !== undefined) {
               message.labels[entry4.key] = entry4.value;
             }
@@ -852,6 +853,7 @@ export const Info: MessageFns<Info> = {
             }
 
             const entry6 = Info_LabelsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry6.key)) continue;
             if (entry6.value !== undefined) {
               message.labels[entry6.key] = entry6.value;
             }

@@ -3079,6 +3079,7 @@ export const Status: MessageFns<Status> = {
             }
 
             const entry13 = Status_TasksEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry13.key)) continue;
             if (entry13.value !== undefined) {
               message.tasks[entry13.key] = entry13.value;
             }

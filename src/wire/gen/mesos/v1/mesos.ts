@@ -3685,6 +3685,7 @@ export const FrameworkInfo: MessageFns<FrameworkInfo, "mesos.v1.FrameworkInfo"> 
             }
 
             const entry13 = FrameworkInfo_OfferFiltersEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry13.key)) continue;
             if (entry13.value !== undefined && entry13.key !== undefined) {
               message.offerFilters[entry13.key] = entry13.value;
             }
@@ -13159,6 +13160,7 @@ export const OfferFilters_ResourceQuantities: MessageFns<
             }
 
             const entry1 = OfferFilters_ResourceQuantities_QuantitiesEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry1.key)) continue;
             if (entry1.value !== undefined && entry1.key !== undefined) {
               message.quantities[entry1.key] = entry1.value;
             }
@@ -15105,6 +15107,7 @@ export const TaskInfo: MessageFns<TaskInfo, "mesos.v1.TaskInfo"> = {
             }
 
             const entry15 = TaskInfo_LimitsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry15.key)) continue;
             if (entry15.value !== undefined && entry15.key !== undefined) {
               message.limits[entry15.key] = entry15.value;
             }
@@ -15580,6 +15583,7 @@ export const Task: MessageFns<Task, "mesos.v1.Task"> = {
             }
 
             const entry17 = Task_LimitsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry17.key)) continue;
             if (entry17.value !== undefined && entry17.key !== undefined) {
               message.limits[entry17.key] = entry17.value;
             }

@@ -2121,6 +2121,7 @@ export const Call_LaunchContainer: MessageFns<Call_LaunchContainer, "mesos.v1.ag
             }
 
             const entry5 = Call_LaunchContainer_LimitsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry5.key)) continue;
             if (entry5.value !== undefined && entry5.key !== undefined) {
               message.limits[entry5.key] = entry5.value;
             }

@@ -304,6 +304,7 @@ export const QuotaConfig: MessageFns<QuotaConfig, "mesos.v1.quota.QuotaConfig"> 
             }
 
             const entry2 = QuotaConfig_GuaranteesEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry2.key)) continue;
             if (entry2.value !== undefined && entry2.key !== undefined) {
               message.guarantees[entry2.key] = entry2.value;
             }
@@ -315,6 +316,7 @@ export const QuotaConfig: MessageFns<QuotaConfig, "mesos.v1.quota.QuotaConfig"> 
             }
 
             const entry3 = QuotaConfig_LimitsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry3.key)) continue;
             if (entry3.value !== undefined && entry3.key !== undefined) {
               message.limits[entry3.key] = entry3.value;
             }

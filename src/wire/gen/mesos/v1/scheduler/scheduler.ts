@@ -2498,6 +2498,7 @@ export const OfferConstraints: MessageFns<OfferConstraints, "mesos.v1.scheduler.
             }
 
             const entry1 = OfferConstraints_RoleConstraintsEntry.decode(reader, reader.uint32());
+            if ((reader as any).skipsMapKey?.(entry1.key)) continue;
             if (entry1.value !== undefined && entry1.key !== undefined) {
               message.roleConstraints[entry1.key] = entry1.value;
             }
