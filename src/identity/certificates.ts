@@ -18,6 +18,7 @@ import {
   X509CertificateGenerator,
 } from "@peculiar/x509";
 import { memoized } from "../base/memoized.ts";
+import { MesarchError } from "../base/errors.ts";
 import { type Grant, grantText } from "../model/caller.ts";
 import { isIp } from "../model/host-port.ts";
 
@@ -77,7 +78,7 @@ export interface Issued {
 
 /** A certificate for whoever made this request, in PEM. Rejects when it was not made by the holder of its key. */
 export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts, days, uris = [] }: Issued, now: number): Promise<string> {
-  const asked = new Pkcs10CertificateRequest(request);
+  const asked = parseRequest(request);
   if (!(await asked.verify())) throw new Error("the certificate request is not signed with its own key");
   const names = hosts.map((host) => (isIp(host) ? ({ type: "ip", value: host } as const) : ({ type: "dns", value: host } as const)));
   const fields: Fields = {
@@ -95,9 +96,17 @@ export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts,
   return `${certificate.toString("pem")}\n`;
 }
 
+/** Parsing is synchronous and takes up to 3 ms for each KiB. A request for an RSA key of 8,192 bits has about half of this. */
+export const MAX_REQUEST_BYTES = 4_096;
+
+function parseRequest(request: Uint8Array): Pkcs10CertificateRequest {
+  if (request.length > MAX_REQUEST_BYTES) throw new MesarchError("invalid", `the certificate request is larger than ${MAX_REQUEST_BYTES} bytes`);
+  return new Pkcs10CertificateRequest(request);
+}
+
 /** Of a request: in SPKI. */
 export function publicKeyIn(request: Uint8Array): Uint8Array {
-  return new Uint8Array(new Pkcs10CertificateRequest(request).publicKey.rawData);
+  return new Uint8Array(parseRequest(request).publicKey.rawData);
 }
 
 /** A request for a certificate, in DER; for the private key given, in PEM, or a new one. */
