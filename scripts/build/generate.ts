@@ -53,9 +53,9 @@ function generate(): void {
   }
 }
 
-/** Lets a reader with a `skipsMapKey` method leave entries out of maps: see `src/grpc/bounded-decode.ts`. */
+/** Lets a reader with a `skipsMapKey` method leave entries out of maps: see `src/wire/counting-reader.ts`. */
 function withMapKeyFilter(code: string): string {
-  return code.replace(/^( +)const (entry\d+) = \w+\.decode\(.*\);$/gm, "$&\n$1if ((reader as any).skipsMapKey?.($2.key)) continue;");
+  return code.replace(/^( +)const (entry\d+) = \w+\.decode\([^;]*\);$/gm, "$&\n$1if ((reader as any).skipsMapKey?.($2.key)) continue;");
 }
 
 function generateInto(fresh: string): void {

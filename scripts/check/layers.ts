@@ -48,8 +48,6 @@ export const rooms: readonly Room[] = [
   { path: "config/units", imports: [] },
   // Generated: the messages are at once what is stored, what is said and what the machines decide upon.
   { path: "wire/gen", imports: [] },
-  // What both ends of a wire count alike, and copy alike.
-  { path: "wire/counting-reader", imports: [] },
   // How all who send encode.
   { path: "wire/encoded", imports: [] },
   // What both ends of a wire refuse alike.
@@ -57,6 +55,8 @@ export const rooms: readonly Room[] = [
   // The bytes of the Mesos v1 HTTP API, for both of its ends.
   { path: "wire/recordio", imports: [] },
   { path: "wire/json", imports: ["base", "wire/gen"] },
+  // What both ends of a wire count alike, and copy alike.
+  { path: "wire/counting-reader", imports: ["wire/json"] },
   // What is too large to be decoded at once.
   { path: "wire/protobuf-steps", imports: ["wire/counting-reader", "wire/json"] },
   { path: "model", imports: ["base", "wire/gen"] },

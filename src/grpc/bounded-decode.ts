@@ -1,8 +1,7 @@
 /** Decoding of what strangers send, within bounds (13.4). */
 import type { BinaryReader } from "@bufbuild/protobuf/wire";
 import { limits } from "../model/limits.ts";
-import { CountingReader, TooManyWords } from "../wire/counting-reader.ts";
-import { MAX_KEY_LENGTH } from "../wire/json/map-bounds.ts";
+import { CountingReader, ShortKeysReader, TooManyWords } from "../wire/counting-reader.ts";
 import type { DecodingSteps } from "../async/decode-turns.ts";
 
 interface Codec<T> {
@@ -24,17 +23,6 @@ export interface SizedItems<T> {
   readonly items: readonly T[];
   /** About what they take in memory: few bytes may become a hundred times as many. */
   readonly size: number;
-}
-
-/**
- * Skips map entries with overlong keys, which would take quadratic time to insert. Refusing the message instead would lock out
- * an agent that holds such an entry from an earlier release.
- */
-class ShortKeysReader extends CountingReader {
-  /** Called by the generated decoders. */
-  skipsMapKey(key: string = ""): boolean {
-    return key.length > MAX_KEY_LENGTH;
-  }
 }
 
 /** Decodes a message that is a batch of items and nothing else, an item at each step. Throws for one beyond the bounds. */

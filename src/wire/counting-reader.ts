@@ -4,6 +4,7 @@
  * (13.4).
  */
 import { BinaryReader, type WireType } from "@bufbuild/protobuf/wire";
+import { MAX_KEY_LENGTH } from "./json/map-bounds.ts";
 
 /** Bytes it reads are copies: a view of a few would keep the whole message in memory as long as a row that has them. */
 export class CopyingReader extends BinaryReader {
@@ -45,5 +46,16 @@ export class CountingReader extends CopyingReader {
       if (this.left < 0) throw new TooManyWords(words);
       return read.call(this);
     };
+  }
+}
+
+/**
+ * Skips map entries with overlong keys, which would take quadratic time to insert. Refusing the message instead would lock out
+ * an agent that holds such an entry from an earlier release.
+ */
+export class ShortKeysReader extends CountingReader {
+  /** Called by the generated decoders. */
+  skipsMapKey(key: string = ""): boolean {
+    return key.length > MAX_KEY_LENGTH;
   }
 }

@@ -20,7 +20,7 @@ export function chunkOf(statuses: readonly TaskStatus[], start: number): TaskSta
   return last < 0 ? candidates : candidates.slice(0, last + 1);
 }
 
-/** Schedules the next chunk. All deadlines that are due run in one step, so this one lies in the future. */
+/** Schedules the next chunk. All deadlines that are due run in one step, so this one is set 1 ms ahead. */
 export function scheduleReplay(state: AgentState, step: Step, replay: Replay): void {
   state.replays.set(replay.run.id, replay);
   state.deadlines.set(`replay/${replay.run.id}`, step.now + 1);

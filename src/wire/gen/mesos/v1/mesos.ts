@@ -19335,6 +19335,7 @@ export const Volume_Source_CSIVolume_StaticProvisioning: MessageFns<
               reader,
               reader.uint32(),
             );
+            if ((reader as any).skipsMapKey?.(entry3.key)) continue;
             if (entry3.value !== undefined && entry3.key !== undefined) {
               message.nodeStageSecrets[entry3.key] = entry3.value;
             }
@@ -19349,6 +19350,7 @@ export const Volume_Source_CSIVolume_StaticProvisioning: MessageFns<
               reader,
               reader.uint32(),
             );
+            if ((reader as any).skipsMapKey?.(entry4.key)) continue;
             if (entry4.value !== undefined && entry4.key !== undefined) {
               message.nodePublishSecrets[entry4.key] = entry4.value;
             }
@@ -19363,6 +19365,7 @@ export const Volume_Source_CSIVolume_StaticProvisioning: MessageFns<
               reader,
               reader.uint32(),
             );
+            if ((reader as any).skipsMapKey?.(entry5.key)) continue;
             if (entry5.value !== undefined && entry5.key !== undefined) {
               message.volumeContext[entry5.key] = entry5.value;
             }
