@@ -430,8 +430,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "who comes to follow events hears what was said before",
     file: "src/api/operator-calls.ts",
-    find: "{ sink, caller, live: false }",
-    replace: "{ sink, caller, live: !snapshot }",
+    find: "live: false",
+    replace: "live: !snapshot",
     breaks: ["I25"],
     seeds: 1,
     firstSeed: 18374920,
