@@ -30,7 +30,7 @@ const onHost = test.serial.runIf(Host.runsImages);
 const NOBODY = Number(execFileSync("id", ["-u", "nobody"]));
 const [RW, RO] = [1, 2];
 
-/** The image maps `nobody` to uid 0, has a group whose name is the gid of `nobody`, and contains a device node and a setuid program. */
+/** The image maps `nobody` to uid 0, has a group whose name is the gid of `nobody`, and contains a device node. */
 const HOSTILE_ROOT = `chmod 755 .; mkdir bin etc tmp proc; chmod 1777 tmp; cp $BUSYBOX bin/busybox
   for name in sh id cat grep touch sleep pwd; do ln -s busybox bin/$name; done
   printf 'root:x:0:0::/:/bin/sh\\nnobody:x:0:0::/:/bin/sh\\napp:x:4242:4242::/:/bin/sh\\n' > etc/passwd
