@@ -10,8 +10,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 const root = join(import.meta.dirname, "../..");
-/** What has a process for each file: it builds a world that would stay, starts whole clusters, or changes its process. */
-const APART = /^test\/(chaos\/sim\/seeds|containers\/inheritance|core\/master\/short-steps|e2e|hostile\/volume|released|sdk\/tracing)/;
+/** What has a process for each file: it builds a world that would stay, starts whole clusters, measures its CPU time, or changes its process. */
+const APART = /^test\/(chaos\/sim\/seeds|containers\/inheritance|core\/master\/short-steps|cost|e2e|hostile\/volume|released|sdk\/tracing)/;
 /** Of the files that share processes, what each has, so that all take about as much of a processor; the last one has the rest. */
 const SHARES = [
   /^test\/(containers|images|master|networks)\//,
