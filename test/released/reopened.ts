@@ -59,7 +59,7 @@ export class Reopened implements AsyncDisposable {
 
   /** Runs a program that imports "mesarch" to its end. */
   async program(...args: readonly string[]): Promise<Said> {
-    const program = new MesarchProcess(args, { MESARCH_MASTERS: this.masters }, WITH_SDK);
+    const program = new MesarchProcess(args, { MESARCH_MASTERS: this.masters }, WITH_SDK, this.directory);
     this.#programs.add(program);
     const { code } = await program.start().exited;
     this.#programs.delete(program);

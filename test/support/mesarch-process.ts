@@ -45,13 +45,15 @@ export class MesarchProcess extends LocalProcess {
   readonly stderr = new Collector<string>();
   readonly #env: Readonly<Record<string, string>>;
   readonly #program: readonly string[];
+  readonly #cwd: string;
 
   /** `program` is what Node is given before `args`, if not `mesarch` itself. */
-  constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}, program: readonly string[] = mesarch) {
+  constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}, program: readonly string[] = mesarch, cwd = root) {
     super();
     this.args = args;
     this.#env = env;
     this.#program = program;
+    this.#cwd = cwd;
   }
 
   get text(): string {
@@ -67,7 +69,7 @@ export class MesarchProcess extends LocalProcess {
     if (this.running) return this;
     const child = this.spawn({
       command: [process.execPath, ...this.#program, ...this.args, ...moreArgs],
-      cwd: root,
+      cwd: this.#cwd,
       env: { ...withoutSettings(process.env, "MESARCH_", "OTEL_", "NODE_"), ...processEnv, ...this.#env },
     });
     child.stdout!.setEncoding("utf8").on("data", this.stdout.add);
