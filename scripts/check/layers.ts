@@ -77,7 +77,7 @@ export const rooms: readonly Room[] = [
   { path: "wire/handshake", imports: [], types: ["ports"] },
   { path: "wire/secure-port", imports: ["base", "model", "wire/handshake"], types: ["ports"] },
   // Pure shape and rules of messages, for whoever takes them.
-  { path: "core/validation", imports: CORE },
+  { path: "core/validation", imports: CORE, types: ["ports"] },
   // What operators see of rows; it declares what it wants to know of the leader, and never sees the machine.
   { path: "core/views", imports: [...CORE, "core/authorization", "core/registry"] },
   ...masterRooms(),
@@ -150,7 +150,7 @@ export const rooms: readonly Room[] = [
     ],
   },
   { path: "master", imports: [...SHELL, "core/registry", "core/election", "core/views", ...MASTER_SEEN, "api"] },
-  { path: "agent", imports: [...SHELL, "config/units", "core/agent", "api"] },
+  { path: "agent", imports: [...SHELL, "config/units", "core/agent", "core/validation", "api"] },
   {
     path: "sdk",
     imports: [

@@ -10,6 +10,7 @@ import type { Launch } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { CommandInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { ExecutorInfo_Type as ExecutorType, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { checkError, healthCheckError } from "../validation/checks.ts";
+import { containerSupportError } from "../validation/container-support.ts";
 import { hasImage } from "../validation/task.ts";
 import type { AgentState } from "./state.ts";
 import { type Verdict, dropped, invalid } from "./statuses.ts";
@@ -45,6 +46,8 @@ function unsupported(task: TaskInfo, servesHttp: boolean): string | undefined {
   const { command, container } = task.taskId === undefined ? executor! : task;
   if (command === undefined) return "The task has no command";
   if (command.value === undefined && !hasImage(container)) return "The command has no value";
+  const unsupportedContainer = container && containerSupportError(container);
+  if (unsupportedContainer !== undefined) return unsupportedContainer;
   const { check, healthCheck } = task;
   const invalidCheck = (check && checkError(check)) ?? (healthCheck && healthCheckError(healthCheck));
   if (invalidCheck !== undefined) return invalidCheck;
