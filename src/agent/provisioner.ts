@@ -4,8 +4,9 @@ import { networkInfosOf, networksOf, reachedAt } from "../core/agent/networks.ts
 import { splitUser, type UserIds } from "../model/run-user.ts";
 import type { RunSpec } from "../ports/containers.ts";
 import type { Images } from "../ports/images.ts";
-import type { JoinedNetworks, Networks, WantedNetwork } from "../ports/networks.ts";
+import type { Networks, WantedNetwork } from "../ports/networks.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo } from "../wire/gen/mesos/v1/mesos.ts";
+import type { Preparation } from "./preparation/pipeline.ts";
 import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
 
 export interface ProvisionerOptions {
@@ -25,13 +26,6 @@ export interface ContainerWish {
   readonly group?: { readonly runId: string; readonly sandbox: string; readonly container: ContainerInfo | undefined } | undefined;
 }
 
-export interface Provision {
-  /** The run as it is to be started. */
-  readonly spec: RunSpec;
-  /** For its status; undefined: it has the network of its host. */
-  readonly networks: readonly NetworkInfo[] | undefined;
-}
-
 export class Provisioner {
   readonly #options: ProvisionerOptions;
 
@@ -43,27 +37,42 @@ export class Provisioner {
     return isContainer(wish.container, this.#options.isolation) || networksBehind("", wish) !== undefined;
   }
 
-  /** May be asked for again. Rejects as the ports do, and with the signal's reason. */
-  async provide(spec: RunSpec, wish: ContainerWish, signal: AbortSignal): Promise<Provision> {
-    const { images, isolation } = this.#options;
-    const { command, container, group } = wish;
-    const image = container && imageOf(container);
-    const volumes = container === undefined ? [] : imageVolumesOf(container);
-    if (images === undefined && (image !== undefined || volumes.length > 0)) throw lacking("container images");
-    const restricted = image !== undefined || volumes.length > 0 ? await this.#restriction(spec) : {};
-    const root = image && (await images!.rootFor(spec.runId, { ...image, ...restricted }, signal));
+  /** Provides the root file system and the image volumes. Rejects as the port does, and with the signal's reason. */
+  async pullImages(preparation: Preparation, signal: AbortSignal): Promise<Preparation> {
+    const { images } = this.#options;
+    const { spec, wish } = preparation;
+    const image = wish.container && imageOf(wish.container);
+    const volumes = wish.container === undefined ? [] : imageVolumesOf(wish.container);
+    if (image === undefined && volumes.length === 0) return preparation;
+    if (images === undefined) throw lacking("container images");
+    const restricted = await this.#restriction(spec);
+    const root = image && (await images.rootFor(spec.runId, { ...image, ...restricted }, signal));
     const shown = [];
     for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {
-      const { mounts } = await images!.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...restricted }, signal);
+      const { mounts } = await images.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...restricted }, signal);
       shown.push({ target, isReadOnly, mounts });
     }
-    const joined = await this.#join(spec.runId, wish);
-    signal.throwIfAborted();
-    const told = joined === undefined ? spec : { ...spec, environment: environmentIn(joined.infos, spec, command) };
-    return {
-      spec: asContainer(told, command, container, { root, network: joined?.network, groupSandbox: group?.sandbox, images: shown }, isolation),
-      networks: joined?.infos,
-    };
+    return { ...preparation, provided: { ...preparation.provided, root, images: shown } };
+  }
+
+  /** Joins the run's own networks, or those of its group. Rejects as the port does. */
+  async joinNetworks(preparation: Preparation): Promise<Preparation> {
+    const { networks } = this.#options;
+    const { spec, wish, provided } = preparation;
+    const found = networksBehind(spec.runId, wish);
+    if (found === undefined) return preparation;
+    if (networks === undefined) throw lacking("networks for containers");
+    const network = await networks.join(found.runId, found.wanted);
+    const infos = networkInfosOf(network, found.wanted);
+    const environment = environmentIn(infos, spec, wish.command);
+    return { ...preparation, spec: { ...spec, environment }, provided: { ...provided, network }, networks: infos };
+  }
+
+  /** Combines the task's ContainerInfo with what was provided. Throws `invalid`. */
+  describeContainer(preparation: Preparation): Preparation {
+    const { spec, wish, provided } = preparation;
+    const { command, container, group } = wish;
+    return { ...preparation, spec: asContainer(spec, command, container, { ...provided, groupSandbox: group?.sandbox }, this.#options.isolation) };
   }
 
   /** Those that a run joined for an earlier process of the agent. Undefined: it has none of its own. Rejects as the port does. */
@@ -78,15 +87,6 @@ export class Provisioner {
     if (grant === undefined) return {};
     if (findUser === undefined) throw lacking("container images");
     return { user: await findUser(splitUser(user).name) };
-  }
-
-  async #join(runId: string, wish: ContainerWish): Promise<{ network: JoinedNetworks; infos: NetworkInfo[] } | undefined> {
-    const { networks } = this.#options;
-    const found = networksBehind(runId, wish);
-    if (found === undefined) return undefined;
-    if (networks === undefined) throw lacking("networks for containers");
-    const network = await networks.join(found.runId, found.wanted);
-    return { network, infos: networkInfosOf(network, found.wanted) };
   }
 
   /** The run has ended, though it may be looked at. Rejects as the port does. */

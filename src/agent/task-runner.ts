@@ -10,16 +10,13 @@ import { toMesarchError } from "../base/errors.ts";
 import type { Random } from "../base/random.ts";
 import type { Input } from "../core/agent/input.ts";
 import type { Containers, RunLimits, RunSpec, RunState } from "../ports/containers.ts";
-import type { Fetcher } from "../ports/fetcher.ts";
-import type { ContainerWish, Provisioner } from "./provisioner.ts";
+import { describeError, type Preparation, type PreparationStep, runSteps } from "./preparation/pipeline.ts";
+import { preparationSteps, type StepDependencies } from "./preparation/steps.ts";
+import type { ContainerWish } from "./provisioner.ts";
 import { StartTrouble } from "./start-trouble.ts";
 
-export interface TaskRunnerOptions {
+export interface TaskRunnerOptions extends StepDependencies {
   readonly containers: Containers;
-  readonly fetcher: Fetcher;
-  readonly provisioner: Provisioner;
-  /** Holds the sandbox of a run to what it may take of the disk now. Absent: nobody does. */
-  readonly limitDisk?: ((runId: string) => Promise<void>) | undefined;
   readonly deliver: (input: Input) => void;
   readonly onProblem: (runId: string, what: string, error: unknown) => void;
   readonly clock: Clock;
@@ -36,15 +33,17 @@ const REFUSAL_MS = 1_000;
 
 export class TaskRunner {
   readonly #options: TaskRunnerOptions;
+  readonly #steps: readonly PreparationStep[];
   readonly #starts = new Places(MAX_STARTS);
   readonly #trouble = new StartTrouble();
   /** The last thing asked for each launch that has not come to an end. */
   readonly #busy = new Map<string, Promise<void>>();
-  /** By run id; each ends what is made ready for it. */
+  /** By run id, from the order to start until the process is spawned. */
   readonly #preparations = new Map<string, AbortController>();
 
   constructor(options: TaskRunnerOptions) {
     this.#options = options;
+    this.#steps = preparationSteps(options);
   }
 
   /** The state of every run that is, or that the journal speaks of. Rejects as the adapter does. */
@@ -66,31 +65,22 @@ export class TaskRunner {
   }
 
   /**
-   * What it needs is made ready first: files in its sandbox, an image, networks. That may take long, and takes none of the few starts.
+   * Prepares the run and starts it. A cancel at any time before the process is spawned prevents that. Preparation can take long,
+   * so it does not count against `MAX_STARTS`.
    *
-   * @param prepare right before its process: for what that finds in its sandbox. Never rejects.
+   * @param beforeSpawn writes what the process expects in its sandbox. Never rejects.
    */
-  start(runId: string, plain: RunSpec, wish?: ContainerWish, prepare?: () => Promise<void>): void {
-    const { containers, deliver, clock, signal } = this.#options;
+  start(runId: string, spec: RunSpec, wish: ContainerWish, beforeSpawn?: () => Promise<void>): void {
+    const cancellation = new AbortController();
+    this.#preparations.set(runId, cancellation);
     this.#enqueue(runId, async () => {
-      if (this.#options.limitDisk !== undefined && !(await this.#limitDisk(runId))) return;
-      const spec = await this.#makeReady(plain, wish);
-      if (spec === undefined) return;
-      const refusal = this.#trouble.refusal(clock.now());
-      if (refusal !== undefined) {
-        await delay(REFUSAL_MS, signal, clock);
-        return deliver({ kind: "startFailed", runId, reason: refusal, isInvalid: false });
-      }
-      await this.#starts.take();
+      using either = anySignal([cancellation.signal, this.#options.signal]);
       try {
-        await prepare?.();
-        await containers.start(spec);
-        this.#trouble.succeeded();
-        deliver({ kind: "spawned", runId });
-      } catch (error) {
-        this.#startFailed(runId, error);
+        const result = await runSteps(this.#steps, { spec, wish }, either.signal);
+        if (result.kind === "failed") this.#options.deliver(result.failure);
+        if (result.kind === "ready") await this.#spawn(result.preparation, either.signal, beforeSpawn);
       } finally {
-        this.#starts.giveBack();
+        if (this.#preparations.get(runId) === cancellation) this.#preparations.delete(runId);
       }
     });
   }
@@ -100,40 +90,27 @@ export class TaskRunner {
     this.#trouble.succeeded();
   }
 
-  /** Before there is anything in its sandbox. False: that failed, which is told. */
-  async #limitDisk(runId: string): Promise<boolean> {
-    try {
-      await this.#options.limitDisk!(runId);
-      return true;
-    } catch (error) {
-      this.#options.deliver({ kind: "provisionFailed", runId, reason: `the disk limit of its sandbox cannot be set: ${inWords(error)}` });
-      return false;
+  async #spawn({ spec, networks }: Preparation, signal: AbortSignal, beforeSpawn: (() => Promise<void>) | undefined): Promise<void> {
+    const { containers, deliver, clock } = this.#options;
+    const { runId } = spec;
+    if (networks !== undefined) deliver({ kind: "networksJoined", runId, networks });
+    const refusal = this.#trouble.refusal(clock.now());
+    if (refusal !== undefined) {
+      await delay(REFUSAL_MS, signal, clock).catch(() => {});
+      if (!signal.aborted) deliver({ kind: "startFailed", runId, reason: refusal, isInvalid: false });
+      return;
     }
-  }
-
-  /** Undefined if the run is not to be started: it lacks something, which is told, or nobody waits for it any more. */
-  async #makeReady(spec: RunSpec, wish: ContainerWish | undefined): Promise<RunSpec | undefined> {
-    const { fetcher, provisioner, deliver, signal } = this.#options;
-    const uris = wish?.command.uris ?? [];
-    const isContainer = wish !== undefined && provisioner.isNeededFor(wish);
-    if (uris.length === 0 && !isContainer) return spec;
-    const { runId, sandbox, user, grant } = spec;
-    const preparation = new AbortController();
-    this.#preparations.set(runId, preparation);
-    using either = anySignal([preparation.signal, signal]);
-    let failure: "fetchFailed" | "provisionFailed" = "fetchFailed";
+    await this.#starts.take();
     try {
-      if (uris.length > 0) await fetcher.fetch({ runId, sandbox, user, uris, ...(grant && { grant }) }, either.signal);
-      failure = "provisionFailed";
-      const ready = isContainer ? await provisioner.provide(spec, wish, either.signal) : { spec, networks: undefined };
-      if (either.signal.aborted) return undefined;
-      if (ready.networks !== undefined) deliver({ kind: "networksJoined", runId, networks: ready.networks });
-      return ready.spec;
+      if (!signal.aborted) await beforeSpawn?.();
+      signal.throwIfAborted();
+      await containers.start(spec, signal);
+      this.#trouble.succeeded();
+      deliver({ kind: "spawned", runId });
     } catch (error) {
-      if (!either.signal.aborted) deliver({ kind: failure, runId, reason: inWords(error) });
-      return undefined;
+      if (!signal.aborted) this.#startFailed(runId, error);
     } finally {
-      this.#preparations.delete(runId);
+      this.#starts.giveBack();
     }
   }
 
@@ -145,7 +122,7 @@ export class TaskRunner {
       this.#trouble.failed(message, clock.now());
       onProblem(runId, "start", error);
     }
-    deliver({ kind: "startFailed", runId, reason: `Could not be started: ${inWords(error)}`, isInvalid });
+    deliver({ kind: "startFailed", runId, reason: `Could not be started: ${describeError(error)}`, isInvalid });
   }
 
   cancel(runId: string): void {
@@ -210,9 +187,4 @@ export class TaskRunner {
     const { clock, random, signal, onProblem } = this.#options;
     return insist(attempt, { clock, random, signal, onProblem: (error) => onProblem(runId, what, error) });
   }
-}
-
-function inWords(error: unknown): string {
-  const { message, remedy } = toMesarchError(error);
-  return remedy === undefined ? message : `${message}. ${remedy}`;
 }

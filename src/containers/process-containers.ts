@@ -117,11 +117,11 @@ export class ProcessContainers implements Containers, InnerCommands {
     });
   }
 
-  async start(spec: RunSpec): Promise<void> {
+  async start(spec: RunSpec, signal?: AbortSignal): Promise<void> {
     const { gpus } = this.#options;
     const heldSome = gpus?.holds(spec.runId) === true;
     try {
-      await this.#start(spec);
+      await this.#start(spec, signal);
     } catch (error) {
       // What an earlier call began may still have them.
       if (!heldSome) gpus?.release(spec.runId);
@@ -129,7 +129,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     }
   }
 
-  async #start(spec: RunSpec): Promise<void> {
+  async #start(spec: RunSpec, signal: AbortSignal | undefined): Promise<void> {
     const { runId, sandbox } = spec;
     const runDirectory = this.#directoryOf(runId);
     await translateErrors(`start run ${runId}`, async () => {
@@ -151,6 +151,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       const { command, account, owner, joined = [], noNewPrivileges = false } = await this.#command(runDirectory, spec, devices);
       await prepareRun(runDirectory, command, owner, this.tools);
       await using files = await openRunFiles(spec, runDirectory, owner);
+      signal?.throwIfAborted();
       if (files.attended !== undefined) this.streams.attend(runId, files.attended);
       this.#watch?.add(runId, { kind: "absent" });
       const onExit = (): void => void this.#watch?.lookAfterMonitor(runId);

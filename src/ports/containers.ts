@@ -167,8 +167,9 @@ export interface Containers extends AsyncDisposable {
    * Starts the run unless its start mark is taken: however often and by whomever it is called, the command runs at
    * most once. Resolves when a monitor was spawned, which is before the command runs: that is told to the listener.
    * A rejected call has spawned nothing. A monitor that cannot write its mark leaves the run `absent`.
+   * Rejects with the signal's reason if that fires before the monitor is spawned.
    */
-  start(spec: RunSpec): Promise<void>;
+  start(spec: RunSpec, signal?: AbortSignal): Promise<void>;
 
   /** Takes the start mark so that the command never runs. True if this, or an earlier, call got it; false if a monitor did. */
   cancel(runId: string): Promise<boolean>;

@@ -47,7 +47,8 @@ function world(provided: Partial<ProvisionerOptions> = {}, limitDisk?: (runId: s
     random: seededRandom(1),
     signal: stop.signal,
   });
-  const start = (n: number): void => runner.start(launchId(n), { runId: launchId(n) } as RunSpec);
+  const start = (n: number): void =>
+    runner.start(launchId(n), { runId: launchId(n) } as RunSpec, { command: { uris: [], arguments: [] }, container: undefined });
   const startWith = (n: number, value: string): void =>
     runner.start(launchId(n), { runId: launchId(n) } as RunSpec, { command: { uris: [{ value }], arguments: [] }, container: undefined });
   return { runner, under, fetches, heard, asked, start, startWith, stop };
@@ -96,6 +97,7 @@ test("6.3: a start is told as spawned when it was carried out, not when it was a
 test("a cancel waits for the start before it, which it could otherwise not undo", async (t) => {
   const w = world();
   w.start(1);
+  await settled();
   w.runner.cancel(launchId(1));
   await settled();
   t.deepEqual(w.asked, []);
@@ -103,6 +105,38 @@ test("a cancel waits for the start before it, which it could otherwise not undo"
   await w.runner.idle();
   t.deepEqual(w.asked, ["cancel 1"]);
   t.deepEqual(w.heard, ["spawned 1", "cancelled 1"]);
+});
+
+test("a cancel directly after the launch prevents the start", async (t) => {
+  const w = world();
+  w.start(1);
+  w.runner.cancel(launchId(1));
+  await w.runner.idle();
+  t.deepEqual(w.heard, ["cancelled 1"]);
+  t.is(w.under.size, 0);
+});
+
+test("a cancel during one preparation step skips the later steps", async (t) => {
+  const limited = Promise.withResolvers<void>();
+  const w = world({}, () => limited.promise);
+  w.startWith(1, "http://slow/file");
+  w.runner.cancel(launchId(1));
+  limited.resolve();
+  await w.runner.idle();
+  t.deepEqual(w.heard, ["cancelled 1"]);
+  t.is(w.fetches.size + w.under.size, 0);
+});
+
+test("a run that is cancelled while it waits for other starts is not started", async (t) => {
+  const w = world();
+  for (let n = 1; n <= 34; n++) w.start(n);
+  await settled();
+  w.runner.cancel(launchId(33));
+  w.under.get(launchId(1))!.resolve();
+  await settled();
+  await settled();
+  t.deepEqual(w.heard, ["spawned 1", "cancelled 33"]);
+  t.deepEqual([w.under.has(launchId(33)), w.under.has(launchId(34))], [false, true]);
 });
 
 test("a run starts once its URIs are there, and takes no start from others until then", async (t) => {
