@@ -3,7 +3,7 @@ import { MesarchError } from "../base/errors.ts";
 import { networksOf } from "../core/agent/networks.ts";
 import { entryPointOf, withParameters } from "./docker-parameters.ts";
 import { capabilityNames, volumeSource } from "../model/container-requests.ts";
-import { effectiveUser } from "../model/run-user.ts";
+import { effectiveUser, unknownUserRule } from "../model/run-user.ts";
 import type { RunCommand, RunSpec } from "../ports/containers.ts";
 import type { ImageConfig, RootFileSystem, WantedImage } from "../ports/images.ts";
 import type { JoinedNetworks } from "../ports/networks.ts";
@@ -130,7 +130,8 @@ export function asContainer(
     })),
   };
   if (root === undefined) return { ...spec, container: contained };
-  const user = effectiveUser({ command, frameworkUser: spec.user, container, imageUser: root.config.user, grantedUsers: spec.grant?.users });
+  const sources = { command, frameworkUser: spec.user, container, imageUser: root.config.user, grantedUsers: spec.grant?.users };
+  const user = effectiveUser(sources);
   const { user: _, ...rest } = spec;
   const entryPoint = entryPointOf(docker?.parameters ?? []);
   const image = entryPoint === undefined ? root.config : { ...root.config, entrypoint: entryPoint === "" ? [] : [entryPoint], command: [] };
@@ -139,7 +140,7 @@ export function asContainer(
     ...(user !== "" && { user }),
     command: commandIn(image, command, docker !== undefined),
     environment: { ...environmentOf(root.config), ...spec.environment, MESOS_SANDBOX: sandbox },
-    container: contained,
+    container: { ...contained, ifUserUnknown: unknownUserRule(sources) },
   };
   return withParameters(made, docker?.parameters ?? []);
 }

@@ -73,9 +73,13 @@ export class SandboxFetcher implements Fetcher {
     }
   }
 
-  async #fetchAll({ runId, sandbox, user, grant, uris }: FetchOrder, signal: AbortSignal): Promise<void> {
+  async #fetchAll({ runId, sandbox, user, grant, uris, fallbackUser }: FetchOrder, signal: AbortSignal): Promise<void> {
     const tools = this.#options.tools ?? (await (this.#tools ??= tryTools(DEFAULT_PATH)));
-    const person = { account: await findRunAccount({ user, grant }, tools.changeUser), tools };
+    const account = await findRunAccount({ user, grant }, tools.changeUser).catch((error: unknown) => {
+      if (fallbackUser === undefined || toMesarchError(error).code !== "invalid") throw error;
+      return findRunAccount({ user: fallbackUser }, tools.changeUser);
+    });
+    const person = { account, tools };
     const makeAnew = async (): Promise<void> => {
       await this.#empty(runId, sandbox);
       await makeSandbox(sandbox, person.account);

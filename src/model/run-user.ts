@@ -9,6 +9,15 @@ export interface UserIds {
   readonly groups: readonly number[];
 }
 
+/** The values of USER, LOGNAME and HOME. Without a home directory, HOME is the sandbox. */
+export interface Login {
+  readonly name: string;
+  readonly home?: string | undefined;
+}
+
+/** What replaces a user that the image does not list: the host's account of that name, or another user of the image. */
+export type UnknownUser = "host" | { readonly instead: string };
+
 export interface UserSources {
   readonly command: Pick<CommandInfo, "user"> | undefined;
   readonly frameworkUser: string | undefined;
@@ -25,6 +34,9 @@ export interface UserSources {
  *
  * A restricted run never defaults to root. If its image names a user that was not granted, type MESOS ignores that user as Mesos does;
  * type DOCKER keeps it, and the agent then refuses the run unless the user resolves to a granted account.
+ *
+ * Mesos does not pass `command.user` to Docker, so an unrestricted DOCKER run keeps its image's user. The field applies only where that
+ * would be root: a task that asks for fewer rights gets them.
  */
 export function effectiveUser({ command, frameworkUser = "", container, imageUser: given, grantedUsers }: UserSources): string {
   const named = command?.user ?? "";
@@ -33,8 +45,25 @@ export function effectiveUser({ command, frameworkUser = "", container, imageUse
   const parameter = parameterValues(container?.docker?.parameters, "user").at(-1);
   if (parameter !== undefined) return parameter;
   const [imageUser, isDocker] = [given ?? "", container?.docker !== undefined];
-  if (grantedUsers === undefined) return named || imageUser || (isDocker ? "" : frameworkUser);
+  if (grantedUsers === undefined && isDocker) return isRoot(imageUser) ? named || imageUser : imageUser;
+  if (grantedUsers === undefined) return named || imageUser || frameworkUser;
   return named || (isDocker || grantedUsers.includes(imageUser) ? imageUser : "") || frameworkUser;
+}
+
+/** Applies to the result of `effectiveUser` for an unrestricted run. Undefined: the run is refused, as Docker refuses such a user. */
+export function unknownUserRule({ command, container, imageUser = "" }: UserSources): UnknownUser | undefined {
+  if (parameterValues(container?.docker?.parameters, "user").length > 0) return undefined;
+  if (container?.docker !== undefined) return { instead: imageUser };
+  return command?.user || imageUser === "" ? "host" : undefined;
+}
+
+/** Variables that the task's own take precedence over. */
+export function loginEnvironment(login: Login | undefined, sandbox: string): Readonly<Record<string, string>> {
+  return login === undefined ? {} : { HOME: login.home || sandbox, USER: login.name, LOGNAME: login.name };
+}
+
+function isRoot(user: string): boolean {
+  return ["", "root", "0"].includes(splitUser(user).name);
 }
 
 /** Splits `name:group`. A missing part is empty. */

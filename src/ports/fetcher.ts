@@ -4,6 +4,8 @@ import type { RunSpec } from "./containers.ts";
 
 export interface FetchOrder extends Pick<RunSpec, "runId" | "sandbox" | "user" | "grant"> {
   readonly uris: readonly CommandInfo_URI[];
+  /** Fetches the URIs if the host has no account for `user`. */
+  readonly fallbackUser?: string;
 }
 
 /** What fetchers have done since their process began. */

@@ -1,4 +1,5 @@
 /** What a run has apart from the rest of its host, beside limits: with any of this it is a container, and else a plain process. */
+import type { UnknownUser } from "../model/run-user.ts";
 
 /** To be mounted in this order, each over those before it. */
 export interface RootMount {
@@ -13,6 +14,8 @@ export interface RunContainer {
   /** Where it sees its sandbox, and where it begins. */
   readonly sandbox: string;
   readonly workingDirectory: string;
+  /** Applies if the image does not list the user of an unrestricted run. Absent: the run is refused. */
+  readonly ifUserUnknown?: UnknownUser | undefined;
   readonly volumes: readonly RunVolume[];
   /** Images that it sees below its root. */
   readonly images?: readonly { readonly target: string; readonly mounts: readonly RootMount[]; readonly isReadOnly: boolean }[];

@@ -1,6 +1,7 @@
 /** The steps that prepare a run. Whatever they create is released with the run, whether or not it starts. */
 import type { Fetcher } from "../../ports/fetcher.ts";
 import type { Provisioner } from "../provisioner.ts";
+import { imageOf } from "../run-container.ts";
 import type { Preparation, PreparationStep } from "./pipeline.ts";
 
 export interface StepDependencies {
@@ -35,7 +36,13 @@ function limitSandbox(limitDisk: (runId: string) => Promise<void>): PreparationS
 function fetchUris(fetcher: Fetcher): PreparationStep {
   const fetch = async (preparation: Preparation, signal: AbortSignal): Promise<Preparation> => {
     const { runId, sandbox, user, grant } = preparation.spec;
-    await fetcher.fetch({ runId, sandbox, user, uris: preparation.wish.command.uris, ...(grant && { grant }) }, signal);
+    const { command, container } = preparation.wish;
+    // The user may exist only in the image. A restricted run must not borrow another account.
+    const mayLackUser = grant === undefined && container !== undefined && imageOf(container) !== undefined;
+    await fetcher.fetch(
+      { runId, sandbox, user, uris: command.uris, ...(grant && { grant }), ...(mayLackUser && { fallbackUser: "nobody" }) },
+      signal,
+    );
     return preparation;
   };
   return {

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { userInfo } from "node:os";
 import { promisify } from "node:util";
 import { MesarchError } from "../../base/errors.ts";
-import type { UserIds } from "../../model/run-user.ts";
+import type { Login, UserIds } from "../../model/run-user.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 
 /** A user of this host other than ours. */
@@ -10,6 +10,7 @@ export interface Account {
   readonly name: string;
   readonly uid: number;
   readonly gid: number;
+  readonly home?: string | undefined;
 }
 
 /** Users may lie on a server that does not answer, and starts wait for one another. */
@@ -86,10 +87,15 @@ function isId(text: string): boolean {
 
 /** What we are called: by number if we have no name, as in many containers. */
 export function ownName(): string {
+  return ownLogin().name;
+}
+
+export function ownLogin(): Login {
   try {
-    return userInfo().username;
+    const { username, homedir } = userInfo();
+    return { name: username, home: homedir };
   } catch {
-    return String(process.getuid?.());
+    return { name: String(process.getuid?.()) };
   }
 }
 
@@ -98,8 +104,8 @@ async function lookUp(user: string, lookupMs: number): Promise<Account> {
   const options = { timeout: lookupMs, killSignal: "SIGKILL" } as const;
   try {
     const { stdout } = await promisify(execFile)("getent", ["passwd", "--", user], options);
-    const [name = "", , uid, gid] = stdout.split(":");
-    return { name, uid: Number(uid), gid: Number(gid) };
+    const [name = "", , uid, gid, , home] = stdout.split(":");
+    return { name, uid: Number(uid), gid: Number(gid), home };
   } catch (cause) {
     const { code, killed } = cause as { code?: unknown; killed?: boolean };
     const quoted = JSON.stringify(user);

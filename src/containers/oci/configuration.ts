@@ -1,5 +1,5 @@
 /** The configuration that an OCI runtime is given: made by isolators, each of which sees to one thing. Only what is used here is named. */
-import type { UserIds } from "../../model/run-user.ts";
+import { type Login, loginEnvironment, type UserIds } from "../../model/run-user.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../ports/containers.ts";
 import type { RunContainer } from "../../ports/run-container.ts";
 import type { RunDevices } from "../host/gpus.ts";
@@ -84,7 +84,10 @@ export interface ContainerOrder {
   readonly devices?: RunDevices | undefined;
 }
 
-export type ContainerUser = UserIds;
+export interface ContainerUser extends UserIds {
+  /** Of an account of the host. For an account of the image, the runtime sets HOME as Docker does. */
+  readonly login?: Login | undefined;
+}
 
 /** Adds its part to the configuration; what others have added is there already, in the order below. */
 export type Isolator = (configuration: Configuration, order: ContainerOrder) => void;
@@ -100,7 +103,7 @@ export function configurationOf(order: ContainerOrder): Configuration {
       ...processTerminal(spec.terminal),
       user: processUser(user),
       args: processArguments(command),
-      env: processEnvironment(withDefaults(spec)),
+      env: processEnvironment({ ...loginEnvironment(user.login, container.sandbox), ...withDefaults(spec) }),
       cwd: container.workingDirectory,
       capabilities: { bounding: [], effective: [], permitted: [], inheritable: [], ambient: [] },
       rlimits: [],

@@ -249,7 +249,7 @@ async function readConfiguration(bundle: string): Promise<Configuration> {
 async function visitorUser(bundle: string, { process }: Configuration, { user, grant }: Visitor): Promise<Process["user"]> {
   if (user === undefined) return process.user;
   const { layers } = JSON.parse(await readFile(join(bundle, USERS), "utf8")) as Users;
-  const found = await findRunUser(user, layers, grant);
+  const found = await findRunUser(user, layers, grant, "host");
   // `restriction` explains why a restricted container may have no supplementary groups.
   return processUser(grant !== undefined && process.user.additionalGids === undefined ? { ...found, groups: [] } : found);
 }
