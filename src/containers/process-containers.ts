@@ -8,6 +8,8 @@ import { needsNoNewPrivileges } from "../model/privileges.ts";
 import type { Containers, InnerCommand, InnerCommands, InnerEnd, RunLimits, RunListener, RunSpec, RunState, RunUsage } from "../ports/containers.ts";
 import { type Account, findRunAccount } from "./host/account.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
+import { exceededMemoryLimit, recordSurvivedOomKills } from "./cgroups/memory-limit.ts";
+import { OomWatch } from "./cgroups/oom-watch.ts";
 import type { DiskLimiter } from "./disk/host-disk-limits.ts";
 import { type DiskBounds, defaultDiskBounds, DiskUse } from "./disk/disk-use.ts";
 import type { Gpus, RunDevices } from "./host/gpus.ts";
@@ -85,6 +87,7 @@ export class ProcessContainers implements Containers, InnerCommands {
   #watch: RunWatch | undefined;
   #rotation: LogRotation | undefined;
   #disk: DiskUse | undefined;
+  #oom: OomWatch | undefined;
   #diskLimitOf: (runId: string) => number | undefined = () => undefined;
 
   private constructor(options: ProcessContainersOptions, tools: HostTools, found: readonly string[]) {
@@ -113,6 +116,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       const names = await readdir(options.directory);
       for (const name of names.filter((each) => each.startsWith(REMOVED))) await removeLeftover(options, name);
       for (const runId of names.filter(isLaunchId)) await recoverGpus(options, runId);
+      for (const runId of names.filter(isLaunchId)) await adoptEarlierRun(options, runId);
       return new ProcessContainers(options, options.tools ?? (await tryTools(DEFAULT_PATH)), names.filter(isLaunchId));
     });
   }
@@ -276,6 +280,9 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.#rotation = new LogRotation(this.#clock, this.#options.logs ?? defaultLogBounds, sandboxes, (sandbox, problem) =>
       this.#report(`logs in ${sandbox}`, problem),
     );
+    const check = (runId: string): Promise<void> =>
+      this.#keepMemoryLimit(runId).catch((problem: unknown) => this.#report(`memory limit of run ${runId}`, problem));
+    if (this.#options.controlGroups !== undefined) this.#oom = new OomWatch({ clock: this.#clock, runs: () => watch.live(), check });
     if (!this.tools.diskUse) return;
     this.#disk = new DiskUse({
       clock: this.#clock,
@@ -307,6 +314,7 @@ export class ProcessContainers implements Containers, InnerCommands {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#watch?.[Symbol.dispose]();
     this.#disk?.[Symbol.dispose]();
+    this.#oom?.[Symbol.dispose]();
     this.streams[Symbol.dispose]();
     this.#kills[Symbol.dispose]();
     await this.#rotation?.[Symbol.asyncDispose]();
@@ -316,7 +324,7 @@ export class ProcessContainers implements Containers, InnerCommands {
   async #look(runId: string): Promise<Finding> {
     const finding = await inspectRun(this.#directoryOf(runId), this.#boot);
     if (finding.state.kind !== "exited") return finding;
-    const memoryLimit = this.#options.controlGroups?.exceededMemory(runId);
+    const memoryLimit = exceededMemoryLimit(this.#options.controlGroups, runId, finding.ledger);
     const { returned, ...state } = finding.state;
     // Of a container it is the runtime that returned: its command may have been ended by a signal.
     const isSure = returned === true && !isUnderRuntime(this.#directoryOf(runId));
@@ -333,6 +341,19 @@ export class ProcessContainers implements Containers, InnerCommands {
     if (ledger.graceSeconds !== undefined) return this.kill(runId, 0);
     await append(runDirectory, `exceeded disk ${limit}`);
     await this.#watch?.look(runId);
+  }
+
+  /** Ends a run of which the kernel has killed only a part. A kill under way keeps its grace. */
+  async #keepMemoryLimit(runId: string): Promise<void> {
+    const groups = this.#options.controlGroups;
+    if (groups?.exceededMemory(runId) === undefined) return;
+    const runDirectory = this.#directoryOf(runId);
+    const { state, ledger } = await inspectRun(runDirectory, this.#boot);
+    const limit = exceededMemoryLimit(groups, runId, ledger);
+    if (limit === undefined || state.kind !== "running" || ledger.graceSeconds !== undefined) return;
+    // The reason survives a reboot, unlike the control group. The kill is due even if it cannot be written.
+    if (ledger.memoryLimit === undefined) await append(runDirectory, `exceeded memory ${limit}`).catch(() => {});
+    await this.kill(runId, 0);
   }
 
   get #diskBounds(): DiskBounds {
@@ -363,6 +384,14 @@ export class ProcessContainers implements Containers, InnerCommands {
     assert(isLaunchId(runId), () => `not a run id: ${JSON.stringify(runId)}`);
     return join(this.#options.directory, runId);
   }
+}
+
+/** Brings a run that an earlier release started up to date. A failure must not keep the agent from starting. */
+async function adoptEarlierRun({ directory, controlGroups, onProblem }: ProcessContainersOptions, runId: string): Promise<void> {
+  if (controlGroups === undefined) return;
+  await recordSurvivedOomKills(controlGroups, runId, join(directory, runId), bootId()).catch((problem: unknown) =>
+    onProblem?.(`run ${runId}`, problem),
+  );
 }
 
 /** Those of a run that goes on are not free. */

@@ -111,10 +111,11 @@ export class ControlGroups {
   async create(runId: string, limits: GroupLimits, isContainer = false): Promise<string[]> {
     const own = isContainer ? shareOf(limits) : { ...this.#common, ...limits };
     return Promise.all(
-      this.#hierarchies.map(async ({ parent, limitFiles }) => {
+      this.#hierarchies.map(async ({ parent, limitFiles, memory }) => {
         const directory = join(parent, runId);
         await mkdir(directory, { recursive: true });
         for (const [file, value] of limitFiles(own)) await writeFile(join(directory, file), String(value));
+        if (memory?.killsTogether !== undefined) await writeFile(join(directory, memory.killsTogether), "1");
         return directory;
       }),
     );
@@ -210,6 +211,12 @@ export class ControlGroups {
       return Number.isSafeInteger(limit) ? limit : undefined;
     }
     return undefined;
+  }
+
+  /** How many processes of the run the OOM killer has ended. */
+  oomKills(runId: string): number {
+    const { parent, memory } = this.#hierarchies.find((each) => each.memory !== undefined)!;
+    return numbersIn(join(limitedGroup(parent, runId), memory!.events)).get("oom_kill") ?? 0;
   }
 
   /** Of everything in the run's group: what the kernel counts there, and the rest by its processes. */

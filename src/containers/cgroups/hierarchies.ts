@@ -30,10 +30,21 @@ export interface Hierarchy {
   /** The limits that it enforces, for people. */
   readonly enforces: readonly string[];
   limitFiles(limits: GroupLimits): Setting[];
-  /** Of the hierarchy that has memory: the file with its limit, and whether the kernel ended anything for that. */
-  readonly memory?: { readonly limit: string; isExceeded(read: ReadNumbers): boolean };
+  /** Of the hierarchy that has memory. */
+  readonly memory?: MemoryController;
   /** What a group uses, by the numbers in its files. */
   usage(read: ReadNumbers): RunUsage;
+}
+
+export interface MemoryController {
+  /** The file with the limit. */
+  readonly limit: string;
+  /** The file that counts `oom_kill`. */
+  readonly events: string;
+  /** The switch that makes an OOM kill end all processes of a group. Version 1 has none. */
+  readonly killsTogether?: string;
+  /** Whether the kernel ended anything because of the group's own limit. */
+  isExceeded(read: ReadNumbers): boolean;
 }
 
 /** Numbers by their names, of several in a line the total; one that is alone in its file has none. Nothing for a file that is not there. */
@@ -49,6 +60,8 @@ const PROCESSOR = ["cpu shares", "cpu limits"];
 export const PROCESSES = "processes";
 export const GPUS = "gpus";
 export const SOFT_LIMITS = "soft memory limits";
+/** Of version 2, since Linux 4.19. */
+export const OOM_GROUP = "memory.oom.group";
 /** Of version 1. */
 const KEPT = "memory.soft_limit_in_bytes";
 /** More bytes than any host has, but fewer than the number that stands for no limit. */
@@ -129,7 +142,13 @@ async function openUnified(root: string, base: string, name: string, countsProce
       isUnified: true,
       parent,
       enforces: [...PROCESSOR, "memory", SOFT_LIMITS, ...(countsProcesses ? [PROCESSES] : [])],
-      memory: { limit: "memory.max", isExceeded: (read) => areCounted(read("memory.events"), "oom", "oom_kill") },
+      memory: {
+        limit: "memory.max",
+        events: "memory.events",
+        ...(existsSync(join(parent, OOM_GROUP)) && { killsTogether: OOM_GROUP }),
+        // The local file, where the kernel has it, leaves out the limits of groups that the task made itself.
+        isExceeded: (read) => areCounted(read("memory.events"), "oom", "oom_kill") && read("memory.events.local").get("oom") !== 0,
+      },
       limitFiles: ({ cpus, cpuLimit, memoryBytes, keptMemoryBytes, swaps, processes }) => [
         ...settings(cpus, (share) => [["cpu.weight", Math.min(10_000, Math.max(1, Math.round(share * 100)))]]),
         ...settings(cpus, (share) => weights.map((file) => [file, diskWeightOf(share)])),
@@ -196,6 +215,7 @@ async function openLegacy(root: string, name: string, others: readonly string[])
       enforces: ["memory", ...(keepsMemory ? [SOFT_LIMITS] : [])],
       memory: {
         limit: "memory.limit_in_bytes",
+        events: "memory.oom_control",
         isExceeded: (read) => areCounted(read("memory.oom_control"), "oom_kill") && areCounted(read("memory.failcnt"), ""),
       },
       limitFiles: ({ memoryBytes, keptMemoryBytes, swaps }) => [

@@ -11,6 +11,8 @@ import type { ProcessIdentity } from "../host/process-identity.ts";
  *     start <boot> <pid> <start time>  a monitor took the run       | start cancelled
  *     child <pid> <start time>         about to become the command  | child void
  *     exceeded disk <bytes>            the kill that follows is for taking more than that
+ *     exceeded memory <bytes>          the same, after the kernel has killed one of its processes for that
+ *     survived oom <count>             OOM kills from before an upgrade, which do not count
  *     kill <seconds>                   TERM now, KILL after so long
  *     returned <status>                a status above 128 is the command's own, not that of a signal
  *     exit <status> <0 or 1>           status as shells report it; whether a kill was obeyed before
@@ -24,6 +26,9 @@ export interface Ledger {
   readonly child?: ProcessIdentity | "void";
   /** In bytes; the run was ended for taking more. */
   readonly diskLimit?: number;
+  /** In bytes; the kernel killed one of its processes for using more. */
+  readonly memoryLimit?: number;
+  readonly survivedOomKills?: number;
   /** Of the last kill request. */
   readonly graceSeconds?: number;
   readonly returned?: true;
@@ -35,7 +40,13 @@ export interface MonitorMark extends ProcessIdentity {
 }
 
 /** What the agent may write. */
-export type AgentEntry = "fetched" | "start cancelled" | "child void" | `exceeded disk ${number}` | `kill ${string}`;
+export type AgentEntry =
+  | "fetched"
+  | "start cancelled"
+  | "child void"
+  | `exceeded ${"disk" | "memory"} ${number}`
+  | `survived oom ${number}`
+  | `kill ${string}`;
 
 const HEADER = "run 1\n";
 
@@ -54,6 +65,8 @@ export function parseLedger(text: string): Ledger {
     else if (kind === "start") ledger.start ??= parseStart(words);
     else if (kind === "child") ledger.child ??= parseChild(words);
     else if (kind === "exceeded" && words[0] === "disk" && Number.isSafeInteger(Number(words[1]))) ledger.diskLimit = Number(words[1]);
+    else if (/^exceeded memory \d+$/.test(line)) ledger.memoryLimit = Number(words[1]);
+    else if (/^survived oom \d+$/.test(line)) ledger.survivedOomKills ??= Number(words[1]);
     else if (kind === "kill" && Number.isFinite(Number(words[0]))) ledger.graceSeconds = Number(words[0]);
     else if (kind === "returned") ledger.returned = true;
     else if (kind === "exit" && /^exit \d+ [01]$/.test(line)) {

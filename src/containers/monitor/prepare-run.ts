@@ -10,6 +10,7 @@ import type { Account } from "../host/account.ts";
 import type { HostTools } from "../host/host-tools.ts";
 import { launchScript } from "./launch-script.ts";
 import { createLedger } from "./ledger.ts";
+import { writeMonitorScript } from "./monitor-script.ts";
 
 /** The errors of opening a directory, a symbolic link, a pipe or socket, and a running program. A task can put each in place of its log. */
 const NOT_A_LOG = ["EISDIR", "ELOOP", "ENXIO", "ETXTBSY"];
@@ -30,6 +31,7 @@ export async function prepareRun(runDirectory: string, spec: RunSpec, account: A
   await Promise.all([
     // An earlier monitor may be reading them.
     replaceFile(join(runDirectory, "launch"), script, { mode: 0o600 }),
+    writeMonitorScript(runDirectory),
     spec.note !== undefined && replaceFile(join(runDirectory, "note"), spec.note, { mode: 0o600 }),
     isOwnSandbox && link(runDirectory, "sandbox", spec.sandbox),
     written !== undefined && link(runDirectory, "written", written),

@@ -1,14 +1,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { fileURLToPath } from "node:url";
 import type { Account } from "../host/account.ts";
 import type { HostTools } from "../host/host-tools.ts";
 import { DEFAULT_PATH, joining, launcher } from "./launch-script.ts";
 import { bootId } from "../host/process-identity.ts";
 import { hasProcessFiles, TIMES } from "../host/process-table.ts";
 import type { RunFiles } from "../io/run-files.ts";
-
-const MONITOR = fileURLToPath(new URL(hasProcessFiles ? "./monitor.sh" : "./posix-monitor.sh", import.meta.url));
+import { monitorScriptPath } from "./monitor-script.ts";
 
 export interface MonitorSpec {
   /** Runs monitor.sh: dash, bash, or another POSIX shell. */
@@ -35,7 +33,7 @@ export async function spawnMonitor(spec: MonitorSpec, onExit: () => void): Promi
     ...launcher(spec.account, spec.tools, !hasProcessFiles, spec.noNewPrivileges),
   ];
   const place = hasProcessFiles ? spec.controlGroups.join(" ") : bootId();
-  const monitor = spawn(spec.shell, [MONITOR, spec.runDirectory, place, ...words], {
+  const monitor = spawn(spec.shell, [monitorScriptPath(spec.runDirectory), spec.runDirectory, place, ...words], {
     argv0: "sh",
     cwd: spec.sandbox,
     detached: true,

@@ -1,6 +1,6 @@
 /** What a container may use of its host. */
 import type { Isolator } from "./configuration.ts";
-import { PERIOD_US, quotaOf, sharesOf } from "../cgroups/hierarchies.ts";
+import { OOM_GROUP, PERIOD_US, quotaOf, sharesOf } from "../cgroups/hierarchies.ts";
 
 export const limits: Isolator = ({ linux }, { spec, maxProcesses, swaps, isUnified }) => {
   const { cpus, cpuLimit, memoryBytes, keptMemoryBytes } = spec.limits ?? {};
@@ -19,6 +19,7 @@ export const limits: Isolator = ({ linux }, { spec, maxProcesses, swaps, isUnifi
       // In version 1 the group around it sees to that.
       ...(keptMemoryBytes !== undefined && isUnified === true && { reservation: keptMemoryBytes }),
     },
+    ...(isUnified === true && { unified: { [OOM_GROUP]: "1" } }),
     ...(maxProcesses !== undefined && { pids: { limit: maxProcesses } }),
   });
 };

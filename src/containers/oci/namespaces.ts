@@ -1,10 +1,12 @@
 /** What a container sees of processes, memory, names and networks of its host. */
 import type { Isolator } from "./configuration.ts";
 
-export const namespaces: Isolator = (configuration, { container }) => {
+export const namespaces: Isolator = (configuration, { container, isUnified }) => {
   const { hostname, network } = container;
   const { namespaces: own } = configuration.linux;
   own.push({ type: "mount" });
+  // Without it the runtime mounts the host's whole cgroup v2 tree. In version 1 it mounts only the container's groups anyway.
+  if (isUnified === true) own.push({ type: "cgroup" });
   if (container.sharesProcesses !== true) own.push({ type: "pid" });
   if (container.sharesMemory !== true) own.push({ type: "ipc" });
   // Where the network is that of the host, so is its name, unless another is asked for.

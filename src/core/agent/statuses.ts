@@ -193,7 +193,7 @@ function endWithExecutor({ accepted, killGraceMs, run: { failure } }: AgentTask,
 }
 
 function exitOf(task: AgentTask, run: Exited): Verdict {
-  const { status, returned, killed, diskLimit } = run;
+  const { status, returned, killed } = run;
   const exceeded = exceededBy(run);
   const excess = exceeded === undefined ? "" : `${inWords(exceeded)}. `;
   const signal = status > 128 && status < 193 && returned !== true ? ` (signal ${status - 128})` : "";
@@ -205,7 +205,8 @@ function exitOf(task: AgentTask, run: Exited): Verdict {
     message: text,
     ...(exceeded && { exceeded, reason: EXCEEDED[exceeded.name].reason }),
   };
-  if (diskLimit !== undefined && task.killGraceMs === undefined) return failed;
+  // Whatever its status, unless a kill that was ordered ended it.
+  if (exceeded !== undefined && (task.killGraceMs === undefined || !killed)) return failed;
   if (killed && task.takenPorts.length > 0) {
     const message = `Killed, because ${task.killReason}. ${text}`;
     return { ...common, state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION, message, takenPorts: task.takenPorts };
@@ -234,9 +235,9 @@ function exitOf(task: AgentTask, run: Exited): Verdict {
  */
 export function excessOf(run: RunState, takenPorts: readonly number[] = []): Pick<TaskStatus, "state" | "reason" | "limitation" | "message"> {
   if (run.kind !== "exited") return {};
-  const { status, killed, diskLimit } = run;
+  const { killed } = run;
   const state = TaskState.TASK_FAILED;
-  const exceeded = diskLimit !== undefined || (!killed && status !== 0) ? exceededBy(run) : undefined;
+  const exceeded = exceededBy(run);
   if (exceeded !== undefined)
     return { state, reason: EXCEEDED[exceeded.name].reason, limitation: limitationOf({ exceeded }), message: inWords(exceeded) };
   if (!killed || takenPorts.length === 0) return {};

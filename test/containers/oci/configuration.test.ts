@@ -96,3 +96,10 @@ test("devices of others are withheld from it, even where it may use all of the h
   t.deepEqual(rules({}), [{ allow: false, access: "rwm" }, rule(7, true)]);
   t.deepEqual(rules({ isPrivileged: true }), [{ allow: true, access: "rwm" }, rule(8, false), rule(7, true)]);
 });
+
+test("with cgroup v2 a container has a cgroup namespace, and an OOM kill ends all of it", (t) => {
+  const hasNamespace = ({ linux }) => linux.namespaces.some(({ type }) => type === "cgroup");
+  const [unified, legacy] = [configuration({}, { isUnified: true }), configuration()];
+  t.deepEqual([hasNamespace(unified), hasNamespace(legacy)], [true, false]);
+  t.deepEqual([unified.linux.resources.unified, legacy.linux.resources.unified], [{ "memory.oom.group": "1" }, undefined]);
+});

@@ -389,7 +389,8 @@ test("a command that fails has its status and no reason; one that used too much 
     [4, exited(137), { message: "Command exited with status 137 (signal 9)" }],
     [5, { ...exited(137), returned: true } as RunState, { message: "Command exited with status 137" }],
     [2, { ...exited(3), memoryLimit } as RunState, { state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION_MEMORY }],
-    [3, { ...exited(0), memoryLimit } as RunState, { state: TaskState.TASK_FINISHED, reason: undefined, limitation: undefined }],
+    [3, { ...exited(0), memoryLimit } as RunState, { state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION_MEMORY }],
+    [8, { ...exited(137, true), memoryLimit } as RunState, { state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION_MEMORY }],
     // Whatever it made of the signal.
     [6, { ...exited(0, true), diskLimit: memoryLimit } as RunState, { state: TaskState.TASK_FAILED, reason: Reason.REASON_CONTAINER_LIMITATION_DISK }],
   ] as const) {
