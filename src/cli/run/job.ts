@@ -1,6 +1,7 @@
 /** The framework behind `mesarch run`: so many instances of one command, each run once. */
 import { attributesFromMesos } from "../../model/attributes.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
+import { EXIT_INTERRUPTED } from "../exit-codes.ts";
 import { limits } from "../../model/limits.ts";
 import { commandTask, exitStatus, fits, isTerminal, taskStateName, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
 import type { SchedulerEvent } from "../../sdk/scheduler/events.ts";
@@ -54,6 +55,7 @@ export class Job {
   readonly #idle: Promise<void>[] = [];
   /** Tasks that fit one call: elements are what counts there, and each takes a byte at least. */
   readonly #perLaunch: number;
+  #isKilled = false;
 
   constructor(session: SchedulerSession, options: JobOptions) {
     this.#session = session;
@@ -119,10 +121,11 @@ export class Job {
 
   /** Orders the end of everything that was launched. Instances not launched yet count as ended. */
   kill(): void {
+    this.#isKilled = true;
     for (const instance of this.#instances) {
       if (instance.exit !== undefined) continue;
       if (instance.launched) this.#background(this.#session.kill(idOf(instance), { timeoutMs: PATIENCE_MS }));
-      else instance.exit = 130;
+      else instance.exit = EXIT_INTERRUPTED;
     }
   }
 
@@ -162,7 +165,8 @@ export class Job {
     const instance = this.#instances.find((one) => idOf(one) === status.taskId?.value);
     if (instance === undefined || instance.exit !== undefined) return this.#background(this.#session.acknowledge(status));
     const { state } = status;
-    if (NEVER_RAN.has(state)) {
+    // After `kill`, a dropped task has ended like any other.
+    if (NEVER_RAN.has(state) && !this.#isKilled) {
       this.#background(this.#session.acknowledge(status));
       return this.#again(instance, status);
     }
@@ -171,7 +175,9 @@ export class Job {
     instance.state = state;
     const hasOutput = state === TaskState.TASK_RUNNING || (isTerminal(state) && exitStatus(status) !== undefined);
     if (hasOutput) instance.output ??= this.#options.onOutput(idOf(instance), instance.label);
-    if (!isTerminal(state)) return this.#background(this.#session.acknowledge(status));
+    // A task is unknown if its launch was lost with a leader. No further update follows its kill.
+    const isOver = isTerminal(state) || (this.#isKilled && state === TaskState.TASK_UNKNOWN);
+    if (!isOver) return this.#background(this.#session.acknowledge(status));
     this.#background(this.#ended(instance, status));
   }
 
