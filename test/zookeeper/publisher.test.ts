@@ -124,7 +124,7 @@ test("over TLS both sides know each other by their certificates", async (t) => {
   await using _known = new Masters(url, fastClock, { ca: certificate, certificate, key }).start(0).lead(0, 5);
   await eventually("it is there", () => found(zooKeeper).length === 1);
   for (const [tls, trouble] of [
-    [{ ca: certificate }, /requires a valid client certificate|does not trust ours/],
+    [{ ca: certificate }, /requires a valid client certificate/],
     [undefined, /closes the connection/],
   ] as const) {
     await using stranger = new Masters(url, fastClock, tls).start(1);

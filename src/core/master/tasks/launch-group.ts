@@ -1,6 +1,5 @@
 /** LAUNCH_GROUP (Mesos 7.2, 6.8): tasks that start together or not at all, below one executor. */
 import { sameContent } from "../../../base/same-content.ts";
-import { limits } from "../../../model/limits.ts";
 import { type Offer_Operation_LaunchGroup as LaunchGroup, type TaskInfo, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { groupExecutorError } from "../../validation/executor.ts";
 import { groupTaskError, taskIdError } from "../../validation/task.ts";
@@ -63,7 +62,6 @@ export function launchGroup(state: MasterState, tx: Tx, subscription: Subscripti
 
 /** What each of them takes, or what is wrong with the first that is not in order. */
 function check(state: MasterState, asked: LaunchGroup, tasks: readonly TaskInfo[], grant: Grant): NewTask["resources"][] | string {
-  if (tasks.length > limits.tasksPerGroup) return `A task group may have ${limits.tasksPerGroup} tasks, and this one has ${tasks.length}`;
   const ids = new Set<string>();
   const taken: NewTask["resources"][] = [];
   for (const [i, task] of tasks.entries()) {
