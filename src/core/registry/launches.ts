@@ -26,7 +26,7 @@ export class Launches {
     if (after !== undefined) this.#add(after, id);
   }
 
-  /** Ids of the rows as they are now, newest launch first: for one step. */
+  /** Ids, newest launch first. If rows change meanwhile, each row that exists throughout comes once, and a removed one may still come. */
   *newest(owner?: Owner, id = ""): Generator<string, undefined> {
     const ids = owner === undefined ? this.#all : this.#byOwner.get(owner)?.get(id);
     yield* ids?.backwards() ?? [];

@@ -1,59 +1,64 @@
 /** Lists of tasks for operators, newest launch first: what a list costs does not grow with the cluster (13.9). */
 import type { ListTasks, Tasks } from "../../wire/gen/mesarch/v1/operator.ts";
-import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
+import { launchesInOrder } from "./launch-order.ts";
 import { type Sight, userOf } from "./sight.ts";
 import type { Tables } from "../registry/tables.ts";
 import { taskView } from "./records.ts";
 import { isSettled, shownState } from "../registry/task-view.ts";
 
 const DEFAULT_TASKS = 1_000;
-/** More would make a long step, and seldom fit into an answer. */
+/** More would seldom fit into an answer. */
 const MOST_TASKS = 10_000;
 /** Of others, that are passed over. */
 const MOST_HIDDEN = 20_000;
 
-export function tasksPage(tables: Tables, { frameworkId, agentId, finished, limit: asked }: ListTasks, sight: Sight): Tasks {
+export function tasksPage(tables: Tables, request: ListTasks, sight: Sight): Tasks {
+  const page: Tasks = { tasks: [], truncated: false };
+  for (const _ of fillTasksPage(page, tables, request, sight));
+  return page;
+}
+
+/** Fills an empty page, and yields before each task that it examines. The tables may change at each yield. */
+export function* fillTasksPage(page: Tasks, tables: Tables, request: ListTasks, sight: Sight): Generator<undefined, void> {
+  const { frameworkId, agentId, finished, limit: asked } = request;
   const limit = Math.min(asked === 0 ? DEFAULT_TASKS : asked, MOST_TASKS);
-  const live = agentId === "" ? tables.tasks.newest(frameworkId) : tasksOn(tables, agentId).values();
-  const past = finished ? finishedOf(tables, frameworkId, agentId) : [].values();
-  const tasks: Tasks["tasks"] = [];
   let hidden = 0;
-  for (const { record, isPast } of merged(live, past)) {
+  for (const launchId of candidates(tables, request)) {
+    yield;
+    const live = tables.tasks.get(launchId);
+    const record = live ?? (finished ? tables.history.ofLaunch(launchId)?.task : undefined);
+    if (record === undefined) continue;
     if (frameworkId !== "" && record.frameworkId !== frameworkId) continue;
     if (agentId !== "" && record.agentId !== agentId) continue;
     if (!finished && isSettled(shownState(tables, record))) continue;
-    if (!sight.isWhole && !sight.task(record.frameworkId, userOf(record.info))) {
-      hidden += 1;
-      if (hidden > MOST_HIDDEN) return { tasks, truncated: true };
-      continue;
-    }
-    if (tasks.length === limit) return { tasks, truncated: true };
-    tasks.push(taskView(tables, record, isPast));
+    const isVisible = sight.isWhole || sight.task(record.frameworkId, userOf(record.info));
+    if (!isVisible) hidden += 1;
+    page.truncated = isVisible ? page.tasks.length === limit : hidden > MOST_HIDDEN;
+    if (page.truncated) return;
+    if (isVisible) page.tasks.push(taskView(tables, record, live === undefined));
   }
-  return { tasks, truncated: false };
 }
 
-/** A framework's history is short; an agent's rows may be few among those of all. */
-function finishedOf(tables: Tables, frameworkId: string, agentId: string): Iterator<TaskRecord, undefined> {
-  if (frameworkId !== "") return tables.history.newest("frameworkId", frameworkId);
-  return agentId === "" ? tables.history.newest() : tables.history.newest("agentId", agentId);
+/** Launch ids, newest first, from the narrowest index that covers the request. */
+function candidates(tables: Tables, { frameworkId, agentId, finished }: ListTasks): Iterable<string> {
+  if (agentId !== "") return launchesOn(tables, agentId, finished);
+  if (finished) return launchesInOrder(tables, frameworkId || undefined, false);
+  return frameworkId === "" ? tables.tasks.launches.newest() : tables.tasks.launches.newest("frameworkId", frameworkId);
 }
 
-function tasksOn(tables: Tables, agentId: string): TaskRecord[] {
+function* launchesOn(tables: Tables, agentId: string, withHistory: boolean): Generator<string, undefined> {
   const { launches, executors } = tables.agentIndex(agentId);
-  const records = [...launches].filter((id) => !executors.has(id)).map((id) => tables.tasks.get(id)!);
-  return records.sort((a, b) => b.launchedAt - a.launchedAt);
-}
-
-function* merged(live: Iterator<TaskRecord>, past: Iterator<TaskRecord>): Generator<{ readonly record: TaskRecord; readonly isPast: boolean }> {
-  let [alive, over] = [live.next(), past.next()];
-  while (alive.done !== true || over.done !== true) {
-    if (over.done === true || (alive.done !== true && alive.value.launchedAt >= over.value.launchedAt)) {
-      yield { record: alive.value as TaskRecord, isPast: false };
-      alive = live.next();
-    } else {
-      yield { record: over.value, isPast: true };
-      over = past.next();
-    }
+  const liveIds = new Set(launches).difference(executors);
+  // Oldest first, so that `pop` returns the newest.
+  const live = [...liveIds]
+    .map((id) => tables.tasks.get(id)!)
+    .sort((a, b) => b.launchedAt - a.launchedAt)
+    .reverse();
+  for (const launchId of withHistory ? tables.history.launches.newest("agentId", agentId) : []) {
+    const past = tables.history.ofLaunch(launchId)?.task;
+    if (past === undefined || liveIds.has(launchId)) continue;
+    while (live.length > 0 && live.at(-1)!.launchedAt >= past.launchedAt) yield live.pop()!.launchId;
+    yield launchId;
   }
+  while (live.length > 0) yield live.pop()!.launchId;
 }

@@ -2,14 +2,18 @@
 import { cleanText } from "../../../base/clean-text.ts";
 import { sameContent } from "../../../base/same-content.ts";
 import * as agents from "../agents/sessions.ts";
+import { denial } from "../../authorization/policy.ts";
+import { sightOf } from "../../views/sight.ts";
+import { fillTasksPage } from "../../views/task-list.ts";
+import { afterwards, inSteps } from "../state/in-steps.ts";
 import * as lifetime from "../frameworks/lifetime.ts";
-import type { Input } from "../step/input.ts";
+import type { Input, Token } from "../step/input.ts";
 import { findKey, findTask } from "../../registry/lookup.ts";
 import * as kill from "../tasks/kill.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
-import type { KillTask } from "../../../wire/gen/mesarch/v1/operator.ts";
+import type { KillTask, Tasks } from "../../../wire/gen/mesarch/v1/operator.ts";
 import { type Asker, type OperatorAnswer, type OperatorCall, type Refusal, EMPTY_ID, notFound, read, snapshotEvents } from "../../views/queries.ts";
 import { orderDenial } from "./permission.ts";
 import { explainOffers } from "./explain-offers.ts";
@@ -23,10 +27,19 @@ const SNAPSHOT_PAGE = 128;
 export function call(state: MasterState, tx: Tx, input: Extract<Input, { kind: "operator" }>): void {
   const { token, request, caller } = input;
   const asked = request.call;
+  if (asked?.$case === "listTasks" && denial(state.policy, caller, "viewCluster") === undefined) {
+    const page: Tasks = { tasks: [], truncated: false };
+    inSteps(state, tx, fillTasksPage(page, state.tables, asked.value, sightOf(state.tables, state.policy, caller)), () => {});
+    return afterwards(state, tx, (last) => respond(state, last, token, { $case: "tasks", value: page }));
+  }
   const outcome: OperatorAnswer | Refusal | undefined =
     asked === undefined
       ? { refused: "invalid", message: "the request is empty" }
       : answerTo(state, tx, asked, { policy: state.policy, caller }, input.traceparent);
+  respond(state, tx, token, outcome);
+}
+
+function respond(state: MasterState, tx: Tx, token: Token, outcome: OperatorAnswer | Refusal | undefined): void {
   if (outcome === undefined) {
     tx.say({ kind: "handOver", token });
   } else if ("refused" in outcome) {

@@ -1,4 +1,4 @@
-import type { HistoryRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import type { HistoryRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { Launches } from "../launches.ts";
 import { OrderedRows } from "./rows.ts";
 
@@ -22,10 +22,5 @@ export class HistoryTable extends OrderedRows<HistoryRecord> {
   ofLaunch(launchId: string): HistoryRecord | undefined {
     const key = this.#keys.get(launchId);
     return key === undefined ? undefined : this.get(key);
-  }
-
-  /** Newest launch first, as the rows are now: for one step, of all, one framework or one agent. */
-  *newest(owner?: "frameworkId" | "agentId", ownerId?: string): Generator<TaskRecord, undefined> {
-    for (const launchId of this.launches.newest(owner, ownerId)) yield this.ofLaunch(launchId)!.task!;
   }
 }

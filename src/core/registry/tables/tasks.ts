@@ -19,12 +19,6 @@ export class TaskTable extends OrderedRows<TaskRecord> {
     this.launches.change(id, asTask(before), asTask(shared));
     return before;
   }
-
-  /** Newest launch first, as the rows are now: for one step. `frameworkId`: "" for all. */
-  *newest(frameworkId: string): Generator<TaskRecord, undefined> {
-    const ids = frameworkId === "" ? this.launches.newest() : this.launches.newest("frameworkId", frameworkId);
-    for (const id of ids) yield this.get(id)!;
-  }
 }
 
 /** Nobody lists executors among tasks. */

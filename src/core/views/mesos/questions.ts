@@ -17,18 +17,18 @@ import { rolesOf } from "../../../model/framework-info.ts";
 import { isTerminal } from "../../../model/task-state.ts";
 import { totalOf } from "../../registry/agent-total.ts";
 import { count } from "../../registry/count.ts";
-import { comparePlaces, type Place } from "../../registry/sorted-ids.ts";
 import { type FrameworkThen, Moment } from "../../registry/moment.ts";
 import { isExecutor, type Tables } from "../../registry/tables.ts";
 import { standingOf } from "../../registry/tables/agents.ts";
+import { launchesInOrder } from "../launch-order.ts";
 import type { LiveFacts } from "../live-facts.ts";
 import { type Sight, userOf, WHOLE } from "../sight.ts";
 import { agentMessage } from "./agent.ts";
 import { frameworkMessage } from "./framework.ts";
 import { offerMessage } from "./offer.ts";
 import { scalars } from "./resources.ts";
-import { executorMessage, finishedTask, liveTask } from "./task.ts";
-import { addShown, type AgentRows, isFrameworkRemoved } from "../../registry/task-view.ts";
+import { executorMessage, finishedTask, listOf, liveTask, type TaskList } from "./task.ts";
+import { addShown, type AgentRows, isFrameworkRemoved, shownState } from "../../registry/task-view.ts";
 
 /** What is in each of Mesos' lists. */
 export interface ListOf {
@@ -84,7 +84,7 @@ export type Question =
    */
   | { readonly about: "tasksByFramework"; readonly frameworkId?: string | undefined; readonly withAgents?: boolean };
 
-/** Undefined: something was looked at that is in no list. */
+/** Yields once for each row that it examines, so that the caller can end its step: undefined if the row is skipped or deferred. */
 export type Answer = Generator<Row | undefined, void>;
 
 /** `sight`: of launches, only those count that are seen; the rest of what is not is left to `visible`. */
@@ -128,22 +128,19 @@ function* state(tables: Tables, live: LiveFacts): Answer {
 
 /** Those on lost agents wait until the others are listed. */
 function* tasks(moment: Moment, live: LiveFacts): Answer {
-  const others: Row[] = [];
+  const deferred: Record<Exclude<TaskList, "tasks">, TaskRecord[]> = { unreachableTasks: [], completedTasks: [] };
+  const toRow = (record: TaskRecord): Row => rowOf(liveTask(moment, record, live));
   for (const record of moment.launches) {
-    if (isExecutor(record)) {
-      yield undefined;
-      continue;
-    }
-    const row = rowOf(liveTask(moment, record, live));
-    if (row.list === "tasks") yield row;
-    else others.push(row);
+    const list = isExecutor(record) ? undefined : listOf(shownState(moment, record));
+    if (list !== undefined && list !== "tasks") deferred[list].push(record);
+    yield list === "tasks" ? toRow(record) : undefined;
   }
-  for (const row of others) if (row.list === "unreachableTasks") yield row;
+  for (const record of deferred.unreachableTasks) yield toRow(record);
   for (const framework of [...moment.frameworks, ...moment.removed]) {
     yield undefined;
     for (const row of moment.finished(framework)) yield { list: "completedTasks", value: finishedTask(row, live) };
   }
-  for (const row of others) if (row.list === "completedTasks") yield row;
+  for (const record of deferred.completedTasks) yield toRow(record);
 }
 
 function* executors(rows: Iterable<TaskRecord>): Answer {
@@ -199,7 +196,9 @@ function* tasksByFramework(tables: Tables, live: LiveFacts, question: Extract<Qu
 function* launches(tables: Tables, live: LiveFacts, question: Extract<Question, { about: "launches" }>, sight: Sight): Answer {
   const { taskId, offset, limit } = question;
   let passed = 0;
-  for (const launchId of taskId === undefined ? inOrder(tables, question) : named(tables, taskId, question.frameworkId)) {
+  for (const launchId of taskId === undefined
+    ? launchesInOrder(tables, question.frameworkId, question.isOldestFirst)
+    : named(tables, taskId, question.frameworkId)) {
     if (passed === offset + limit) return;
     const record = tables.tasks.get(launchId);
     const past = record === undefined ? tables.history.ofLaunch(launchId) : undefined;
@@ -210,19 +209,6 @@ function* launches(tables: Tables, live: LiveFacts, question: Extract<Question, 
     if (!isSeen || passed <= offset) yield undefined;
     else if (past !== undefined) yield { list: "completedTasks", value: finishedTask(past, live) };
     else yield rowOf(liveTask(tables, record!, live));
-  }
-}
-
-/** Looked up as they come: a task keeps its place when it goes to history. */
-function* inOrder({ tasks: present, history }: Tables, { frameworkId, isOldestFirst }: Extract<Question, { about: "launches" }>): Generator<string> {
-  const sign = isOldestFirst ? 1 : -1;
-  for (let after: Place | undefined; ;) {
-    const cursor = { after, isOldestFirst };
-    const places = [present, history].flatMap(({ launches: all }) => all.next(cursor, LOOKED_UP, frameworkId));
-    const next = places.sort((a, b) => sign * comparePlaces(a, b)).slice(0, LOOKED_UP);
-    if (next.length === 0) return;
-    for (const [launchId] of next) yield launchId;
-    after = next.at(-1);
   }
 }
 
@@ -242,14 +228,15 @@ function* tasksOf(tables: Tables, moment: Moment, shown: AgentRows, framework: F
     const record = tables.tasks.get(launchId);
     const past = record === undefined ? tables.history.ofLaunch(launchId) : undefined;
     if (past !== undefined) ended.push({ list: "completedTasks", value: finishedTask(past, live) });
-    if (record === undefined || isNews(record)) continue;
-    const row = rowOf(liveTask(shown, record, live));
-    if (row.list === "tasks") yield row;
-    else (row.list === "unreachableTasks" ? others : ended).push(row);
+    const row = record === undefined || isNews(record) ? undefined : rowOf(liveTask(shown, record, live));
+    if (row !== undefined && row.list !== "tasks") (row.list === "unreachableTasks" ? others : ended).push(row);
+    yield row?.list === "tasks" ? row : undefined;
   }
   yield* others;
-  const own = [...tables.frameworkIndex(framework.id).executors.values()];
-  yield* executors(own.flatMap((launchId) => tables.tasks.get(launchId) ?? []).filter((record) => !isNews(record)));
+  for (const launchId of [...tables.frameworkIndex(framework.id).executors.values()]) {
+    const record = tables.tasks.get(launchId);
+    yield record === undefined || isNews(record) ? undefined : { list: "executors", value: executorMessage(record) };
+  }
   for (const row of moment.finished(framework)) yield { list: "completedTasks", value: finishedTask(row, live) };
   yield* ended;
 }
@@ -323,8 +310,6 @@ function rowOf({ list, task }: ReturnType<typeof liveTask>): Row {
   return { list, value: task };
 }
 
-/** Launches whose places are looked up at a time. */
-const LOOKED_UP = 250;
 /** Only these are added up over agents. */
 const COUNTED = ["cpus", "disk", "gpus", "mem"];
 

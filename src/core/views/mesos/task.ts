@@ -13,8 +13,11 @@ export type TaskList = "tasks" | "unreachableTasks" | "completedTasks";
 /** A task of which there is a row. One that ended stays among the others until its framework has acknowledged that. */
 export function liveTask(rows: AgentRows, record: TaskRecord, live: LiveFacts): { readonly list: TaskList; readonly task: Task } {
   const standing = shownState(rows, record);
-  const list = standing.state === TaskState.TASK_UNREACHABLE ? "unreachableTasks" : isSettled(standing) ? "completedTasks" : "tasks";
-  return { list, task: message(record, standing, statusNow(rows, record, live)) };
+  return { list: listOf(standing), task: message(record, standing, statusNow(rows, record, live)) };
+}
+
+export function listOf(standing: Standing): TaskList {
+  return standing.state === TaskState.TASK_UNREACHABLE ? "unreachableTasks" : isSettled(standing) ? "completedTasks" : "tasks";
 }
 
 export function finishedTask({ task, at }: HistoryRecord, live: LiveFacts): Task {
