@@ -3,7 +3,12 @@ import { chmodSync, copyFileSync, mkdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
 const root = join(import.meta.dirname, "../..");
-const assets = ["src/containers/monitor/monitor.sh", "src/containers/monitor/posix-monitor.sh", "src/fetcher/fetch.sh"];
+const assets = [
+  "src/containers/monitor/monitor.sh",
+  "src/containers/monitor/posix-monitor.sh",
+  "src/containers/io/log-copier.sh",
+  "src/fetcher/fetch.sh",
+];
 
 for (const asset of assets) {
   // Modules look for them beside themselves, also where bundle.js puts them.

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { delay } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
-import { inTurn, type LogPart, movedParts } from "../files/log-parts.ts";
+import { inTurn, LogCursor, type LogPart, movedParts } from "../files/log-parts.ts";
 import { isLaunchId } from "../model/ids.ts";
 import { isOwnLog, type TaskLogs } from "../ports/task-logs.ts";
 import type { LogChunk, ReadLogRequest } from "../wire/gen/mesarch/v1/agent_operator.ts";
@@ -41,14 +41,14 @@ export class SandboxLogs implements TaskLogs {
     }
     const { clock, pollMs = 100, mayStillWrite } = this.#options;
     const path = join(this.#options.sandbox(launchId), stream);
-    let position: number | undefined;
+    using cursor = new LogCursor(launchId, stream);
     let shift = 0;
     for (let pause = pollMs; ; pause = Math.min(2 * pause, SILENT_POLLS * pollMs)) {
       // Asked before reading: what was written until the end is then read.
       const last = !follow || !mayStillWrite(launchId);
       let emptied = false;
       for (let again = false; ; again = true) {
-        const look = await inTurn(() => lookAt(path, position ?? request.offset, position === undefined));
+        const look = await inTurn(() => lookAt(path, cursor.position ?? request.offset, cursor.position === undefined));
         if (look === undefined && !mayStillWrite(launchId)) {
           throw new MesarchError("not_found", `this agent has no ${stream} of launch ${launchId}`);
         }
@@ -56,8 +56,8 @@ export class SandboxLogs implements TaskLogs {
         emptied = again && look?.emptied === true;
         if (look === undefined || emptied) break;
         const { data, offset, rotated } = look;
-        if (position === undefined && request.offset < ALL_OF_IT) shift = offset;
-        position = offset + data.length;
+        if (cursor.position === undefined && request.offset < ALL_OF_IT) shift = offset;
+        cursor.position = offset + data.length;
         if (data.length === 0) break;
         yield { data, offset: offset - shift, rotated };
         pause = pollMs;

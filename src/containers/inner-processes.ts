@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { type FileHandle, stat } from "node:fs/promises";
+import { join } from "node:path";
 import { anySignal, onAbort } from "../async/abort.ts";
 import { MesarchError } from "../base/errors.ts";
 import { needsNoNewPrivileges } from "../model/privileges.ts";
@@ -10,6 +11,7 @@ import { type Account, findRunAccount } from "./host/account.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import type { HostTools } from "./host/host-tools.ts";
 import { DEFAULT_PATH, joining, launcher, launchScript } from "./monitor/launch-script.ts";
+import { openLogPipe } from "./io/log-copier.ts";
 import { marked } from "./left-commands.ts";
 import { openOutput } from "./monitor/prepare-run.ts";
 import type { ContainerRuntime } from "./oci/runtime.ts";
@@ -79,7 +81,8 @@ export class InnerProcesses {
     // What an earlier process of the agent left there.
     this.#groups?.endBeside(runId, name);
     // Whatever its task has put in the place of its log, it is checked.
-    await using output = await openLog(sandbox, account, grant !== undefined).catch(() => undefined);
+    const pipe = await openLogPipe(join(this.#directory, runId), "stderr");
+    await using output = pipe ?? (await openLog(sandbox, account, grant !== undefined).catch(() => undefined));
     const log = output?.fd ?? "ignore";
     signal.throwIfAborted();
     const [program, ...words] = [...joining(groups), ...launcher(account, this.#tools, true, noNewPrivileges)];

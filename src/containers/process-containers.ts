@@ -276,8 +276,8 @@ export class ProcessContainers implements Containers, InnerCommands {
     });
     this.#watch = watch;
     void watch.adopt(this.#found);
-    const sandboxes = (): string[] => [...watch.live()].map((runId) => join(this.#directoryOf(runId), "sandbox"));
-    this.#rotation = new LogRotation(this.#clock, this.#options.logs ?? defaultLogBounds, sandboxes, (sandbox, problem) =>
+    const runDirectories = (): string[] => [...watch.live()].map((runId) => this.#directoryOf(runId));
+    this.#rotation = new LogRotation(this.#clock, this.#options.logs ?? defaultLogBounds, runDirectories, (sandbox, problem) =>
       this.#report(`logs in ${sandbox}`, problem),
     );
     const check = (runId: string): Promise<void> =>

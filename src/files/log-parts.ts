@@ -30,6 +30,29 @@ export function inTurn<T>(work: () => Promise<T>): Promise<T> {
   return turn;
 }
 
+/** The position of a reader in a log, until disposed. Rotation waits a while for readers that are behind. */
+export class LogCursor implements Disposable {
+  static readonly #open = new Map<string, Set<LogCursor>>();
+  /** Undefined before the first read. */
+  position: number | undefined;
+  readonly #key: string;
+
+  constructor(runId: string, stream: string) {
+    this.#key = `${runId}/${stream}`;
+    LogCursor.#open.set(this.#key, (LogCursor.#open.get(this.#key) ?? new Set()).add(this));
+  }
+
+  static positions(runId: string, stream: string): number[] {
+    return [...(LogCursor.#open.get(`${runId}/${stream}`) ?? [])].flatMap(({ position }) => position ?? []);
+  }
+
+  [Symbol.dispose](): void {
+    const cursors = LogCursor.#open.get(this.#key);
+    cursors?.delete(this);
+    if (cursors?.size === 0) LogCursor.#open.delete(this.#key);
+  }
+}
+
 /** The parts that were moved out of the log at `path`, oldest first, and the position where that begins now. */
 export async function movedParts(path: string): Promise<{ parts: LogPart[]; end: number }> {
   const copies: { path: string; size: number }[] = [];

@@ -101,7 +101,8 @@ test("a task leads its own session, handles signals by default and holds nothing
   t.is(pid, session);
   const [monitor, , , , , monitorSession] = monitorStat.split(" ");
   t.is(monitor, monitorSession, "nor does its monitor belong to the agent's session");
-  t.false(rest.some((line) => line.includes("secret") || line.includes("socket:") || line.includes(host.runs)), rest.join("\n"));
+  const pipes = ["stdout.pipe", "stderr.pipe"].map((name) => join(host.runs, spec.runId, name));
+  t.deepEqual(rest.filter((line) => line.includes("secret") || line.includes("socket:") || line.includes(host.runs)), pipes);
   t.true(rest.includes("/dev/null"), "standard input is empty");
   t.regex(rest.at(-1) ?? "", /SigIgn:\s0+$/);
   t.true(secret.fd > 2);

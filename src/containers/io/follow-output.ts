@@ -2,6 +2,7 @@
 import { constants, watch } from "node:fs";
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { dirname } from "node:path";
+import { inTurn, movedParts } from "../../files/log-parts.ts";
 import { isOwnLog } from "../../ports/task-logs.ts";
 import type { RunOutput } from "../../ports/open-runs.ts";
 import { hasProcessFiles } from "../host/process-table.ts";
@@ -10,13 +11,22 @@ const CHUNK_BYTES = 64 * 1024;
 /** Linux tells of what is written; this finds the end of the run, and what was not told. */
 const LOOK_MS = 200;
 
+interface Chunk {
+  readonly data: Uint8Array;
+  /** The position in the whole output that follows `data`. */
+  readonly end: number;
+}
+
 /** Ends with the run. `path` is below the run's own directory; the sandbox is the task's to change. */
 export async function* followOutput(path: string, isRunning: () => Promise<boolean>, signal: AbortSignal): AsyncGenerator<RunOutput, void> {
-  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = constants;
-  await using log = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-  const found = await log.stat();
-  if (!isOwnLog(found, await stat(dirname(path)))) return;
-  let position = found.size;
+  await using log = await openOwn(path);
+  if (log === undefined) return;
+  let position = await inTurn(async () => (await movedParts(path)).end + (await log.stat()).size);
+  const next = async (): Promise<Uint8Array> => {
+    const chunk = await inTurn(() => readAt(path, log, position));
+    position = chunk.end;
+    return chunk.data;
+  };
   let wake = (): void => {};
   let isNews = false;
   const news = (): void => {
@@ -28,10 +38,7 @@ export async function* followOutput(path: string, isRunning: () => Promise<boole
   try {
     for (let isLast = false; !signal.aborted;) {
       isNews = false;
-      for (let data = await next(log, position); data.length > 0 && !signal.aborted; data = await next(log, position)) {
-        position += data.length;
-        yield { from: "stdout", data };
-      }
+      for (let data = await next(); data.length > 0 && !signal.aborted; data = await next()) yield { from: "stdout", data };
       if (isLast) return;
       if (isNews) continue;
       let isSilent = false;
@@ -42,8 +49,6 @@ export async function* followOutput(path: string, isRunning: () => Promise<boole
       await new Promise<void>((resolve) => void (wake = resolve));
       clearTimeout(timer);
       if (!isSilent) continue;
-      // Emptied, for it had become too large: it goes on at its beginning.
-      if ((await log.stat()).size < position) position = 0;
       // What it wrote until its end is read after this.
       isLast = !(await isRunning());
     }
@@ -53,7 +58,30 @@ export async function* followOutput(path: string, isRunning: () => Promise<boole
   }
 }
 
-async function next(log: FileHandle, position: number): Promise<Uint8Array> {
-  const { bytesRead, buffer } = await log.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, position);
-  return buffer.subarray(0, bytesRead);
+/** Returns undefined if the task has put a file of another user there. */
+async function openOwn(path: string): Promise<FileHandle | undefined> {
+  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = constants;
+  await using opened = new AsyncDisposableStack();
+  const file = opened.use(await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK));
+  if (!isOwnLog(await file.stat(), await stat(dirname(path)))) return undefined;
+  opened.move();
+  return file;
+}
+
+/** Reads the first output at or after `position` that still exists, from a rotated part or from `log`. */
+async function readAt(path: string, log: FileHandle, position: number): Promise<Chunk> {
+  const { parts, end: begin } = await movedParts(path);
+  for (const part of parts.filter((each) => position < each.begin + each.size)) {
+    await using file = await openOwn(part.path).catch(() => undefined);
+    if (file !== undefined) return readChunk(file, part.begin, position);
+  }
+  const wasTruncated = position > begin + (await log.stat()).size;
+  return readChunk(log, begin, wasTruncated ? begin : position);
+}
+
+/** `begin` is the position of the file's first byte. */
+async function readChunk(file: FileHandle, begin: number, position: number): Promise<Chunk> {
+  const offset = Math.max(0, position - begin);
+  const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
+  return { data: buffer.subarray(0, bytesRead), end: begin + offset + bytesRead };
 }

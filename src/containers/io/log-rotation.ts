@@ -1,9 +1,10 @@
 import { constants } from "node:fs";
 import { lstat, open, rename, rm, stat, unlink, type FileHandle } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import type { Clock } from "../../async/clock.ts";
-import { inTurn, movedParts, writeBegin } from "../../files/log-parts.ts";
+import { inTurn, LogCursor, movedParts, writeBegin } from "../../files/log-parts.ts";
 import { isOwnLog } from "../../ports/task-logs.ts";
+import { type LogStream, pauseCopier, repairCopier } from "./log-copier.ts";
 
 export interface LogBounds {
   /** A larger file is rotated. */
@@ -16,20 +17,26 @@ export interface LogBounds {
 
 export const defaultLogBounds: LogBounds = Object.freeze({ bytes: 10 * 1024 * 1024, kept: 2, checkMs: 10_000 });
 
+/** A slow reader postpones the rotation of a log for at most this many checks in a row, because the log grows meanwhile. */
+const MAX_POSTPONED_CHECKS = 6;
+
+/** Stops the writes to a log until the result is disposed. Returns undefined if they cannot be stopped. */
+type PauseWriter = () => Promise<Disposable | undefined>;
+
 /**
  * Copies a log that is too large to `<name>.1` and empties it in place. Its writers append, so they go on at the start
- * of the same file. What they write in the instant between the last read and the emptying is lost; so is what they write
- * during the copy beyond another `bounds.bytes`, without which a fast writer would keep the copy going for ever.
+ * of the same file. The writer is paused for the end of the copy, so nothing is lost. A writer that cannot be paused loses what
+ * it writes between the last read and the truncation, and what it writes during the copy beyond another `bounds.bytes`.
  *
  * True if it was rotated. A file that is missing, or that a task replaced by something else, is left alone. What it put
  * in place of a copy and cannot be moved stays there, and the copies do without that place: if there is none, the log is
  * emptied all the same. Rejects with a system error; the log is whole then, and older copies may have moved up.
  */
-export function rotateLog(directory: string, name: string, bounds: LogBounds): Promise<boolean> {
-  return inTurn(() => rotate(directory, name, bounds));
+export function rotateLog(directory: string, name: string, bounds: LogBounds, pauseWriter: PauseWriter = async () => undefined): Promise<boolean> {
+  return inTurn(() => rotate(directory, name, bounds, pauseWriter));
 }
 
-async function rotate(directory: string, name: string, bounds: LogBounds): Promise<boolean> {
+async function rotate(directory: string, name: string, bounds: LogBounds, pauseWriter: PauseWriter): Promise<boolean> {
   const path = join(directory, name);
   await using log = await openLog(directory, name);
   if (!log) return false;
@@ -38,12 +45,15 @@ async function rotate(directory: string, name: string, bounds: LogBounds): Promi
   const { end: begin } = await movedParts(path);
   const place = await makePlace(path, bounds.kept);
   let moved = size;
+  using paused = new DisposableStack();
   if (place !== undefined) {
     try {
       // Never through a link that the task may have put there.
       await using copy = await open(place, "wx", 0o640);
       if (process.getuid?.() === 0) await copy.chown(uid, gid);
-      moved = await copyUpTo(size + bounds.bytes, log, copy);
+      moved = await copyRange(0, size, log, copy);
+      paused.use(await pauseWriter());
+      moved = await copyRange(moved, (await log.stat()).size + bounds.bytes, log, copy);
     } catch (error) {
       await rm(place, { force: true });
       throw error;
@@ -67,20 +77,22 @@ async function makePlace(path: string, kept: number): Promise<string | undefined
   return free;
 }
 
-/** Keeps the logs of changing sandboxes within bounds until disposed. */
+/** Keeps the logs of the running tasks within bounds, and their copiers running, until disposed. */
 export class LogRotation {
   readonly #clock: Clock;
   readonly #bounds: LogBounds;
-  readonly #sandboxes: () => Iterable<string>;
+  readonly #runDirectories: () => Iterable<string>;
   readonly #onProblem: (sandbox: string, problem: unknown) => void;
+  /** For each log, the number of consecutive checks that postponed its rotation. */
+  #postponed = new Map<string, number>();
   #cancel: (() => void) | undefined;
   #pass: Promise<void> = Promise.resolve();
 
-  /** `sandboxes` is asked at every check; `onProblem` hears of logs that could not be rotated this time. */
-  constructor(clock: Clock, bounds: LogBounds, sandboxes: () => Iterable<string>, onProblem: (sandbox: string, problem: unknown) => void) {
+  /** `runDirectories` is called at every check; `onProblem` is called for logs that could not be rotated this time. */
+  constructor(clock: Clock, bounds: LogBounds, runDirectories: () => Iterable<string>, onProblem: (sandbox: string, problem: unknown) => void) {
     this.#clock = clock;
     this.#bounds = bounds;
-    this.#sandboxes = sandboxes;
+    this.#runDirectories = runDirectories;
     this.#onProblem = onProblem;
     this.#schedule();
   }
@@ -100,12 +112,29 @@ export class LogRotation {
   }
 
   async #check(): Promise<void> {
-    for (const sandbox of [...this.#sandboxes()]) {
-      for (const name of ["stdout", "stderr"]) {
+    const postponed = new Map<string, number>();
+    for (const runDirectory of [...this.#runDirectories()]) {
+      const sandbox = join(runDirectory, "sandbox");
+      const report = (problem: unknown): void => this.#onProblem(sandbox, problem);
+      for (const stream of ["stdout", "stderr"] as const) {
         if (!this.#cancel) return;
-        await rotateLog(sandbox, name, this.#bounds).catch((problem: unknown) => this.#onProblem(sandbox, problem));
+        await repairCopier(runDirectory, stream).catch(report);
+        const path = join(sandbox, stream);
+        const checks = this.#postponed.get(path) ?? 0;
+        if (checks < MAX_POSTPONED_CHECKS && (await this.#wouldOvertakeReader(runDirectory, stream))) postponed.set(path, checks + 1);
+        else await rotateLog(sandbox, stream, this.#bounds, () => pauseCopier(runDirectory, stream)).catch(report);
       }
     }
+    this.#postponed = postponed;
+  }
+
+  /** Whether a rotation would delete output that a reader has not received yet. */
+  async #wouldOvertakeReader(runDirectory: string, stream: LogStream): Promise<boolean> {
+    const positions = LogCursor.positions(basename(runDirectory), stream);
+    if (positions.length === 0) return false;
+    const { parts } = await movedParts(join(runDirectory, "sandbox", stream));
+    const oldest = parts.at(-this.#bounds.kept);
+    return oldest !== undefined && positions.some((position) => position < oldest.begin + oldest.size);
   }
 }
 
@@ -118,11 +147,11 @@ async function openLog(directory: string, name: string): Promise<FileHandle | un
   return undefined;
 }
 
-/** Resolves with how many it were. */
-async function copyUpTo(bytes: number, from: FileHandle, to: FileHandle): Promise<number> {
+/** Returns the position at which the copy ended. */
+async function copyRange(begin: number, end: number, from: FileHandle, to: FileHandle): Promise<number> {
   const chunk = Buffer.allocUnsafe(256 * 1024);
-  let position = 0;
-  while (position < bytes) {
+  let position = begin;
+  while (position < end) {
     const { bytesRead } = await from.read(chunk, 0, chunk.length, position);
     if (bytesRead === 0) break;
     await to.writeFile(chunk.subarray(0, bytesRead));

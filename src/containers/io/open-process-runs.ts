@@ -48,7 +48,7 @@ export class OpenProcessRuns implements OpenRuns, Disposable {
     const attended = this.#attended.get(runId);
     if (attended !== undefined) return attended.output(signal);
     const directory = this.#directoryOf(runId);
-    return followOutput(join(directory, "sandbox", "stdout"), async () => (await this.#command(runId)) !== undefined, signal);
+    return followOutput(join(directory, "sandbox", "stdout"), () => this.#mayStillLog(runId), signal);
   }
 
   async resize(runId: string, size: WindowSize): Promise<void> {
@@ -76,6 +76,12 @@ export class OpenProcessRuns implements OpenRuns, Disposable {
   async #command(runId: string): Promise<ProcessIdentity | undefined> {
     const { child, exit } = (await readLedger(this.#directoryOf(runId))) ?? {};
     return exit === undefined && typeof child === "object" && isRunning(child) ? child : undefined;
+  }
+
+  /** After the command has ended, its monitor waits until the last output is in the log. */
+  async #mayStillLog(runId: string): Promise<boolean> {
+    const { start, child, exit } = (await readLedger(this.#directoryOf(runId))) ?? {};
+    return exit === undefined && [start, child].some((mark) => typeof mark === "object" && isRunning(mark));
   }
 
   #hasTerminal(runId: string): Promise<boolean> {

@@ -7,8 +7,8 @@
 #
 # The agent starts it as leader of a session, with the sandbox as working directory and output. SIGUSR1 means: look for
 # a kill request. Appends to the ledger are atomic and the first entry of a kind wins, so marks cost no process. Nothing
-# is executed on the way to the command but the launcher. All is in functions, so that the shell has read the file before
-# it begins.
+# is executed on the way to the command but mkfifo and the launcher. All is in functions, so that the shell has read the file
+# before it begins. The variable LOG_COPIER holds more of them: see io/log-copier.sh.
 
 # Sets pid and born (start time in clock ticks) of the calling process, subshells included.
 identify() {
@@ -122,7 +122,7 @@ become_task() {
     echo 0 > "$cgroup/cgroup.procs" || exit
   done
   identify
-  claim child "$pid" "$born" && exec "$@" < "$run/launch" 2>&3 3>&-
+  claim child "$pid" "$born" && exec "$@" < "$run/launch" 2>&3 3>&- 5>&- 6>&- 7>&- 8>&-
 }
 
 # Sets status. `wait` is cut short by USR1 (138) and ALRM (142). Then the child is still there; or it has ended, as bash
@@ -195,6 +195,7 @@ finish() {
   kill -s KILL -- "-$child"
   empty_cgroups
   find_last child || exit 0
+  await_copiers
   if [ -n "$grace" ]; then record_exit 1; else record_exit 0; fi
 }
 
@@ -210,6 +211,8 @@ main() {
   identify
   claim start "$boot" "$pid" "$born" || exit 0
 
+  eval "$LOG_COPIER"
+  start_copiers
   become_task "$@" &
   child=$!
   exec > /dev/null 3>&- 4<&-

@@ -5,6 +5,7 @@ import type { HostTools } from "../host/host-tools.ts";
 import { DEFAULT_PATH, joining, launcher } from "./launch-script.ts";
 import { bootId } from "../host/process-identity.ts";
 import { hasProcessFiles, TIMES } from "../host/process-table.ts";
+import { LOG_COPIER_ENVIRONMENT } from "../io/log-copier.ts";
 import type { RunFiles } from "../io/run-files.ts";
 import { monitorScriptPath } from "./monitor-script.ts";
 
@@ -37,7 +38,7 @@ export async function spawnMonitor(spec: MonitorSpec, onExit: () => void): Promi
     argv0: "sh",
     cwd: spec.sandbox,
     detached: true,
-    env: { PATH: DEFAULT_PATH, ...(!hasProcessFiles && TIMES) },
+    env: { PATH: DEFAULT_PATH, ...(hasProcessFiles ? LOG_COPIER_ENVIRONMENT : TIMES) },
     // The monitor needs the fourth for itself: see INPUT.
     stdio: ["ignore", stdout, stderr, ...(input === undefined ? [] : (["ignore", input] as const))],
   });

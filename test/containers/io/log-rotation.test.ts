@@ -1,11 +1,11 @@
 import test from "ava";
 import { link, mkdir, mkdtemp, open, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { ManualClock } from "../../../src/async/manual-clock.ts";
 import { LogRotation, rotateLog } from "../../../src/containers/io/log-rotation.ts";
 import { openOutput } from "../../../src/containers/monitor/prepare-run.ts";
-import { movedParts } from "../../../src/files/log-parts.ts";
+import { LogCursor, movedParts } from "../../../src/files/log-parts.ts";
 import { eventually } from "../observed-runs.ts";
 
 const BOUNDS = { bytes: 10, kept: 2, checkMs: 1_000 };
@@ -75,11 +75,12 @@ test("logs are checked again and again, and trouble with one stops nothing", asy
   const clock = new ManualClock();
   const problems: string[] = [];
   await writeFile(join(directory, "file"), "");
-  const sandboxes = [join(directory, "file"), directory];
-  await using rotation = new LogRotation(clock, BOUNDS, () => sandboxes, (about) => problems.push(about));
+  await symlink(directory, join(directory, "sandbox"));
+  const runs = [join(directory, "file"), directory];
+  await using rotation = new LogRotation(clock, BOUNDS, () => runs, (about) => problems.push(about));
   for (const content of ["much too large", "again too large"]) {
-    await writeFile(join(directory, "stderr"), content);
     await eventually(() => clock.nextDue() !== undefined, "the next check");
+    await writeFile(join(directory, "stderr"), content);
     clock.advance(BOUNDS.checkMs);
     await eventually(async () => (await readFile(join(directory, "stderr.1"), "utf8").catch(() => "")) === content, "rotation");
   }
@@ -92,4 +93,25 @@ test("13.10 no more copies are looked at than can be kept, however many a task m
   for (let age = 1; age <= 150; age++) await writeFile(join(directory, `stdout.${age}`), "x");
   const { parts, end } = await movedParts(join(directory, "stdout"));
   t.deepEqual([parts.length, end], [100, 100]);
+});
+
+test("a reader that is behind postpones the deletion of what it has not read, but not for ever", async (t) => {
+  const run = await sandbox(t);
+  await symlink(run, join(run, "sandbox"));
+  await writeFile(join(run, "stdout.1"), "unread");
+  await writeFile(join(run, "stdout"), "much too large");
+  const clock = new ManualClock();
+  await using _ = new LogRotation(clock, { ...BOUNDS, kept: 1 }, () => [run], (_path, problem) => t.fail(String(problem)));
+  const afterCheck = async (): Promise<string> => {
+    clock.advance(BOUNDS.checkMs);
+    await eventually(() => clock.nextDue() !== undefined, "the end of the check");
+    return readFile(join(run, "stdout.1"), "utf8");
+  };
+  using cursor = new LogCursor(basename(run), "stdout");
+  cursor.position = 5;
+  for (let check = 0; check < 6; check += 1) t.is(await afterCheck(), "unread");
+  t.is(await afterCheck(), "much too large");
+  cursor.position = "unreadmuch too large".length;
+  await writeFile(join(run, "stdout"), "again too large");
+  t.is(await afterCheck(), "again too large");
 });

@@ -15,6 +15,8 @@ import { ProcessHost } from "../process-host.ts";
 const run = promisify(execFile);
 const SHELLS = ["/bin/dash", "/bin/bash"].filter((shell) => existsSync(shell));
 const LAST_PID = "/proc/sys/kernel/ns_last_pid";
+/** Each of the two logs has a copier and its supervisor. */
+const LOG_COPIERS = 4;
 
 /** A program that runs a monitor as a user of its own, which may have so many processes. */
 async function shellWithFew(t: ExecutionContext, shell: string, processes: number): Promise<string> {
@@ -22,7 +24,7 @@ async function shellWithFew(t: ExecutionContext, shell: string, processes: numbe
   const directory = await mkdtemp(join(tmpdir(), "mesarch-shell-"));
   t.teardown(() => rm(directory, { recursive: true }));
   const program = join(directory, "sh");
-  const become = `prlimit --nproc=${processes} setpriv --reuid=${user} --regid=${user} --clear-groups`;
+  const become = `prlimit --nproc=${processes + LOG_COPIERS} setpriv --reuid=${user} --regid=${user} --clear-groups`;
   await writeFile(program, `#!/bin/sh\nchmod 711 "\${2%/*}" "\${2%/*/*}"\nchown -R ${user} "$2" .\nexec ${become} ${shell} "$@"\n`);
   await chmod(program, 0o755);
   return program;

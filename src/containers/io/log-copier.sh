@@ -1,0 +1,94 @@
+# Functions that copy the output of a run from two pipes into its logs. See log-copier.ts for the design and the files.
+# The agent passes this text in the variable LOG_COPIER to monitor.sh and to each supervisor, which evaluate it.
+
+# In the monitor: replaces descriptors 1 and 3, which are the logs, with pipes. Holds the pipes as 5 and 6 and the logs as 7
+# and 8. Does nothing if the agent reads the output itself, or if the disk has no room for the pipes.
+start_copiers() {
+  copiers=
+  [ ! -p "$run/stdout" ] || return 0
+  # Any user may open them by name, but only through a process that has them: the run directory is private.
+  if ! { echo starting > "$run/stdout.copier" && echo starting > "$run/stderr.copier" && mkfifo -m 666 "$run/stdout.pipe" "$run/stderr.pipe"; }; then
+    rm -f "$run/stdout.pipe" "$run/stderr.pipe"
+    return 0
+  fi
+  exec 7>&1 8>&3 5<> "$run/stdout.pipe" 6<> "$run/stderr.pipe" >&5 3>&6
+  copiers="stdout stderr"
+  for stream in $copiers; do start_supervisor; done
+}
+
+# If bash has lost the status of the task, its `wait` blocks until all other children have ended. So it gets no other child.
+start_supervisor() {
+  if [ -n "$BASH_VERSION" ]; then (become_supervisor &); else become_supervisor & fi
+}
+
+become_supervisor() {
+  if [ "$stream" = stdout ]; then exec >&7; else exec >&8; fi
+  exec /bin/sh -c 'eval "$LOG_COPIER"; supervise "$@"' log-copier "$run" "$stream" 3>&- 4<&- 5>&- 6>&- 7>&- 8>&-
+}
+
+# Copies stream $2 of the run in directory $1 to standard output, until the last writer has closed the pipe.
+supervise() {
+  trap '' TERM HUP INT QUIT
+  cd /
+  record=$1/$2.copier
+  # Opening a pipe for reading blocks unless it has a writer.
+  exec 5<> "$1/$2.pipe" < "$1/$2.pipe" 5>&-
+  read_process self
+  supervisor="$process_id $process_start"
+  # A cat that cannot write exits with 1 and drops what it has read, so a full disk does not block the task.
+  until command eval '(become_copier)'; do
+    case $? in 2 | 126 | 127) command eval 'sleep 1' ;; esac
+  done
+}
+
+# The record is overwritten in place, which needs no free space.
+become_copier() {
+  read_process self
+  echo "$supervisor $process_id $process_start" 1<> "$record"
+  exec cat -u
+}
+
+# Sets process_id, process_state and process_start of process $1. False if it has ended, or did not start at time $2.
+read_process() {
+  read -r process_stat < "/proc/$1/stat" || return
+  set -- "$2" ${process_stat##*) }
+  process_id=${process_stat%% *} process_state=$2 process_start=${21}
+  [ "$process_state" != Z ] && [ "${1:-$process_start}" = "$process_start" ]
+}
+
+# In the monitor, after the task has ended: waits until its output is in the logs, for at most 3,000 polls of 10 ms each.
+# It does not wait for the end of the pipes, because a process that escaped from the task may hold them open.
+await_copiers() {
+  for stream in $copiers; do
+    polls=0 enough=
+    until is_copied || [ "$polls" = 3000 ]; do
+      polls=$((polls + 1))
+      [ "$polls" -lt 10 ] || command eval 'sleep 0.01' || break
+    done
+  done
+}
+
+is_copied() {
+  read -r supervisor supervisor_start copier copier_start < "$run/$stream.copier" || return 0
+  [ -n "$copier_start" ] || return 1
+  if read_process "$copier" "$copier_start"; then
+    # The copier only sleeps when its pipe is empty.
+    [ "$process_state" != S ] || return 0
+    # The agent that paused it for a rotation has died or hangs.
+    [ "$process_state" != T ] || [ "$polls" -lt 2000 ] || kill -s CONT "$copier"
+    has_copied_enough
+  elif read_process "$supervisor" "$supervisor_start"; then
+    return 1
+  else
+    echo starting 1<> "$run/$stream.copier"
+    command eval start_supervisor
+    return 1
+  fi
+}
+
+# An escaped process may keep the pipe full. True once the copier has written more since the task's end than a pipe (1 MiB
+# at most, by default) and its own buffer can hold.
+has_copied_enough() {
+  { read -r _ && read -r _ written; } < "/proc/$copier/io" || return 1
+  [ "$written" -ge "${enough:=$((written + 2097152))}" ]
+}
