@@ -1,4 +1,5 @@
 /** What a program that uses OpenTelemetry finds in a task's environment, so that it reports to the same collector as the agent. */
+import { DEFAULT_PROTOCOL } from "../telemetry/configuration.ts";
 import type { TaskAccepted } from "../wire/gen/mesarch/v1/checkpoint.ts";
 import { commandBehind } from "./run-spec.ts";
 
@@ -14,7 +15,9 @@ export function exporterVariables(own: NodeJS.ProcessEnv): Variables | undefined
   const exporter = Object.entries(own as Variables).filter(([name, value]) => PASSED_ON.test(name) && value.trim() !== "");
   const isOff = own["OTEL_SDK_DISABLED"]?.trim().toLowerCase() === "true" || !exporter.some(([name]) => name.endsWith("_ENDPOINT"));
   if (isOff) return undefined;
-  return exporter.some(([, value]) => SECRET.test(value)) ? {} : Object.fromEntries(exporter);
+  if (exporter.some(([, value]) => SECRET.test(value))) return {};
+  // SDKs differ in their default protocol, so the agent's default is passed explicitly.
+  return { OTEL_EXPORTER_OTLP_PROTOCOL: DEFAULT_PROTOCOL, ...Object.fromEntries(exporter) };
 }
 
 /** A task that names an exporter itself is told only who it is. */

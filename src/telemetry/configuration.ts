@@ -52,6 +52,7 @@ type Limits<K extends string> = { readonly [N in K]?: number };
 
 type Signal = "TRACES" | "METRICS" | "LOGS";
 
+export const DEFAULT_PROTOCOL: Protocol = "http/protobuf";
 const protocols: readonly Protocol[] = ["http/protobuf", "http/json", "grpc"];
 
 const exporters: Readonly<Record<Signal, readonly string[]>> = {
@@ -166,7 +167,7 @@ class Reader {
 
   #protocol(signal: Signal): Protocol | undefined {
     const name = `OTEL_EXPORTER_OTLP_${signal}_PROTOCOL`;
-    const wanted = this.text(name) ?? this.text("OTEL_EXPORTER_OTLP_PROTOCOL") ?? "http/protobuf";
+    const wanted = this.text(name) ?? this.text("OTEL_EXPORTER_OTLP_PROTOCOL") ?? DEFAULT_PROTOCOL;
     const protocol = protocols.find((known) => known === wanted);
     if (protocol === undefined) {
       // Not replaced by another protocol: the endpoint would not understand it.

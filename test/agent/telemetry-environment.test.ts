@@ -22,12 +22,24 @@ test("where an agent exports, its tasks are told where to, and who they are; nev
   const { OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_TRACES_PROTOCOL } = own;
   t.deepEqual(environmentOf(accepted(), own), {
     OTEL_EXPORTER_OTLP_ENDPOINT,
+    OTEL_EXPORTER_OTLP_PROTOCOL: "http/protobuf",
     OTEL_EXPORTER_OTLP_TRACES_PROTOCOL,
     OTEL_RESOURCE_ATTRIBUTES: attributes,
   });
   for (const secret of ["http://user:secret@collector:4318", "http://collector:4318/?key=secret"]) {
     t.deepEqual(environmentOf(accepted(), { OTEL_EXPORTER_OTLP_ENDPOINT: secret }), { OTEL_RESOURCE_ATTRIBUTES: attributes });
   }
+});
+
+test("a task gets the protocol that its agent uses, whether that is configured or the default", (t) => {
+  const protocolFor = (configured: string | undefined): string | undefined => {
+    const own = {
+      OTEL_EXPORTER_OTLP_ENDPOINT: "http://collector:4318",
+      ...(configured !== undefined && { OTEL_EXPORTER_OTLP_PROTOCOL: configured }),
+    };
+    return environmentOf(accepted(), own)["OTEL_EXPORTER_OTLP_PROTOCOL"];
+  };
+  t.deepEqual([undefined, " ", "grpc", "http/json"].map(protocolFor), ["http/protobuf", "http/protobuf", "grpc", "http/json"]);
 });
 
 test("a task that names an exporter keeps it whole; an agent that exports nothing says nothing", (t) => {
