@@ -101,7 +101,8 @@ export class QuickstartCluster {
       const pid = this.pid(name);
       // While the old process stands in the books the leader may not have noticed its death.
       const agents = pid === undefined || pid === killed ? [] : await this.operator.agents({ signal: late });
-      const agent = agents.find(({ record, confirmed }) => confirmed && record?.info?.hostname === name);
+      const address = this.processes().find((each) => each.name === name)?.address;
+      const agent = agents.find(({ record, confirmed }) => confirmed && record?.address === address);
       if (agent !== undefined) return { afterMs: performance.now() - started, tasks: agent.tasks };
       await delay(50, undefined, { signal: late });
     }

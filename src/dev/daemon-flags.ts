@@ -1,5 +1,5 @@
 /** Who a master or an agent is, and where it listens, as its command line says it: several of them share this machine. */
-const LOOPBACK = "127.0.0.1";
+import { LOOPBACK } from "./agent-hosts.ts";
 
 /** `http`: its port for that; without one it serves none. */
 export function masterFlags(name: string, port: number, host = LOOPBACK, http = 0): string[] {

@@ -7,10 +7,12 @@ import { systemClock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
 import { makeDirectory } from "../files/make-directory.ts";
 import { replaceFileNow } from "../files/replace-file.ts";
+import { type AgentHost, agentHosts, LOOPBACK } from "./agent-hosts.ts";
 import { agentFlags, masterFlags } from "./daemon-flags.ts";
 import { EtcdCluster } from "./etcd-cluster.ts";
 import { AGENT_PORT_OFFSET, httpPorts } from "./free-ports.ts";
 import { withoutSettings } from "../base/without-settings.ts";
+import { PortForwarder } from "./port-forwarder.ts";
 import { Supervised } from "./supervised.ts";
 
 export interface DevOptions {
@@ -38,6 +40,16 @@ export interface DevProcess {
   readonly pid: number | undefined;
 }
 
+/** Where the masters and agents listen. */
+interface Network {
+  /** The gRPC ports of the masters, then of the agents. */
+  readonly grpcPorts: readonly number[];
+  /** In the same order. */
+  readonly httpPorts: readonly number[];
+  readonly agentHosts: readonly AgentHost[];
+  readonly forwarder: PortForwarder;
+}
+
 export const PROCESSES_FILE = "processes.json";
 const ETCD_LOOK_MS = 500;
 const ETCD_RESTART_MS = 1_000;
@@ -50,16 +62,15 @@ export class DevCluster {
   readonly temporary: boolean;
   readonly #options: DevOptions;
   readonly #etcd: EtcdCluster;
-  /** Of masters, then of agents. */
-  readonly #httpPorts: readonly number[];
+  readonly #network: Network;
   readonly #masters: readonly Supervised[];
   readonly #agents: readonly Supervised[];
   #stopping = false;
   #cancelLook: () => void = () => {};
 
-  private constructor(options: DevOptions, directory: string, etcd: EtcdCluster, http: readonly number[]) {
+  private constructor(options: DevOptions, directory: string, etcd: EtcdCluster, network: Network) {
     this.#options = options;
-    this.#httpPorts = http;
+    this.#network = network;
     this.directory = directory;
     this.temporary = options.dataDir === undefined;
     this.#etcd = etcd;
@@ -71,20 +82,28 @@ export class DevCluster {
   /** Resolves when etcd serves and the rest is started. Rejects, leaving nothing, when a port is taken or etcd does not start. */
   static async start(options: DevOptions): Promise<DevCluster> {
     const ports = [...range(options.masters, (i) => options.basePort + i), ...range(options.agents, (i) => agentPort(options, i))];
-    await Promise.all(ports.map(checkFree));
+    const hosts = await agentHosts(options.agents);
+    await Promise.all(ports.map((port) => checkFree(port, LOOPBACK)));
+    await Promise.all(hosts.map(({ ip }, i) => checkFree(agentPort(options, i), ip)));
     const http = await httpPorts(ports);
+    const network = { grpcPorts: ports, httpPorts: http, agentHosts: hosts, forwarder: new PortForwarder() };
     const directory = options.dataDir ?? (await mkdtemp(join(tmpdir(), "mesarch-dev-")));
     await makeDirectory(directory, 0o755);
     // Tasks of other users have to come through a temporary one to their sandboxes.
     if (options.dataDir === undefined) await chmod(directory, 0o711);
     try {
+      for (const [i, { ip }] of hosts.entries()) {
+        if (ip === LOOPBACK) continue;
+        for (const port of [agentPort(options, i), http[options.masters + i]!]) await network.forwarder.forward(port, ip).catch(portInUse(port));
+      }
       // Without a directory of its own its data is temporary, and it ends at once.
       const dataDir = options.dataDir === undefined ? {} : { dataDir: join(directory, "etcd") };
-      const etcd = await EtcdCluster.start({ members: options.etcd, ...dataDir });
-      const cluster = new DevCluster(options, directory, etcd, http);
+      const etcd = await EtcdCluster.start({ members: options.etcd, reservedPorts: [...ports, ...http], ...dataDir });
+      const cluster = new DevCluster(options, directory, etcd, network);
       for (const each of [...cluster.#masters, ...cluster.#agents]) each.start();
       return cluster;
     } catch (error) {
+      network.forwarder[Symbol.dispose]();
       if (options.dataDir === undefined) await rm(directory, { recursive: true, force: true });
       throw error;
     }
@@ -98,12 +117,12 @@ export class DevCluster {
   /** Masters, agents and etcd members, as they are now. */
   get processes(): readonly DevProcess[] {
     return [
-      ...this.#masters.map(({ name, pid }, i) => ({ name, pid, address: this.masters[i]!, http: `127.0.0.1:${this.#httpPorts[i]}` })),
+      ...this.#masters.map(({ name, pid }, i) => ({ name, pid, address: this.masters[i]!, http: `127.0.0.1:${this.#network.httpPorts[i]}` })),
       ...this.#agents.map(({ name, pid }, i) => ({
         name,
         pid,
-        address: `127.0.0.1:${agentPort(this.#options, i)}`,
-        http: `127.0.0.1:${this.#agentHttpPort(i)}`,
+        address: `${this.#network.agentHosts[i]!.ip}:${agentPort(this.#options, i)}`,
+        http: `${this.#network.agentHosts[i]!.ip}:${this.#agentHttpPort(i)}`,
       })),
       ...this.#etcd.members.map(({ name, pid, endpoint }) => ({ name, pid, address: endpoint })),
     ];
@@ -125,6 +144,7 @@ export class DevCluster {
     this.#cancelLook();
     await Promise.all(this.#masters.map((master) => master.stop(STOP_GRACE_MS)));
     await Promise.all(this.#agents.map((agent) => agent.stop(STOP_GRACE_MS)));
+    this.#network.forwarder[Symbol.dispose]();
     await this.#etcd[Symbol.asyncDispose]();
   }
 
@@ -150,12 +170,12 @@ export class DevCluster {
   }
 
   #masterArgs(index: number): string[] {
-    const own = masterFlags(`m${index}`, this.#options.basePort + index, undefined, this.#httpPorts[index]);
+    const own = masterFlags(`m${index}`, this.#options.basePort + index, undefined, this.#network.httpPorts[index]);
     return [...own, `--etcd-endpoints=${this.#etcd.endpoints.join(",")}`, "--allow-drills"];
   }
 
   #agentHttpPort(index: number): number {
-    return this.#httpPorts[this.#options.masters + index]!;
+    return this.#network.httpPorts[this.#options.masters + index]!;
   }
 
   #workDirectory(index: number): string {
@@ -163,8 +183,10 @@ export class DevCluster {
   }
 
   #agentArgs(index: number): string[] {
-    const resources = `--resources=${share(index, this.#options.agents)}`;
-    const own = agentFlags(`agent-${index}`, agentPort(this.#options, index), this.masters, undefined, this.#agentHttpPort(index));
+    const { ip, hostname } = this.#network.agentHosts[index]!;
+    const ownPorts = [...this.#network.grpcPorts, ...this.#network.httpPorts, ...this.#etcd.ports];
+    const resources = `--resources=${share(index, this.#options.agents, ownPorts)}`;
+    const own = agentFlags(hostname, agentPort(this.#options, index), this.masters, ip, this.#agentHttpPort(index));
     return [...own, `--work-dir=${this.#workDirectory(index)}`, resources, "--allow-drills"];
   }
 
@@ -203,28 +225,37 @@ export class DevCluster {
   }
 }
 
-/** Each agent's part of this machine, so that together they do not promise it twice. */
-export function share(index: number, agents: number): string {
+/** Each agent's part of this machine, so that together they do not promise it twice. The cluster's `ownPorts` are not offered. */
+export function share(index: number, agents: number, ownPorts: readonly number[] = []): string {
   const cpus = Math.max(1, Math.floor((availableParallelism() / agents) * 10) / 10);
   const mem = Math.max(256, Math.floor((totalmem() / 2 ** 20) * 0.75 / agents));
   const ports = Math.floor(PORTS.count / agents);
   const first = PORTS.first + index * ports;
-  return `cpus:${cpus};mem:${mem};disk:10240;ports:[${first}-${first + ports - 1}]`;
+  return `cpus:${cpus};mem:${mem};disk:10240;ports:[${rangesWithout(first, first + ports - 1, ownPorts).join(",")}]`;
+}
+
+function rangesWithout(first: number, last: number, excluded: readonly number[]): string[] {
+  const gaps = [first - 1, ...excluded.filter((port) => port >= first && port <= last).sort((a, b) => a - b), last + 1];
+  return gaps.slice(1).flatMap((gap, i) => (gap - gaps[i]! > 1 ? [`${gaps[i]! + 1}-${gap - 1}`] : []));
 }
 
 function agentPort({ basePort }: DevOptions, index: number): number {
   return basePort + AGENT_PORT_OFFSET + index;
 }
 
-async function checkFree(port: number): Promise<void> {
+async function checkFree(port: number, ip: string): Promise<void> {
   const server = createServer();
-  await new Promise<void>((resolve, reject) => server.once("error", reject).listen(port, "127.0.0.1", resolve)).catch((cause: unknown) => {
+  await new Promise<void>((resolve, reject) => server.once("error", reject).listen(port, ip, resolve)).catch(portInUse(port));
+  await new Promise((resolve) => server.close(resolve));
+}
+
+function portInUse(port: number): (cause: unknown) => never {
+  return (cause) => {
     throw new MesarchError("conflict", `port ${port} is in use`, {
       remedy: "If another mesarch dev is running, stop it, or choose other ports with --base-port.",
       cause,
     });
-  });
-  await new Promise((resolve) => server.close(resolve));
+  };
 }
 
 function range<T>(count: number, make: (index: number) => T): T[] {

@@ -21,6 +21,8 @@ export interface EtcdClusterOptions extends RaftTimings {
   readonly quotaBackendBytes?: number;
   /** How long the members may take to become healthy; 30 s if not said. */
   readonly startTimeoutMs?: number;
+  /** Ports that new members must not take, because other processes are about to listen on them. */
+  readonly reservedPorts?: readonly number[];
 }
 
 interface Ports {
@@ -40,13 +42,16 @@ export class EtcdCluster implements AsyncDisposable {
   readonly version: string;
   readonly directory: string;
   readonly members: readonly EtcdMember[];
+  /** The client and peer ports of all members. */
+  readonly ports: readonly number[];
   readonly #temporary: boolean;
   readonly #startTimeoutMs: number;
 
-  private constructor(version: string, directory: string, members: readonly EtcdMember[], options: EtcdClusterOptions) {
+  private constructor(version: string, directory: string, ports: readonly Ports[], members: readonly EtcdMember[], options: EtcdClusterOptions) {
     this.version = version;
     this.directory = directory;
     this.members = members;
+    this.ports = ports.flatMap(({ client, peer }) => [client, peer]);
     this.#temporary = options.dataDir === undefined;
     this.#startTimeoutMs = options.startTimeoutMs ?? 30_000;
   }
@@ -68,9 +73,9 @@ export class EtcdCluster implements AsyncDisposable {
     const binary = await findEtcd(options.binary);
     const directory = options.dataDir ?? (await mkdtemp(join(tmpdir(), "mesarch-etcd-")));
     await makeDirectory(directory, 0o755);
-    const ports = await clusterPorts(directory, options.members ?? 3);
+    const ports = await clusterPorts(directory, options.members ?? 3, options.reservedPorts);
     const members = ports.map((_, index) => describeMember(index, ports, directory, binary, options));
-    const cluster = new EtcdCluster(binary.version, directory, members, options);
+    const cluster = new EtcdCluster(binary.version, directory, ports, members, options);
     try {
       members.forEach((member) => member.start());
       await Promise.all(members.map((member) => cluster.#untilHealthy(member)));
@@ -148,7 +153,7 @@ function describeMember(index: number, ports: readonly Ports[], directory: strin
 }
 
 /** Members find each other by port, so the ports belong to the data. */
-async function clusterPorts(directory: string, members: number): Promise<Ports[]> {
+async function clusterPorts(directory: string, members: number, reserved?: readonly number[]): Promise<Ports[]> {
   const file = join(directory, PORTS_FILE);
   const text = await readFile(file, "utf8").catch(() => undefined);
   if (text !== undefined) {
@@ -156,7 +161,7 @@ async function clusterPorts(directory: string, members: number): Promise<Ports[]
     if (ports.length === members) return ports;
     throw new Error(`${file} is for ${ports.length} members, not ${members}: use another data directory`);
   }
-  const free = await freePorts(members * 2);
+  const free = await freePorts(members * 2, reserved);
   const ports = Array.from({ length: members }, (_, i) => ({ client: free[2 * i]!, peer: free[2 * i + 1]! }));
   await replaceFile(file, JSON.stringify(ports));
   return ports;

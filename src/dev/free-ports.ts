@@ -1,8 +1,8 @@
 import { createServer, type Socket } from "node:net";
 
-/** Below what Linux and macOS hand to outgoing connections, which could take a port while its owner restarts. */
+/** Below the ports that agents offer to tasks and that the system gives to outgoing connections: either could take one while its owner restarts. */
 const FIRST = 10_000;
-const LAST = 32_000;
+const LAST = 31_000;
 /** From the port of the first master to that of the first agent. */
 export const AGENT_PORT_OFFSET = 100;
 /** Room for masters and agents of one `mesarch dev`. */
@@ -22,14 +22,14 @@ interface Block {
 }
 let block: Block | undefined;
 
-/** Loopback ports that were free a moment ago, all different. */
-export async function freePorts(count: number): Promise<number[]> {
+/** Loopback ports that were free a moment ago, all different. `reserved`: ports that are assigned, though nothing listens on them yet. */
+export async function freePorts(count: number, reserved: readonly number[] = []): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
-    if (block === undefined || block.last + 1 === block.first + BLOCK) block = await claimed();
+    if (block === undefined || block.last + 1 === block.first + BLOCK) block = await claimed(reserved);
     block.last += 1;
     const port = block.last;
-    if (await isFree(port)) ports.push(port);
+    if (!reserved.includes(port) && (await isFree(port))) ports.push(port);
   }
   return ports;
 }
@@ -44,10 +44,10 @@ export async function freeBasePort(masters: number, agents: number): Promise<num
   }
 }
 
-async function claimed(): Promise<Block> {
+async function claimed(reserved: readonly number[] = []): Promise<Block> {
   for (;;) {
     const first = FIRST + BLOCK * Math.floor(Math.random() * ((LAST - FIRST) / BLOCK));
-    if (await listens(first)) return { first, last: first };
+    if (!reserved.includes(first) && (await listens(first))) return { first, last: first };
   }
 }
 
@@ -71,6 +71,7 @@ function isFree(port: number): Promise<boolean> {
 /** Where each of these serves HTTP. It follows from its port, unless another program has that one. */
 export async function httpPorts(ports: readonly number[]): Promise<number[]> {
   const own = await Promise.all(ports.map(async (port) => (port > HTTP_BELOW && (await isFree(port - HTTP_BELOW)) ? port - HTTP_BELOW : undefined)));
-  const others = (await freePorts(2 * ports.length)).filter((port) => !own.includes(port));
-  return own.map((port, i) => port ?? others[i]!);
+  const found = own.filter((port) => port !== undefined);
+  const others = await freePorts(ports.length - found.length, [...ports, ...found]);
+  return own.map((port) => port ?? others.pop()!);
 }

@@ -19,6 +19,12 @@ test("a new leader is told with the time since the death of the last one", async
   t.deepEqual(lines, ["m0 leads (epoch 1-5)", "m1 leads (epoch 1-9), 42 ms after m0 died"]);
 });
 
+test("an agent does not offer the ports on which the cluster itself listens", (t) => {
+  const resources = share(0, 2, [31_610, 6_050, 31_000, 31_511, 31_510, 35_999, 36_000]);
+  t.regex(resources, /;ports:\[31001-31509,31512-31609,31611-35998\]$/);
+  t.true(parseEntries(resources).ok);
+});
+
 test("agents of one machine do not promise the same ports", (t) => {
   const ports = [0, 1, 2].map((index) => /ports:(\[.*\])/.exec(share(index, 3))![1]);
   t.is(new Set(ports).size, 3);

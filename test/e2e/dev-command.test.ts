@@ -159,6 +159,20 @@ test.serial("dev --data-dir: the tasks go on without it, and are found again by 
   t.like(await play.dev.end("SIGINT"), { code: 0 });
 });
 
+test.serial("dev: each agent answers at a host name of its own, and at 127.0.0.1", async (t) => {
+  const play = await Playground.open(t, { masters: 1, agents: 2 });
+  const get = async <T>(url: string): Promise<T> => (await (await fetch(url)).json()) as T;
+  const agents = await eventually("two agents", async () => {
+    const { slaves } = await get<{ slaves: { id: string; hostname: string; port: number }[] }>(`http://${play.processes[0]!.http}/slaves`);
+    return slaves.length === 2 ? slaves : undefined;
+  });
+  t.not(agents[0]!.hostname, agents[1]!.hostname);
+  for (const { id, hostname, port } of agents) {
+    for (const host of [hostname, "127.0.0.1"]) t.like(await get(`http://${host}:${port}/state`), { id });
+  }
+  t.like(await play.dev.end("SIGINT"), { code: 0 });
+});
+
 test.serial("dev: a port that is taken is named, and nothing is started", async (t) => {
   const basePort = await freeBasePort(3, 2);
   await using other = createServer().listen(basePort, "127.0.0.1");
