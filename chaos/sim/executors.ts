@@ -133,6 +133,7 @@ export class SimExecutor {
         {
           event: (event) => this.#hear(() => open && this.#heard(event)),
           close: (refusal) => this.#hear(() => (refusal !== undefined && refusal.code < 500 ? this.#exit(FAILED) : closed())),
+          abort: () => this.#hear(closed),
         },
         PEER,
       );

@@ -51,6 +51,7 @@ class Subscriber {
         send: (event) => this.#hear(event, done && (() => (done(this), leave()))),
         whenIdle: (callback) => void clock.after(0, callback),
         close: () => void (this.isOver = true),
+        abort: () => void (this.isOver = true),
       },
       ANONYMOUS,
     );

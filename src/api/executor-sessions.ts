@@ -19,6 +19,8 @@ export interface ExecutorSink {
   event(event: Event): void;
   /** The last word. `refusal`: there was none before. */
   close(refusal?: Status): void;
+  /** Ends the stream as a lost connection would, so that the executor subscribes again. */
+  abort(): void;
 }
 
 /** Who speaks for an executor. */
@@ -107,7 +109,9 @@ export class ExecutorSessions {
 
   /** The agent ends: executors go on, and come back to the next one. */
   end(): void {
-    for (const connection of [...this.#sinks.keys()]) this.#close(connection);
+    const sinks = [...this.#sinks.values()];
+    this.#sinks.clear();
+    for (const sink of sinks) sink.abort();
     for (const token of [...this.#unanswered.keys()]) this.#answer(token, BUSY);
   }
 

@@ -53,6 +53,8 @@ export interface MesosEventSink {
   /** Calls back once, when everything is sent and the peer takes more. */
   whenIdle(callback: () => void): void;
   close(): void;
+  /** Ends the stream as a lost connection would, so that the client subscribes again. */
+  abort(): void;
 }
 
 interface Subscriber {
@@ -252,7 +254,7 @@ export class MesosOperator {
       this.#leadership.deliver({ kind: "watched", on: true, mesos: true });
       this.#beat();
     }
-    void this.#tellAll(subscriber, caller).catch(() => this.#close(subscriber));
+    void this.#tellAll(subscriber, caller).catch(() => this.#abort(subscriber));
     return () => this.#remove(subscriber);
   }
 
@@ -275,7 +277,7 @@ export class MesosOperator {
 
   #tell(subscriber: Subscriber, event: Event): void {
     if (subscriber.isLive) return subscriber.sink.send(event);
-    if (subscriber.held !== undefined && subscriber.held.push(event) > limits.heldEvents) this.#close(subscriber);
+    if (subscriber.held !== undefined && subscriber.held.push(event) > limits.heldEvents) this.#abort(subscriber);
   }
 
   /** The snapshot, then what was said since, and from then on what is said. */
@@ -307,11 +309,15 @@ export class MesosOperator {
   #cut(): void {
     for (const resolve of this.#pending.values()) resolve(status(503, "The leader changed before the call was answered; it may have taken effect"));
     this.#pending.clear();
-    for (const subscriber of [...this.#subscribers]) this.#close(subscriber);
+    for (const subscriber of [...this.#subscribers]) this.#abort(subscriber);
   }
 
   #close(subscriber: Subscriber): void {
     if (this.#remove(subscriber)) subscriber.sink.close();
+  }
+
+  #abort(subscriber: Subscriber): void {
+    if (this.#remove(subscriber)) subscriber.sink.abort();
   }
 
   #remove(subscriber: Subscriber): boolean {

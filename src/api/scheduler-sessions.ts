@@ -25,8 +25,10 @@ export interface EventSink {
   event(event: Event): void;
   /** This master does not lead; it ends after this. `leaderAddress`: empty when no leader is known. */
   notLeading(leaderAddress: string): void;
-  /** Ends it after what was sent. */
+  /** Ends it after what was sent. The framework was removed, refused or failed over, and must not subscribe again. */
   close(): void;
+  /** Ends it after what was sent, as a lost connection would, so that the scheduler subscribes again (Mesos 18). */
+  abort(): void;
 }
 
 export interface Subscribe {
@@ -238,7 +240,7 @@ export class SchedulerSessions {
 
   /** Ends the subscriptions of this leadership, which goes on without them (3.5). */
   cut(): void {
-    for (const subscription of [...this.#subscriptions.values()]) if (subscription.subscribed) this.#close(subscription);
+    for (const subscription of [...this.#subscriptions.values()]) if (subscription.subscribed) this.#abort(subscription);
     this.#cutCalls();
   }
 
@@ -261,7 +263,8 @@ export class SchedulerSessions {
       if (UNAUTHORIZED.has(status?.reason)) audit?.("LAUNCH", { taskId: status?.taskId?.value }, 403, status?.message);
       subscription.events += 1;
       subscription.sink.event(event);
-    } else this.#close(subscription);
+    } else if (output.resubscribe === true) this.#abort(subscription);
+    else this.#close(subscription);
   }
 
   /** How many events a subscription was told: for answers that do not come on its stream, and must not overtake them. */
@@ -280,7 +283,7 @@ export class SchedulerSessions {
     const leadership = this.#leadership;
     if (leadership === undefined) return this.#hold(subscription, asked, bytes);
     // Meant for an earlier leadership: its sender may have left for another master since, and come back (10.1).
-    if (asked.epoch !== undefined && compareEpochs(asked.epoch, leadership.epoch) < 0) return this.#close(subscription);
+    if (asked.epoch !== undefined && compareEpochs(asked.epoch, leadership.epoch) < 0) return this.#abort(subscription);
     subscription.subscribed = true;
     const { id, caller } = subscription;
     const input = { kind: "subscribe", subscription: id, caller: plainCaller(caller), call: asked.call, told: asked.told } as const;
@@ -309,7 +312,12 @@ export class SchedulerSessions {
   /** Says where the leader is, if known, and ends it. */
   #refuse(subscription: Subscription): void {
     subscription.sink.notLeading(this.#hint?.address ?? "");
-    this.#close(subscription);
+    this.#abort(subscription);
+  }
+
+  #abort(subscription: Subscription): void {
+    this.#forget(subscription, true);
+    subscription.sink.abort();
   }
 
   #close(subscription: Subscription): void {

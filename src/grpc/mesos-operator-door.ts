@@ -55,14 +55,17 @@ function subscribe(stream: MesosOperatorStream, operator: MesosOperator): void {
     (items) => items.map(({ bytes }) => Buffer.from(bytes)),
     (waiting) => endWithError(stream, new MesarchError("exhausted", `the stream was not read: ${waiting} bytes were waiting`)),
   );
+  const close = (): void => {
+    outbox.flush();
+    stream.end();
+  };
   const leave = operator.subscribe(
     {
       send: (event) => void outbox.push({ bytes: encodedEvent(event) }),
       whenIdle: (callback) => outbox.whenIdle(callback),
-      close: () => {
-        outbox.flush();
-        stream.end();
-      },
+      close,
+      // A gRPC client subscribes again after any end of the stream.
+      abort: close,
     },
     callerOf(stream),
   );

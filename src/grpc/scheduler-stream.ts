@@ -29,6 +29,8 @@ export class SchedulerStream {
     },
     notLeading: (leaderAddress) => this.#send({ item: { $case: "notLeading", value: { leaderAddress } } }),
     close: () => this.#close(),
+    // A gRPC client subscribes again after any end of the stream that no ERROR event precedes.
+    abort: () => this.#close(),
   };
   #subscription: OpenSubscription | undefined;
   /** What the last reply could name (9.6). */

@@ -5,6 +5,7 @@ import { createGunzip } from "node:zlib";
 import { type Clock, systemClock } from "../async/clock.ts";
 import type { MemoryLease } from "../async/memory-pool.ts";
 import { limits } from "../model/limits.ts";
+import { headerValue } from "./headers.ts";
 import { Refusal, shareExceeded } from "./refusal.ts";
 
 const ENCODINGS: readonly string[] = ["identity", "gzip", "x-gzip"];
@@ -28,7 +29,7 @@ export interface BodyOptions {
 
 /** Returns the whole body, decompressed. Throws a refusal if it is too long or too slow, or exceeds the caller's share. */
 export async function readBody(request: IncomingMessage, { lease, maxBytes, onAccepted, clock = systemClock }: BodyOptions): Promise<Buffer> {
-  const encoding = request.headers["content-encoding"]?.toLowerCase() ?? "identity";
+  const encoding = headerValue(request, "content-encoding")?.toLowerCase() ?? "identity";
   if (!ENCODINGS.includes(encoding)) throw new Refusal(415, `Content-Encoding '${encoding}' is not supported: use gzip, or none`);
   const received = new Blocks(lease, maxBytes, Number(request.headers["content-length"] ?? 0));
   onAccepted();

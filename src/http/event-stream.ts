@@ -12,16 +12,17 @@ import type { RecordStream } from "./record-stream.ts";
 const SHORT_BYTES = 512 * 1024;
 
 export class EventStream<T> {
-  readonly #records: Pick<RecordStream, "send" | "close">;
+  readonly #records: Pick<RecordStream, "send" | "close" | "abort">;
   readonly #type: Codec<T>;
   readonly #form: MessageForm;
   readonly #clock: Clock;
   /** What is left of the event that is being written. */
   #parts: Iterator<Uint8Array> | undefined;
   readonly #waiting = new Fifo<T>();
-  #closing = false;
+  /** How the stream ends once all events are written. */
+  #ending: "close" | "abort" | undefined;
 
-  constructor(records: Pick<RecordStream, "send" | "close">, type: Codec<T>, form: MessageForm, clock: Clock = systemClock) {
+  constructor(records: Pick<RecordStream, "send" | "close" | "abort">, type: Codec<T>, form: MessageForm, clock: Clock = systemClock) {
     this.#records = records;
     this.#type = type;
     this.#form = form;
@@ -38,8 +39,17 @@ export class EventStream<T> {
 
   /** Ends it after what was sent. */
   close(): void {
-    if (this.#parts === undefined) this.#records.close();
-    else this.#closing = true;
+    this.#end("close");
+  }
+
+  /** Closes the connection after what was sent, without completing the response. */
+  abort(): void {
+    this.#end("abort");
+  }
+
+  #end(ending: "close" | "abort"): void {
+    this.#ending ??= ending;
+    if (this.#parts === undefined) this.#records[this.#ending]();
   }
 
   #writeOn(): void {
@@ -51,7 +61,7 @@ export class EventStream<T> {
     }
     this.#parts = undefined;
     while (this.#parts === undefined && this.#waiting.length > 0) this.send(this.#waiting.shift()!);
-    if (this.#closing) this.close();
+    if (this.#ending !== undefined) this.#end(this.#ending);
   }
 
   #encoded(event: T): { readonly length: number; readonly parts: Iterable<string | Uint8Array> } {

@@ -16,6 +16,7 @@ import { isFromHere, peerOf } from "../wire/secure-port.ts";
 import { limits } from "../model/limits.ts";
 import { charge, readBody } from "./body.ts";
 import type { Connections } from "./connections.ts";
+import { headerValue } from "./headers.ts";
 import { RecordStream } from "./record-stream.ts";
 import { Refusal, shareExceeded } from "./refusal.ts";
 import { readTarget, type Target } from "./target.ts";
@@ -162,8 +163,7 @@ export class Exchange {
 
   /** Undefined when there is none; `name` in lower case. */
   header(name: string): string | undefined {
-    const value = this.#request.headers[name];
-    return Array.isArray(value) ? value.join(", ") : value;
+    return headerValue(this.#request, name);
   }
 
   /** Where it comes from, as its headers place it in a trace. */
@@ -268,13 +268,9 @@ export class Exchange {
     if (this.#isTakenOver) return;
     this.caller.audit?.(`${this.method} ${this.target.path}`, undefined, errorTable[code].http, message);
     if (this.#records === undefined) return this.breakOff();
-    // Some clients subscribe again only after a stream that ended in order.
-    this.#records.close();
+    this.#isBrokenOff = true;
+    this.#records.abort();
     this.#end();
-    this.#response.once(
-      "close",
-      systemClock.after(limits.streamPatienceMs, () => this.breakOff()),
-    );
   }
 
   /** An answer without end: 200, and records as they come. */

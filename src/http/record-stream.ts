@@ -10,17 +10,26 @@ interface Writable {
   cork(): void;
   uncork(): void;
   end(): unknown;
+  destroy(): unknown;
+  /** Null while earlier responses on the connection are still being sent. */
+  readonly socket: { destroySoon(): void } | null;
   on(event: "drain", callback: () => void): unknown;
   once(event: "close", callback: () => void): unknown;
 }
 
+/** How long an aborted stream waits for a slow client to read the remaining records. The client should reconnect soon. */
+const ABORT_TIMEOUT_MS = 2_000;
+
 export class RecordStream {
   readonly #outbox: Outbox<readonly Uint8Array[]>;
   readonly #writable: Writable;
+  readonly #clock: Clock;
+  #isEnding = false;
 
   /** `onSlowReader`: too much waited for too long, and is dropped; to end it. */
   constructor(writable: Writable, onSlowReader: (waitingBytes: number) => void, clock: Clock = systemClock) {
     this.#writable = writable;
+    this.#clock = clock;
     this.#outbox = new Outbox<readonly Uint8Array[]>({
       sink: {
         write: (records) => {
@@ -48,17 +57,33 @@ export class RecordStream {
 
   /** A record in one piece, or in several: a long one need not be copied together. */
   send(...pieces: readonly Uint8Array[]): void {
-    this.#outbox.push(pieces);
+    if (!this.#isEnding) this.#outbox.push(pieces);
   }
 
   /** Calls back once, when all is sent and more is taken: for who makes much as it is read. */
   whenIdle(callback: () => void): void {
-    this.#outbox.whenIdle(callback);
+    if (!this.#isEnding) this.#outbox.whenIdle(callback);
   }
 
-  /** Ends it after what was sent. */
+  /** Completes the response after the queued records. Mesos clients take this to mean that they must not subscribe again. */
   close(): void {
+    this.#finish(limits.streamPatienceMs, () => this.#writable.end());
+  }
+
+  /** Closes the connection after the queued records, without the last chunk, as if this process had exited (Mesos 18). */
+  abort(): void {
+    const writable = this.#writable;
+    this.#finish(ABORT_TIMEOUT_MS, () => (writable.socket === null ? writable.destroy() : writable.socket.destroySoon()));
+  }
+
+  /** Only the first call counts. Records that the client has not accepted within `timeoutMs` are dropped. */
+  #finish(timeoutMs: number, end: () => void): void {
+    if (this.#isEnding || this.#outbox.closed) return;
+    this.#isEnding = true;
+    const cancel = this.#clock.after(timeoutMs, () => this.#writable.destroy());
+    this.#writable.once("close", cancel);
     this.#outbox.flush();
-    this.#writable.end();
+    if (this.#outbox.size === 0) end();
+    else this.#outbox.whenIdle(end);
   }
 }

@@ -33,6 +33,7 @@ class World {
       send: ({ type }: { readonly type?: EventType | undefined }) => void heard.push(type),
       whenIdle: (callback: () => void) => callback(),
       close: () => void heard.push("end"),
+      abort: () => void heard.push("end"),
     };
     this.operator.subscribe(sink, caller);
     return heard;

@@ -219,7 +219,7 @@ test("the audit log has each change that may have been made, and no refusal of w
   schedulers.begin(leadership());
   const told: string[] = [];
   const caller = { principal: "ads", audit: (what: string, _on: unknown, code: number) => void told.push(`${what} ${code}`) };
-  const sink = { event: () => {}, notLeading: () => {}, close: () => {} };
+  const sink = { event: () => {}, notLeading: () => {}, close: () => {}, abort: () => {} };
   const [first, second] = [0, 1].map(() => schedulers.subscribe({ call: Call.fromPartial({ type: Call_Type.SUBSCRIBE, subscribe: {} }) }, caller, sink));
   const say = (subscription: string, type: Event_Type): void => schedulers.say({ kind: "event", subscription, event: { type } }, 1);
   say(first!.id, Event_Type.SUBSCRIBED);
@@ -239,7 +239,7 @@ test("1.7 a subscription that its framework closes after losing access counts as
     const sessions = new SchedulerSessions(new Numbers(), new ManualClock(), seededRandom(1), new TelemetryRecorder());
     const { inputs, ...access } = leadership();
     sessions.begin(access);
-    const sink = { event: () => {}, notLeading: () => {}, close: () => {} };
+    const sink = { event: () => {}, notLeading: () => {}, close: () => {}, abort: () => {} };
     sessions.subscribe({ call: Call.fromPartial({ type: Call_Type.SUBSCRIBE }) }, { principal: "ads", recheck }, sink).closed(false);
     return inputs.flatMap((input) => (input.kind === "schedulerClosed" ? [input.ours] : []));
   };

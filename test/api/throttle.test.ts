@@ -86,7 +86,7 @@ test("Mesos 20.3: a framework is refused with 429, and what waits when the leade
     room: () => undefined,
   };
   schedulers.begin(access);
-  const sink = { event: () => {}, notLeading: () => {}, close: () => {} };
+  const sink = { event: () => {}, notLeading: () => {}, close: () => {}, abort: () => {} };
   const subscribe = Call.fromPartial({ type: Call_Type.SUBSCRIBE, subscribe: { frameworkInfo: { principal: "foo" } } } as never);
   const { id } = schedulers.subscribe({ call: subscribe }, ANONYMOUS, sink);
   const answers: Answer[] = [];

@@ -61,7 +61,7 @@ function inProcess({ master: { mesosOperator } }: Rig): OperatorWay {
     subscribe: () => {
       const stream = new EventStream();
       stream.leave = mesosOperator.subscribe(
-        { send: stream.hear, whenIdle: (callback) => void setImmediate(callback), close: stream.end },
+        { send: stream.hear, whenIdle: (callback) => void setImmediate(callback), close: stream.end, abort: stream.end },
         ANONYMOUS,
       );
       return stream;

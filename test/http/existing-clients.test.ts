@@ -69,6 +69,9 @@ test("J6, J8 which form an answer has, by what the client accepts", async (t) =>
     ["Accept: application/x-protobuf, application/json;q=0.1\r\n", "json"],
     ["Accept: application/x-protobuf, application/x-protobuf\r\n", "x-protobuf"],
     ["Accept: application/json;q=0, application/*\r\n", "x-protobuf"],
+    // The last line of a repeated header counts.
+    ["Accept: application/json\r\nAccept: application/x-protobuf\r\n", "x-protobuf"],
+    ["Accept: application/x-protobuf\r\naccept: application/json\r\n", "json"],
   ]) {
     using client = new RawClient(rig.http);
     subscribe(client, accept!, body);

@@ -1,8 +1,10 @@
-/** Frameworks made with clients of other languages go on when a leader dies, and when an agent does. */
+/** Frameworks made with clients of other languages go on however a leadership ends, and when an agent dies. */
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
+import { eventually } from "../support/eventually.ts";
+import { leadershipEndings } from "../support/leadership-endings.ts";
 import type { Member, ProcessCluster } from "../support/process-cluster.ts";
 import { ClientProgram } from "./client-program.ts";
 import { Go, isEquipped, Java, Python } from "./host.ts";
@@ -33,6 +35,7 @@ interface Place {
 async function start(t: ExecutionContext, masterFlags: readonly string[] = []): Promise<Place> {
   const ports = await freePorts(3);
   const cluster = await ownCluster(t, { masters: 2, agents: 1, httpPorts: ports, masterFlags, agentFlags: [`--http-port=${ports[2]}`] });
+  t.timeout(240_000);
   const [first, second, agent] = ports.map((port) => `127.0.0.1:${port}`) as [string, string, string];
   const isFirst = (await cluster.leader()) === cluster.masters[0];
   return { cluster, masters: isFirst ? [first, second] : [second, first], standby: cluster.masters[isFirst ? 1 : 0]!, agent };
@@ -55,6 +58,10 @@ interface Ways {
   readonly known?: Member;
 }
 
+async function isSubscribedWithLeader(cluster: ProcessCluster): Promise<void> {
+  await eventually("a new subscription", async () => (await cluster.operator.frameworks()).some(({ connected }) => connected));
+}
+
 /** It follows its tasks to their ends. */
 async function outlivesLeaderAndAgent(
   t: ExecutionContext,
@@ -64,6 +71,18 @@ async function outlivesLeaderAndAgent(
 ): Promise<void> {
   await framework.says(begins);
   await cluster.witnesses.started(ids);
+
+  for (const end of Object.values(leadershipEndings)) {
+    await cluster.whole();
+    if ((await cluster.leader()) === known) {
+      await cluster.operator.stepDown();
+      await isSubscribedWithLeader(cluster);
+      await cluster.whole();
+    }
+    await end(cluster, await cluster.leader());
+    await isSubscribedWithLeader(cluster);
+  }
+  await cluster.whole();
 
   // On a busy machine it may have come to lead since the start.
   if ((await cluster.leader()) === known) await cluster.operator.stepDown();

@@ -58,7 +58,8 @@ function inProcess({ master: { schedulers } }: Rig): Way {
   return {
     subscribe: (call) => {
       const stream = new Stream();
-      const opened = schedulers.subscribe({ call }, ANONYMOUS, { event: stream.events.add, notLeading: () => {}, close: () => stream.end() });
+      const end = (): void => stream.end();
+      const opened = schedulers.subscribe({ call }, ANONYMOUS, { event: stream.events.add, notLeading: () => {}, close: end, abort: end });
       stream.id = opened.id;
       stream.leave = () => opened.closed(false);
       return stream;

@@ -65,6 +65,7 @@ function streamEvents(
   const sink: ExecutorSink = {
     event: (event) => (stream ??= begin()).send(event),
     close: ({ code, message }: Status = LOST) => (stream === undefined ? refused(new Refusal(code, message)) : stream.close()),
+    abort: () => (stream === undefined ? refused(new Refusal(LOST.code, LOST.message)) : stream.abort()),
   };
   const ended = open(sink, exchange);
   const heartbeat = (): (() => void) =>

@@ -53,6 +53,7 @@ function subscribe(exchange: Exchange, form: MessageForm, { mesosOperator, log }
         whenIdle: (callback) => void (stream === undefined ? setImmediate(callback) : stream.whenIdle(callback)),
         // Without its snapshot it was not taken, here or now.
         close: () => (stream === undefined ? notHere(new NotLeading()) : stream.close()),
+        abort: () => (stream === undefined ? notHere(new NotLeading()) : stream.abort()),
       },
       exchange.caller,
     );

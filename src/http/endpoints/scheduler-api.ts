@@ -101,6 +101,7 @@ function subscribe(exchange: Exchange, call: Call, bytes: number, { schedulers, 
       notLeading: () => {},
       // Without an event it was not taken, here or now.
       close: () => (stream === undefined ? notHere(new NotLeading()) : stream.close()),
+      abort: () => (stream === undefined ? notHere(new NotLeading()) : stream.abort()),
     },
     bytes,
   );

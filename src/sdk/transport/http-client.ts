@@ -137,5 +137,10 @@ function placeOf(location: string | undefined): string | undefined {
 /** The failure of a request, after the name of the master. */
 export function httpTrouble(error: Error & { readonly code?: unknown }): string {
   if (/^HPE_/.test(String(error.code))) return "uses another protocol (is this the port of the HTTP API?)";
-  return connectionTrouble(error.message) ?? `cannot be reached (${error.message})`;
+  // A response that ends without its last chunk has only "aborted" as its message.
+  return (
+    connectionTrouble(error.message) ??
+    (error.code === "ECONNRESET" ? connectionTrouble(error.code) : undefined) ??
+    `cannot be reached (${error.message})`
+  );
 }

@@ -5,6 +5,7 @@ import { Event } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { decodeJson } from "../../../src/wire/json/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Clients } from "../../support/existing-clients.ts";
+import { leadershipEndings } from "../../support/leadership-endings.ts";
 import { MesosSubscriber } from "../../support/mesos-subscriber.ts";
 import { XmlHttpRequest } from "../../support/xml-http-request.ts";
 import { shared } from "./cluster.ts";
@@ -53,6 +54,30 @@ test.serial.runIf(Clients.possible)("mesos-framework runs each task once while t
   t.deepEqual(operator.known.surprises, []);
   t.is(operator.subscriptions, 3);
 });
+
+// `mesos-framework` gives up when there is no leader for 2 s.
+for (const [name, end] of Object.entries(leadershipEndings).filter(([each]) => each !== "loss of etcd")) {
+  test.serial.runIf(Clients.possible)(`mesos-framework and @dcos/mesos-client subscribe again through a relay after ${name}`, async (t) => {
+    const cluster = shared();
+    const [grpcPort, port] = await freePorts(2);
+    const relay = cluster.member("relay", grpcPort, [`--http-port=${port}`, "--http-relay"]).start();
+    t.teardown(() => relay.end("SIGTERM"));
+    await eventually("three masters", async () => (await cluster.operator.status()).masters === 3);
+    const operator = followState(`http://127.0.0.1:${port}/api/v1`);
+    t.teardown(() => operator.stop());
+    const scheduler = framework(cluster, port, []);
+    t.teardown(() => scheduler.httpRequest.destroy());
+    await heard(scheduler, "ready");
+    scheduler.subscribe();
+    const first = await heard(scheduler, "subscribed");
+    await eventually("the operator's snapshot", () => operator.subscriptions === 1);
+
+    const again = heard(scheduler, "subscribed");
+    await end(cluster, await cluster.leader());
+    t.is((await again).frameworkId, first.frameworkId);
+    await eventually("the operator's second snapshot", () => operator.subscriptions === 2);
+  });
+}
 
 /** Made with npm `mesos-framework`. */
 function framework(cluster, port, ids) {

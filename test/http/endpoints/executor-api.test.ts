@@ -34,7 +34,7 @@ async function serve(
   t: ExecutionContext,
   security?: DoorSecurity,
   givesTokens = false,
-): Promise<{ world: AgentWorld; port: number; openSocket: (path: string) => Promise<HttpServer>; shutDown: () => void }> {
+): Promise<{ world: AgentWorld; port: number; openSocket: (path: string) => Promise<HttpServer>; shutDown: () => void; stop: () => void }> {
   const world = new AgentWorld();
   world.givesTokens = givesTokens;
   world.restart();
@@ -71,6 +71,7 @@ async function serve(
     world,
     port,
     openSocket: (path) => makeSocketPlace(path).then(() => openExecutorSocket(path, { log, security, executors })),
+    stop: () => sessions.end(),
     shutDown: () => passOn(() => link.kill(9, 5_000)),
   };
 }
@@ -96,6 +97,14 @@ function subscribe(port: number, more: object = {}): RawClient {
 }
 
 const update = { type: "UPDATE", update: { status: { task_id: { value: "task-1" }, state: "TASK_RUNNING", source: "SOURCE_EXECUTOR", uuid: UUID } } };
+
+test("an agent that stops closes the connection of a subscription without the last chunk", async (t) => {
+  const { port, stop } = await serve(t);
+  using client = subscribe(port);
+  const events = await client.until(/"type":"LAUNCH".*\r\n$/);
+  stop();
+  t.is(await client.end(), events);
+});
 
 test("Mesos 11.2 SUBSCRIBED names the executor, its framework, the agent and the container; then comes what is queued", async (t) => {
   const { port } = await serve(t);
