@@ -162,13 +162,13 @@ const read = (request: EventEmitter, clock: ManualClock): Promise<Buffer> => {
 
 test("13.4 a body that does not come in time is refused", async (t) => {
   const clock = new ManualClock();
-  const body = read(Object.assign(new EventEmitter(), { headers: {}, complete: false }), clock);
+  const body = read(Object.assign(new EventEmitter(), { headers: {}, headersDistinct: {}, complete: false }), clock);
   clock.advance(limits.requestBodyMs);
   t.is(await body.catch(({ status }: Refusal) => status), 408);
 });
 
 test("13.8 a long body is joined in many turns, and is as it came", async (t) => {
-  const request = Object.assign(new EventEmitter(), { headers: {}, complete: false });
+  const request = Object.assign(new EventEmitter(), { headers: {}, headersDistinct: {}, complete: false });
   const parts = Array.from({ length: 320 }, (_, i) => Buffer.alloc(64 * 1024, i));
   const reading = read(request, new ManualClock());
   for (const part of parts) request.emit("data", part);
