@@ -228,10 +228,10 @@ export const fences: readonly Fence[] = [
   {
     name: "files",
     modules: ["fs"],
-    rooms: ["files", "identity", "checkpoint", "containers", "fetcher", "images", "networks", "telemetry", "config", "dev", "cli"],
+    rooms: ["files", "identity", "checkpoint", "containers", "checks", "fetcher", "images", "networks", "telemetry", "config", "dev", "cli"],
   },
-  // Tasks (containers) and what they need (fetcher, images, networks), etcd of a dev cluster (dev), and what node lacks: flock(1) (checkpoint), rm(1) (files).
-  { name: "processes", modules: ["child_process"], rooms: ["files", "containers", "fetcher", "images", "networks", "checkpoint", "dev"] },
+  // Tasks (containers) and what they need (fetcher, images, networks, checks), etcd of a dev cluster (dev), and what node lacks: flock(1) (checkpoint), rm(1) (files).
+  { name: "processes", modules: ["child_process"], rooms: ["files", "containers", "fetcher", "images", "networks", "checks", "checkpoint", "dev"] },
   // Sockets beside gRPC: a lock (checkpoint), a probe (wire/channel), free ports (dev), etcd's metrics page (etcd), ZooKeeper,
   // tasks (checks), and pipes of runs (containers), which node reads without a thread only as sockets.
   {

@@ -361,7 +361,8 @@ export class Agent implements Component {
   async #check(order: Extract<Output, { kind: "check" }>): Promise<void> {
     const { which, task, timeoutMs } = order;
     const networks = this.state.runs.get(runIdOf(task))?.networks;
-    const probe = probeOf(order, this.#ports.sandboxes.path(runIdOf(task)), this.state.identity.agentId, networks, this.#settings.ip);
+    const group = this.state.tasks.get(task.launchId)?.host?.id;
+    const probe = probeOf(order, this.#ports.sandboxes.path(runIdOf(task)), this.state.identity.agentId, networks, this.#settings.ip, group);
     const finding = await this.#ports.checks.run(probe, timeoutMs, this.#scope.signal);
     this.#mailbox.deliver({ kind: "checked", launchId: task.launchId, which, finding });
   }

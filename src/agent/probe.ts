@@ -1,7 +1,7 @@
 /** What a task's check, or health check, has to do on this host. */
-import { reachedAt } from "../core/agent/networks.ts";
+import { hasNetworks, reachedAt } from "../core/agent/networks.ts";
 import type { Output } from "../core/agent/output.ts";
-import type { CheckKind } from "../core/agent/state.ts";
+import { type CheckKind, runIdOf } from "../core/agent/state.ts";
 import { hostPort } from "../model/host-port.ts";
 import { valueOf } from "../model/secrets.ts";
 import type { Probe } from "../ports/checks.ts";
@@ -21,8 +21,8 @@ interface Described extends Pick<HealthCheck, "command" | "tcp"> {
 }
 
 /**
- * `networks`: of its own; without any, where it listens is where the agent is, too. A command runs as its task does, with
- * variables of its own besides.
+ * HTTP and TCP checks connect to the loopback address, from inside the task's `networks` if it has any: its own, or those of the
+ * run `groupRunId`. A command runs as its task does, with variables of its own besides.
  */
 export function probeOf(
   { which, task }: Extract<Output, { kind: "check" }>,
@@ -30,20 +30,20 @@ export function probeOf(
   agentId: string,
   networks?: readonly NetworkInfo[],
   hostIp = "127.0.0.1",
+  groupRunId?: string,
 ): Probe {
   const { type, command, http, tcp } = describedBy(task.task!, which);
   // The types of both have the same numbers, and a health check may leave out its own.
   const isOfCommand = command !== undefined && type !== Type.TCP && type !== Type.HTTP;
   if (!isOfCommand) {
     const { protocol = Protocol.IPv4 } = (type === Type.TCP ? tcp : http) ?? {};
-    const host = hostOf(protocol, networks);
-    if (host === undefined) {
-      const wanted = protocol === Protocol.IPv6 ? "IPv6" : "IPv4";
-      return { kind: "none", reason: `the task has no network reachable over ${wanted}: use a command check instead` };
-    }
-    if (type === Type.TCP) return { kind: "tcp", host, port: tcp?.port ?? 0 };
+    const host = protocol === Protocol.IPv6 ? "::1" : "127.0.0.1";
+    const inside = networks && {
+      network: { runId: hasNetworks(task) ? runIdOf(task) : (groupRunId ?? runIdOf(task)), addresses: addressesIn(networks) },
+    };
+    if (type === Type.TCP) return { kind: "tcp", host, port: tcp?.port ?? 0, ...inside };
     const { scheme = "http", port = 0, path = "" } = http ?? {};
-    return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}` };
+    return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}`, ...inside };
   }
   const { runId, user, grant, environment } = runSpecOf(task, sandbox, agentId, undefined, { MESOS_CONTAINER_IP: reachedAt(networks, hostIp) });
   const own = command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? [];
@@ -56,9 +56,7 @@ function describedBy({ check, healthCheck }: TaskInfo, which: CheckKind): Descri
   return which === "health" ? healthCheck! : { ...check, command: check?.command?.command };
 }
 
-/** Where the task listens. Undefined: nobody else reaches it by that protocol. A network without a name is the task's own loopback. */
-function hostOf(protocol: Protocol, networks: readonly NetworkInfo[] | undefined): string | undefined {
-  if (networks === undefined) return protocol === Protocol.IPv6 ? "::1" : "127.0.0.1";
-  const reached = networks.filter(({ name }) => name !== undefined).flatMap(({ ipAddresses }) => ipAddresses);
-  return reached.find((address) => address.protocol === protocol)?.ipAddress;
+/** A network without a name is the task's own loopback interface. */
+function addressesIn(networks: readonly NetworkInfo[]): string[] {
+  return networks.filter(({ name }) => name !== undefined).flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? []));
 }

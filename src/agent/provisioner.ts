@@ -4,8 +4,9 @@ import { networkInfosOf, networksOf, reachedAt } from "../core/agent/networks.ts
 import { splitUser, type UserIds } from "../model/run-user.ts";
 import type { RunSpec } from "../ports/containers.ts";
 import type { Images } from "../ports/images.ts";
-import type { Networks, WantedNetwork } from "../ports/networks.ts";
+import type { NameFiles, Networks, WantedNetwork } from "../ports/networks.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo } from "../wire/gen/mesos/v1/mesos.ts";
+import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
 import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
 
@@ -13,6 +14,8 @@ export interface ProvisionerOptions {
   /** Absent: tasks that need one are refused. */
   readonly images?: Images | undefined;
   readonly networks?: Networks | undefined;
+  /** Absent: containers keep the name and the name files of their host. */
+  readonly nameFiles?: NameFiles | undefined;
   readonly isolation: Isolation;
   /** Looks up a user of this host. Without it, restricted runs get no images. */
   readonly findUser?: (name: string) => Promise<UserIds>;
@@ -73,6 +76,14 @@ export class Provisioner {
     const { spec, wish, provided } = preparation;
     const { command, container, group } = wish;
     return { ...preparation, spec: asContainer(spec, command, container, { ...provided, groupSandbox: group?.sandbox }, this.#options.isolation) };
+  }
+
+  /** Gives a described container its host name and name files. Rejects with a system error. */
+  async nameContainer(preparation: Preparation): Promise<Preparation> {
+    const { nameFiles } = this.#options;
+    const { spec, wish, provided } = preparation;
+    const request = nameRequestOf(spec.runId, wish, provided?.network);
+    return request === undefined || nameFiles === undefined ? preparation : { ...preparation, spec: await withNames(spec, request, nameFiles) };
   }
 
   /** Those that a run joined for an earlier process of the agent. Undefined: it has none of its own. Rejects as the port does. */

@@ -115,7 +115,7 @@ export function asContainer(
     ...(images && { images }),
     ...(secrets.length > 0 && { secrets }),
     ...(hostname !== undefined && { hostname }),
-    ...(network && { network: { ...network, addresses: network.networks.flatMap(({ addresses }) => addresses) } }),
+    ...(network && { network: { namespace: network.namespace } }),
     ...(linuxInfo?.sharePidNamespace === true && { sharesProcesses: true }),
     ...(linuxInfo?.ipcMode === IpcMode.SHARE_PARENT && { sharesMemory: true }),
     ...(linuxInfo?.shmSize !== undefined && { shmBytes: linuxInfo.shmSize * 1024 * 1024 }),

@@ -3,14 +3,18 @@ import { withDeadline } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
 import { Places } from "../async/places.ts";
 import { toMesarchError } from "../base/errors.ts";
-import type { Checks, Finding, Probe } from "../ports/checks.ts";
+import type { Checks, Finding, Probe, ProbedNetwork } from "../ports/checks.ts";
 import type { InnerCommand, InnerCommands } from "../ports/containers.ts";
+import { type Connector, connectFromHost } from "./connection.ts";
 import { findByHttp } from "./http.ts";
+import { connectorIn } from "./namespace-connector.ts";
 import { findByTcp } from "./tcp.ts";
 
 export interface HostChecksOptions {
   readonly commands: InnerCommands;
   readonly clock: Clock;
+  /** Returns the path of the network namespace that a run has joined. */
+  readonly namespaceOf: (runId: string) => string;
   /** This host cannot carry out a check; told again after one that it could. Default: nobody hears of it. */
   readonly onTrouble?: (error: unknown) => void;
 }
@@ -60,15 +64,17 @@ export class HostChecks implements Checks {
 
   async #find(probe: Probe, signal: AbortSignal): Promise<Finding> {
     switch (probe.kind) {
-      case "none":
-        return { kind: "undone", reason: probe.reason };
       case "command":
         return this.#findByCommand(probe.command, signal);
       case "http":
-        return findByHttp(probe.url, signal);
+        return findByHttp(probe.url, this.#connector(probe.network), signal);
       case "tcp":
-        return findByTcp(probe.host, probe.port, signal);
+        return findByTcp(probe.host, probe.port, this.#connector(probe.network), signal);
     }
+  }
+
+  #connector(network: ProbedNetwork | undefined): Connector {
+    return network === undefined ? connectFromHost : connectorIn({ path: this.#options.namespaceOf(network.runId), addresses: network.addresses });
   }
 
   async #findByCommand(command: InnerCommand, signal: AbortSignal): Promise<Finding> {

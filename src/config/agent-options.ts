@@ -1,6 +1,7 @@
 /** What `mesarch agent` can be told. */
 import { relative, resolve } from "node:path";
 import { accept } from "../model/checked.ts";
+import { parseDnsDefaults } from "../model/container-dns.ts";
 import { readMaster } from "../model/host-port.ts";
 import { checkHost, readRegistry } from "./addresses.ts";
 import { domainOption, hostName, logOptions } from "./daemon-options.ts";
@@ -11,7 +12,7 @@ import { composeEntries, readAttributes, readDeviceNumber, readResources } from 
 import { formatBytes, formatDuration } from "./units.ts";
 
 /** Of CNI, where distributions and its own releases have them. */
-export const DEFAULT_PLUGINS = "/usr/lib/cni:/opt/cni/bin";
+export const DEFAULT_PLUGINS = "/usr/lib/cni:/opt/cni/bin:/usr/libexec/cni";
 
 const identity = "Identity and network";
 const offers = "Resources";
@@ -163,6 +164,17 @@ export const agentOptions = {
     doc: "Directories to search for CNI plugins, separated by colons",
     default: DEFAULT_PLUGINS,
     placeholder: "paths",
+    group: tasks,
+  }),
+  defaultContainerDns: text({
+    doc: "Name servers for containers that have their own network: IP addresses separated by commas, or JSON as in Mesos, or file:///path; default: those of the host",
+    check: (value) => {
+      const parsed = parseDnsDefaults(value);
+      return parsed.ok ? undefined : parsed.error;
+    },
+    compose: (parts) => JSON.stringify(parts),
+    acceptsFile: true,
+    placeholder: "servers",
     group: tasks,
   }),
   updateRetry: duration({ doc: "Time before an unacknowledged status update is resent; doubles with each retry", default: "10s", min: 100, group: tasks }),

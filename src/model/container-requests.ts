@@ -8,6 +8,7 @@ import {
   type Volume,
   Volume_Mode as VolumeMode,
 } from "../wire/gen/mesos/v1/mesos.ts";
+import { dockerNetworkingOf } from "./docker-networking.ts";
 import { dockerParameterName } from "./docker-parameter-name.ts";
 import { capabilityName, capabilityRequests, type Privilege, type PrivilegeRequest } from "./privileges.ts";
 
@@ -22,7 +23,9 @@ export function privilegesRequestedBy(container: ContainerInfo): PrivilegeReques
     host_pid: linuxInfo?.sharePidNamespace === true || values("pid").includes("host"),
     host_ipc: linuxInfo?.ipcMode === IpcMode.SHARE_PARENT || values("ipc").includes("host"),
     unconfined: linuxInfo?.seccomp?.unconfined === true || values("security-opt").some(disablesSeccomp),
-    ip_addresses: networkInfos.some(({ name, ipAddresses }) => Boolean(name) && ipAddresses.some(({ ipAddress }) => Boolean(ipAddress))),
+    ip_addresses:
+      dockerNetworkingOf(container)?.choosesAddress === true ||
+      networkInfos.some(({ name, ipAddresses }) => Boolean(name) && ipAddresses.some(({ ipAddress }) => Boolean(ipAddress))),
   };
   const effective = capabilityNames(linuxInfo?.effectiveCapabilities ?? linuxInfo?.capabilityInfo);
   const bounding = [...capabilityNames(linuxInfo?.boundingCapabilities), ...values("cap-add").map(capabilityName)];

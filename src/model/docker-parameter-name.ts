@@ -2,6 +2,8 @@ const SHORT_NAMES: ReadonlyMap<string, string> = new Map([
   ["e", "env"],
   ["h", "hostname"],
   ["l", "label"],
+  ["p", "publish"],
+  ["P", "publish-all"],
   ["u", "user"],
   ["v", "volume"],
   ["w", "workdir"],

@@ -23,6 +23,7 @@ export async function bridgeNetwork(): Promise<NetworkConfiguration> {
   return {
     name: BRIDGE,
     cniVersion: "1.0.0",
+    cniVersions: ["0.4.0", "1.0.0"],
     plugins: [{ type: "bridge", bridge: DEVICE, isGateway: true, ipMasq: true, hairpinMode: true, ipam }, { type: "firewall" }],
   };
 }
@@ -32,9 +33,13 @@ export async function bridgeNetwork(): Promise<NetworkConfiguration> {
  * but no requests from elsewhere to mapped ports. Where there is no such chain, there is no need for it.
  */
 export async function admitRequests(attachments: readonly Attachment[], around: Surroundings): Promise<void> {
-  if (!attachments.some(({ network, wanted }) => wanted.ports.length > 0 && network.plugins[0]?.["bridge"] === DEVICE)) return;
+  if (!attachments.some(publishesOnBridge)) return;
   const rule = `CNI-ADMIN -o ${DEVICE} -m conntrack --ctstate DNAT -j ACCEPT`;
   await runAlone(around, "sh", "-c", `iptables -w -C ${rule} || iptables -w -A ${rule}`);
+}
+
+export function publishesOnBridge({ network, wanted }: Attachment): boolean {
+  return wanted.ports.length > 0 && network.plugins[0]?.["bridge"] === DEVICE;
 }
 
 /** The subnet that the bridge has, else one that no route of the host leads to. `routes`: as in /proc/net/route. */

@@ -18,6 +18,8 @@ export interface NetworkConfiguration {
   readonly name: string;
   /** Of the specification that its plugins are to follow; absent: the oldest. */
   readonly cniVersion?: string;
+  /** Further versions that the configuration is valid in. */
+  readonly cniVersions?: readonly string[];
   readonly plugins: readonly PluginConfiguration[];
 }
 
@@ -60,17 +62,33 @@ export function parseConfiguration(text: string): Checked<NetworkConfiguration> 
     return refuse("it is not JSON");
   }
   if (!isObject(written)) return refuse("it is not a JSON object");
-  const { name, cniVersion, plugins = [written] } = written;
+  const { name, cniVersion, cniVersions, plugins = [written] } = written;
   if (typeof name !== "string" || name === "") return refuse("it has no name");
   if (cniVersion !== undefined && typeof cniVersion !== "string") return refuse("its cniVersion is not a string");
+  if (cniVersions !== undefined && !isStringList(cniVersions)) return refuse("its cniVersions is not a list of strings");
   if (!Array.isArray(plugins) || plugins.length === 0 || !plugins.every(isPlugin)) return refuse("one of its plugins has no type");
-  return accept({ name, ...(cniVersion !== undefined && { cniVersion }), plugins: plugins.map(withoutMapper) });
+  return accept({ name, ...(cniVersion !== undefined && { cniVersion }), ...(cniVersions && { cniVersions }), plugins: plugins.map(withoutMapper) });
 }
 
 /** With a plugin that maps these ports, if they need one. */
 export function withPorts({ plugins, ...network }: NetworkConfiguration, ports: WantedNetwork["ports"]): NetworkConfiguration {
   const isMapped = ports.length === 0 || plugins.some(({ capabilities }) => capabilities?.["portMappings"] === true);
   return { ...network, plugins: isMapped ? plugins : [...plugins, PORT_MAPPER] };
+}
+
+/** Adds a plugin that sets the MAC address, if one is requested. Old versions of `bridge` and `macvlan` cannot set it. */
+export function withMacAddress(network: NetworkConfiguration, mac: string | undefined): NetworkConfiguration {
+  if (mac === undefined || network.plugins.some(({ capabilities }) => capabilities?.["mac"] === true)) return network;
+  return { ...network, plugins: [...network.plugins, { type: "tuning", capabilities: { mac: true } }] };
+}
+
+export function isStringList(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === "string");
+}
+
+/** The IPAM section of a plugin's configuration, which names a plugin too. */
+export function ipamOf({ ipam }: PluginConfiguration): PluginConfiguration | undefined {
+  return isPlugin(ipam) ? ipam : undefined;
 }
 
 export const PORT_MAPPER: PluginConfiguration = { type: "portmap", capabilities: { portMappings: true }, snat: true };

@@ -1,41 +1,33 @@
-import { readFile } from "node:fs/promises";
-import type { JoinedNetworks } from "../ports/networks.ts";
+/** Reads, combines and writes the settings of a resolv.conf. */
+import type { DnsSettings } from "../model/container-dns.ts";
 
-/** What a network says of names, as CNI has it. */
-export interface NameServices {
-  readonly nameservers?: readonly string[];
-  readonly domain?: string;
-  readonly search?: readonly string[];
-  readonly options?: readonly string[];
+export function parseResolver(text: string): DnsSettings {
+  const lines = text.split("\n").map((line) => line.split(/[#;]/, 1)[0]!.trim().split(/\s+/));
+  const values = (keyword: string): string[][] => lines.filter(([first]) => first === keyword).map((words) => words.slice(1));
+  // The resolver uses only the last `domain` or `search` line.
+  const search = lines.findLast(([first]) => first === "search" || first === "domain")?.slice(1) ?? [];
+  return { nameservers: values("nameserver").flatMap((words) => words.slice(0, 1)), search, options: values("options").flat() };
 }
 
-type Resolver = Pick<JoinedNetworks, "nameServers" | "resolverLines">;
-
-/** The second has what systemd-resolved, which only its host can ask, asks itself. */
-const FILES = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
-
-/** For a run in all of these networks, as Mesos puts them together. */
-export function resolverOf(networks: readonly NameServices[]): Resolver {
-  const telling = networks.filter(({ nameservers = [] }) => nameservers.length > 0);
-  const all = (name: "nameservers" | "search" | "options"): string[] => [...new Set(telling.flatMap((network) => network[name] ?? []))];
-  const lines = { domain: telling.flatMap(({ domain }) => domain || []).slice(-1), search: all("search"), options: all("options") };
-  const resolverLines = Object.entries(lines).flatMap(([name, values]) => (values.length === 0 ? [] : [[name, ...values].join(" ")]));
-  return { nameServers: all("nameservers"), resolverLines };
+export function formatResolver({ nameservers = [], domain, search = [], options = [] }: DnsSettings): string {
+  const lines = [
+    ["domain", ...(domain ? [domain] : [])],
+    ["search", ...search],
+    ["options", ...options],
+    ...nameservers.map((server) => ["nameserver", server]),
+  ];
+  return lines.flatMap((words) => (words.length > 1 ? [`${words.join(" ")}\n`] : [])).join("");
 }
 
-/** What runs with a network of their own can ask instead of servers on the host's loopback, as the host does; none if there are no such. */
-export async function resolverBehindLoopback(files: readonly string[] = FILES): Promise<Resolver> {
-  const [text = "", ...others] = await Promise.all(files.map((file) => readFile(file, "utf8").catch(() => "")));
-  const own = serversIn(text);
-  if (!own.some(isLoopback)) return { nameServers: [], resolverLines: [] };
-  const nameServers = [...new Set([own, ...others.map(serversIn)].flat().filter((server) => !isLoopback(server)))];
-  return { nameServers, resolverLines: [...text.matchAll(/^(?:domain|search|options)\s.*$/gm)].map(([line]) => line) };
+/** Combines the settings of several networks as Mesos does. A field that none of them sets is absent. */
+export function mergeDns(all: readonly DnsSettings[]): DnsSettings {
+  const lists = (["nameservers", "search", "options"] as const).map((name) => [name, [...new Set(all.flatMap((dns) => dns[name] ?? []))]] as const);
+  const domain = all.findLast((dns) => dns.domain)?.domain;
+  return { ...Object.fromEntries(lists.filter(([, values]) => values.length > 0)), ...(domain !== undefined && { domain }) };
 }
 
-function serversIn(text: string): string[] {
-  return [...text.matchAll(/^[ \t]*nameserver\s+(\S+)/gm)].map(([, server]) => server!);
-}
-
-function isLoopback(server: string): boolean {
-  return /^127\.|^::1$/.test(server);
+/** Whether a container with these addresses of its own can reach a name server that the host uses. */
+export function isReachable(server: string, addresses: readonly string[]): boolean {
+  if (/^127\.|^0\.0\.0\.0$|^::1?$|%/.test(server)) return false;
+  return !server.includes(":") || addresses.some((address) => address.includes(":"));
 }

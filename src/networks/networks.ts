@@ -7,9 +7,12 @@ import { printable } from "../base/printable.ts";
 import { BRIDGE } from "../model/networks.ts";
 import type { JoinedNetworks, Networks, WantedNetwork } from "../ports/networks.ts";
 import { bridgeNetwork } from "./bridge.ts";
-import { type Configurations, type NetworkConfiguration, readConfigurations, withPorts } from "./configurations.ts";
+import { type Configurations, type NetworkConfiguration, readConfigurations, withMacAddress, withPorts } from "./configurations.ts";
+import { type FirewallEvents, FirewallRepair } from "./firewall-repair.ts";
 import { type Attachment, checkPlugins, type PluginsOptions } from "./plugins.ts";
-import { RunNetworks } from "./run-networks.ts";
+import { namespaceIn, RunNetworks } from "./run-networks.ts";
+import { withPrefixLengths } from "./static-addresses.ts";
+import { PluginVersions } from "./versions.ts";
 
 export interface NetworksOptions {
   /** Where what runs have is mounted and kept; made when it is needed. */
@@ -27,14 +30,17 @@ const LIMIT_MS = 30_000;
 const MAX_BUSY = 8;
 
 /** By plugins of CNI. */
-export function openNetworks(options: NetworksOptions): Networks {
+export function openNetworks(options: NetworksOptions): HostNetworks {
   return new HostNetworks(options);
 }
 
-class HostNetworks implements Networks {
+export class HostNetworks implements Networks {
   readonly #directory: string;
   readonly #configurations: string | undefined;
   readonly #plugins: PluginsOptions;
+  readonly #versions: PluginVersions;
+  readonly #firewall = new FirewallRepair((runId) => this.#inTurn(runId, (run) => run.restoreFirewall()));
+  #hasAdopted = false;
   readonly #places = new Places(MAX_BUSY);
   /** What was asked last for each run that has something under way. */
   readonly #busy = new Map<string, Promise<unknown>>();
@@ -50,6 +56,7 @@ class HostNetworks implements Networks {
         .join(":"),
       limitMs,
     };
+    this.#versions = new PluginVersions(this.#plugins);
   }
 
   async join(runId: string, wanted: readonly WantedNetwork[]): Promise<JoinedNetworks> {
@@ -60,7 +67,9 @@ class HostNetworks implements Networks {
       await run.leave();
       const planned = await this.#plan(wanted);
       try {
-        return await run.join(planned);
+        const made = await run.join(planned);
+        this.#firewall.watch(runId, await run.activeAttachments());
+        return made;
       } catch (error) {
         // What cannot be given up now is still known.
         await run.leave().catch(() => {});
@@ -74,7 +83,24 @@ class HostNetworks implements Networks {
   }
 
   async leave(runId: string): Promise<void> {
-    await this.#inTurn(runId, (run) => run.leave());
+    await this.#inTurn(runId, (run) => {
+      this.#firewall.forget(runId);
+      return run.leave();
+    });
+  }
+
+  /** Returns the path at which a run's network namespace is mounted once it has joined. */
+  namespaceOf(runId: string): string {
+    return namespaceIn(join(this.#directory, runId));
+  }
+
+  /** Restores the firewall rules that runs have lost, including the runs of earlier agent processes. Call it periodically. */
+  async repairFirewall(signal?: AbortSignal): Promise<FirewallEvents> {
+    for (const runId of this.#hasAdopted ? [] : await this.list()) {
+      await this.#inTurn(runId, async (run) => this.#firewall.watch(runId, await run.activeAttachments()));
+    }
+    this.#hasAdopted = true;
+    return this.#firewall.repair(signal);
   }
 
   async list(): Promise<string[]> {
@@ -96,9 +122,9 @@ class HostNetworks implements Networks {
     const found = await readConfigurations(this.#configurations);
     const planned: Attachment[] = [];
     for (const [i, each] of wanted.entries()) {
-      const network = withPorts(await this.#find(each.name, found), each.ports);
+      const network = withPorts(withMacAddress(await this.#find(each.name, found), each.mac), each.ports);
       await checkPlugins(network, this.#plugins.path);
-      planned.push({ interface: `eth${i}`, network, wanted: each });
+      planned.push({ interface: `eth${i}`, network: await this.#versions.negotiate(network), wanted: withPrefixLengths(each, network) });
     }
     return planned;
   }
@@ -115,7 +141,7 @@ class HostNetworks implements Networks {
   }
 
   async #inTurn<T>(runId: string, work: (run: RunNetworks) => Promise<T>): Promise<T> {
-    const run = new RunNetworks(runId, join(this.#directory, runId), this.#plugins);
+    const run = new RunNetworks(runId, join(this.#directory, runId), this.#plugins, this.#versions);
     const before = this.#busy.get(runId)?.catch(() => {});
     const now = Promise.resolve(before).then(() => this.#inPlace(() => work(run)));
     this.#busy.set(runId, now);

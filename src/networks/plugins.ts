@@ -1,12 +1,12 @@
-/** Running the plugins of a network for one interface of a run, as the CNI specification has it (versions 0.1 to 1.0). */
+/** Running the plugins of a network for one interface of a run, as the CNI specification has it (versions 0.1 to 1.1). */
 import { constants } from "node:fs/promises";
 import { join } from "node:path";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
+import type { DnsSettings } from "../model/container-dns.ts";
 import type { WantedNetwork } from "../ports/networks.ts";
 import type { NetworkConfiguration, PluginConfiguration } from "./configurations.ts";
 import { isThere } from "./is-there.ts";
-import type { NameServices } from "./name-servers.ts";
 import { runAlone } from "./run-alone.ts";
 
 /** What is kept of a run's interface, so that whoever comes later can give it up. */
@@ -18,14 +18,16 @@ export interface Attachment {
   readonly wanted: WantedNetwork;
   /** Of the last plugin that succeeded. */
   readonly result?: PluginResult;
+  /** The first plugin failed, so the run never had this interface. */
+  readonly isRejected?: boolean;
 }
 
 /** Addresses with their prefixes: since version 0.3 in `ips`, before that at most one of each kind. */
 interface PluginResult {
-  readonly ips?: readonly { readonly address: string }[];
-  readonly ip4?: { readonly ip: string };
-  readonly ip6?: { readonly ip: string };
-  readonly dns?: NameServices;
+  readonly ips?: readonly { readonly address: string; readonly gateway?: string }[];
+  readonly ip4?: { readonly ip: string; readonly gateway?: string };
+  readonly ip6?: { readonly ip: string; readonly gateway?: string };
+  readonly dns?: DnsSettings;
 }
 
 /** Where a run's interfaces are made. */
@@ -67,7 +69,10 @@ export async function add(
 ): Promise<Attachment> {
   let now = attachment;
   for (const plugin of attachment.network.plugins) {
-    const answer = await executeAdd(plugin, now, place, options);
+    const answer = await executeAdd(plugin, now, place, options).catch(async (error: unknown) => {
+      if (now.result === undefined) await onStep({ ...now, isRejected: true });
+      throw error;
+    });
     now = { ...now, result: readResult(answer, plugin, now) };
     await onStep(now);
   }
@@ -79,20 +84,39 @@ export async function remove(attachments: readonly Attachment[], place: Place, o
   const failures: unknown[] = [];
   for (const attachment of attachments.toReversed()) {
     for (const plugin of attachment.network.plugins.toReversed()) {
-      await execute("DEL", plugin, attachment, place, options).catch((error: unknown) => failures.push(error));
+      await execute("DEL", plugin, attachment, place, options).catch((error: unknown) => {
+        // A configuration that a plugin rejects fails the same way for DEL, however often that is retried.
+        if (attachment.isRejected !== true) failures.push(error);
+      });
     }
   }
   if (failures.length > 0) throw failures[0];
 }
 
+export interface InterfaceFacts {
+  /** With the length of their prefix. */
+  readonly prefixes: readonly string[];
+  readonly addresses: readonly string[];
+  readonly gateways: readonly string[];
+  readonly dns: DnsSettings;
+}
+
 /** What the interface has. Throws for what is no result. */
-export function factsOf({ result = {} }: Attachment): { readonly addresses: readonly string[]; readonly names: NameServices } {
+export function factsOf({ result = {} }: Attachment): InterfaceFacts {
   const { ips = [], ip4, ip6, dns } = result;
-  const withPrefix = [...ips.map(({ address }) => address), ...(ip4 ? [ip4.ip] : []), ...(ip6 ? [ip6.ip] : [])];
+  const all = [...ips, ...[ip4, ip6].flatMap((old) => (old ? [{ ...old, address: old.ip }] : []))];
   return {
-    addresses: withPrefix.map((address) => address.replace(/\/.*/, "")),
-    names: { ...dns, nameservers: (dns?.nameservers ?? []).map((server) => server.trim()) },
+    prefixes: all.map(({ address }) => address),
+    addresses: all.map(({ address }) => address.replace(/\/.*/, "")),
+    gateways: all.flatMap(({ gateway }) => gateway || []),
+    dns: { ...dns, nameservers: (dns?.nameservers ?? []).map((server) => server.trim()) },
   };
+}
+
+/** Runs those plugins again that only add firewall rules, and skip the rules that exist. Rejects as `add` does. */
+export async function addRulesAgain(attachment: Attachment, place: Place, options: PluginsOptions): Promise<void> {
+  const plugins = attachment.network.plugins.filter(({ type }) => SHARED_CHAINS.plugins.includes(type));
+  for (const plugin of plugins) await executeAdd(plugin, attachment, place, options);
 }
 
 async function executeAdd(plugin: PluginConfiguration, attachment: Attachment, place: Place, options: PluginsOptions): Promise<string> {
@@ -131,10 +155,16 @@ async function execute(
 /** What a plugin reads: its own configuration, and what this run wants of it. */
 export function inputOf({ capabilities = {}, ...plugin }: PluginConfiguration, { network, wanted, result }: Attachment): object {
   const { name, cniVersion } = network;
-  const { ports, addresses = [], labels = [] } = wanted;
+  const { ports, addresses = [], labels = [], mac } = wanted;
   const values = Object.entries({
-    portMappings: ports.map(({ host, container, protocol }) => ({ hostPort: host, containerPort: container, protocol })),
+    portMappings: ports.map(({ host, container, protocol, hostIp }) => ({
+      hostPort: host,
+      containerPort: container,
+      protocol,
+      ...(hostIp && { hostIP: hostIp }),
+    })),
     ips: addresses,
+    mac: mac ?? "",
   });
   const runtimeConfig = Object.fromEntries(values.filter(([key, value]) => capabilities[key] === true && value.length > 0));
   // Plugins made for Mesos look for it there.
@@ -174,11 +204,17 @@ function complaintOf(answer: string): string | undefined {
   }
 }
 
-async function find(type: string, network: string, path: string): Promise<string> {
+export async function findPlugin(type: string, path: string): Promise<string | undefined> {
   for (const directory of path.split(":").filter(Boolean)) {
     const program = join(directory, type);
     if (await isThere(program, constants.X_OK)) return program;
   }
+  return undefined;
+}
+
+async function find(type: string, network: string, path: string): Promise<string> {
+  const program = await findPlugin(type, path);
+  if (program !== undefined) return program;
   throw new MesarchError("refused", `network ${shown(network)} needs the CNI plugin ${shown(type)}, which is not in ${path}`, {
     remedy: "Install it on the agent's host (Debian package containernetworking-plugins), or specify its directory with --network-cni-plugins-dir.",
   });

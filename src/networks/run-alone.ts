@@ -20,7 +20,7 @@ export interface Outcome {
 const MAX_OUTPUT = 1024 * 1024;
 const MAX_COMPLAINT = 4_096;
 /** Where programs are that only root uses, whatever this process was started with. */
-const PATH = `${process.env["PATH"] ?? ""}:/usr/local/sbin:/usr/sbin:/sbin:/usr/bin:/bin`;
+export const PATH = `${process.env["PATH"] ?? ""}:/usr/local/sbin:/usr/sbin:/sbin:/usr/bin:/bin`;
 /** As a shell tells of the signal that timeout(1) sends. */
 const OVERDUE = 128 + 9;
 

@@ -3,12 +3,17 @@ import { join } from "node:path";
 import { makeDirectory } from "../files/make-directory.ts";
 import type { JoinedNetworks } from "../ports/networks.ts";
 import { admitRequests } from "./bridge.ts";
+import { restoreMasquerading } from "./firewall-rules.ts";
 import { isThere } from "./is-there.ts";
 import { keep, readKept } from "./kept.ts";
-import { resolverBehindLoopback, resolverOf } from "./name-servers.ts";
 import { isNamespace, makeNamespace, releaseNamespace } from "./namespace.ts";
-import { add, type Attachment, factsOf, type Place, type PluginsOptions, remove } from "./plugins.ts";
+import { add, addRulesAgain, type Attachment, factsOf, type Place, type PluginsOptions, remove } from "./plugins.ts";
 import type { Surroundings } from "./run-alone.ts";
+import type { PluginVersions } from "./versions.ts";
+
+export function namespaceIn(directory: string): string {
+  return join(directory, "namespace");
+}
 
 /**
  * The networks of one run, in a directory of its own:
@@ -25,13 +30,15 @@ export class RunNetworks {
   readonly #directory: string;
   readonly #namespace: string;
   readonly #plugins: PluginsOptions;
+  readonly #versions: PluginVersions;
   readonly #around: Surroundings;
 
-  constructor(runId: string, directory: string, plugins: PluginsOptions) {
+  constructor(runId: string, directory: string, plugins: PluginsOptions, versions: PluginVersions) {
     this.#runId = runId;
     this.#directory = directory;
-    this.#namespace = join(directory, "namespace");
+    this.#namespace = namespaceIn(directory);
     this.#plugins = plugins;
+    this.#versions = versions;
     this.#around = { lock: join(directory, "lock"), limitMs: plugins.limitMs };
   }
 
@@ -61,27 +68,52 @@ export class RunNetworks {
     return this.#tell(attachments);
   }
 
-  /** Rejects with what a plugin said first of its failure. Then all others have done their part, and this can be repeated. */
+  /** Rejects with what a plugin said first of its failure. Then the namespace is released nevertheless, and this can be repeated. */
   async leave(): Promise<void> {
     if (!(await isThere(this.#directory))) return;
     const { attachments } = await readKept(this.#directory);
     const place = this.#place((await this.hasNamespace()) ? this.#namespace : "");
-    await remove(attachments, place, this.#plugins);
-    await releaseNamespace(this.#namespace, this.#around);
+    // An earlier release may have recorded a version that the plugins reject. A result would be in the recorded version.
+    const negotiated = async (each: Attachment): Promise<Attachment> =>
+      each.result === undefined ? { ...each, network: await this.#versions.negotiate(each.network) } : each;
+    try {
+      await remove(await Promise.all(attachments.map(negotiated)), place, this.#plugins);
+    } finally {
+      await releaseNamespace(this.#namespace, this.#around);
+    }
     await rm(this.#directory, { recursive: true });
+  }
+
+  /** Returns the interfaces of a run that has joined its networks and has not begun to leave them. */
+  async activeAttachments(): Promise<readonly Attachment[]> {
+    const { attachments, isJoined } = await readKept(this.#directory);
+    return isJoined && (await this.hasNamespace()) ? attachments : [];
+  }
+
+  /** Adds the firewall rules that are missing. Interfaces and addresses are not touched. Rejects as `join` does. */
+  async restoreFirewall(): Promise<void> {
+    const attachments = await this.activeAttachments();
+    for (const attachment of attachments) {
+      await restoreMasquerading(this.#runId, attachment, this.#around);
+      await addRulesAgain(attachment, this.#place(this.#namespace), this.#plugins);
+    }
+    await admitRequests(attachments, this.#around);
   }
 
   #place(namespace: string): Place {
     return { runId: this.#runId, namespace, lock: this.#around.lock };
   }
 
-  async #tell(attachments: readonly Attachment[]): Promise<JoinedNetworks> {
-    const facts = attachments.map((attachment) => ({ name: attachment.network.name, ...factsOf(attachment) }));
-    const resolver = resolverOf(facts.map(({ names }) => names));
-    return {
-      namespace: this.#namespace,
-      networks: facts.map(({ name, addresses }) => ({ name, addresses })),
-      ...(resolver.nameServers.length > 0 || facts.length === 0 ? resolver : await resolverBehindLoopback()),
-    };
+  #tell(attachments: readonly Attachment[]): JoinedNetworks {
+    const [hostAddress] = attachments.filter(isRoutedByHost).flatMap((attachment) => factsOf(attachment).gateways);
+    const networks = attachments.map((attachment) => {
+      const { addresses, dns } = factsOf(attachment);
+      return { name: attachment.network.name, addresses, ...(dns.nameservers!.length > 0 && { dns }) };
+    });
+    return { namespace: this.#namespace, networks, ...(hostAddress !== undefined && { hostAddress }) };
   }
+}
+
+function isRoutedByHost({ network }: Attachment): boolean {
+  return network.plugins.some(({ type, isGateway, isDefaultGateway }) => type === "ptp" || isGateway === true || isDefaultGateway === true);
 }

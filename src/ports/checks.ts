@@ -1,12 +1,19 @@
 /** Carrying out one check of a task that runs (7.7). */
 import type { InnerCommand } from "./containers.ts";
 
+/** The network namespace from which a check connects. */
+export interface ProbedNetwork {
+  /** The run that joined the networks: the task's own, or that of its group. */
+  readonly runId: string;
+  /** The task's IP addresses, which are tried if nothing listens on its loopback address. */
+  readonly addresses: readonly string[];
+}
+
+/** A probe without a `network` connects from the host's. */
 export type Probe =
   | { readonly kind: "command"; readonly command: InnerCommand }
-  | { readonly kind: "http"; readonly url: string }
-  | { readonly kind: "tcp"; readonly host: string; readonly port: number }
-  /** There is no way to ask it. */
-  | { readonly kind: "none"; readonly reason: string };
+  | { readonly kind: "http"; readonly url: string; readonly network?: ProbedNetwork }
+  | { readonly kind: "tcp"; readonly host: string; readonly port: number; readonly network?: ProbedNetwork };
 
 export type Finding =
   | { readonly kind: "exited"; readonly status: number }

@@ -1,9 +1,13 @@
 /** Networks of their own for runs, each in a namespace that depends on no process of ours. */
+import type { DnsSettings } from "../model/container-dns.ts";
+import type { NameSettings } from "../model/docker-networking.ts";
 
 export interface WantedPort {
   readonly host: number;
   readonly container: number;
   readonly protocol: "tcp" | "udp";
+  /** Default: all addresses of the host. */
+  readonly hostIp?: string;
 }
 
 export interface WantedNetwork {
@@ -12,6 +16,7 @@ export interface WantedNetwork {
   readonly ports: readonly WantedPort[];
   /** IP addresses that it is to have, if the network lets runs choose. Default: any. */
   readonly addresses?: readonly string[];
+  readonly mac?: string;
   /** For plugins that know what to do with them. */
   readonly labels?: readonly { readonly key?: string | undefined; readonly value?: string | undefined }[];
 }
@@ -20,17 +25,30 @@ export interface JoinedNetwork {
   readonly name: string;
   /** IP addresses of the run in it, without the length of a prefix. */
   readonly addresses: readonly string[];
+  /** Set if the network's plugins returned name servers. */
+  readonly dns?: DnsSettings;
 }
 
 export interface JoinedNetworks {
   /** Path of the namespace. */
   readonly namespace: string;
   readonly networks: readonly JoinedNetwork[];
-  /** Of all of them, for the run's resolv.conf; none: those of the host. */
-  readonly nameServers: readonly string[];
-  /** Of the same file, beside them: domains in which to look for short names, and options. */
-  readonly resolverLines?: readonly string[];
+  /** The host's own address in one of these networks, if it is their gateway. */
+  readonly hostAddress?: string;
 }
+
+export interface NameFilesRequest extends NameSettings {
+  /** Absent: the container has the name of its host. */
+  readonly hostname?: string | undefined;
+  /** Further names of the container's addresses. */
+  readonly aliases: readonly string[];
+  /** Absent: the container uses the network of its host. */
+  readonly joined?: JoinedNetworks | undefined;
+  readonly isDocker: boolean;
+}
+
+/** Returns the contents of a container's `hostname`, `hosts` and `resolv.conf`, by these names. */
+export type NameFiles = (request: NameFilesRequest) => Promise<Readonly<Record<string, string>>>;
 
 /** All methods may be called at any time: what is asked for one run is done in order. */
 export interface Networks {

@@ -22,13 +22,11 @@ export interface RunContainer {
   /** Files with this content: for its user alone, and never on a disk while it runs. */
   readonly secrets?: readonly { readonly target: string; readonly data: Uint8Array; readonly isReadOnly: boolean }[];
   readonly hostname?: string;
-  /** Absent: the network of the host. */
-  readonly network?: {
-    /** Path of the namespace. */ readonly namespace: string;
-    readonly addresses: readonly string[];
-    readonly nameServers: readonly string[];
-    readonly resolverLines?: readonly string[];
-  };
+  readonly domainname?: string;
+  /** The contents of its own `hostname`, `hosts` and `resolv.conf`, by these names. Absent: it reads those of the host. */
+  readonly nameFiles?: Readonly<Record<string, string>>;
+  /** The path of its network namespace. Absent: it uses the network of the host. */
+  readonly network?: { readonly namespace: string };
   /** Sees the processes of the host. */
   readonly sharesProcesses?: boolean;
   /** Uses the shared memory of the host. */

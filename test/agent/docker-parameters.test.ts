@@ -22,7 +22,6 @@ test("a container has what options of `docker run` ask for", (t) => {
     "v /srv:/data:ro",
     "--user 7:8",
     "workdir /data",
-    "hostname web",
     "cap-add net_admin",
     "cap-drop CAP_KILL",
     "ulimit nofile=10:-1",
@@ -36,7 +35,6 @@ test("a container has what options of `docker run` ask for", (t) => {
   t.like(all.container, {
     volumes: [{ source: "/srv", target: "/data", isReadOnly: true, isMade: true }],
     workingDirectory: "/data",
-    hostname: "web",
     addedCapabilities: ["CAP_NET_ADMIN"],
     droppedCapabilities: ["CAP_KILL"],
     rlimits: [{ type: "RLIMIT_NOFILE", soft: 10, hard: Infinity }],

@@ -61,17 +61,17 @@ test("Mesos 8.6: HTTP and TCP go to this host, by the protocol that is named", (
   });
 });
 
-test("a task without any network is asked by commands only", (t) => {
-  const accepted = TaskAccepted.fromPartial({
-    task: { taskId: { value: "t" }, command: { value: "x" }, check: { type: CheckType.TCP, tcp: { port: 80 } } },
-  } as object);
-  const order = { kind: "check", which: "check", task: accepted, timeoutMs: 1 } as const;
-  const ownLoopback = [{ groups: [], portMappings: [], ipAddresses: [{ protocol: Protocol.IPv4, ipAddress: "127.0.0.1" }] }];
-  t.is(probeOf(order, "/sandbox", "a", ownLoopback).kind, "none");
-  t.is(probeOf(order, "/sandbox", "a", [{ ...ownLoopback[0]!, name: "bridge" }]).kind, "tcp");
-  const byIPv6 = TaskAccepted.fromPartial({
-    task: { ...accepted.task!, healthCheck: { type: HealthType.TCP, tcp: { port: 80, protocol: Protocol.IPv6 } } },
-  } as object);
-  const asked = probeOf({ ...order, which: "health", task: byIPv6 }, "/sandbox", "a", [{ ...ownLoopback[0]!, name: "bridge" }]);
-  t.like(asked, { kind: "none", reason: "the task has no network reachable over IPv6: use a command check instead" }, "not the host's own address");
+test("Mesos 15.12: HTTP and TCP checks go to the loopback address inside the network of the task, or of its group", (t) => {
+  const order = (container?: object) => {
+    const task = { taskId: { value: "t" }, command: { value: "x" }, check: { type: CheckType.TCP, tcp: { port: 80 } }, container };
+    return { kind: "check", which: "check", task: TaskAccepted.fromPartial({ launchId: "l1", task } as object), timeoutMs: 1 } as const;
+  };
+  const info = (ipAddress: string, name?: string) => ({ name, groups: [], portMappings: [], ipAddresses: [{ protocol: Protocol.IPv4, ipAddress }] });
+  const inside = (runId: string, addresses: string[]): Probe => ({ kind: "tcp", host: "127.0.0.1", port: 80, network: { runId, addresses } });
+  const web = [info("10.0.0.7", "web")];
+  const own = order({ networkInfos: [{ name: "web" }] });
+  t.deepEqual(probeOf(own, "/sandbox", "a", web), inside("l1", ["10.0.0.7"]));
+  t.deepEqual(probeOf(own, "/sandbox", "a", web, "10.9.0.1", "group"), inside("l1", ["10.0.0.7"]));
+  t.deepEqual(probeOf(order(), "/sandbox", "a", web, "10.9.0.1", "group"), inside("group", ["10.0.0.7"]));
+  t.deepEqual(probeOf(order(), "/sandbox", "a", [info("127.0.0.1")]), inside("l1", []), "network NONE");
 });

@@ -17,7 +17,7 @@ const forEver = new AbortController().signal;
 const command = { kind: "command", command: { name: "check" } as InnerCommand } as const;
 
 function checks(execute: (command: InnerCommand, signal: AbortSignal) => Promise<InnerEnd> = () => Promise.reject(new Error("none"))): HostChecks {
-  return new HostChecks({ commands: { execute }, clock: systemClock });
+  return new HostChecks({ commands: { execute }, clock: systemClock, namespaceOf: () => "" });
 }
 
 async function listening(t: ExecutionContext, server: Server): Promise<number> {

@@ -157,9 +157,9 @@ test.runIf(OwnHost.possible)("networks are those of the directory, as it is now"
   ]);
   t.deepEqual(joined.networks, [
     { name: "web", addresses: ["10.20.0.2"] },
-    { name: "data", addresses: ["10.30.0.77"] },
+    { name: "data", addresses: ["10.30.0.77"], dns: { nameservers: ["10.30.0.1"] } },
   ]);
-  t.deepEqual(joined.nameServers, ["10.30.0.1"]);
+  t.is(joined.hostAddress, "10.20.0.1");
   await host.serve(joined, 80, "hello");
   t.is(await host.ask(undefined, "127.0.0.1", 31001), "hello");
   // What it joined is given up as it was.

@@ -22,6 +22,7 @@ export function preparationSteps({ fetcher, provisioner, limitDisk }: StepDepend
     forContainers((preparation, signal) => provisioner.pullImages(preparation, signal)),
     forContainers((preparation) => provisioner.joinNetworks(preparation)),
     forContainers((preparation) => provisioner.describeContainer(preparation)),
+    forContainers((preparation) => provisioner.nameContainer(preparation)),
   ];
 }
 

@@ -19,6 +19,7 @@ import type { ImagesOptions } from "../../images/images.ts";
 import { AGENT_HTTP_PORT } from "../../model/agent-info.ts";
 import { attributesToMesos, parseAttributes } from "../../model/attributes.ts";
 import type { Checked } from "../../model/checked.ts";
+import { type DnsDefault, parseDnsDefaults } from "../../model/container-dns.ts";
 import { hostOf } from "../../model/host-port.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import type { NetworksOptions } from "../../networks/networks.ts";
@@ -90,6 +91,8 @@ export interface AgentOptions {
   readonly images?: Partial<ImageSettings>;
   /** CNI networks that tasks may join: directories of configurations and of plugins. Default: only `bridge`, with plugins where Debian has them. */
   readonly networks?: Partial<Pick<NetworksOptions, "configurations" | "plugins">>;
+  /** As `--default-container-dns` takes it. Default: the name servers of the host. */
+  readonly defaultContainerDns?: string | undefined;
   /** Whether what a task needs beyond its memory limit may be swapped out. Default true. */
   readonly swaps?: boolean;
   /** Processes and threads that each task may have, where there are control groups; 0: no limit. Default: 15 % of what the host can have. */
@@ -137,6 +140,7 @@ export interface CompiledAgentOptions {
   readonly controlGroup: string | undefined;
   readonly isolation: Isolation;
   readonly networks: Pick<NetworksOptions, "configurations" | "plugins">;
+  readonly dnsDefaults: readonly DnsDefault[];
   readonly images: ImageSettings;
   readonly commonLimits: CommonLimits;
   readonly allowDrills: boolean;
@@ -195,6 +199,7 @@ export async function compileAgentOptions(
     isolation: new Set(options.isolation),
     images: { stallMs: 60_000, ...options.images },
     networks: { plugins: DEFAULT_PLUGINS, ...options.networks },
+    dnsDefaults: options.defaultContainerDns === undefined ? [] : required("default container DNS", parseDnsDefaults(options.defaultContainerDns)),
     commonLimits: { swaps: options.swaps ?? true, processes: (options.processesPerTask ?? (await processesPerTask())) || undefined },
     allowDrills: options.allowDrills ?? false,
     allowExec: options.allowExec ?? true,

@@ -49,6 +49,7 @@ export async function runAgent(config: AgentConfig, { signal, onHangup }: Omit<D
       allowExec: config.allowExec,
       logFile: config.logFile,
       isolation: config.isolation,
+      defaultContainerDns: config.defaultContainerDns,
       networks: { configurations: config.networkCniConfigDir, plugins: config.networkCniPluginsDir },
       images: {
         registry: config.dockerRegistry,

@@ -44,6 +44,8 @@ import { openAgentDoor } from "../../grpc/agent-operator-door.ts";
 import { openAgentHttp, openExecutorSocket } from "../../http/agent-door.ts";
 import type { HttpServer } from "../../http/server.ts";
 import { type HostPort, hostPort } from "../../model/host-port.ts";
+import { type FirewallWatchOptions, watchFirewall } from "../../networks/firewall-repair.ts";
+import { openNameFiles } from "../../networks/name-files.ts";
 import { openNetworks } from "../../networks/networks.ts";
 import type { Checkpoint } from "../../ports/checkpoint.ts";
 import type { Containers, InnerCommands, RunState } from "../../ports/containers.ts";
@@ -246,12 +248,19 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     ));
   const mesos = { images, flags, files, fetches: { counts: fetches, cache }, build: options.build, logFile: options.logFile, sandboxes: sandboxPaths, sandboxKeepMs: options.sandboxKeepMs, ownerOfForgotten: owners && ((run: string) => owners.find(run)), launched: options.allowExec ? launched : undefined };
   const onRun = (runId: string, state: RunState): void => launched?.taskChanged(runId, state);
-  const checks = new HostChecks({ commands: containers, clock, onTrouble: (error) => log.warn("cannot run a task's check", { error }) });
+  const networks = openNetworks({ ...options.networks, directory: paths.networks });
+  const nameFiles = openNameFiles({
+    defaults: options.dnsDefaults,
+    hostIp: options.ip,
+    onUnreachableServers: (substitutes) => log.warn("containers cannot reach this host's name servers; set --default-container-dns", { substitutes }),
+  });
+  const checks = new HostChecks({ commands: containers, clock, namespaceOf: (runId) => networks.namespaceOf(runId), onTrouble: (error) => log.warn("cannot run a task's check", { error }) });
   const provisioner = new Provisioner({
     isolation: options.isolation,
     findUser: findHostUser,
     images,
-    networks: runtime && openNetworks({ ...options.networks, directory: paths.networks }),
+    networks: runtime && networks,
+    nameFiles,
   });
   const authorities = new AgentAuthorities({
     material: () => security?.material?.(),
@@ -264,6 +273,13 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const running = await scope.start(() => Agent.start(settings, options.masters, ports));
   agent = running;
   scope.run((signal) => authorities.keep(signal));
+  const firewall: FirewallWatchOptions = {
+    repair: (signal) => networks.repairFirewall(signal),
+    clock,
+    onRestored: (containers) => log.info("restored the firewall rules of running containers", { containers }),
+    onError: (error) => log.warn("cannot restore the firewall rules of running containers; retrying", { error }),
+  };
+  if (runtime !== undefined) scope.run((signal) => watchFirewall(firewall, signal));
   launched?.begin();
   // When it ends by itself, what it stood on goes too. One that is gone takes along what operators launched on it.
   const ended = async (): Promise<void> => {

@@ -55,6 +55,7 @@ export interface Configuration {
     resources: Record<string, unknown>;
     devices?: object[];
     seccomp?: object;
+    sysctl?: Record<string, string>;
     maskedPaths: string[];
     readonlyPaths: string[];
   };

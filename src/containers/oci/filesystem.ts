@@ -28,6 +28,7 @@ export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidde
     source: "shm",
     options: ["nosuid", "noexec", "nodev", "mode=1777", `size=${container.shmBytes ?? DEFAULT_SHM_BYTES}`],
   };
+  const hasWritableNames = container.nameFiles !== undefined && container.isReadOnly !== true;
   mounts.push(
     // Of the host's root only: an image has none of this.
     ...(container.root === undefined
@@ -45,7 +46,7 @@ export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidde
     { destination: "/dev/mqueue", type: "mqueue", source: "mqueue", options: ["nosuid", "noexec", "nodev"] },
     { destination: "/sys", type: "sysfs", source: "sysfs", options: ["nosuid", "noexec", "nodev", mode] },
     { destination: "/sys/fs/cgroup", type: "cgroup", source: "cgroup", options: ["nosuid", "noexec", "nodev", "relatime", mode] },
-    ...Object.entries(files).map(([path, file]) => bind(file, path, "ro")),
+    ...Object.entries(files).map(([path, file]) => (hasWritableNames ? writableFile(file, path) : bind(file, path, "ro"))),
     bind(spec.sandbox, container.sandbox, "rw"),
     // None hides another that lies in it, in whatever order they were named.
     ...container.volumes
@@ -56,6 +57,10 @@ export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidde
   linux.maskedPaths.push(...MASKED);
   linux.readonlyPaths.push(...READ_ONLY);
 };
+
+function writableFile(source: string, destination: string): Mount {
+  return { destination, type: "bind", source, options: ["bind", "rw", "rprivate", "nosuid", "nodev", "noexec"] };
+}
 
 function depthOf({ destination }: Mount): number {
   return destination.split("/").filter(Boolean).length;

@@ -1,33 +1,40 @@
 /** Files by which programs find other hosts: of an image they would be those of whoever made it. */
 import { existsSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
-import { hostname as ownHostname } from "node:os";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { RunContainer } from "../../ports/run-container.ts";
+import { quote } from "../monitor/launch-script.ts";
+
+/** How much a container can add to its own files. No disk limit covers them, so they are in a tmpfs with a size. */
+const WRITABLE_BYTES = 1024 * 1024;
+
+export interface NameFileMounts {
+  /** The source of each file, by its path in the container. */
+  readonly files: Readonly<Record<string, string>>;
+  /** Shell commands that create the sources, in the run's mount namespace. */
+  readonly lines: readonly string[];
+}
 
 /**
- * The files by the path at which the container has them; some are made in `directory`. `own`: that of the host's, which need not
- * have all of them. Where the container has the root of the host, nothing takes a place that is not there: it would be made.
+ * `bundle` receives the container's own files, and `own` contains the host's, which need not have all of them.
+ * A container with the root of the host gets no file that the host lacks, because its mount point would be created on the host.
  */
-export async function namesOfHost(
-  directory: string,
-  { root, network, hostname }: RunContainer,
-  own = "/etc",
-): Promise<Readonly<Record<string, string>>> {
+export async function namesOfHost(bundle: string, { root, nameFiles }: RunContainer, own = "/etc"): Promise<NameFileMounts> {
   const isOnHost = (name: string): boolean => existsSync(join(own, name));
   const placed = (from: string, names: readonly string[]): Record<string, string> =>
     Object.fromEntries(names.map((name) => [`/etc/${name}`, join(from, name)]));
-  if (network === undefined) return root === undefined ? {} : placed(own, ["resolv.conf", "hosts", "hostname"].filter(isOnHost));
-  const { addresses, nameServers, resolverLines = [] } = network;
-  const name = hostname ?? ownHostname();
-  const files: Record<string, string> = {
-    hostname: `${name}\n`,
-    hosts: ["127.0.0.1 localhost", "::1 localhost ip6-localhost ip6-loopback", ...addresses.map((address) => `${address} ${name}`), ""].join("\n"),
-    ...(nameServers.length > 0 && {
-      "resolv.conf": [...resolverLines, ...nameServers.map((server) => `nameserver ${server}`), ""].join("\n"),
-    }),
+  if (nameFiles === undefined)
+    return { files: root === undefined ? {} : placed(own, ["resolv.conf", "hosts", "hostname"].filter(isOnHost)), lines: [] };
+  const [initial, memory] = [join(bundle, "initial-names"), join(bundle, "names")];
+  for (const directory of [initial, memory]) await mkdir(directory, { recursive: true, mode: 0o700 });
+  for (const [name, text] of Object.entries(nameFiles)) await writeFile(join(initial, name), text);
+  const size = Object.values(nameFiles).reduce((sum, text) => sum + Buffer.byteLength(text), WRITABLE_BYTES);
+  const names = Object.keys(nameFiles).filter((name) => root !== undefined || isOnHost(name));
+  return {
+    files: placed(memory, names),
+    lines: [
+      `mount -t tmpfs -o size=${size},mode=700,nosuid,nodev,noexec names ${quote(memory)}`,
+      `install -m 644 ${quote(initial)}/* ${quote(memory)}`,
+    ],
   };
-  for (const [file, text] of Object.entries(files)) await writeFile(join(directory, file), text, { mode: 0o644 });
-  const made = Object.keys(files).filter((file) => root !== undefined || isOnHost(file));
-  return { ...placed(own, ["resolv.conf"].filter(isOnHost)), ...placed(directory, made) };
 }

@@ -2,7 +2,7 @@
 import type { Isolator } from "./configuration.ts";
 
 export const namespaces: Isolator = (configuration, { container, isUnified }) => {
-  const { hostname, network } = container;
+  const { hostname, domainname, network } = container;
   const { namespaces: own } = configuration.linux;
   own.push({ type: "mount" });
   // Without it the runtime mounts the host's whole cgroup v2 tree. In version 1 it mounts only the container's groups anyway.
@@ -10,7 +10,9 @@ export const namespaces: Isolator = (configuration, { container, isUnified }) =>
   if (container.sharesProcesses !== true) own.push({ type: "pid" });
   if (container.sharesMemory !== true) own.push({ type: "ipc" });
   // Where the network is that of the host, so is its name, unless another is asked for.
-  if (hostname !== undefined || network !== undefined) own.push({ type: "uts" });
+  if (hostname !== undefined || domainname !== undefined || network !== undefined) own.push({ type: "uts" });
   if (hostname !== undefined) configuration.hostname = hostname;
+  // runc knows the field `domainname` only since 1.2.
+  if (domainname !== undefined) (configuration.linux.sysctl ??= {})["kernel.domainname"] = domainname;
   if (network !== undefined) own.push({ type: "network", path: network.namespace });
 };

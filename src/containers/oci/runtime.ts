@@ -123,7 +123,7 @@ export class ContainerRuntime {
     const bundle = join(runDirectory, BUNDLE);
     const rootDirectory = join(bundle, ROOT);
     await mkdir(rootDirectory, { recursive: true, mode: 0o700 });
-    const files = await namesOfHost(bundle, container);
+    const names = await namesOfHost(bundle, container);
     const own =
       grant === undefined
         ? { volumes: await readyVolumes(container, sandbox, user), lines: [] }
@@ -143,7 +143,7 @@ export class ContainerRuntime {
       groupPath: groups.path,
       isUnified: groups.isUnified,
       hidden: this.#options.hidden,
-      files,
+      files: names.files,
       ownCapabilities: this.#ownCapabilities,
       ...(this.#options.maxProcesses !== undefined && { maxProcesses: this.#options.maxProcesses }),
       ...(this.#options.swaps === false && { swaps: false }),
@@ -153,7 +153,13 @@ export class ContainerRuntime {
     const users: Users = { layers: container.root?.layers };
     await replaceFile(join(bundle, USERS), JSON.stringify(users), { mode: 0o600 });
     await replaceFile(join(bundle, "config.json"), inJson(configuration), { mode: 0o600 });
-    const lines = [...images.lines, ...secrets.lines, ...nested.lines, ...(await inFile(join(bundle, MOUNTS), [...own.lines, ...points.lines]))];
+    const lines = [
+      ...names.lines,
+      ...images.lines,
+      ...secrets.lines,
+      ...nested.lines,
+      ...(await inFile(join(bundle, MOUNTS), [...own.lines, ...points.lines])),
+    ];
     const script = this.#script(bundle, spec, container, lines, groups.own);
     return { shell: false, value: "unshare", arguments: ["unshare", "--mount", "--propagation", "slave", "/bin/sh", "-c", script] };
   }

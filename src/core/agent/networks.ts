@@ -1,31 +1,24 @@
 /** The networks that a container asks for, and how its status tells of those that it joined. */
+import { dockerNetworkingOf } from "../../model/docker-networking.ts";
 import { BRIDGE } from "../../model/networks.ts";
 import type { JoinedNetworks, WantedNetwork, WantedPort } from "../../ports/networks.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { ContainerInfo, NetworkInfo, NetworkInfo_PortMapping as PortMapping } from "../../wire/gen/mesos/v1/mesos.ts";
-import {
-  ContainerInfo_DockerInfo_Network as DockerNetwork,
-  ContainerInfo_Type as ContainerType,
-  NetworkInfo_Protocol as Protocol,
-} from "../../wire/gen/mesos/v1/mesos.ts";
+import { ContainerInfo_DockerInfo_Network as DockerNetwork, NetworkInfo_Protocol as Protocol } from "../../wire/gen/mesos/v1/mesos.ts";
 
 const LOOPBACK = "127.0.0.1";
 
 /** Undefined: that of the host. None: nothing but a loopback. */
-export function networksOf({ type, docker, networkInfos }: ContainerInfo): readonly WantedNetwork[] | undefined {
-  const named = networkInfos.flatMap((info) => (info.name ? [networkOf(info.name, info)] : []));
-  if (type !== ContainerType.DOCKER) return named.length === 0 ? undefined : named;
-  const ports = (docker?.portMappings ?? []).map(portOf);
-  switch (docker?.network) {
-    case DockerNetwork.BRIDGE:
-      return [{ name: BRIDGE, ports }];
-    case DockerNetwork.USER:
-      return named.slice(0, 1).map((network) => ({ ...network, ports }));
-    case DockerNetwork.NONE:
-      return [];
-    default:
-      return undefined;
-  }
+export function networksOf(container: ContainerInfo): readonly WantedNetwork[] | undefined {
+  const named = container.networkInfos.flatMap((info) => (info.name ? [networkOf(info.name, info)] : []));
+  const docker = dockerNetworkingOf(container);
+  if (docker === undefined) return named.length === 0 ? undefined : named;
+  const { network: name, published, mac } = docker;
+  if (!docker.isAttached) return name === "host" ? undefined : [];
+  const ports = [...(container.docker?.portMappings ?? []), ...published].map(portOf);
+  const described = name === BRIDGE && container.docker?.network !== DockerNetwork.USER ? undefined : named.find((each) => each.name === name);
+  const addresses = Object.values(docker.addresses);
+  return [{ ...described, name, ports, ...(addresses.length > 0 && { addresses }), ...(mac !== undefined && { mac }) }];
 }
 
 /** Whether what is launched has any of its own. A task of a group may have those of its executor instead. */
@@ -44,8 +37,8 @@ function networkOf(name: string, { portMappings, ipAddresses, labels }: NetworkI
   };
 }
 
-function portOf({ hostPort = 0, containerPort = 0, protocol }: PortMapping): WantedPort {
-  return { host: hostPort, container: containerPort, protocol: protocol?.toLowerCase() === "udp" ? "udp" : "tcp" };
+function portOf({ hostPort = 0, containerPort = 0, protocol, hostIp }: PortMapping & { readonly hostIp?: string }): WantedPort {
+  return { host: hostPort, container: containerPort, protocol: protocol?.toLowerCase() === "udp" ? "udp" : "tcp", ...(hostIp && { hostIp }) };
 }
 
 /** For its `ContainerStatus`. Some frameworks take the first address without looking, so there is always one. */

@@ -3,9 +3,10 @@
  * The agent decides this, not the master: agents of several versions can be in one cluster.
  */
 import type { ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { networkingError } from "./docker/networking.ts";
 import { parseDockerParameters } from "./docker/parameters.ts";
 
-export function containerSupportError({ docker }: ContainerInfo): string | undefined {
-  const settings = parseDockerParameters(docker?.parameters ?? []);
-  return settings.ok ? undefined : settings.error;
+export function containerSupportError(container: ContainerInfo): string | undefined {
+  const settings = parseDockerParameters(container.docker?.parameters ?? []);
+  return settings.ok ? networkingError(container) : settings.error;
 }

@@ -1,19 +1,19 @@
+import { dockerNetworkingOf } from "../../model/docker-networking.ts";
 import { coalesce, includesRanges } from "../../model/resources/ranges.ts";
 import type { Resources } from "../../model/resources/resources.ts";
-import {
-  type ContainerInfo,
-  ContainerInfo_DockerInfo_Network as DockerNetwork,
-  ContainerInfo_Type as ContainerType,
-} from "../../wire/gen/mesos/v1/mesos.ts";
+import type { ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 const PROTOCOLS = ["tcp", "udp"];
 const MAX_PORT = 65_535;
 
 /** A port of the host is mapped by nobody but who holds it, as otherwise a task could take what is meant for another, or for the host. */
-export function portMappingError({ type, docker, networkInfos }: ContainerInfo, resources: Resources): string | undefined {
+export function portMappingError(container: ContainerInfo, resources: Resources): string | undefined {
+  const docker = dockerNetworkingOf(container);
   const mappings =
-    type === ContainerType.DOCKER ? (docker?.portMappings ?? []) : networkInfos.flatMap(({ name, portMappings }) => (name ? portMappings : []));
-  if (type === ContainerType.DOCKER && mappings.length > 0 && docker?.network !== DockerNetwork.BRIDGE && docker?.network !== DockerNetwork.USER) {
+    docker === undefined
+      ? container.networkInfos.flatMap(({ name, portMappings }) => (name ? portMappings : []))
+      : [...(container.docker?.portMappings ?? []), ...docker.published];
+  if (docker?.isAttached === false && mappings.length > 0) {
     return "Port mappings are supported only with the Docker network modes BRIDGE and USER";
   }
   const mapped = new Set<string>();

@@ -1,5 +1,5 @@
 import test from "ava";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { namesOfHost } from "../../../src/containers/oci/host-names.ts";
@@ -14,16 +14,15 @@ test("an image has the names that its host knows, as far as that has such files"
   const own = await directory(t);
   await writeFile(join(own, "hosts"), "127.0.0.1 localhost\n");
   const root = { mounts: [], layers: [] };
-  t.deepEqual(await namesOfHost("/nowhere", { root }, own), { "/etc/hosts": join(own, "hosts") });
-  t.deepEqual(await namesOfHost("/nowhere", {}, own), {});
+  t.deepEqual(await namesOfHost("/nowhere", { root }, own), { files: { "/etc/hosts": join(own, "hosts") }, lines: [] });
+  t.deepEqual(await namesOfHost("/nowhere", {}, own), { files: {}, lines: [] });
 });
 
-test("a container with a network of its own finds itself there", async (t) => {
-  const [own, made] = [await directory(t), await directory(t)];
-  const network = { namespace: "/n", addresses: ["10.0.0.7"], nameServers: ["10.0.0.1"], resolverLines: ["search example"] };
-  t.deepEqual(await namesOfHost(made, { hostname: "web", network }, own), {}, "the host's root, in which nothing is made");
-  const files = await namesOfHost(made, { root: { mounts: [], layers: [] }, hostname: "web", network }, own);
+test("a container gets its own files, but with the host's root only those that have a mount point", async (t) => {
+  const [own, bundle] = [await directory(t), await directory(t)];
+  await writeFile(join(own, "hosts"), "");
+  const nameFiles = { hostname: "web\n", hosts: "10.0.0.7 web\n", "resolv.conf": "" };
+  t.deepEqual(Object.keys((await namesOfHost(bundle, { nameFiles }, own)).files), ["/etc/hosts"]);
+  const { files } = await namesOfHost(bundle, { root: { mounts: [], layers: [] }, nameFiles }, own);
   t.deepEqual(Object.keys(files).sort(), ["/etc/hostname", "/etc/hosts", "/etc/resolv.conf"]);
-  t.regex(await readFile(files["/etc/hosts"], "utf8"), /^10\.0\.0\.7 web$/m);
-  t.is(await readFile(files["/etc/resolv.conf"], "utf8"), "search example\nnameserver 10.0.0.1\n");
 });

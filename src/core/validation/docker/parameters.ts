@@ -6,12 +6,14 @@ import { dockerParameterName } from "../../../model/docker-parameter-name.ts";
 import { parseDockerSize } from "../../../model/docker-values.ts";
 import { capabilityName } from "../../../model/privileges.ts";
 import type { Parameter } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { NETWORKING } from "./networking.ts";
 import { DockerSettings, type ParameterParser, type ParameterTable } from "./settings.ts";
 
 /** Names and labels are those of the task, and its output is in its sandbox. */
 const withoutEffect: ParameterParser = () => true;
 
 const PARAMETERS: ParameterTable = {
+  ...NETWORKING,
   env: (value, settings) => {
     const [, name, text = ""] = /^([^=]+)(?:=(.*))?$/s.exec(value) ?? [];
     return name !== undefined && settings.setVariable(name, text);
@@ -24,7 +26,6 @@ const PARAMETERS: ParameterTable = {
   user: () => true,
   entrypoint: () => true,
   workdir: (workingDirectory, settings) => workingDirectory.startsWith("/") && settings.set({ workingDirectory }),
-  hostname: (hostname, settings) => settings.set({ hostname }),
   privileged: (value, settings) => !isSwitchedOn(value) || settings.set({ isPrivileged: true }),
   "read-only": (value, settings) => settings.set({ isReadOnly: isSwitchedOn(value) }),
   "cap-add": (value, settings) => settings.add("addedCapabilities", capabilityName(value)),
