@@ -105,3 +105,8 @@ export function messageCall(agentId: string, executorId: string, data: Uint8Arra
 export function teardownCall(): SchedulerCall {
   return { kind: "TEARDOWN", body: {}, repeatable: true };
 }
+
+/** Carries the notice of a close. It has no effect on a master that does not know the notice. */
+export function emptyRequestCall(): SchedulerCall {
+  return { kind: "REQUEST", body: { request: { requests: [] } }, repeatable: true };
+}

@@ -11,7 +11,7 @@ import { Call_Type, Event_Type, type Event } from "../../wire/gen/mesos/v1/sched
 import { Backlog } from "./backlog.ts";
 import { beyondBounds } from "./call-bounds.ts";
 import { CallSender } from "./call-sender.ts";
-import { acknowledgeCall, subscribeCall, type SchedulerCall, updateFrameworkCall } from "./calls.ts";
+import { acknowledgeCall, emptyRequestCall, subscribeCall, type SchedulerCall, updateFrameworkCall } from "./calls.ts";
 import { FrameworkRemovedError, subscriptionError } from "../errors.ts";
 import { EventQueue } from "./event-queue.ts";
 import { isConnectionNews, isKeptBeyondBound, schedulerEvent, type SchedulerEvent } from "./events.ts";
@@ -39,6 +39,7 @@ export interface ConnectionOptions extends Outside {
   readonly trace?: TraceHeaders | undefined;
 }
 
+const CLOSED = "the session is closed";
 /** A leader that does not answer SUBSCRIBE this long is asked again. */
 const SUBSCRIBE_TIMEOUT_MS = 10_000;
 /** After a stream that lived for less the next one is waited for longer. */
@@ -212,10 +213,17 @@ export class SchedulerConnection {
     await this.#pending.idle(deadline.signal);
   }
 
+  /** Ends the session at the program's request. The leader is notified, so that it does not suspect an outage (10.5). */
+  close(reason?: unknown): void {
+    if (this.#over.signal.aborted) return;
+    this.#subscription?.close(CLOSED, this.#encode(++this.#lastNumber, emptyRequestCall(), {}, { closing: true }));
+    this.end(reason);
+  }
+
   /** Ends the session, and the events with `error` if given. The first end counts. */
   end(error?: unknown): void {
     if (this.#over.signal.aborted) return;
-    const reason = error ?? new MesarchError("cancelled", "the session is closed");
+    const reason = error ?? new MesarchError("cancelled", CLOSED);
     this.#over.abort(reason);
     this.#first.reject(reason);
     this.#pending.failAll(reason);
@@ -289,7 +297,7 @@ export class SchedulerConnection {
       // The same leader may become known by an address that can be reached from here.
       else if (newer || (unanswered && next.address !== leader.address)) subscription.cancel(`${next.name} leads now`);
     });
-    const stopListening = onAbort(this.#over.signal, () => subscription.cancel("the session is closed"));
+    const stopListening = onAbort(this.#over.signal, () => subscription.cancel(CLOSED));
     const ending = await subscription.ended;
     stopListening();
     stopWatching();
@@ -377,12 +385,12 @@ export class SchedulerConnection {
     } else if (event.type === "rescinded") for (const id of event.offerIds) this.#offers.delete(id);
   }
 
-  /** `subscribing`: what a SUBSCRIBE says besides. */
-  #encode(number: number, { kind, body }: SchedulerCall, headers: TraceHeaders, subscribing: Pick<NumberedCall, "epoch" | "told"> = {}): Uint8Array {
+  /** `extra`: the fields that accompany a SUBSCRIBE or a close. */
+  #encode(number: number, { kind, body }: SchedulerCall, headers: TraceHeaders, extra: Pick<NumberedCall, "epoch" | "told" | "closing"> = {}): Uint8Array {
     const call = { ...body, frameworkId: { value: this.frameworkId }, type: Call_Type[kind] };
     const { traceparent = "", tracestate = "", baggage = "" } = headers;
     const traceBaggage = tracestate === "" && baggage === "" ? undefined : { tracestate, baggage };
-    return encoded(NumberedCall, { number, call, traceparent, traceBaggage, ...subscribing });
+    return encoded(NumberedCall, { number, call, traceparent, traceBaggage, ...extra });
   }
 
   #timedOut(kind: string, ms: number): MesarchError {

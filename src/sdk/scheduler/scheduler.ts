@@ -156,7 +156,7 @@ export class SchedulerSession implements AsyncDisposable {
   /** @internal */
   constructor(connection: SchedulerConnection, signal?: AbortSignal) {
     this.#connection = connection;
-    this.#release = onAbort(signal, () => connection.end(signal!.reason));
+    this.#release = onAbort(signal, () => connection.close(signal!.reason));
   }
 
   /** Keep it to resume after a restart of this program. */
@@ -265,17 +265,19 @@ export class SchedulerSession implements AsyncDisposable {
   /** Removes the framework for good and ends its tasks. The session is over once this resolves. */
   async teardown(options: CallOptions = {}): Promise<void> {
     await this.#connection.call(calls.teardownCall(), options);
+    this.#connection.end();
     await this.close({ timeoutMs: 0 });
   }
 
   /**
    * Ends the session; the tasks go on, for as long as the framework's failover timeout. Calls under way are waited for,
-   * at most `timeoutMs` (default 1,000); those without an answer then reject with "cancelled".
+   * at most `timeoutMs` (default 1,000); those without an answer then reject with "cancelled". The leader is then notified,
+   * which takes at most another second.
    */
   async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#release();
     await this.#connection.settled(options.timeoutMs ?? 1_000);
-    this.#connection.end();
+    this.#connection.close();
     await this.#connection.done;
   }
 

@@ -16,6 +16,7 @@ export class Subscription {
   readonly #stream: SchedulerStream;
   readonly #end: (ending: Ending) => void;
   #open = true;
+  #isClosing = false;
 
   /** Opens the stream to the master at `address` and sends `subscribe`, an encoded NumberedCall. */
   constructor(transport: Transport, address: string, subscribe: Uint8Array, handlers: SubscriptionHandlers) {
@@ -26,7 +27,7 @@ export class Subscription {
       onItem: (item) => this.#open && take(item, handlers),
       onEnd: (ending) => {
         this.#open = false;
-        resolve(ending);
+        if (!this.#isClosing) resolve(ending);
       },
     });
   }
@@ -47,9 +48,18 @@ export class Subscription {
 
   /** Ends the stream from our side. */
   cancel(reason: string): void {
+    if (this.#isClosing) return;
     this.#end({ reason, broke: false });
     this.#stream.cancel();
     this.#open = false;
+  }
+
+  /** Like `cancel`, but the master first gets `notice`, an encoded NumberedCall with `closing` (10.5). */
+  close(reason: string, notice: Uint8Array): void {
+    if (!this.#open || this.#stream.close === undefined) return this.cancel(reason);
+    this.#open = false;
+    this.#isClosing = true;
+    void this.#stream.close(notice).then(() => this.#end({ reason, broke: false }));
   }
 }
 

@@ -7,7 +7,7 @@ import { ClusterServiceClient, type LeaderView } from "../../wire/gen/mesarch/v1
 import { SchedulerEvents, SchedulerServiceClient, SchedulerServiceService, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import type { Channels } from "./channels.ts";
 import { grpcRefusal } from "../errors.ts";
-import type { Ending, SchedulerStream, StreamHandlers, Transport } from "./transport.ts";
+import { CLOSE_TIMEOUT_MS, type Ending, type SchedulerStream, type StreamHandlers, type Transport } from "./transport.ts";
 
 type Batch = readonly Uint8Array[];
 
@@ -46,8 +46,10 @@ export class GrpcTransport implements Transport {
       maxBytes: Infinity,
       onSlowPeer: () => {},
     });
+    const ended = Promise.withResolvers<void>();
     const end = once((ending) => {
       outbox.close();
+      ended.resolve();
       onEnd(ending);
     });
     stream.on("data", ({ items }: SchedulerEvents) => items.forEach(onItem));
@@ -63,6 +65,14 @@ export class GrpcTransport implements Transport {
       send: (call, urgent) => void outbox.push(call, urgent),
       cancel: () => {
         outbox.close();
+        stream.cancel();
+      },
+      close: async (notice) => {
+        outbox.close();
+        stream.end([notice]);
+        const timer = setTimeout(ended.resolve, CLOSE_TIMEOUT_MS);
+        await ended.promise;
+        clearTimeout(timer);
         stream.cancel();
       },
     };

@@ -12,7 +12,7 @@ import { type HttpAnswer, type HttpClient, httpTrouble, MAX_REDIRECTS, type Ques
 import { HttpPipeline } from "./http-pipeline.ts";
 import { onRecords } from "./http-records.ts";
 import { headersOf } from "../tracing.ts";
-import type { Ending, SchedulerStream, StreamHandlers } from "./transport.ts";
+import { CLOSE_TIMEOUT_MS, type Ending, type SchedulerStream, type StreamHandlers } from "./transport.ts";
 
 const PATH = "/api/v1/scheduler";
 const PROTOBUF = "application/x-protobuf";
@@ -92,6 +92,19 @@ export class HttpSchedulerStream implements SchedulerStream {
   }
 
   cancel(): void {
+    this.#close();
+  }
+
+  async close(notice: Uint8Array): Promise<void> {
+    const id = this.#id;
+    // No further calls are sent.
+    this.#id = undefined;
+    // Apache Mesos does not distinguish a close from a lost connection.
+    if (id !== undefined && this.#knowsCalls) {
+      const { headers, ...rest } = question(NumberedCall.decode(notice));
+      const limits = { silenceMs: CLOSE_TIMEOUT_MS, signal: AbortSignal.timeout(CLOSE_TIMEOUT_MS) };
+      await this.#client.follow(this.#address, { ...rest, ...limits, headers: { ...headers, "Mesos-Stream-Id": id } }).catch(() => {});
+    }
     this.#close();
   }
 

@@ -51,6 +51,13 @@ export function lost(state: MasterState, tx: Tx, frameworkId: string, ours: bool
   if (!ours) noteLoss(state, tx, frameworkId);
 }
 
+/** The framework announced the close of its stream. That is no sign of an outage, so only its own timeout applies (10.5). */
+export function closedExplicitly(state: MasterState, tx: Tx, frameworkId: string): void {
+  if (state.readOnly !== "") setAway(state, tx, frameworkId, true);
+  else if (patienceMs(state, state.tables.frameworks.get(frameworkId)) === 0) remove(state, tx, frameworkId);
+  else setAway(state, tx, frameworkId, false);
+}
+
 /** The deadline `framework/<id>`. */
 export function due(state: MasterState, tx: Tx, frameworkId: string): void {
   const record = state.tables.frameworks.get(frameworkId);

@@ -86,7 +86,9 @@ export function streamClosed(state: MasterState, tx: Tx, input: Extract<Input, {
   if (subscription === undefined) return;
   lifetime.writeMeanwhile(state, tx, subscription.frameworkId);
   disconnect(state, tx, subscription);
-  lifetime.lost(state, tx, subscription.frameworkId, input.ours || state.mute || state.listening.wokeLately(tx.now));
+  const ours = input.ours || state.mute || state.listening.wokeLately(tx.now);
+  if (input.explicit === true && !ours) lifetime.closedExplicitly(state, tx, subscription.frameworkId);
+  else lifetime.lost(state, tx, subscription.frameworkId, ours);
   notices.framework(state, tx, subscription.frameworkId);
 }
 

@@ -60,6 +60,42 @@ test("10.5 losing more than half of at least three at once is not their fault", 
   t.is(standing(s, a), "removedAt");
 });
 
+test("10.5 frameworks that close explicitly get only their own timeouts, however many close together", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const immediate = [1, 2, 3].map(() => s.subscribe());
+  immediate[0]!.accept([task("t1", agent.id)]);
+  const later = [1, 2, 3].map(() => s.subscribe({ failoverTimeout: 30 }));
+  for (const framework of [...later, ...immediate]) framework.closeExplicitly();
+  for (const framework of immediate) t.is(standing(s, framework), "removedAt");
+  t.is(agent.of("kill").length, 1);
+  s.advance(29_000);
+  for (const framework of later) t.is(standing(s, framework), "disconnectedAt");
+  s.advance(1_000);
+  for (const framework of later) t.is(standing(s, framework), "removedAt");
+});
+
+test("10.5 an explicit close during a mass disconnect neither gets the grace nor takes it from the others", (t) => {
+  const s = new Scenario();
+  const [closing, ...broken] = [1, 2, 3, 4].map(() => s.subscribe());
+  broken[0]!.disconnect();
+  closing!.closeExplicitly();
+  for (const framework of broken.slice(1)) framework.disconnect();
+  t.is(standing(s, closing!), "removedAt");
+  s.advance(599_000);
+  for (const framework of broken) t.is(standing(s, framework), "disconnectedAt");
+});
+
+test("10.5 a stalled leader removes no framework, even after an explicit close", (t) => {
+  const s = new Scenario();
+  const framework = s.subscribe();
+  s.step({ kind: "mute", on: true });
+  framework.closeExplicitly();
+  s.step({ kind: "mute", on: false });
+  s.advance(599_000);
+  t.is(standing(s, framework), "disconnectedAt");
+});
+
 test("10.5 losing fewer is: without failover_timeout they end once that is clear", (t) => {
   const s = new Scenario();
   const [a, b] = [1, 2, 3, 4].map(() => s.subscribe()) as [FrameworkDouble, FrameworkDouble];

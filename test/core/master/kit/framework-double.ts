@@ -55,6 +55,13 @@ export class FrameworkDouble {
     this.#scenario.settle();
   }
 
+  /** Announces the close of its stream, as the SDK does. */
+  closeExplicitly(): void {
+    this.open = false;
+    this.#scenario.step({ kind: "schedulerClosed", subscription: String(this.session), ours: false, explicit: true });
+    this.#scenario.settle();
+  }
+
   /** Makes a call; returns the status code and message. Then everything happens that is due. */
   call(call: Omit<Call, "frameworkId">, more: { readonly principal?: string; readonly session?: number } = {}): { code: number; message: string } {
     const token = this.#scenario.token();

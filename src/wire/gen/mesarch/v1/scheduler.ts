@@ -52,7 +52,14 @@ export interface NumberedCall {
     | string
     | undefined;
   /** Beside the traceparent. */
-  traceBaggage?: TraceBaggage | undefined;
+  traceBaggage?:
+    | TraceBaggage
+    | undefined;
+  /**
+   * The framework closes its subscription on purpose (10.5). The master ends the subscription and ignores the call, which should
+   * be a REQUEST: a master that does not know this field then does nothing.
+   */
+  closing?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -175,6 +182,7 @@ function createBaseNumberedCall(): NumberedCall {
     told: undefined,
     subscription: undefined,
     traceBaggage: undefined,
+    closing: undefined,
     _unknownFields: {},
   };
 }
@@ -201,6 +209,9 @@ export const NumberedCall: MessageFns<NumberedCall> = {
     }
     if (message.traceBaggage !== undefined) {
       TraceBaggage.encode(message.traceBaggage, writer.uint32(58).fork()).join();
+    }
+    if (message.closing !== undefined) {
+      writer.uint32(64).bool(message.closing);
     }
     if (message._unknownFields !== undefined) {
       for (const [key, values] of globalThis.Object.entries(message._unknownFields)) {
@@ -282,6 +293,14 @@ export const NumberedCall: MessageFns<NumberedCall> = {
             message.traceBaggage = TraceBaggage.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.closing = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -318,6 +337,7 @@ export const NumberedCall: MessageFns<NumberedCall> = {
     message.traceBaggage = (object.traceBaggage !== undefined && object.traceBaggage !== null)
       ? TraceBaggage.fromPartial(object.traceBaggage)
       : undefined;
+    message.closing = object.closing ?? undefined;
     return message;
   },
 };
