@@ -1,8 +1,8 @@
 /**
  * An executor in a few lines: one process for all tasks of a framework on an agent. The agent may die meanwhile; it does
- * not notice. A task names it like this:
+ * not notice. A task names it like this, and `executor-framework.ts` launches such tasks:
  *
- *     executor: { executorId: { value: "hello" }, command: { value: "node /path/to/hello-executor.ts" }, resources: [] }
+ *     executorTask({ name: "greet", executor: { id: "hello", command: "node /path/to/hello-executor.ts", mem: 128 } })
  */
 import { connectExecutor, TaskState } from "mesarch";
 

@@ -26,6 +26,7 @@ export {
   type TaskStateName,
 } from "./tasks/tasks.ts";
 
+export { executorTask, taskGroup, type CustomExecutorOptions, type ExecutorTaskOptions, type TaskGroup, type TaskGroupOptions } from "./tasks/executors.ts";
 export type { ContainerOptions } from "./tasks/container.ts";
 export type { HealthCheckOptions } from "./tasks/health.ts";
 export { OperatorClient, type OperatorOptions, type ReadOptions, type Succession, type TaskFilter } from "./operator/operator.ts";

@@ -11,6 +11,7 @@ import { MesarchError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
 import { parseHostPort } from "../../model/host-port.ts";
 import type { LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
+import { objectOf } from "../arguments.ts";
 import { Channels } from "../transport/channels.ts";
 import { GrpcTransport } from "../transport/grpc-transport.ts";
 import { parseMasters } from "./masters.ts";
@@ -67,7 +68,7 @@ export class LeaderTracker implements Disposable {
 
   /** @internal `outside`: for who has a transport already, which ends with the tracker, and for the simulation. */
   constructor(options: LeaderTrackerOptions, outside: Partial<Outside> = {}) {
-    const addresses = parseMasters(options.masters);
+    const addresses = parseMasters(objectOf("options", options).masters);
     this.#clock = options.clock ?? systemClock;
     this.#given = addresses;
     this.#memory = options.mastersFile === undefined ? undefined : new MastersMemory(options.mastersFile, addresses);

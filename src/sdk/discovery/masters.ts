@@ -3,6 +3,7 @@ import { cleanText } from "../../base/clean-text.ts";
 import { MesarchError } from "../../base/errors.ts";
 import { defaultPorts, readAddress, readMaster } from "../../model/host-port.ts";
 import type { Checked } from "../../model/checked.ts";
+import { invalidArgument, stringsOf } from "../arguments.ts";
 
 /** Port of a master's gRPC door unless the address names one. */
 export const DEFAULT_MASTER_PORT = defaultPorts.master;
@@ -41,7 +42,9 @@ export function parseHttpMasters(masters: string | readonly string[]): HttpMaste
 }
 
 function partsOf(masters: string | readonly string[]): string[] {
-  return (typeof masters === "string" ? masters.split(",") : masters).map(cleanText).filter((part) => part !== "");
+  if (typeof masters !== "string" && !Array.isArray(masters))
+    throw invalidArgument("masters", "a comma-separated list or an array of host:port", masters);
+  return (typeof masters === "string" ? masters.split(",") : stringsOf("masters", masters)).map(cleanText).filter((part) => part !== "");
 }
 
 function parse(parts: readonly string[], read: (text: string) => Checked<string>): string[] {

@@ -9,6 +9,8 @@ import { MesarchError } from "../../base/errors.ts";
 import { parseDuration } from "../../config/units.ts";
 import { Call, Call_Type as CallType, Event, Event_Type as EventType } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskInfo, type TaskState, type TaskStatus, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";
+import { idOf, invalidArgument, objectOf } from "../arguments.ts";
+import { completeMessage } from "../messages.ts";
 import { AgentClient } from "./agent-client.ts";
 import { EventQueue } from "../scheduler/event-queue.ts";
 import { type ExecutorEvent, executorEvents } from "./executor-events.ts";
@@ -32,7 +34,8 @@ const DEFAULT_BACKOFF_MS = 2_000;
 const NEEDED = ["MESOS_AGENT_ENDPOINT", "MESOS_FRAMEWORK_ID", "MESOS_EXECUTOR_ID"] as const;
 
 /** Resolves once the agent has taken it. Rejects where the process was not started by an agent, or is not to go on. */
-export async function connectExecutor({ env = process.env }: ExecutorOptions = {}): Promise<ExecutorSession> {
+export async function connectExecutor(options: ExecutorOptions = {}): Promise<ExecutorSession> {
+  const env = objectOf("options", options).env ?? process.env;
   const missing = NEEDED.filter((name) => (env[name] ?? "") === "");
   if (missing.length > 0) {
     throw new MesarchError(
@@ -93,10 +96,11 @@ export class ExecutorSession implements AsyncDisposable {
   /** Tells the state of a task. Resolves once the agent has stored it, and answers for it from then on. */
   async update(task: string | TaskInfo, state: TaskState, options: UpdateOptions = {}): Promise<void> {
     if (this.#over.signal.aborted) return;
-    const taskId = typeof task === "string" ? task : (task.taskId?.value ?? "");
+    const taskId = idOf("task", typeof task === "string" ? task : objectOf("task", task).taskId?.value);
+    if (state === undefined || state === null) throw invalidArgument("state", "a TaskState", state);
     const uuid = randomBytes(16);
     const common = { taskId: { value: taskId }, executorId: { value: this.executorId }, source: Source.SOURCE_EXECUTOR };
-    const status: TaskStatus = { ...options, ...common, state, uuid, timestamp: Date.now() / 1000 };
+    const status = completeMessage<TaskStatus>("mesos.v1.TaskStatus", { ...options, ...common, state, uuid, timestamp: Date.now() / 1000 }, "");
     const stored = Promise.withResolvers<void>();
     this.#updates.set(uuid.toString("hex"), { status, stored });
     void this.#post({ type: CallType.UPDATE, update: { status } });
@@ -105,6 +109,7 @@ export class ExecutorSession implements AsyncDisposable {
 
   /** To the framework. It may get lost. */
   async message(data: Uint8Array): Promise<void> {
+    if (!(data instanceof Uint8Array)) throw invalidArgument("data", "a Uint8Array", data);
     await this.#post({ type: CallType.MESSAGE, message: { data } });
   }
 

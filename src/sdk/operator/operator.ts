@@ -15,14 +15,14 @@ import {
   type FrameworkView,
   type MasterView,
   type OfferExplanation,
-  type OperatorRequest,
+  OperatorRequest,
   type OperatorResponse,
   type RegistryRow,
   type Status,
   type TaskView,
 } from "../../wire/gen/mesarch/v1/operator.ts";
 import { AgentContainers } from "./agent-containers.ts";
-import { idOf, numberOf } from "../arguments.ts";
+import { idOf, invalidArgument, numberOf, objectOf, optionsOf, stringOf, stringsOf } from "../arguments.ts";
 import { Channels, traceMetadata } from "../transport/channels.ts";
 import { grpcError } from "../errors.ts";
 import { GrpcTransport } from "../transport/grpc-transport.ts";
@@ -104,7 +104,7 @@ export class OperatorClient implements Disposable {
   #turn = 0;
 
   constructor(options: OperatorOptions) {
-    const own = ownCredentials(options);
+    const own = ownCredentials(objectOf("options", options));
     this.#own = own;
     this.#masters = new Channels(own.toMasters);
     this.#tracker = new LeaderTracker(options, { transport: new GrpcTransport(this.#masters) });
@@ -121,8 +121,8 @@ export class OperatorClient implements Disposable {
 
   /** Resolves with the leader, once there is one newer than `after`. */
   async nextLeader(after: Epoch = NO_EPOCH, options: CallOptions = {}): Promise<Leader> {
-    const timeoutMs = options.timeoutMs ?? this.#timeoutMs;
-    using deadline = withDeadline(options.signal, timeoutMs, this.#clock);
+    const timeoutMs = optionsOf(options).timeoutMs ?? this.#timeoutMs;
+    using deadline = withDeadline(options.signal ?? undefined, timeoutMs, this.#clock);
     // Awaited here: the deadline ends with this function.
     return await this.#tracker.next(after, deadline.signal, false).catch((error: unknown) => {
       throw options.signal?.aborted ? error : this.#tracker.noLeader(timeoutMs);
@@ -162,7 +162,8 @@ export class OperatorClient implements Disposable {
 
   /** `truncated` says that more matched than are listed: beyond the limit, or beyond what one answer holds. */
   async tasks(filter: TaskFilter = {}, options: ReadOptions = {}): Promise<{ tasks: TaskView[]; truncated: boolean }> {
-    const { finished = false, limit = 0 } = filter;
+    const { finished = false } = objectOf("filter", filter);
+    const limit = countOf("limit", filter.limit ?? 0);
     // To the master an empty id is no filter: that is for one that was not given.
     const frameworkId = filter.frameworkId === undefined ? "" : idOf("framework", filter.frameworkId);
     const agentId = filter.agentId === undefined ? "" : idOf("agent", filter.agentId);
@@ -178,12 +179,18 @@ export class OperatorClient implements Disposable {
 
   /** Orders the end of a task; resolves when the order is durable, with what the master says. */
   async killTask(id: string, options: CallOptions & { readonly graceMs?: number } = {}): Promise<string> {
-    return this.#order({ $case: "killTask", value: { id: idOf("task", id), graceMs: options.graceMs } }, options);
+    return this.#order(
+      {
+        $case: "killTask",
+        value: { id: idOf("task", id), graceMs: optionsOf(options).graceMs === undefined ? undefined : countOf("graceMs", options.graceMs) },
+      },
+      options,
+    );
   }
 
   /** Newest first; at most `limit`, default 20. */
   async leaderHistory(options: ReadOptions & { readonly limit?: number } = {}): Promise<LeadershipDetails[]> {
-    const request: Request = { $case: "getLeaderHistory", value: { limit: options.limit ?? 0 } };
+    const request: Request = { $case: "getLeaderHistory", value: { limit: countOf("limit", optionsOf(options).limit ?? 0) } };
     return (await this.#ask(request, "leaderHistory", options)).leaders;
   }
 
@@ -210,9 +217,9 @@ export class OperatorClient implements Disposable {
    * it runs without `--allow-drills`. `address`: of its door, as in its record.
    */
   async crashAgent(address: string, options: CallOptions = {}): Promise<void> {
-    using agent = this.#agents.borrow(AgentOperatorServiceClient, address);
+    using agent = this.#agents.borrow(AgentOperatorServiceClient, stringOf("address", address));
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const deadline = Date.now() + (options.timeoutMs ?? this.#timeoutMs);
+    const deadline = Date.now() + (optionsOf(options).timeoutMs ?? this.#timeoutMs);
     const call = agent.client.crash({}, new Metadata(), { deadline }, (error: ServiceError | null) => {
       // It cannot answer: a connection that breaks after the order went out is how it ends.
       if (error === null || (error.code === status.UNAVAILABLE && !NEVER_CONNECTED.test(error.details))) return resolve();
@@ -231,7 +238,7 @@ export class OperatorClient implements Disposable {
   async *registry(options: ReadOptions & { readonly kinds?: readonly string[] } = {}): AsyncGenerator<RegistryRow> {
     let after = "";
     do {
-      const value = { kinds: [...(options.kinds ?? [])], after, limit: 0 };
+      const value = { kinds: stringsOf("kinds", optionsOf(options).kinds ?? []), after, limit: 0 };
       const page = await this.#ask({ $case: "dumpRegistry", value }, "registry", options);
       yield* page.rows;
       after = page.next;
@@ -250,12 +257,22 @@ export class OperatorClient implements Disposable {
 
   /** A token for somebody new: as an admin, of a cluster whose masters are its authority. It can be used for `lifeMs`. */
   async createToken(grant: Grant, lifeMs: number, options: CallOptions = {}): Promise<string> {
+    const { kind, principal, roles = [], users = [] } = objectOf("grant", grant);
+    stringOf("grant.kind", kind);
+    const checked = {
+      kind,
+      principal: stringOf("grant.principal", principal),
+      roles: stringsOf("grant.roles", roles),
+      users: stringsOf("grant.users", users),
+    };
+    const life = Math.round(numberOf("lifeMs", lifeMs));
     // Of one whose answer is lost nobody knows.
-    return this.#insist("createToken", options, (address, signal) => createToken(this.#masters, address, grant, lifeMs, ATTEMPT_MS, signal));
+    return this.#insist("createToken", options, (address, signal) => createToken(this.#masters, address, checked, life, ATTEMPT_MS, signal));
   }
 
   /** Also for admins. */
   async changeAuthority(change: AuthorityChange, options: CallOptions = {}): Promise<void> {
+    stringOf("change", change);
     const { address } = await this.nextLeader(NO_EPOCH, options);
     return changeAuthority(this.#masters, address, change, options.timeoutMs ?? this.#timeoutMs);
   }
@@ -272,37 +289,41 @@ export class OperatorClient implements Disposable {
 
   /** Revokes a token and, unless `keepCertificates` is set, the certificates that were obtained with it. For admins. */
   async revokeToken(id: string, options: RevokeOptions & { readonly keepCertificates?: boolean } = {}): Promise<string> {
-    const { keepCertificates = false, force = false } = options;
-    return this.#order({ $case: "revoke", value: { target: { $case: "tokenId", value: id }, keepCertificates, force } }, options);
+    const { keepCertificates = false, force = false } = optionsOf(options);
+    return this.#order({ $case: "revoke", value: { target: { $case: "tokenId", value: idOf("token", id) }, keepCertificates, force } }, options);
   }
 
   /** Revokes a certificate with all of its earlier and later renewals. For admins. */
   async revokeIdentity(id: string, options: RevokeOptions = {}): Promise<string> {
-    const { force = false } = options;
-    return this.#order({ $case: "revoke", value: { target: { $case: "identityId", value: id }, keepCertificates: false, force } }, options);
+    const { force = false } = optionsOf(options);
+    return this.#order(
+      { $case: "revoke", value: { target: { $case: "identityId", value: idOf("identity", id) }, keepCertificates: false, force } },
+      options,
+    );
   }
 
   /** Revokes all tokens and certificates that were issued to this principal so far, listed or not. For admins. */
   async revokePrincipal(principal: string, options: CallOptions = {}): Promise<string> {
     return this.#order(
-      { $case: "revoke", value: { target: { $case: "principal", value: principal }, keepCertificates: false, force: false } },
+      { $case: "revoke", value: { target: { $case: "principal", value: stringOf("principal", principal) }, keepCertificates: false, force: false } },
       options,
     );
   }
 
   /** Share of a role against others; 1 unless set. */
   async setWeight(role: string, weight: number, options: CallOptions = {}): Promise<string> {
-    return this.#order({ $case: "setWeight", value: { role, weight } }, options);
+    return this.#order({ $case: "setWeight", value: { role: stringOf("role", role), weight: numberOf("weight", weight) } }, options);
   }
 
   /** An agent that is not active gets no more tasks; those it has go on. */
   async setAgentActive(agentId: string, active: boolean, options: CallOptions = {}): Promise<string> {
+    if (active === undefined) throw invalidArgument("active", "a boolean", active);
     return this.#order({ $case: "setAgentActive", value: { agentId: idOf("agent", agentId), active } }, options);
   }
 
   /** Changes as they commit, without end, across leaders; after each break the present state is told again. */
   events(options: EventOptions = {}): AsyncGenerator<OperatorNews, undefined> {
-    return watchEvents(this.#tracker, this.#masters, options);
+    return watchEvents(this.#tracker, this.#masters, optionsOf(options));
   }
 
   /** A task's output, from its agent. Goes on where it was when the agent comes back. Ends when all is read. */
@@ -311,20 +332,21 @@ export class OperatorClient implements Disposable {
       find: () => this.task(id, { signal: options.signal }),
       agents: this.#agents,
       clock: this.#clock,
-      timeoutMs: options.timeoutMs ?? this.#timeoutMs,
+      timeoutMs: optionsOf(options).timeoutMs ?? this.#timeoutMs,
       options,
     });
   }
 
   /** Any request, with the envelope of its answer: the epoch and revision it is true for. */
-  async call(request: Request, options: ReadOptions = {}): Promise<OperatorResponse> {
+  async call(given: Request, options: ReadOptions = {}): Promise<OperatorResponse> {
+    const request = completeRequest(given);
     return this.#insist(request.$case, options, (address, signal) => this.#call(address, request, { ...options, timeoutMs: ATTEMPT_MS, signal }));
   }
 
   /** Asks until there is an answer, whoever leads by then. */
   async #insist<T>(what: string, options: ReadOptions, ask: (address: string, signal: AbortSignal) => Promise<T>): Promise<T> {
-    const timeoutMs = options.timeoutMs ?? this.#timeoutMs;
-    using deadline = withDeadline(options.signal, timeoutMs, this.#clock);
+    const timeoutMs = optionsOf(options).timeoutMs ?? this.#timeoutMs;
+    using deadline = withDeadline(options.signal ?? undefined, timeoutMs, this.#clock);
     const { signal } = deadline;
     const pauses = newPauses();
     let last: unknown;
@@ -410,7 +432,7 @@ export class OperatorClient implements Disposable {
   }
 
   async #traced<T>({ $case }: Request, options: CallOptions, order: (options: CallOptions) => Promise<T>): Promise<T> {
-    const trace = traceCall(`mesarch.v1.OperatorService/${$case.replace(/[A-Z]/g, "_$&").toUpperCase()}`, {}, options, this.#trace);
+    const trace = traceCall(`mesarch.v1.OperatorService/${$case.replace(/[A-Z]/g, "_$&").toUpperCase()}`, {}, optionsOf(options), this.#trace);
     try {
       const result = await order({ ...options, ...trace.headers });
       trace.end();
@@ -448,6 +470,25 @@ export class OperatorClient implements Disposable {
       const stopListening = onAbort(signal, () => call.cancel());
     });
   }
+}
+
+/** Fills in protobuf's defaults. Throws "invalid" for a request that cannot be encoded. */
+function completeRequest(given: Request): Request {
+  const name = stringOf("request.$case", objectOf("request", given).$case);
+  const value = objectOf("request.value", given.value ?? {});
+  try {
+    const request = OperatorRequest.fromPartial({ call: { $case: name, value } as Request });
+    OperatorRequest.encode(request);
+    if (request.call !== undefined) return request.call;
+  } catch (cause) {
+    throw new MesarchError("invalid", `request.value of ${name} has a field of the wrong type: ${(cause as Error).message}`, { cause });
+  }
+  throw invalidArgument("request.$case", "the name of an operator call", name);
+}
+
+/** As a uint32: Infinity becomes the largest value. */
+function countOf(name: string, given: number): number {
+  return Math.min(Math.ceil(numberOf(name, given)), 2 ** 32 - 1);
 }
 
 /** All rows, page by page. */

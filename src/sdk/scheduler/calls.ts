@@ -1,7 +1,8 @@
 /** Scheduler calls as messages. Ids are plain strings here. */
 import { Call_Type, type Call } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { numberOf, objectOf } from "../arguments.ts";
 import { duration } from "../tasks/tasks.ts";
-import { Offer_Operation_Type, type Filters, type Offer_Operation, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { Offer_Operation_Type, type Filters, type Offer_Operation, type Offer_Operation_LaunchGroup, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 export interface FilterOptions {
   /** Seconds during which the resources left over are not offered again. Default 5; masters of mesarch use at least 1. */
@@ -23,7 +24,7 @@ export interface SchedulerCall {
 const ids = (values: readonly string[]): { value: string }[] => values.map((value) => ({ value }));
 
 function filters(options: FilterOptions): Filters | undefined {
-  return options.refuseSeconds === undefined ? undefined : { refuseSeconds: options.refuseSeconds };
+  return objectOf("options", options).refuseSeconds === undefined ? undefined : { refuseSeconds: options.refuseSeconds };
 }
 
 /** What a framework says of itself, the same in both calls. */
@@ -40,6 +41,10 @@ export function updateFrameworkCall(updateFramework: Presence): SchedulerCall {
 /** A LAUNCH of these tasks. */
 export function launchOperation(tasks: readonly TaskInfo[]): Offer_Operation {
   return { type: Offer_Operation_Type.LAUNCH, launch: { taskInfos: [...tasks] } };
+}
+
+export function launchGroupOperation(launchGroup: Offer_Operation_LaunchGroup): Offer_Operation {
+  return { type: Offer_Operation_Type.LAUNCH_GROUP, launchGroup };
 }
 
 // A repeated ACCEPT is harmless (10.3): a task id it already launched answers with its state.
@@ -60,7 +65,7 @@ export function killCall(taskId: string, agentId: string | undefined, graceMs: n
   const kill = {
     taskId: { value: taskId },
     agentId: agentId === undefined ? undefined : { value: agentId },
-    killPolicy: graceMs === undefined ? undefined : { gracePeriod: duration(graceMs) },
+    killPolicy: graceMs === undefined ? undefined : { gracePeriod: duration(numberOf("graceMs", graceMs)) },
   };
   return { kind: "KILL", body: { kill }, repeatable: true };
 }

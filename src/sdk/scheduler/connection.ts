@@ -7,12 +7,14 @@ import { encoded } from "../../wire/encoded.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
 import { NumberedCall } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import type { TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import { Call_Type, Event_Type, type Event } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { type Call, Call_Type, Event_Type, type Event } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { optionsOf } from "../arguments.ts";
 import { Backlog } from "./backlog.ts";
 import { beyondBounds } from "./call-bounds.ts";
 import { CallSender } from "./call-sender.ts";
 import { acknowledgeCall, emptyRequestCall, subscribeCall, type SchedulerCall, updateFrameworkCall } from "./calls.ts";
 import { FrameworkRemovedError, subscriptionError } from "../errors.ts";
+import { completeMessage } from "../messages.ts";
 import { EventQueue } from "./event-queue.ts";
 import { isConnectionNews, isKeptBeyondBound, schedulerEvent, type SchedulerEvent } from "./events.ts";
 import { type FrameworkChanges, frameworkInfo, type FrameworkOptions } from "./framework.ts";
@@ -39,6 +41,7 @@ export interface ConnectionOptions extends Outside {
   readonly trace?: TraceHeaders | undefined;
 }
 
+const CALL = "mesos.v1.scheduler.Call";
 const CLOSED = "the session is closed";
 /** A leader that does not answer SUBSCRIBE this long is asked again. */
 const SUBSCRIBE_TIMEOUT_MS = 10_000;
@@ -136,12 +139,14 @@ export class SchedulerConnection {
   call(call: SchedulerCall, options: CallOptions): Promise<void> {
     if (this.#over.signal.aborted) return Promise.reject(this.#over.signal.reason);
     const number = ++this.#lastNumber;
-    const { kind, body, repeatable } = call;
+    const { kind, repeatable } = call;
+    optionsOf(options);
+    const body = completeMessage<Call>(CALL, call.body, "");
     const killed = body.kill?.taskId?.value;
     const launches = launchedBy(body);
     const trace = TRACED.has(kind) ? this.#trace(kind, launches.length === 1 ? launches[0] : killed, options) : undefined;
     const headers = trace?.headers ?? options;
-    const bytes = this.#encode(number, call, headers);
+    const bytes = this.#encode(number, { ...call, body }, headers);
     const refusal = beyondBounds(kind, bytes) ?? (launches.length > 0 ? this.#unread(kind) : undefined);
     if (refusal !== undefined) {
       trace?.fail(refusal);
@@ -191,7 +196,8 @@ export class SchedulerConnection {
   #presence(framework: FrameworkOptions): Parameters<typeof subscribeCall>[0] {
     const info = frameworkInfo(framework);
     const suppressedRoles = [...this.#suppressed].filter((role) => info.roles.includes(role));
-    return { frameworkInfo: info, suppressedRoles, offerConstraints: constraintsMessage(framework.offerConstraints) };
+    const presence = { frameworkInfo: info, suppressedRoles, offerConstraints: constraintsMessage(framework.offerConstraints) };
+    return completeMessage(`${CALL}.UpdateFramework`, presence, "");
   }
 
   agentOfOffer(offerId: string): string | undefined {
@@ -386,7 +392,12 @@ export class SchedulerConnection {
   }
 
   /** `extra`: the fields that accompany a SUBSCRIBE or a close. */
-  #encode(number: number, { kind, body }: SchedulerCall, headers: TraceHeaders, extra: Pick<NumberedCall, "epoch" | "told" | "closing"> = {}): Uint8Array {
+  #encode(
+    number: number,
+    { kind, body }: SchedulerCall,
+    headers: TraceHeaders,
+    extra: Pick<NumberedCall, "epoch" | "told" | "closing"> = {},
+  ): Uint8Array {
     const call = { ...body, frameworkId: { value: this.frameworkId }, type: Call_Type[kind] };
     const { traceparent = "", tracestate = "", baggage = "" } = headers;
     const traceBaggage = tracestate === "" && baggage === "" ? undefined : { tracestate, baggage };

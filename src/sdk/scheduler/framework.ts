@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { userInfo } from "node:os";
 import { FrameworkInfo, FrameworkInfo_Capability_Type } from "../../wire/gen/mesos/v1/mesos.ts";
 import { cleanText } from "../../base/clean-text.ts";
-import { numberOf } from "../arguments.ts";
+import { numberOf, objectOf, stringOf, stringsOf } from "../arguments.ts";
 import type { OfferConstraints } from "./offer-constraints.ts";
 
 export type FrameworkCapability = Exclude<keyof typeof FrameworkInfo_Capability_Type, "UNRECOGNIZED" | "UNKNOWN">;
@@ -47,13 +47,14 @@ export function newFrameworkId(): string {
 
 /** The wire form of `options`. */
 export function frameworkInfo(options: FrameworkOptions): FrameworkInfo {
-  const capabilities = new Set([...ALWAYS, ...(options.capabilities ?? [])]);
+  objectOf("framework", options);
+  const capabilities = new Set([...ALWAYS, ...(stringsOf("framework.capabilities", options.capabilities ?? []) as FrameworkCapability[])]);
   return FrameworkInfo.fromPartial({
     // From a file it ends with a line break, and from one that is new it is empty.
-    id: { value: cleanText(options.id ?? "") || newFrameworkId() },
+    id: { value: cleanText(stringOf("framework.id", options.id ?? "")) || newFrameworkId() },
     name: options.name,
     user: options.user ?? accountName(),
-    roles: [...(options.roles ?? ["*"])],
+    roles: stringsOf("framework.roles", options.roles ?? ["*"]),
     failoverTimeout: numberOf("failoverTimeoutSeconds", options.failoverTimeoutSeconds ?? DEFAULT_FAILOVER_TIMEOUT_SECONDS),
     checkpoint: true,
     principal: options.principal,
@@ -63,7 +64,7 @@ export function frameworkInfo(options: FrameworkOptions): FrameworkInfo {
     labels:
       options.labels === undefined
         ? undefined
-        : { labels: Object.entries(options.labels).map(([key, value]) => ({ key, value })) },
+        : { labels: Object.entries(objectOf("framework.labels", options.labels)).map(([key, value]) => ({ key, value })) },
   });
 }
 

@@ -6,6 +6,7 @@ import {
   OfferConstraints as Message,
 } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { MesarchError } from "../../base/errors.ts";
+import { listOf, objectOf, stringOf } from "../arguments.ts";
 
 /** Of a text of the agent: of an attribute by its name, or of what every agent has. Exactly one condition. */
 export type AgentCondition = ({ readonly attribute: string } | { readonly of: "hostname" | "region" | "zone" }) & {
@@ -32,14 +33,18 @@ const predicates: Readonly<Record<string, (value: never) => Predicate>> = {
 /** Throws "invalid". Undefined for none. */
 export function constraintsMessage(constraints: OfferConstraints | undefined): Message | undefined {
   if (constraints === undefined) return undefined;
-  const roles = Object.entries(constraints).map(
-    ([role, groups]) => [role, { groups: groups.map((conditions) => ({ attributeConstraints: conditions.map(constraint) })) }] as const,
-  );
+  const roles = Object.entries(objectOf("offerConstraints", constraints)).map(([role, given]) => {
+    const path = `offerConstraints.${role}`;
+    const groups = listOf(path, given).map((conditions, i) => ({
+      attributeConstraints: listOf(`${path}[${i}]`, conditions).map((condition, j) => constraint(condition, `${path}[${i}][${j}]`)),
+    }));
+    return [role, { groups }] as const;
+  });
   return { roleConstraints: Object.fromEntries(roles) };
 }
 
-function constraint(condition: AgentCondition): AttributeConstraint {
-  const [given, ...more] = Object.entries(condition).filter(([name, value]) => name in predicates && value !== undefined);
+function constraint(condition: AgentCondition, path: string): AttributeConstraint {
+  const [given, ...more] = Object.entries(objectOf(path, condition)).filter(([name, value]) => name in predicates && value !== undefined);
   if (given === undefined || more.length > 0) {
     throw new MesarchError("invalid", `a condition of an offer constraint needs exactly one of ${Object.keys(predicates).join(", ")}`);
   }
@@ -47,6 +52,6 @@ function constraint(condition: AgentCondition): AttributeConstraint {
   const selector =
     "attribute" in condition
       ? { attributeName: condition.attribute }
-      : { pseudoattributeType: Pseudoattribute[condition.of.toUpperCase() as "HOSTNAME" | "REGION" | "ZONE"] };
+      : { pseudoattributeType: Pseudoattribute[stringOf(`${path}.attribute or .of`, condition.of).toUpperCase() as "HOSTNAME" | "REGION" | "ZONE"] };
   return { selector, predicate: predicates[name]!(value as never) };
 }

@@ -10,7 +10,9 @@ import type { Offer, Offer_Operation, TaskInfo, TaskStatus } from "../../wire/ge
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { KeptIdentity } from "../../identity/kept-identity.ts";
 import { defaultPorts, hostOf, hostPort } from "../../model/host-port.ts";
-import { idOf, numberOf } from "../arguments.ts";
+import { idOf, invalidArgument, listOf, numberOf, objectOf, optionsOf, stringOf, stringsOf } from "../arguments.ts";
+import type { DeepPartial } from "../messages.ts";
+import type { TaskGroup } from "../tasks/executors.ts";
 import * as calls from "./calls.ts";
 import { Channels } from "../transport/channels.ts";
 import { SchedulerConnection } from "./connection.ts";
@@ -88,7 +90,7 @@ export interface SchedulerOptions {
  * down), or with the signal's reason.
  */
 export async function connectScheduler(options: SchedulerOptions): Promise<SchedulerSession> {
-  options.signal?.throwIfAborted();
+  optionsOf(options).signal?.throwIfAborted();
   const { authorization, identity, credentials } = options;
   const overHttp = parseHttpMasters(options.masters);
   if (overHttp === undefined) {
@@ -100,7 +102,7 @@ export async function connectScheduler(options: SchedulerOptions): Promise<Sched
   if (identity !== undefined && !isSecure) throw misplaced("the identity option requires TLS, but the masters' addresses begin with http://");
   // Certificates are given out over gRPC only.
   const renewedBy = addresses.map((address) => hostPort(hostOf(address), defaultPorts.master));
-  const material = identity === undefined ? undefined : new KeptIdentity({ path: identity, masters: () => renewedBy }).material;
+  const material = identity === undefined ? undefined : new KeptIdentity({ path: stringOf("identity", identity), masters: () => renewedBy }).material;
   const transport = new HttpTransport({ server: isSecure ? "master" : undefined, material, authorization });
   return openSession({ ...options, masters: addresses }, { transport, random: systemRandom });
 }
@@ -186,60 +188,88 @@ export class SchedulerSession implements AsyncDisposable {
    * with "invalid" when one call cannot hold that many, or that large tasks (about 7,000 small ones, or 16 MiB); the offer
    * can still be used.
    */
-  launch(
+  async launch(
     offers: OfferLike | readonly OfferLike[],
-    tasks: readonly TaskInfo[],
+    tasks: readonly DeepPartial<TaskInfo>[],
     options: CallOptions & calls.FilterOptions = {},
   ): Promise<void> {
-    const ids = offerIds(offers);
-    const given = (Array.isArray(offers) ? offers : [offers]).find((offer) => typeof offer !== "string") as Offer | undefined;
-    const agentId = given?.agentId?.value ?? this.#connection.agentOfOffer(ids[0] ?? "");
-    const placed = tasks.map((task) =>
-      task.agentId !== undefined || agentId === undefined ? task : { ...task, agentId: { value: agentId } },
-    );
-    return this.accept(ids, [calls.launchOperation(placed)], options);
+    return this.accept(offers, [calls.launchOperation(this.#placed(offers, "tasks", tasks))], options);
+  }
+
+  /**
+   * Like `launch`, for one or more task groups.
+   *
+   *     await session.launchGroup(offer, taskGroup({ tasks: [commandTask({ command: "./serve" }), commandTask({ command: "./ship-logs" })] }));
+   */
+  async launchGroup(
+    offers: OfferLike | readonly OfferLike[],
+    groups: DeepPartial<TaskGroup> | readonly DeepPartial<TaskGroup>[],
+    options: CallOptions & calls.FilterOptions = {},
+  ): Promise<void> {
+    const operations = [groups].flat().map((group) => {
+      const { executor, taskGroup } = objectOf("group", group);
+      const tasks = this.#placed(offers, "group.taskGroup.tasks", taskGroup?.tasks);
+      const owned = { frameworkId: { value: this.frameworkId }, ...objectOf("group.executor", executor) } as TaskGroup["executor"];
+      return calls.launchGroupOperation({ executor: owned, taskGroup: { tasks } });
+    });
+    return this.accept(offers, operations, options);
+  }
+
+  /** Sets the offers' agent in the tasks that name none. The connection completes the messages. */
+  #placed(offers: OfferLike | readonly OfferLike[], name: string, tasks: readonly DeepPartial<TaskInfo>[] | undefined): TaskInfo[] {
+    const [firstId = ""] = offerIds(offers);
+    const given = [offers].flat().find((offer) => typeof offer !== "string");
+    const value = given?.agentId?.value ?? this.#connection.agentOfOffer(firstId);
+    const agentId = value === undefined ? undefined : { value };
+    return listOf(name, tasks).map((task, i) => ({ ...objectOf(`${name}[${i}]`, task), agentId: task.agentId ?? agentId }) as TaskInfo);
   }
 
   /** Accepts offers of one agent for operations of any kind, done in order. */
-  accept(
+  async accept(
     offers: OfferLike | readonly OfferLike[],
-    operations: readonly Offer_Operation[],
+    operations: readonly DeepPartial<Offer_Operation>[],
     options: CallOptions & calls.FilterOptions = {},
   ): Promise<void> {
-    return this.#connection.call(calls.acceptCall(offerIds(offers), operations, options), options);
+    return this.#connection.call(calls.acceptCall(offerIds(offers), listOf("operations", operations) as Offer_Operation[], options), options);
   }
 
-  decline(offers: OfferLike | readonly OfferLike[], options: CallOptions & calls.FilterOptions = {}): Promise<void> {
+  async decline(offers: OfferLike | readonly OfferLike[], options: CallOptions & calls.FilterOptions = {}): Promise<void> {
     return this.#connection.call(calls.declineCall(offerIds(offers), options), options);
   }
 
   /** Ends a task: TERM, and KILL after the grace. The order survives failovers until the task has ended. */
   async kill(taskId: string, options: CallOptions & { readonly agentId?: string; readonly graceMs?: number } = {}): Promise<void> {
-    return this.#connection.call(calls.killCall(idOf("task", taskId), options.agentId, options.graceMs), options);
+    return this.#connection.call(calls.killCall(idOf("task", taskId), optionsOf(options).agentId, options.graceMs), options);
   }
 
   /** Confirms an update, so that it is not sent again. Does nothing for one without a uuid. */
-  acknowledge(status: TaskStatus, options: CallOptions = {}): Promise<void> {
+  async acknowledge(status: TaskStatus, options: CallOptions = {}): Promise<void> {
+    const { uuid } = objectOf("status", status);
+    if (uuid !== undefined && !(uuid instanceof Uint8Array)) throw invalidArgument("status.uuid", "a Uint8Array", uuid);
     return this.#connection.acknowledge(status, options);
   }
 
   /** Asks for the states of these tasks, or of all when none are named; they come as `update` events without uuid. */
-  async reconcile(tasks: readonly calls.TaskReference[] = [], options: CallOptions = {}): Promise<void> {
+  async reconcile(references: readonly calls.TaskReference[] = [], options: CallOptions = {}): Promise<void> {
+    const tasks = listOf("tasks", references);
+    for (const [i, task] of tasks.entries()) stringOf(`tasks[${i}].taskId`, task?.taskId);
     const parts = [tasks.slice(0, RECONCILED_AT_ONCE)];
     for (let at = RECONCILED_AT_ONCE; at < tasks.length; at += RECONCILED_AT_ONCE) parts.push(tasks.slice(at, at + RECONCILED_AT_ONCE));
     await Promise.all(parts.map((part) => this.#connection.call(calls.reconcileCall(part), options)));
   }
 
   /** Asks for offers again: ends filters and suppression of these roles, or of all when none are named. */
-  revive(roles: readonly string[] = [], options: CallOptions = {}): Promise<void> {
-    this.#connection.setSuppressed(roles, false);
-    return this.#connection.call(calls.reviveCall(roles), options);
+  async revive(roles: readonly string[] = [], options: CallOptions = {}): Promise<void> {
+    const names = stringsOf("roles", roles);
+    this.#connection.setSuppressed(names, false);
+    return this.#connection.call(calls.reviveCall(names), options);
   }
 
   /** Asks for no more offers for these roles, or for all when none are named. Holds across failovers. */
-  suppress(roles: readonly string[] = [], options: CallOptions = {}): Promise<void> {
-    this.#connection.setSuppressed(roles, true);
-    return this.#connection.call(calls.suppressCall(roles), options);
+  async suppress(roles: readonly string[] = [], options: CallOptions = {}): Promise<void> {
+    const names = stringsOf("roles", roles);
+    this.#connection.setSuppressed(names, true);
+    return this.#connection.call(calls.suppressCall(names), options);
   }
 
   /**
@@ -248,8 +278,8 @@ export class SchedulerSession implements AsyncDisposable {
    *
    *     await session.update({ offerConstraints: { "*": [[{ of: "zone", differsFrom: "z1" }]] } });
    */
-  update(changes: FrameworkChanges, options: CallOptions = {}): Promise<void> {
-    return this.#connection.update(changes, options);
+  async update(changes: FrameworkChanges, options: CallOptions = {}): Promise<void> {
+    return this.#connection.update(objectOf("changes", changes), options);
   }
 
   /** Sends bytes to an executor. Best effort: it may be lost, also after this resolved, and is never repeated. */
@@ -276,7 +306,7 @@ export class SchedulerSession implements AsyncDisposable {
    */
   async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#release();
-    await this.#connection.settled(options.timeoutMs ?? 1_000);
+    await this.#connection.settled(options?.timeoutMs ?? 1_000);
     this.#connection.close();
     await this.#connection.done;
   }
@@ -288,7 +318,7 @@ export class SchedulerSession implements AsyncDisposable {
 
 function offerIds(offers: OfferLike | readonly OfferLike[]): string[] {
   const list = (Array.isArray(offers) ? offers : [offers]) as readonly OfferLike[];
-  const ids = list.map((offer) => (typeof offer === "string" ? offer : (offer.id?.value ?? "")));
+  const ids = list.map((offer) => (typeof offer === "string" ? offer : (objectOf("offer", offer).id?.value ?? "")));
   if (ids.includes("")) throw new MesarchError("invalid", "an offer has no id");
   return ids;
 }

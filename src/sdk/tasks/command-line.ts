@@ -1,8 +1,11 @@
+import { listOf } from "../arguments.ts";
+
 /** A line for `/bin/sh -c`, or a program with its arguments, which no shell sees. */
 export type CommandLine = string | readonly string[];
 
 /** As CommandInfo has it. */
 export function commandLine(command: CommandLine): { shell: boolean; value: string; arguments: string[] } {
   if (typeof command === "string") return { shell: true, value: command, arguments: [] };
-  return { shell: false, value: command[0] ?? "", arguments: [...command] };
+  const argv = listOf("command", command);
+  return { shell: false, value: argv[0] ?? "", arguments: argv };
 }

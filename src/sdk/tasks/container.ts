@@ -1,6 +1,7 @@
 /** What a task is to have apart from its host, in plain values. */
 import { MesarchError } from "../../base/errors.ts";
 import { type ContainerInfo, ContainerInfo_Type, Image_Type, Volume_Mode } from "../../wire/gen/mesos/v1/mesos.ts";
+import { stringsOf } from "../arguments.ts";
 
 export interface ContainerOptions {
   /** Image that it runs in, as for `docker run`: `nginx`, `registry:5000/app:1.2`. Default: it sees the files of its host. */
@@ -16,13 +17,14 @@ export interface ContainerOptions {
 
 /** Throws `MesarchError` "invalid" for a volume or a port that cannot be read. */
 export function containerOf({ image, volumes = [], network, ports = [], hostname }: ContainerOptions): ContainerInfo {
-  const name = network ?? (ports.length > 0 ? "bridge" : undefined);
+  const mappings = stringsOf("container.ports", ports).map(port);
+  const name = network ?? (mappings.length > 0 ? "bridge" : undefined);
   return {
     type: ContainerInfo_Type.MESOS,
     hostname,
     mesos: image === undefined ? undefined : { image: { type: Image_Type.DOCKER, docker: { name: image } } },
-    volumes: volumes.map(volume),
-    networkInfos: name === undefined ? [] : [{ name, ipAddresses: [], groups: [], portMappings: ports.map(port) }],
+    volumes: stringsOf("container.volumes", volumes).map(volume),
+    networkInfos: name === undefined ? [] : [{ name, ipAddresses: [], groups: [], portMappings: mappings }],
   };
 }
 
@@ -35,7 +37,9 @@ function volume(text: string): ContainerInfo["volumes"][number] {
 
 /** The ports of the host that these take, as a resource has them. */
 export function hostPorts({ ports = [] }: ContainerOptions): { begin: bigint; end: bigint }[] {
-  return ports.map((text) => BigInt(port(text).hostPort!)).map((number) => ({ begin: number, end: number }));
+  return stringsOf("container.ports", ports)
+    .map((text) => BigInt(port(text).hostPort!))
+    .map((number) => ({ begin: number, end: number }));
 }
 
 function port(text: string): ContainerInfo["networkInfos"][number]["portMappings"][number] {

@@ -1,6 +1,6 @@
 /** How a task is seen to be healthy, in plain values. */
 import { HealthCheck, HealthCheck_Type as Type } from "../../wire/gen/mesos/v1/mesos.ts";
-import { numberOf } from "../arguments.ts";
+import { numberOf, objectOf } from "../arguments.ts";
 import { type CommandLine, commandLine } from "./command-line.ts";
 
 /** A task is healthy that accepts connections at `port`, with `path` answers there with a status of 200 to 399, or lets `command` exit with 0. */
@@ -29,7 +29,7 @@ export interface HealthCheckOptions {
 const NEVER = 2 ** 32 - 1;
 
 export function healthCheckOf(options: HealthCheckOptions): HealthCheck {
-  const { delayMs, intervalMs, timeoutMs, graceMs, failures } = options;
+  const { delayMs, intervalMs, timeoutMs, graceMs, failures } = objectOf("healthCheck", options);
   return HealthCheck.fromPartial({
     ...wayOf(options),
     delaySeconds: secondsOf("delayMs", delayMs),

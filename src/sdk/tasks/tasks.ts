@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { fromMilliseconds } from "../../model/duration.ts";
 import { exitStatusOf } from "../../model/exit-status.ts";
-import { coalesce, includesRanges, NO_RANGES, type Ranges, unionOf } from "../../model/resources/ranges.ts";
+import { coalesce, differenceOf, includesRanges, NO_RANGES, type Ranges, unionOf } from "../../model/resources/ranges.ts";
 import {
   type CommandInfo_URI,
   type ContainerInfo,
@@ -11,10 +11,12 @@ import {
   type TaskState,
   Value_Type,
   type Offer,
+  type Offer_Operation_LaunchGroup,
   type Resource,
   type TaskStatus,
 } from "../../wire/gen/mesos/v1/mesos.ts";
-import { numberOf } from "../arguments.ts";
+import { listOf, numberOf, objectOf, stringOf } from "../arguments.ts";
+import { completeMessage, type DeepPartial } from "../messages.ts";
 import { type CommandLine, commandLine } from "./command-line.ts";
 import { containerOf, type ContainerOptions, hostPorts } from "./container.ts";
 import { type HealthCheckOptions, healthCheckOf } from "./health.ts";
@@ -62,11 +64,11 @@ export interface CommandTaskOptions {
  * Throws `MesarchError` "invalid" for an amount or a time that is no number.
  */
 export function commandTask(options: CommandTaskOptions): TaskInfo {
-  const name = options.name ?? "task";
+  const name = stringOf("name", objectOf("options", options).name ?? "task");
   const { cpus = 0.1, mem = 32, disk = 0, gpus = 0 } = options;
   const amounts: Record<string, number> = { cpus, mem, disk, gpus };
-  const ranges = hostPorts(options.container ?? {});
-  return TaskInfo.fromPartial({
+  const ranges = hostPorts(objectOf("container", options.container ?? {}));
+  const task = {
     name,
     taskId: { value: options.id ?? `${name.replace(/[^\w.-]/g, "-")}-${randomUUID().slice(0, 8)}` },
     resources: [
@@ -79,14 +81,15 @@ export function commandTask(options: CommandTaskOptions): TaskInfo {
       ...(options.command === undefined ? { shell: false } : commandLine(options.command)),
       user: options.user,
       environment: environment(options.env),
-      uris: options.uris?.map((uri) => (typeof uri === "string" ? { value: uri } : uri)) ?? [],
+      uris: listOf("uris", options.uris ?? []).map((uri) => (typeof uri === "string" ? { value: uri } : uri)),
     },
     container: container(options),
-    labels: options.labels === undefined ? undefined : { labels: pairs(options.labels, "key") },
+    labels: options.labels === undefined ? undefined : { labels: pairs(objectOf("labels", options.labels), "key") },
     killPolicy: options.killGraceMs === undefined ? undefined : { gracePeriod: duration(numberOf("killGraceMs", options.killGraceMs)) },
     maxCompletionTime: options.maxCompletionMs === undefined ? undefined : duration(numberOf("maxCompletionMs", options.maxCompletionMs)),
     healthCheck: options.healthCheck === undefined ? undefined : healthCheckOf(options.healthCheck),
-  });
+  };
+  return TaskInfo.fromPartial(completeMessage<TaskInfo>("mesos.v1.TaskInfo", task, ""));
 }
 
 function container({ container: wanted, tty }: CommandTaskOptions): ContainerInfo | undefined {
@@ -95,7 +98,7 @@ function container({ container: wanted, tty }: CommandTaskOptions): ContainerInf
 }
 
 function environment(env: CommandTaskOptions["env"]): { variables: { name: string; value: string }[] } | undefined {
-  return env === undefined ? undefined : { variables: pairs(env, "name") };
+  return env === undefined ? undefined : { variables: pairs(objectOf("env", env), "name") };
 }
 
 function pairs<K extends "key" | "name">(
@@ -107,7 +110,7 @@ function pairs<K extends "key" | "name">(
 
 /** An amount of a resource that is a number: cpus, mem (MiB), disk (MiB), gpus or one of your own. */
 export function scalarResource(name: string, amount: number): Resource {
-  return { name, type: Value_Type.SCALAR, scalar: { value: numberOf(name, amount) }, reservations: [] };
+  return { name: stringOf("name", name), type: Value_Type.SCALAR, scalar: { value: numberOf(name, amount) }, reservations: [] };
 }
 
 /** The wire form of a length of time. */
@@ -125,7 +128,7 @@ interface WithResources {
  *     const { cpus = 0, mem = 0 } = amounts(offer);
  */
 export function amounts(...sources: readonly WithResources[]): { [name: string]: number } {
-  return Object.fromEntries(sumsOf(sources));
+  return Object.fromEntries(sumsOf(sources.map((source) => resourcesOf("offer", source))));
 }
 
 /** By name, which may be any text, and what objects have of themselves is no amount of it. */
@@ -141,17 +144,52 @@ function sumsOf(sources: readonly WithResources[]): ReadonlyMap<string, number> 
   return sums;
 }
 
-/** How many tasks of this size fit the offer. */
-export function fits(offer: Offer, task: TaskInfo): number {
-  const offered = sumsOf([offer]);
+/**
+ * How many tasks, or task groups, of this size fit the offer: at most one if it needs particular ports or items of a set. An
+ * executor counts once for all tasks, once for each group, and not at all if the offer lists it as running. Reservations are not compared.
+ */
+export function fits(offer: Offer, task: DeepPartial<TaskInfo> | DeepPartial<Offer_Operation_LaunchGroup>): number {
+  const { executor, taskGroup } = objectOf("task", task) as Offer_Operation_LaunchGroup;
+  const available = resourcesOf("offer", offer);
+  const executorId = executor?.executorId?.value;
+  const isRunning = executorId !== undefined && listOf("offer.executorIds", offer.executorIds ?? []).some((id) => id?.value === executorId);
+  const ofExecutor = isRunning ? [] : [resourcesOf("task.executor", executor ?? {})];
+  if (!taskGroup) return countFitting(available, [resourcesOf("task", task)], ofExecutor);
+  const members = listOf("taskGroup.tasks", taskGroup.tasks).map((member, i) => resourcesOf(`taskGroup.tasks[${i}]`, member));
+  return countFitting(available, [...members, ...ofExecutor], []);
+}
+
+/** How many times `each` fits, in addition to `once`. */
+function countFitting(offer: WithResources, each: readonly WithResources[], once: readonly WithResources[]): number {
+  const [offered, perCopy, fixed] = [sumsOf([offer]), sumsOf(each), sumsOf(once)];
   let least = Infinity;
-  for (const [name, needed] of sumsOf([task])) {
-    if (needed > 0) least = Math.min(least, Math.floor((offered.get(name) ?? 0) / needed + 1e-9));
+  for (const [name, amount] of fixed) if (amount > (offered.get(name) ?? 0)) return 0;
+  for (const [name, needed] of perCopy) {
+    if (needed > 0) least = Math.min(least, Math.floor(((offered.get(name) ?? 0) - (fixed.get(name) ?? 0)) / needed + 1e-9));
   }
-  // A port is for one task alone.
-  const ranges = rangesIn(offer);
-  for (const [name, needed] of rangesIn(task)) least = Math.min(least, includesRanges(ranges.get(name) ?? NO_RANGES, needed) ? 1 : 0);
+  // A port or an item of a set is for one user alone.
+  const [ranges, items] = [new Map(rangesIn(offer)), new Set(itemsIn(offer))];
+  for (const user of [...once, ...each]) {
+    const [neededRanges, neededItems] = [rangesIn(user), itemsIn(user)];
+    for (const [name, needed] of neededRanges) {
+      const left = ranges.get(name) ?? NO_RANGES;
+      if (!includesRanges(left, needed)) return 0;
+      ranges.set(name, differenceOf(left, needed));
+    }
+    for (const item of neededItems) if (!items.delete(item)) return 0;
+    if (neededRanges.size + neededItems.size > 0 && !once.includes(user)) least = Math.min(least, 1);
+  }
   return least;
+}
+
+/** The items of all sets, each with the name of its resource. */
+function itemsIn({ resources }: WithResources): ReadonlySet<string> {
+  return new Set(resources.flatMap(({ name, set }) => set?.item.map((item) => JSON.stringify([name, item])) ?? []));
+}
+
+function resourcesOf(name: string, source: object): WithResources {
+  const resources = listOf(`${name}.resources`, (objectOf(name, source) as Partial<WithResources>).resources ?? []);
+  return { resources: resources.map((resource, i) => completeMessage<Resource>("mesos.v1.Resource", resource, `${name}.resources[${i}]`)) };
 }
 
 /** Numbers that these resources have, such as ports, by name. */
@@ -168,5 +206,6 @@ export type TaskStateName = Exclude<keyof typeof TaskState, "UNRECOGNIZED">;
 
 /** How the command ended; undefined while it runs, and when it never ran or nobody knows. */
 export function exitStatus(status: TaskStatus): number | undefined {
-  return exitStatusOf(status);
+  const { labels } = objectOf("status", status);
+  return exitStatusOf({ ...status, labels: labels && completeMessage("mesos.v1.Labels", labels, "status.labels") });
 }

@@ -6,6 +6,7 @@ import { KeptIdentity } from "../../identity/kept-identity.ts";
 import { hostOf, parseHostPort } from "../../model/host-port.ts";
 import { ATTEMPT_MS } from "../../wire/channel.ts";
 import type { HttpClientOptions } from "./http-client.ts";
+import { stringOf } from "../arguments.ts";
 import { parseMasters } from "../discovery/masters.ts";
 
 export interface OwnCredentials {
@@ -30,7 +31,7 @@ export function ownCredentials({ masters, identity, credentials }: Given): OwnCr
   const certified = new Set<string>();
   if (identity === undefined || credentials !== undefined)
     return { certified, toMasters: credentials, toAgents: credentials, settled: async () => {} };
-  const kept = new KeptIdentity({ path: identity, masters: () => parseMasters(masters) });
+  const kept = new KeptIdentity({ path: stringOf("identity", identity), masters: () => parseMasters(masters) });
   const { material } = kept;
   return {
     certified,

@@ -55,3 +55,11 @@ test.serial("the framework of the README runs as it stands there", async (t) => 
   t.is(await hello.exited, 0, hello.output.items.join(""));
   t.regex(hello.output.items.join(""), /^hello-\w+ TASK_FINISHED$/m);
 });
+
+test.serial("examples/executor-framework.ts finishes a task on the example executor, and a task group", async (t) => {
+  using framework = example("examples/executor-framework.ts");
+  const exit = await framework.exited;
+  const text = framework.output.items.join("");
+  t.is(exit, 0, text);
+  for (const id of ["greet", "left", "right"]) t.regex(text, new RegExp(`^${id} TASK_FINISHED`, "m"));
+});
