@@ -176,6 +176,17 @@ export class SchedulerSessions {
     if (tooMany !== undefined) refuse(429, tooMany);
   }
 
+  /** Ends a subscription at its framework's request (10.5). Only the principal that subscribed may do that. */
+  closeExplicitly(id: SubscriptionId | undefined, caller: EdgeCaller): Answer {
+    const subscription = this.#subscriptions.get(id ?? NO_SUBSCRIPTION);
+    if (subscription === undefined || subscription.caller.principal !== caller.principal || subscription.caller.kind !== caller.kind) {
+      return this.refusal(403, "Framework is not subscribed");
+    }
+    this.#forget(subscription, false, true);
+    subscription.sink.close();
+    return this.#status(202, "", 0);
+  }
+
   /** Whoever decides an ACCEPT tells its span (5.7); that of any other call ends with its answer. */
   #traced(call: Call, origin: Origin, leadership: LeadershipAccess, answer: (answer: Answer) => void) {
     if (!this.#telemetry.enabled || !TRACED.has(call.type)) return { traceparent: origin.traceparent, answer };
@@ -325,12 +336,13 @@ export class SchedulerSessions {
     subscription.sink.close();
   }
 
-  #forget(subscription: Subscription, ours: boolean): void {
+  #forget(subscription: Subscription, ours: boolean, explicit?: true): void {
     if (subscription.ended) return;
     subscription.ended = true;
     this.#release(subscription);
     this.#subscriptions.delete(subscription.id);
-    if (subscription.subscribed) this.#leadership?.deliver({ kind: "schedulerClosed", subscription: subscription.id, ours });
+    if (subscription.subscribed)
+      this.#leadership?.deliver({ kind: "schedulerClosed", subscription: subscription.id, ours, ...(explicit && { explicit }) });
   }
 
   #cutCalls(): void {

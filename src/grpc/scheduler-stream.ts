@@ -69,12 +69,13 @@ export class SchedulerStream {
 
   /** Returns the subscription that it was for. */
   #receive(
-    { number, call, traceparent, traceBaggage, epoch, told, ...named }: NumberedCall,
+    { number, call, traceparent, traceBaggage, epoch, told, closing, ...named }: NumberedCall,
     bytes: number,
     retain?: () => () => void,
   ): string | undefined {
     const own = this.#subscription?.id;
-    if (call === undefined) this.#answer(number, this.#schedulers.refusal(400, "the message carries no call"));
+    if (closing === true) this.#answer(number, this.#schedulers.closeExplicitly(named.subscription ?? own, this.#caller));
+    else if (call === undefined) this.#answer(number, this.#schedulers.refusal(400, "the message carries no call"));
     else if (call.type !== Call_Type.SUBSCRIBE) {
       const subscription = named.subscription ?? own;
       const release = retain?.();

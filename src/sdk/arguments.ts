@@ -47,7 +47,8 @@ export function stringsOf(name: string, given: string | readonly string[]): stri
 /** The options of a call. A frequent mistake is to pass an AbortController in place of its signal. */
 export function optionsOf<T extends { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined }>(given: T): T {
   const { signal, timeoutMs } = objectOf("options", given);
-  if (signal !== undefined && signal !== null && typeof signal.addEventListener !== "function") throw invalidArgument("signal", "an AbortSignal", signal);
+  if (signal !== undefined && signal !== null && typeof signal.addEventListener !== "function")
+    throw invalidArgument("signal", "an AbortSignal", signal);
   if (timeoutMs !== undefined && Number.isNaN(Number(timeoutMs))) throw invalidArgument("timeoutMs", "a number", timeoutMs);
   return given;
 }

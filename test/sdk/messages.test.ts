@@ -7,7 +7,7 @@ import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { FakeMaster } from "../support/fake-master.ts";
 import { connect, isKind, offer } from "../support/fake-session.ts";
 
-/** What a JavaScript program can pass. */
+/** Bypasses the types, as a JavaScript program does. */
 const untyped = (value?: unknown): never => value as never;
 
 /** A message in which every nested message is present, and no scalar or list of scalars is. */

@@ -50,6 +50,9 @@ async function handOver(exchange: Exchange, services: MasterServices): Promise<A
     if (call.type === Call_Type.SUBSCRIBE) return subscribe(exchange, call, body.length, services).then(() => undefined);
     const named = { call, subscription, ...exchange.origin };
     const { schedulers } = services;
+    if (call.type === Call_Type.REQUEST && besides(exchange).closing === true) {
+      return { answer: schedulers.closeExplicitly(subscription, exchange.caller), events: 0 };
+    }
     answered = new Promise((resolve) =>
       schedulers.call(named, exchange.caller, body.length, (answer) => {
         resolve({ answer, events: subscription === undefined ? 0 : schedulers.eventsOf(subscription) });

@@ -179,13 +179,9 @@ export class OperatorClient implements Disposable {
 
   /** Orders the end of a task; resolves when the order is durable, with what the master says. */
   async killTask(id: string, options: CallOptions & { readonly graceMs?: number } = {}): Promise<string> {
-    return this.#order(
-      {
-        $case: "killTask",
-        value: { id: idOf("task", id), graceMs: optionsOf(options).graceMs === undefined ? undefined : countOf("graceMs", options.graceMs) },
-      },
-      options,
-    );
+    const { graceMs } = optionsOf(options);
+    const value = { id: idOf("task", id), graceMs: graceMs === undefined ? undefined : countOf("graceMs", graceMs) };
+    return this.#order({ $case: "killTask", value }, options);
   }
 
   /** Newest first; at most `limit`, default 20. */

@@ -79,7 +79,7 @@ export type Input =
     }
   /** Goes on with what a step before has left (13.8). `onFailure`: what whoever asked for it is told if that fails. */
   | { readonly kind: "rest"; readonly work: string; readonly onFailure?: readonly Output[] }
-  /** The stream of events of a subscription ended. `ours`: we closed it or were mute. `explicit`: its framework announced the close (10.5). */
+  /** The stream of events of a subscription ended. `ours`: we closed it or were stalled. `explicit`: its framework announced the close (10.5). */
   | { readonly kind: "schedulerClosed"; readonly subscription: SubscriptionId; readonly ours: boolean; readonly explicit?: true }
   /** An agent's stream is open (or was, when this leadership began) and greeted. */
   | { readonly kind: "agentOpened"; readonly session: SessionId; readonly caller: PlainCaller; readonly greeting: Greeting }
