@@ -1,6 +1,6 @@
 /** Our ends of the pipes of a run that ends with this process. */
 import { spawn, type ChildProcess } from "node:child_process";
-import { closeSync } from "node:fs";
+import { closeSync, readSync } from "node:fs";
 import { Socket } from "node:net";
 import type { RunOutput } from "../../ports/open-runs.ts";
 import { DEFAULT_PATH } from "../monitor/launch-script.ts";
@@ -19,8 +19,15 @@ while read -r kind boot pid born; do
   exit
 done < "$1/ledger"`;
 
-/** What the command left behind may hold its output open: after its end, a silence of that long is the end of that, too. */
-const LAST_WORDS_MS = 500;
+/** The most that a pipe can hold, by default. Anything beyond it was written after the command's end, by a process that it left behind. */
+const MAX_PIPE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 64 * 1024;
+
+interface OutputPipe {
+  readonly from: RunOutput["from"];
+  readonly fd: number;
+  readonly socket: Socket;
+}
 
 interface Reader {
   readonly waiting: RunOutput[];
@@ -33,7 +40,9 @@ interface Reader {
 export class AttendedRun implements Disposable {
   readonly #guard: ChildProcess;
   readonly #readers = new Set<Reader>();
-  readonly #sockets: readonly Socket[];
+  readonly #pipes: readonly OutputPipe[];
+  /** The output of a run that ended before its first reader came. */
+  readonly #unread: RunOutput[] = [];
   #input: number | undefined;
   #open: number;
   #isRead = false;
@@ -42,8 +51,8 @@ export class AttendedRun implements Disposable {
   /** Descriptors, which it closes. `into` keeps the input open while nobody writes. */
   constructor(runDirectory: string, { out, err, into }: { readonly out: number; readonly err: number; readonly into: number }) {
     this.#input = into;
-    this.#sockets = [this.#reading("stdout", out), this.#reading("stderr", err)];
-    this.#open = this.#sockets.length;
+    this.#pipes = [this.#reading("stdout", out), this.#reading("stderr", err)];
+    this.#open = this.#pipes.length;
     this.#guard = spawn("/bin/sh", ["-c", GUARD, "sh", runDirectory], {
       detached: true,
       stdio: ["pipe", "ignore", "ignore"],
@@ -62,13 +71,13 @@ export class AttendedRun implements Disposable {
 
   /** All of it from the first reader on; the run waits for the slowest. */
   async *output(signal: AbortSignal): AsyncGenerator<RunOutput, void> {
-    const reader: Reader = { waiting: [], wake: () => {}, onTaken: [] };
+    const reader: Reader = { waiting: this.#unread.splice(0), wake: () => {}, onTaken: [] };
     const wake = (): void => reader.wake();
     const taken = (): void => reader.onTaken.splice(0).forEach((resume) => resume());
     signal.addEventListener("abort", wake);
     this.#readers.add(reader);
     try {
-      if (!this.#isRead) for (const socket of this.#sockets) socket.resume();
+      if (!this.#isRead) for (const { socket } of this.#pipes) socket.resume();
       this.#isRead = true;
       while (!signal.aborted) {
         const next = reader.waiting.shift();
@@ -94,30 +103,34 @@ export class AttendedRun implements Disposable {
     this.#input = undefined;
   }
 
-  /** The run has ended. What it wrote can still be read. */
+  /** The run has ended. Its output ends with what is in the pipes now, even if a background process holds them open or goes on writing. */
   ended(): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#guard.stdin!.end("over\n");
     this.endInput();
-    for (const socket of this.#sockets) socket.setTimeout(LAST_WORDS_MS);
+    const rest = this.#pipes.flatMap(drain);
+    if (!this.#isRead) this.#unread.push(...rest);
+    for (const reader of this.#readers) {
+      reader.waiting.push(...rest);
+      reader.wake();
+    }
   }
 
   /** Ends the run, if it has not. */
   [Symbol.dispose](): void {
     this.#guard.stdin!.end();
     this.endInput();
-    for (const socket of this.#sockets) socket.destroy();
+    for (const { socket } of this.#pipes) socket.destroy();
   }
 
-  #reading(from: RunOutput["from"], fd: number): Socket {
+  #reading(from: RunOutput["from"], fd: number): OutputPipe {
     const socket = new Socket({ fd, readable: true, writable: false });
     socket.pause().on("error", () => {});
     socket.on("close", () => {
       this.#open -= 1;
       for (const reader of this.#readers) reader.wake();
     });
-    socket.on("timeout", () => void (socket.isPaused() || socket.destroy()));
     socket.on("data", (data: Buffer) => {
       socket.pause();
       const taken = [...this.#readers].map(
@@ -128,11 +141,34 @@ export class AttendedRun implements Disposable {
             reader.wake();
           }),
       );
-      void Promise.all(taken).then(() => {
-        socket.resume();
-        if (this.#isOver) socket.setTimeout(LAST_WORDS_MS);
-      });
+      void Promise.all(taken).then(() => socket.resume());
     });
-    return socket;
+    return { from, fd, socket };
+  }
+}
+
+/** Closes the pipe, and returns what the socket had buffered and what the pipe still held. */
+function drain({ from, fd, socket }: OutputPipe): RunOutput[] {
+  if (socket.destroyed) return [];
+  socket.pause().removeAllListeners("data");
+  const chunks: Buffer[] = [];
+  for (let chunk = socket.read() as Buffer | null; chunk !== null; chunk = socket.read() as Buffer | null) chunks.push(chunk);
+  for (let total = 0; total < MAX_PIPE_BYTES;) {
+    const chunk = readAvailable(fd);
+    if (chunk.length === 0) break;
+    chunks.push(chunk);
+    total += chunk.length;
+  }
+  socket.destroy();
+  return chunks.map((data) => ({ from, data }));
+}
+
+function readAvailable(fd: number): Buffer {
+  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+  try {
+    return Buffer.from(buffer.subarray(0, readSync(fd, buffer)));
+  } catch {
+    // EAGAIN: the pipe is empty.
+    return Buffer.alloc(0);
   }
 }

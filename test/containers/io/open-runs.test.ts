@@ -123,3 +123,16 @@ test("a signal reaches the command, in a terminal and without one", async (t) =>
     t.false(await containers.streams.signal(spec.runId, 10));
   }
 });
+
+test("the output of an attended run ends with its command while an escaped process goes on writing", async (t) => {
+  await using host = await ProcessHost.make();
+  await using containers = await host.open();
+  const runs = new ObservedRuns(containers);
+  const writer = "setsid sh -c 'touch escaped; while echo >&2; do sleep 0.01; done' &";
+  const spec = host.shell(`${writer} until [ -e escaped ]; do sleep 0.01; done; echo done`, { attended: true, sandbox: host.directory });
+  await containers.start(spec);
+  await runs.until(spec.runId, "exited");
+  const { all, ended } = listen(containers.streams, spec.runId);
+  await ended;
+  t.is(all.stdout, "done\n");
+});
