@@ -128,3 +128,17 @@ test("without a control group, what has left the task's process group is found b
   const script = monitor.replace(/\nmain "\$@"[^]*$/, "\nchild=10 cgroups=\nfind_strays\necho $strays\n").replaceAll("/proc/", `${proc}/`);
   t.is((await promisify(execFile)("/bin/sh", ["-c", script])).stdout, "12 14\n");
 });
+
+for (const shell of ["/bin/sh", "/bin/bash"]) {
+  test.runIf(existsSync(shell))(`a server keeps its grace period when the shell that started it dies of TERM, with ${shell}`, async (t) => {
+    await using host = await ProcessHost.make({ shell });
+    await using containers = await host.open();
+    const runs = new ObservedRuns(containers);
+    const spec = host.shell(`sh -c 'trap "sleep 0.3; echo drained; exit" TERM; echo ready; while :; do sleep 0.05; done'; echo continued`);
+    await containers.start(spec);
+    await ready(host, spec.runId);
+    await containers.kill(spec.runId, 3_600_000);
+    t.like(await runs.until(spec.runId, "exited"), { status: 143, killed: true });
+    t.is(await host.output(spec.runId), "ready\ndrained\n");
+  });
+}

@@ -3,6 +3,8 @@ import type { RunState } from "../../ports/containers.ts";
 import { append, ledgerPath, readLedger, type Ledger } from "./ledger.ts";
 import { isRunning, startedAt } from "../host/process-identity.ts";
 
+const KILLED_STATUS = 137;
+
 /** A state and the entries it was told from. */
 export interface Finding {
   readonly state: RunState;
@@ -32,12 +34,13 @@ export function isFinal({ kind }: RunState): boolean {
   return kind === "cancelled" || kind === "exited" || kind === "neverRan" || kind === "lost";
 }
 
-async function recordedState(runDirectory: string, { start, child, returned, exit, diskLimit }: Ledger): Promise<RunState | undefined> {
+async function recordedState(runDirectory: string, { start, child, signalled, returned, exit, diskLimit }: Ledger): Promise<RunState | undefined> {
   // The exit is the last entry of all but a late kill.
   if (exit) {
     const endedAtMs = Math.trunc((await stat(ledgerPath(runDirectory))).mtimeMs);
     const exceeded = exit.killed && diskLimit !== undefined && { diskLimit };
-    return { kind: "exited", ...exit, endedAtMs, ...(returned && { returned }), ...exceeded };
+    const status = signalled !== undefined && exit.status === KILLED_STATUS ? 128 + signalled : exit.status;
+    return { kind: "exited", ...exit, status, endedAtMs, ...(returned && { returned }), ...exceeded };
   }
   if (start === "cancelled") return { kind: "cancelled" };
   if (child === "void") return { kind: "neverRan" };

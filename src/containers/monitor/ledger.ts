@@ -14,6 +14,7 @@ import type { ProcessIdentity } from "../host/process-identity.ts";
  *     exceeded memory <bytes>          the same, after the kernel has killed one of its processes for that
  *     survived oom <count>             OOM kills from before an upgrade, which do not count
  *     kill <seconds>                   TERM now, KILL after so long
+ *     signalled <number>               the stop signal would have ended the first process, which gets KILL in its place
  *     returned <status>                a status above 128 is the command's own, not that of a signal
  *     exit <status> <0 or 1>           status as shells report it; whether a kill was obeyed before
  *
@@ -31,6 +32,7 @@ export interface Ledger {
   readonly survivedOomKills?: number;
   /** Of the last kill request. */
   readonly graceSeconds?: number;
+  readonly signalled?: number;
   readonly returned?: true;
   readonly exit?: { readonly status: number; readonly killed: boolean };
 }
@@ -68,6 +70,7 @@ export function parseLedger(text: string): Ledger {
     else if (/^exceeded memory \d+$/.test(line)) ledger.memoryLimit = Number(words[1]);
     else if (/^survived oom \d+$/.test(line)) ledger.survivedOomKills ??= Number(words[1]);
     else if (kind === "kill" && Number.isFinite(Number(words[0]))) ledger.graceSeconds = Number(words[0]);
+    else if (/^signalled \d+$/.test(line)) ledger.signalled ??= Number(words[0]);
     else if (kind === "returned") ledger.returned = true;
     else if (kind === "exit" && /^exit \d+ [01]$/.test(line)) {
       ledger.exit ??= { status: Number(words[0]), killed: words[1] === "1" };

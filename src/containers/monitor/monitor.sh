@@ -72,19 +72,54 @@ find_strays() {
   done
 }
 
+# Also adds the process to awaited if it is in the session of the task's first process.
 add_stray() {
   pid=$1
   read -r stat < "/proc/$pid/stat" || return
   set -- ${stat##*) }
+  [ "$4" != "$child" ] || awaited="$awaited $pid"
   [ "$pid" = "$child" ] || [ "$3" = "$child" ] || strays="$strays $pid"
 }
 
 # Requests only ever get shorter, so an earlier timer may as well run on.
 obey_kill() {
   while [ -n "$child" ] && find_last kill && [ "$found" != "$grace" ]; do
-    grace=$found
-    signal_task TERM
+    set_grace "$found"
+    # A container has a script that delivers its stop signal: see stop-script.ts.
+    [ -f "$run/stop" ] && command eval 'sh "$run/stop" "$grace" "$child"' || signal_task TERM
     start_timer
+  done
+}
+
+# Sets now to the milliseconds since boot.
+read_clock() {
+  read -r now _ < /proc/uptime
+  now=$((${now%.*} * 1000 + 1${now#*.}0 - 1000))
+}
+
+# Sets grace to $1 seconds, and deadline to the earliest end of any grace period.
+set_grace() {
+  grace=$1
+  read_clock
+  case $grace in
+    *.???) due=$((now + ${grace%.*} * 1000 + 1${grace#*.} - 1000)) ;;
+    *) due=$((now + ${grace%.*} * 1000)) ;;
+  esac
+  [ "${deadline:=$due}" -le "$due" ] || deadline=$due
+}
+
+# A shell dies of TERM immediately. The programs that it started keep the rest of the grace period.
+await_session() {
+  [ "$status" = 143 ] && [ -n "$grace" ] || return 0
+  for pid in $awaited; do
+    while read -r stat < "/proc/$pid/stat"; do
+      set -- ${stat##*) }
+      [ "$4" = "$child" ] && { [ "$1" != Z ] || [ "${18}" -gt 1 ]; } || break
+      find_last kill
+      [ "$found" = "$grace" ] || set_grace "$found"
+      read_clock
+      [ "$now" -lt "$deadline" ] && command eval 'sleep 0.02' || return 0
+    done
   done
 }
 
@@ -192,6 +227,7 @@ record_exit() {
 finish() {
   await_task
   if has_returned; then echo "returned $status" >> "$ledger"; fi
+  await_session
   kill -s KILL -- "-$child"
   empty_cgroups
   find_last child || exit 0
@@ -202,7 +238,7 @@ finish() {
 main() {
   run=$1 cgroups=$2
   shift 2
-  ledger=$run/ledger child= grace= timers=
+  ledger=$run/ledger child= grace= deadline= awaited= timers=
   exec 3>&2 2> /dev/null
   trap '' TERM HUP INT QUIT
   heed_signals
