@@ -129,8 +129,8 @@ test("without a control group, what has left the task's process group is found b
   t.is((await promisify(execFile)("/bin/sh", ["-c", script])).stdout, "12 14\n");
 });
 
-for (const shell of ["/bin/sh", "/bin/bash"]) {
-  test.runIf(existsSync(shell))(`a server keeps its grace period when the shell that started it dies of TERM, with ${shell}`, async (t) => {
+for (const shell of ["/bin/sh", "/bin/bash"].filter((path) => existsSync(path))) {
+  test(`a server keeps its grace period when the shell that started it dies of TERM, with ${shell}`, async (t) => {
     await using host = await ProcessHost.make({ shell });
     await using containers = await host.open();
     const runs = new ObservedRuns(containers);
