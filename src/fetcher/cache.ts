@@ -1,28 +1,30 @@
-import { open, rm } from "node:fs/promises";
+import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { abortable } from "../async/abort.ts";
 import { makeDirectory } from "../files/make-directory.ts";
+import type { Version } from "./transfer.ts";
 
-/** Writes what is to be kept to an open file. */
-export type Load = (file: number, signal: AbortSignal) => Promise<void>;
+/** Appends the content to an empty file and returns its version, or returns "keep" if the `cached` version is to be used. */
+export type Load = (file: FileHandle, cached: Version | undefined, signal: AbortSignal) => Promise<Version | undefined | "keep">;
 
 /** Kept at most, however small they are. */
 const MAX_FILES = 1_000;
 
 interface Entry {
+  /** New content is renamed to this path, so readers of the old content are not disturbed. */
   readonly path: string;
-  /** Its size. */
-  readonly loaded: Promise<number>;
-  readonly loading: AbortController;
-  /** Known once somebody got it. */
+  /** Undefined until the first load has succeeded. */
   size: number | undefined;
+  /** Undefined if a change of the source cannot be detected. */
+  version: Version | undefined;
+  loading: { readonly done: Promise<void>; readonly controller: AbortController } | undefined;
   /** Those who wait for it or read it. */
   users: number;
 }
 
 /**
- * Files that were fetched before, for who wants them again: those used last, up to a size in total. Who wants one that is
- * being loaded waits for that. Only this process can read the files, so no task changes what another one gets.
+ * Caches the most recently used files, up to a total size. A file with a version is revalidated on each use, and concurrent
+ * callers share one load. Only this process can read the files, so no task changes what another one gets.
  */
 export class FetchCache {
   /** 0: nothing is to be kept. */
@@ -48,12 +50,12 @@ export class FetchCache {
    * A load goes on as long as anybody waits for it.
    */
   async use<T>(key: string, load: Load, signal: AbortSignal, use: (file: number) => Promise<T>): Promise<T> {
-    const entry = this.#entries.get(key) ?? this.#load(key, load);
+    const entry = this.#entries.get(key) ?? { path: this.#newPath(), size: undefined, version: undefined, loading: undefined, users: 0 };
     this.#entries.delete(key);
     this.#entries.set(key, entry);
     entry.users += 1;
     try {
-      entry.size = await abortable(entry.loaded, signal);
+      if (entry.size === undefined || entry.version !== undefined) await abortable(this.#loadOnce(entry, load), signal);
       await using file = await open(entry.path);
       return await use(file.fd);
     } finally {
@@ -66,26 +68,40 @@ export class FetchCache {
     return [...this.#entries.values()].reduce((bytes, { size = 0 }) => bytes + size, 0);
   }
 
-  #load(key: string, load: Load): Entry {
-    const path = join(this.#directory, String((this.#files += 1)));
-    const loading = new AbortController();
-    const loaded = (async () => {
+  #newPath(): string {
+    return join(this.#directory, String((this.#files += 1)));
+  }
+
+  #loadOnce(entry: Entry, load: Load): Promise<void> {
+    if (entry.loading !== undefined) return entry.loading.done;
+    const controller = new AbortController();
+    const done = this.#load(entry, load, controller.signal).finally(() => (entry.loading = undefined));
+    // All callers may have left when it fails.
+    done.catch(() => {});
+    entry.loading = { done, controller };
+    return done;
+  }
+
+  async #load(entry: Entry, load: Load, signal: AbortSignal): Promise<void> {
+    const path = this.#newPath();
+    try {
       await makeDirectory(this.#directory, 0o700);
-      await using file = await open(path, "w", 0o600);
-      await load(file.fd, loading.signal);
-      return (await file.stat()).size;
-    })();
-    const entry: Entry = { path, loaded, loading, size: undefined, users: 0 };
-    loaded.catch(() => this.#forget(key, entry));
-    return entry;
+      await using file = await open(path, "a", 0o600);
+      const version = await load(file, entry.version, signal);
+      if (version === "keep") return;
+      const { size } = await file.stat();
+      await rename(path, entry.path);
+      entry.size = size;
+      entry.version = version;
+    } finally {
+      await remove(path);
+    }
   }
 
   /** After the use of an entry. One that nobody waits for any more, or that is too large to be kept, goes before others do. */
   async #makeRoom(key: string, entry: Entry): Promise<void> {
-    if (entry.users === 0 && !(entry.size !== undefined && entry.size <= this.maxBytes)) {
-      entry.loading.abort();
-      await this.#forget(key, entry);
-    }
+    if (entry.users === 0) await this.#cancelLoad(key, entry);
+    if (entry.users === 0 && !(entry.size !== undefined && entry.size <= this.maxBytes)) await this.#forget(key, entry);
     let bytes = this.usedBytes;
     for (const [oldKey, old] of this.#entries) {
       if (bytes <= this.maxBytes && this.#entries.size <= MAX_FILES) return;
@@ -95,9 +111,23 @@ export class FetchCache {
     }
   }
 
+  /** The entry is out of the cache until its load has ended, so that no new caller joins a load that is being aborted. */
+  async #cancelLoad(key: string, entry: Entry): Promise<void> {
+    if (entry.loading === undefined) return;
+    this.#entries.delete(key);
+    entry.loading.controller.abort();
+    await entry.loading.done.catch(() => {});
+    if (this.#entries.has(key)) await remove(entry.path);
+    else this.#entries.set(key, entry);
+  }
+
   async #forget(key: string, entry: Entry): Promise<void> {
     if (this.#entries.get(key) === entry) this.#entries.delete(key);
-    // What cannot be removed now goes with the next start.
-    await rm(entry.path, { force: true }).catch(() => {});
+    await remove(entry.path);
   }
+}
+
+/** What cannot be removed now goes with the next start. */
+function remove(path: string): Promise<void> {
+  return rm(path, { force: true }).catch(() => {});
 }

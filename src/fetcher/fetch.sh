@@ -2,13 +2,16 @@
 # input of a shell, after these variables, and ends all of it by closing that input, as its own death does too.
 #
 #   request   what curl(1) is told, or
-#   file      a path on this host, or
+#   file      a path on this host (`otherwise` is tried if it is missing; nothing is read if it has the version `cached`), or
 #   uri       what the client of Hadoop can read, which is in $HADOOP_HOME or on the PATH; without any, descriptor 3 has the content
 #   name      the path in the sandbox; empty: the content goes to standard output
+#   link      not empty: a symbolic link with this name leads to it, unless the name is taken
 #   program   not empty: it can be executed
 #   archive   tar, zip or gz, if it is to be unpacked
+#   gunzipped the name of what is in a gz
 #   drop      not empty: only what was in it stays
 #
+# Descriptor 5 receives a report on the transfer, in the form of HTTP headers: see transfer.ts.
 # Exit status: 0, 2 without the content, 3 if it cannot be unpacked, 4 if it cannot be put into the sandbox.
 
 # Everything is made in a new directory first: what is in the sandbox already may be links to anywhere, and an empty place
@@ -22,25 +25,64 @@ bring() {
   [ -z "$program" ] || chmod 755 "$got"
   if [ -n "$archive" ]; then
     mkdir "$new/unpacked" && unpack "$got" "$new/unpacked" || exit 3
-    [ -z "$drop" ] || rm "$got"
     cp -alf "$new/unpacked/." . && chmod u+rwx . || exit 4
+    # The archive does not replace its own content.
+    [ -z "$drop" ] && [ ! -e "$new/unpacked/$name" ] || return 0
   fi
   cp -alf "$new/file/." . || exit 4
+  [ -z "$link" ] || [ -e "./$link" ] || [ -L "./$link" ] || ln -s -- "$name" "./$link" || exit 4
 }
 
 content() {
   if [ -n "$request" ]; then
-    printf '%s\n' "$request" | curl --disable --config -
+    { download 2>&1 | check_response; } 6>&1
   elif [ -n "$uri" ]; then
     "${HADOOP_HOME:+$HADOOP_HOME/bin/}hadoop" fs -cat "$uri"
   elif [ -z "$file" ]; then
     cat <&3
-  elif [ -f "$file" ] || [ ! -e "$file" ]; then
-    cat "$file"
   else
+    [ -e "$file" ] || [ ! -e "$otherwise" ] || file=$otherwise
+    read_file
+  fi
+}
+
+# The body goes to descriptor 6. Headers and errors go to standard error, which is a pipe of this user, so curl may open it by name.
+download() {
+  printf '%s\n' "$request" | curl --disable --dump-header /dev/stderr --config - >&6
+  printf '\nexit %s\n' "$?"
+}
+
+# True if curl succeeded and the last response, if it was HTTP, had status 200.
+check_response() {
+  status=200 result=
+  while read -r first second; do
+    case $first in
+      curl:) printf '%s\n' "$first $second" >&2 ;;
+      HTTP/*) status=${second%%[!0-9]*} ;;
+      [0-9][0-9][0-9]) status=200 ;;
+      exit) result=$second ;;
+    esac
+    printf '%s\n' "$first $second" >&5
+  done
+  case $result in
+    0) [ "$status" = 200 ] && return; echo "the server responded with status $status instead of 200" >&2 ;;
+    126 | 127) echo "curl is not installed, or cannot be run" >&2 ;;
+  esac
+  return 1
+}
+
+read_file() {
+  if [ -e "$file" ] && [ ! -f "$file" ]; then
     echo "$file is not a file" >&2
     return 1
   fi
+  if [ -z "$name" ] && [ -r "$file" ]; then
+    # Where stat(1) has other options, no version equals the last one.
+    version=$(stat -L -c '%d %i %s %y %z' "$file" 2> /dev/null) || version="$$ $(date)"
+    [ "$version" != "$cached" ] || { echo "HTTP/1.1 304" >&5; return 1; }
+    printf 'HTTP/1.1 200\nETag: %s\n' "$version" >&5
+  fi
+  cat "$file"
 }
 
 # To unzip(1), 1 is a warning.
@@ -48,7 +90,7 @@ unpack() {
   case $archive in
     tar) tar -xof "$1" -C "$2" ;;
     zip) unzip -qo "$1" -d "$2" || [ $? = 1 ] ;;
-    gz) gzip -dc < "$1" > "$2/$(basename "$1" .gz)" ;;
+    gz) gzip -dc < "$1" > "$2/$gunzipped" ;;
   esac
 }
 
@@ -71,7 +113,7 @@ main() {
 # One command, so that the shell has read all of it before something else reads this input.
 {
   exec 4<&0
-  end_with_agent <&4 > /dev/null 2>&1 &
+  end_with_agent <&4 > /dev/null 2>&1 5>&- &
   main < /dev/null 4<&-
   exit
 }

@@ -1,6 +1,9 @@
 import { existsSync } from "node:fs";
+import type { FileHandle } from "node:fs/promises";
 import { join } from "node:path";
+import { delay } from "../async/abort.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
+import { RetryBudget, retryAfterMs } from "../async/retries.ts";
 import { whileHolds } from "../async/while-holds.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
@@ -17,6 +20,7 @@ import type { FetchCounts, Fetcher, FetchOrder } from "../ports/fetcher.ts";
 import { FetchCache, type Load } from "./cache.ts";
 import { readUri, type Source } from "./uri.ts";
 import { StandstillWatch } from "./standstill.ts";
+import { conditionOf, hasChanged, isTemporary, parseTransfer, type Transfer, type Version, versionOf } from "./transfer.ts";
 import { type Outcome, type Person, runScript, type Surroundings } from "./user-shell.ts";
 
 export interface SandboxFetcherOptions {
@@ -45,8 +49,17 @@ const SPARED_LOOKS = 2;
 /** What is shown of a URI, and lines of what a tool says of it. */
 const MAX_SHOWN = 200;
 const MAX_LINES = 3;
+/** A server that is silent for so long during a revalidation counts as down, and the cached file is used. */
+const REVALIDATION_MS = 5_000;
 
 type Uri = FetchOrder["uris"][number];
+type Variables = Readonly<Record<string, string>>;
+
+/** The result of one run of fetch.sh. */
+interface Attempt {
+  readonly transfer: Transfer;
+  readonly error: MesarchError | undefined;
+}
 
 /** Brings each URI into the sandbox by fetch.sh, one after the other as Mesos does, and those of all tasks at once: there are no more than the agent has resources for. */
 export class SandboxFetcher implements Fetcher {
@@ -109,15 +122,17 @@ export class SandboxFetcher implements Fetcher {
   }
 
   async #bring(uri: Uri, person: Person, sandbox: string, signal: AbortSignal): Promise<void> {
-    const { cache, frameworksHome } = this.#options;
+    const { cache, frameworksHome, stallMs } = this.#options;
     try {
       const wanted = readUri({ ...uri, cache: uri.cache === true && cache.maxBytes > 0 }, frameworksHome);
-      const from = this.#variablesOf(wanted.source);
-      const to = { name: wanted.name, archive: wanted.archive ?? "", program: wanted.isExecutable ? "yes" : "" };
-      if (!wanted.isCached) return await this.#run(person, { ...from, ...to }, { directory: sandbox }, signal);
-      const load: Load = (output, loading) => this.#run(person, from, { directory: "/", output }, loading);
-      const key = JSON.stringify([person.account?.uid, from]);
-      await cache.use(key, load, signal, (input) => this.#run(person, { ...to, drop: to.archive }, { directory: sandbox, input }, signal));
+      const { source, name, link = "", archive = "", gunzipped } = wanted;
+      const from = this.#variablesOf(source, stallMs);
+      const to = { name, link, archive, gunzipped, program: wanted.isExecutable ? "yes" : "", drop: wanted.dropsArchive ? "yes" : "" };
+      const run = (variables: Variables, input?: number): Promise<Transfer> =>
+        this.#retry(() => this.#run(person, variables, { directory: sandbox, input }, signal), signal);
+      const load: Load = (file, cached, loading) => this.#load(person, source, file, cached, loading);
+      const key = JSON.stringify([person.account?.uid, source]);
+      await (wanted.isCached ? cache.use(key, load, signal, (input) => run(to, input)) : run({ ...from, ...to }));
     } catch (error) {
       signal.throwIfAborted();
       const { code, message, remedy } = toMesarchError(error);
@@ -127,39 +142,83 @@ export class SandboxFetcher implements Fetcher {
     }
   }
 
-  /** Rejects with what the script says of its failure, that it stands still, or the signal's reason. */
-  async #run(person: Person, variables: Readonly<Record<string, string>>, around: Surroundings, signal: AbortSignal): Promise<void> {
+  /** Loads a file into the cache. The cached version stays in use unless the source shows that it has other content. */
+  async #load(person: Person, source: Source, file: FileHandle, cached: Version | undefined, signal: AbortSignal): ReturnType<Load> {
+    const { stallMs } = this.#options;
+    const download = async (variables: Variables): Promise<Attempt> => {
+      await file.truncate(0);
+      return this.#run(person, variables, { directory: "/", output: file.fd }, signal);
+    };
+    if (cached !== undefined) {
+      const { transfer, error } = await download(this.#variablesOf(source, Math.min(stallMs, REVALIDATION_MS), cached));
+      if (error === undefined) return versionOf(transfer);
+      if (!hasChanged(cached, transfer)) return "keep";
+    }
+    return versionOf(await this.#retry(() => download(this.#variablesOf(source, stallMs)), signal));
+  }
+
+  /** Repeats an attempt after temporary failures. Rejects with the last error, or the signal's reason. */
+  async #retry(attempt: () => Promise<Attempt>, signal: AbortSignal): Promise<Transfer> {
+    const { stallMs, clock = systemClock } = this.#options;
+    const budget = new RetryBudget(stallMs);
+    for (;;) {
+      const { transfer, error } = await attempt();
+      if (error === undefined) return transfer;
+      const pauseMs = isTemporary(transfer) ? budget.nextPauseMs(retryAfterMs(transfer.headers.get("retry-after"), clock.wall())) : undefined;
+      if (pauseMs === undefined) throw error;
+      await delay(pauseMs, signal, clock);
+    }
+  }
+
+  /** Runs fetch.sh once. Rejects with a system error, or the signal's reason. */
+  async #run(person: Person, variables: Variables, around: Surroundings, signal: AbortSignal): Promise<Attempt> {
     const { stallMs, clock = systemClock } = this.#options;
     let pid: number | undefined;
     const watch = new StandstillWatch(() => pid, Math.ceil(stallMs / LOOK_MS) + SPARED_LOOKS);
     const work = (either: AbortSignal): Promise<Outcome> => runScript(person, variables, around, either, (started) => (pid = started));
-    const { status, complaint } = await whileHolds(async () => watch.look(), LOOK_MS, work, signal, clock);
-    if (status === 0) return;
+    let outcome: Outcome;
+    try {
+      outcome = await whileHolds(async () => watch.look(), LOOK_MS, work, signal, clock);
+    } catch (error) {
+      // The watch has found a stall.
+      if (!signal.aborted && error instanceof MesarchError) return { transfer: parseTransfer(""), error };
+      throw error;
+    }
+    const { status, complaint } = outcome;
+    const transfer = parseTransfer(outcome.report);
+    if (status === 0) return { transfer, error: undefined };
     const lines = complaint.split("\n").map((line) => printable(line).trim());
     const why = lines
       .filter((line) => line !== "")
       .slice(0, MAX_LINES)
       .join("; ");
-    throw new MesarchError("unavailable", why === "" ? `the fetch failed with exit status ${status}` : why, { remedy: remedyOf(status, variables) });
+    const message = why === "" ? `the fetch failed with exit status ${status}` : why;
+    return { transfer, error: new MesarchError("unavailable", message, { remedy: remedyOf(status, variables) }) };
   }
 
-  /** Of fetch.sh. */
-  #variablesOf(source: Source): Readonly<Record<string, string>> {
-    const { hadoopHome, stallMs } = this.#options;
-    if (source.kind === "local") return { file: source.path };
+  /** Returns the variables with which fetch.sh reads a source, unless that has the `cached` version. */
+  #variablesOf(source: Source, stallMs: number, cached?: Version): Variables {
+    const { hadoopHome } = this.#options;
+    if (source.kind === "local") return { file: source.path, otherwise: source.decodedPath ?? "", cached: cached?.etag ?? "" };
     if (source.kind === "hadoop") return { uri: source.uri, ...(hadoopHome !== undefined && { HADOOP_HOME: hadoopHome }) };
     const seconds = Math.ceil(stallMs / 1000);
     const protocols = '"=http,https,ftp,ftps"';
+    const condition = cached && conditionOf(cached);
     const request = [
       ...["silent", "show-error", "fail", "location", "globoff", `proto = ${protocols}`, `proto-redir = ${protocols}`],
       ...[`connect-timeout = ${seconds}`, "speed-limit = 1", `speed-time = ${seconds}`],
-      `url = "${source.url.replace(/["\\]/g, "\\$&")}"`,
+      ...(condition === undefined ? [] : [`header = ${quoteForCurl(condition)}`]),
+      `url = ${quoteForCurl(source.url)}`,
     ];
     return { request: request.join("\n") };
   }
 }
 
-function remedyOf(status: number, { request, uri }: Readonly<Record<string, string>>): string | undefined {
+function quoteForCurl(text: string): string {
+  return `"${text.replace(/["\\]/g, "\\$&")}"`;
+}
+
+function remedyOf(status: number, { request, uri }: Variables): string | undefined {
   if (status === 2 && request !== undefined) return "Try this URI with curl -fL on the agent's host.";
   if (status === 2 && uri !== undefined) {
     return "Use http, https, ftp, ftps or file. Other schemes need the Hadoop client: try hadoop fs -cat with this URI on the agent's host, and set --hadoop-home.";

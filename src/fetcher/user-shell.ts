@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
+import type { Readable } from "node:stream";
 import { onAbort } from "../async/abort.ts";
 import type { Account } from "../containers/host/account.ts";
 import type { HostTools } from "../containers/host/host-tools.ts";
@@ -10,6 +11,8 @@ const SCRIPT = readFileSync(new URL("./fetch.sh", import.meta.url), "utf8");
 const PASSED_ON = /^(?:(?:https?|ftps?|all|no)_proxy|SSL_CERT_(?:FILE|DIR)|CURL_CA_BUNDLE|JAVA_HOME|HADOOP_(?:HOME|CONF_DIR))$/i;
 /** Of what is said on standard error. */
 const MAX_COMPLAINT = 4_096;
+/** Only the end of a report is kept: it has the last response. */
+const MAX_REPORT = 65_536;
 /** A process that waits for a disk or a file server cannot be ended; nobody waits for it. */
 const END_MS = 2_000;
 
@@ -30,6 +33,8 @@ export interface Surroundings {
 export interface Outcome {
   readonly status: number;
   readonly complaint: string;
+  /** What the script wrote to descriptor 5. */
+  readonly report: string;
 }
 
 /**
@@ -55,13 +60,15 @@ export async function runScript(
     cwd: around.directory,
     detached: true,
     env: { PATH: DEFAULT_PATH },
-    stdio: ["pipe", around.output ?? "ignore", "pipe", around.input ?? "ignore"],
+    stdio: ["pipe", around.output ?? "ignore", "pipe", around.input ?? "ignore", "ignore", "pipe"],
   });
   onStart(shell.pid);
   let complaint = "";
   shell.stderr!.setEncoding("utf8").on("data", (text: string) => (complaint = (complaint + text).slice(0, MAX_COMPLAINT)));
+  let report = "";
+  (shell.stdio.at(5) as Readable).setEncoding("latin1").on("data", (text: string) => (report = (report + text).slice(-MAX_REPORT)));
   shell.once("error", reject);
-  shell.once("close", (status) => resolve({ status: status ?? 128, complaint }));
+  shell.once("close", (status) => resolve({ status: status ?? 128, complaint, report }));
   // Nobody reads on when it has ended.
   shell.stdin!.on("error", () => {});
   shell.stdin!.write(`${lines.join("\n")}\n${SCRIPT}`);

@@ -1,6 +1,7 @@
 import { appendFile, chmod, lstat, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import test from "ava";
 import { type Clock, systemClock } from "../../src/async/clock.ts";
 import type { MesarchError } from "../../src/base/errors.ts";
@@ -26,7 +27,7 @@ test("files come from the host and from a server without lengths, with the name 
     { value: w.server.url(`tool?${"x".repeat(20_000)}`), outputFile: "long" },
     { value: w.server.url("tool"), outputFile: "bin/tool", executable: true },
   ]);
-  t.deepEqual(sandbox, { "my file": "text", "a/b/c": "text", "tool?key=1": "#!/bin/sh", long: "#!/bin/sh", "bin/tool": "#!/bin/sh*" });
+  t.deepEqual(sandbox, { "my file": "text", "a/b/c": "text", "tool?key=1": "#!/bin/sh", tool: "-> tool?key=1", long: "#!/bin/sh", "bin/tool": "#!/bin/sh*" });
 });
 
 test("what only Hadoop knows is read by its client, as the user of the task", async (t) => {
@@ -64,8 +65,35 @@ test("archives are unpacked and kept, unless nobody wants that", async (t) => {
   }
   const zip = await w.put("some.zip", Buffer.from(ZIP, "base64"));
   t.like(await w.fetch([{ value: zip }]), { "deep/run": "zipped*" });
-  const gz = await w.pack("text.tar.gz", "echo text > text", "text");
-  t.like(Object.keys(await w.fetch([{ value: gz, outputFile: "deep/text.tar.gz.gz" }])), ["deep/text.tar.gz.gz", "text.tar.gz"]);
+  const gz = await w.put("text.gz", gzipSync("text"));
+  t.like(await w.fetch([{ value: gz }]), { text: "text" });
+  t.like(await w.fetch([{ value: gz, outputFile: "deep/other.gz" }]), { other: "text" });
+  t.like(await w.fetch([{ value: w.server.url("text.gz?key=a/b") }]), { text: "text" });
+  t.deepEqual(await w.fetch([{ value: gz, outputFile: "text" }]), { text: "text" });
+});
+
+test("an archive is unpacked whatever its URI, cache setting and output name", async (t) => {
+  await using w = await FetchWorld.make();
+  const path = await w.pack("my app.tar.gz", "mkdir app; echo text > app/file");
+  await w.put("plain.tar.gz", await readFile(path));
+  const queries = ["?sig=a", "?key=a/b.zip/c", `?token=${"a".repeat(600)}`, "#top", "?next=/"];
+  const values = [...queries.map((query) => w.server.url(`plain.tar.gz${query}`)), `file://${w.file("my%20app.tar%2Egz")}`];
+  for (const value of values) {
+    for (const options of [{}, { cache: true }, { outputFile: "app" }, { outputFile: "download.bin", cache: true }]) {
+      t.like(await w.fetch([{ value, ...options }]), { "app/file": "text\n" }, `${value} ${JSON.stringify(options)}`);
+    }
+  }
+  await w.put("download", await readFile(path));
+  for (const cache of [false, true]) {
+    t.deepEqual(Object.keys(await w.fetch([{ value: w.server.url("download"), outputFile: "a.tgz", cache }])), ["a.tgz", "app/file"]);
+  }
+});
+
+test("the link with the plain name does not replace the file of another URI", async (t) => {
+  await using w = await FetchWorld.make();
+  await w.put("tool", "remote");
+  const uris = [{ value: await w.put("local", "local"), outputFile: "tool" }, { value: w.server.url("tool?v=2") }];
+  for (const order of [uris, uris.toReversed()]) t.deepEqual(await w.fetch(order), { tool: "local", "tool?v=2": "remote" });
 });
 
 test("nothing gets out of the sandbox: not by '..', absolute names, nor links of the same or another URI", async (t) => {

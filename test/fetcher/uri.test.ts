@@ -21,16 +21,32 @@ test("a file is named like the last part of its URI, as Mesos has it, or as its 
   t.is(name("http://h/a", "./x//y"), "x/y");
 });
 
-test("archives are known by the name of the file, and in the cache by that of the URI", (t) => {
+test("the name in the path of a URI is a link, or the name itself if that of Mesos is invalid", (t) => {
+  const names = (value: string): unknown[] => [name(value), readUri({ value }, undefined).link];
+  t.deepEqual(names("http://h/a%20b?x=1#y"), ["a%20b?x=1#y", "a b"]);
+  t.deepEqual(names("http://h/o/..%2F..%2Fa"), ["..%2F..%2Fa", "a"]);
+  t.deepEqual(names(`http://h/a?${"x".repeat(300)}`), ["a", undefined]);
+  t.deepEqual(names("http://h/a?x=/"), ["a", undefined]);
+  for (const odd of ["%2E%2E", "a%00", "100%"]) t.deepEqual(names(`http://h/${odd}`), [odd, undefined]);
+  t.deepEqual(names("http://h/stdout?x"), ["stdout?x", undefined]);
+  t.deepEqual(names("/a%20b?c"), ["a%20b?c", undefined]);
+});
+
+test("an archive is recognized by the name in its URI or by its output_file, with and without the cache", (t) => {
   for (const end of ["tar", "tgz", "tar.gz", "tbz2", "tar.bz2", "txz", "tar.xz", "tar.zst"]) t.is(archive({ value: `/a.${end}` }), "tar", end);
   t.is(archive({ value: "/a.zip" }), "zip");
   t.is(archive({ value: "/a.gz" }), "gz");
   for (const end of ["jar", "xz", "tar.gz?x", "TAR"]) t.is(archive({ value: `/a.${end}` }), undefined, end);
   t.is(archive({ value: "/a.tar", extract: false }), undefined);
   t.is(archive({ value: "/a.tar", executable: true }), undefined);
-  t.is(archive({ value: "/a", outputFile: "a.tar" }), "tar");
-  t.is(archive({ value: "/a.tar", outputFile: "a" }), undefined);
-  t.is(archive({ value: "/a.tar", outputFile: "a", cache: true }), "tar");
+  for (const cache of [false, true]) {
+    t.is(archive({ value: "/a", outputFile: "a.tar", cache }), "tar");
+    t.is(archive({ value: "/a.tar", outputFile: "a", cache }), "tar");
+    t.is(archive({ value: "/a.zip", outputFile: "a.tar", cache }), "zip");
+    t.is(archive({ value: "/a.gz", outputFile: "a.tar.gz", cache }), "tar");
+    t.is(archive({ value: "http://h/get?file=a.zip", cache }), "zip");
+    t.is(archive({ value: "hdfs://h/a.zip#b", cache }), "zip");
+  }
 });
 
 test("what cannot be fetched is refused with what to do", (t) => {
