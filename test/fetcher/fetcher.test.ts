@@ -27,7 +27,14 @@ test("files come from the host and from a server without lengths, with the name 
     { value: w.server.url(`tool?${"x".repeat(20_000)}`), outputFile: "long" },
     { value: w.server.url("tool"), outputFile: "bin/tool", executable: true },
   ]);
-  t.deepEqual(sandbox, { "my file": "text", "a/b/c": "text", "tool?key=1": "#!/bin/sh", tool: "-> tool?key=1", long: "#!/bin/sh", "bin/tool": "#!/bin/sh*" });
+  t.deepEqual(sandbox, {
+    "my file": "text",
+    "a/b/c": "text",
+    "tool?key=1": "#!/bin/sh",
+    tool: "-> tool?key=1",
+    long: "#!/bin/sh",
+    "bin/tool": "#!/bin/sh*",
+  });
 });
 
 test("what only Hadoop knows is read by its client, as the user of the task", async (t) => {
