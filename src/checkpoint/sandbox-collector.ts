@@ -7,7 +7,7 @@ import { lstat, lutimes, mkdir, opendir, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
-import { scarcest } from "../files/free-room.ts";
+import { NoRoomError, scarcest } from "../files/free-room.ts";
 import { makeDirectory } from "../files/make-directory.ts";
 import { isLaunchId } from "../model/ids.ts";
 import type { DiskLimits } from "../ports/disk-limits.ts";
@@ -43,6 +43,8 @@ export interface SandboxCollectorOptions {
 const MAX_KEPT = 20_000;
 /** Sandboxes dated at a time, which leaves node's few threads to others. */
 const LOOKS = 16;
+/** How often room is made for one request. Other tasks may take the room, and a sandbox may free less than its size. */
+const MAX_EVICTION_ROUNDS = 4;
 
 interface Sandbox {
   readonly runId: string;
@@ -75,14 +77,17 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
     return join(this.#options.directory, runId);
   }
 
-  /** Room that it needs at once is made: what a task asked for comes before what others left. */
+  /** Room that it needs at once is made: what a task asked for comes before what others left. If that cannot be enough, nothing is removed. */
   async limit(runId: string, bytes: number): Promise<void> {
-    for (;;) {
+    for (let round = 0; ; round += 1) {
       try {
         return await this.#options.limits?.limit(runId, bytes);
       } catch (error) {
         const isFull = error instanceof MesarchError && error.code === "exhausted";
-        if (!isFull || !(await this.#removeOldest())) throw error;
+        const missingBytes = error instanceof NoRoomError ? error.missingBytes : bytes;
+        const evicted = isFull && round < MAX_EVICTION_ROUNDS ? await this.#oldestThatFree(missingBytes) : [];
+        if (evicted.length === 0) throw error;
+        for (const each of evicted) await this.#remove(each);
       }
     }
   }
@@ -160,12 +165,18 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
     }
   }
 
-  /** False: there was none. */
-  async #removeOldest(): Promise<boolean> {
-    const sandboxes = await this.#collectable(this.#options.clock.now()).catch(() => []);
-    const oldest = sandboxes.find(({ runId }) => !this.#stuck.has(runId));
-    if (oldest !== undefined) await this.#remove(oldest.runId);
-    return oldest !== undefined;
+  /** Returns the oldest sandboxes that together take `bytes`, or none if all of them take less. */
+  async #oldestThatFree(bytes: number): Promise<string[]> {
+    const { clock, limits } = this.#options;
+    const chosen: string[] = [];
+    let freed = 0;
+    for (const { runId } of await this.#collectable(clock.now()).catch(() => [])) {
+      if (this.#stuck.has(runId)) continue;
+      chosen.push(runId);
+      freed += (await limits?.usedBytes(runId)) ?? 0;
+      if (freed >= bytes) return chosen;
+    }
+    return [];
   }
 
   /** Once, however many want that. Never rejects. */

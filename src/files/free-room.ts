@@ -7,12 +7,23 @@ import { MesarchError } from "../base/errors.ts";
 const SPARED_SHARE = 0.01;
 const SPARED_BYTES = 1024 ** 3;
 
-/** Rejects with `exhausted` if the disk of this directory has hardly any room left, or would have once so many bytes are taken. */
+export class NoRoomError extends MesarchError {
+  /** The request would succeed with so many more free bytes. */
+  readonly missingBytes: number;
+
+  constructor(message: string, missingBytes: number) {
+    super("exhausted", message, { remedy: "Make room on the agent's host." });
+    this.missingBytes = missingBytes;
+  }
+}
+
+/** Rejects with a `NoRoomError` if the disk of this directory has hardly any room left, or would have once so many bytes are taken. */
 export async function checkRoom(directory: string, bytes = 0): Promise<void> {
   const { bavail, blocks, bsize } = await statfs(directory);
-  if (bavail * bsize - bytes >= Math.min(SPARED_BYTES, SPARED_SHARE * blocks * bsize)) return;
+  const missingBytes = bytes + Math.min(SPARED_BYTES, SPARED_SHARE * blocks * bsize) - bavail * bsize;
+  if (missingBytes <= 0) return;
   const why = bytes === 0 ? "is almost full" : `has no room for ${Math.ceil(bytes / 1024 ** 2)} MiB more`;
-  throw new MesarchError("exhausted", `the disk of ${directory} ${why}`, { remedy: "Make room on the agent's host." });
+  throw new NoRoomError(`the disk of ${directory} ${why}`, missingBytes);
 }
 
 /** Share that is free of what there is least of: room, or inodes where their number is fixed. */

@@ -9,6 +9,8 @@ export interface DiskLimits {
   empty(runId: string): Promise<void>;
   /** Nothing is written there any more: gives back what only it could have taken. Never rejects. */
   ended(runId: string): Promise<void>;
+  /** Estimates how many bytes of the host's disk `remove` would free. Never rejects. */
+  usedBytes(runId: string): Promise<number>;
   /** Its sandbox, with all that was made for it. Rejects, and removes nothing, where anything else is mounted in it. */
   remove(runId: string): Promise<void>;
 }

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import test from "ava";
 import { ManualClock } from "../../src/async/manual-clock.ts";
-import { MesarchError } from "../../src/base/errors.ts";
+import { type DiskLimiter, HostDiskLimits } from "../../src/containers/disk/host-disk-limits.ts";
+import { checkRoom, NoRoomError } from "../../src/files/free-room.ts";
 import { SandboxCollector } from "../../src/checkpoint/sandbox-collector.ts";
 import { SandboxOwners } from "../../src/checkpoint/sandbox-owners.ts";
 import { SmallDisk } from "../support/small-disk.ts";
@@ -166,8 +167,9 @@ test("a task that needs room at once gets that of the oldest sandboxes that nobo
   let needed = 2;
   const limits = {
     limit: async (): Promise<void> => {
-      if (gone.length < needed) throw new MesarchError("exhausted", "full");
+      if (gone.length < needed) throw new NoRoomError("full", 100 * (needed - gone.length));
     },
+    usedBytes: async (): Promise<number> => 100,
     remove: async (runId: string): Promise<void> => {
       if (runId === launchId(2)) throw new Error("busy");
       gone.push(parseInt(runId, 16));
@@ -189,7 +191,31 @@ test("a task that needs room at once gets that of the oldest sandboxes that nobo
   t.deepEqual([gone, problems], [[3, 4], [launchId(2)]]);
   needed = 9;
   await t.throwsAsync(collector.limit(launchId(9), 1), { code: "exhausted" });
-  t.deepEqual(gone, [3, 4, 5]);
+  t.deepEqual(gone, [3, 4], "a request that cannot fit removes nothing");
+});
+
+test.runIf(SmallDisk.possible)("sandboxes are removed only for a disk request that then fits", async (t) => {
+  const MEBIBYTE = 1024 ** 2;
+  await using disk = await SmallDisk.mount(8);
+  const { directory } = disk;
+  const sandbox = (runId: string): string => join(directory, runId);
+  const limiter = { has: (_: string): boolean => false, limit: (_: string, bytes: number) => checkRoom(directory, bytes) } as DiskLimiter;
+  const limits = new HostDiskLimits({ sandbox, limiters: [], chosen: limiter, spareBytes: 0 });
+  const clock = new ManualClock();
+  const onProblem = (runId: string): void => t.fail(runId);
+  await using collector = new SandboxCollector({ directory, clock, isHeld: () => false, limits, keepMs: HOUR, freeShare: 0, checkMs: HOUR, onProblem });
+  for (const n of [1, 2, 3]) {
+    await mkdir(sandbox(launchId(n)));
+    await writeFile(join(sandbox(launchId(n)), "data"), Buffer.alloc(MEBIBYTE, 1));
+    await collector.forgotten(launchId(n));
+    clock.advance(1);
+  }
+  await writeFile(join(directory, "other"), Buffer.alloc(4 * MEBIBYTE, 1));
+  const left = async (): Promise<string[]> => (await readdir(directory)).sort();
+  for (const mebibytes of [1_000, 5]) await t.throwsAsync(collector.limit(launchId(9), mebibytes * MEBIBYTE), { code: "exhausted" });
+  t.deepEqual(await left(), [launchId(1), launchId(2), launchId(3), "other"]);
+  await collector.limit(launchId(9), 2.5 * MEBIBYTE);
+  t.deepEqual(await left(), [launchId(3), "other"]);
 });
 
 test.runIf(SmallDisk.possible)("13.10 a sandbox with a mount is kept whole and reported once, and goes when that is unmounted", async (t) => {

@@ -6,10 +6,10 @@ import { DEFAULT_PATH } from "../monitor/launch-script.ts";
 
 const run = promisify(execFile);
 
-/** Runs a script over the tools of this host, as root and with nothing but these variables. Rejects with what they say. */
-export async function useTools(script: string, variables: Readonly<Record<string, string>>, path = DEFAULT_PATH): Promise<void> {
+/** Runs a script over the tools of this host, as root and with nothing but these variables. Returns its output, or rejects with its error. */
+export async function useTools(script: string, variables: Readonly<Record<string, string>>, path = DEFAULT_PATH): Promise<string> {
   try {
-    await run("/bin/sh", ["-ec", script], { cwd: "/", env: { ...variables, PATH: path, LC_ALL: "C" } });
+    return (await run("/bin/sh", ["-ec", script], { cwd: "/", env: { ...variables, PATH: path, LC_ALL: "C" } })).stdout;
   } catch (cause) {
     const { stderr = "", message } = cause as { stderr?: string; message: string };
     const said = printable(stderr.trim().split("\n").at(-1)!) || message;

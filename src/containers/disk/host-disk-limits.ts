@@ -1,6 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { removeTree } from "../../files/remove-tree.ts";
 import type { DiskLimits } from "../../ports/disk-limits.ts";
+import { useTools } from "./disk-tools.ts";
 
 export interface LimitersOptions {
   /** Where it keeps what it knows of each run; nothing else lies there. On the disk of the sandboxes. */
@@ -11,7 +12,7 @@ export interface LimitersOptions {
 }
 
 /** One way to do it. `limit` is asked for a new sandbox, which is empty or missing, or again for one that it has; the others for those only. */
-export interface DiskLimiter extends DiskLimits {
+export interface DiskLimiter extends Omit<DiskLimits, "usedBytes"> {
   /** A clause for those who look after the host. */
   readonly how: string;
   /** What it does not hold to anything. */
@@ -19,6 +20,8 @@ export interface DiskLimiter extends DiskLimits {
   /** Of sandboxes whose tasks have ended, as each costs the host something. Absent: any number. */
   readonly maxKept?: number;
   has(runId: string): boolean;
+  /** Absent if a sandbox takes only the space of its files. */
+  usedBytes?(runId: string): Promise<number>;
 }
 
 export interface HostDiskLimitsOptions extends Pick<LimitersOptions, "sandbox"> {
@@ -56,6 +59,10 @@ export class HostDiskLimits implements DiskLimits {
     await this.#limiterOf(runId)?.ended(runId);
   }
 
+  async usedBytes(runId: string): Promise<number> {
+    return (this.#limiterOf(runId)?.usedBytes?.(runId) ?? bytesBelow(this.#options.sandbox(runId))).catch(() => 0);
+  }
+
   async remove(runId: string): Promise<void> {
     const limiter = this.#limiterOf(runId);
     await (limiter === undefined ? removeTree(this.#options.sandbox(runId)) : limiter.remove(runId));
@@ -64,6 +71,10 @@ export class HostDiskLimits implements DiskLimits {
   #limiterOf(runId: string): DiskLimiter | undefined {
     return this.#options.limiters.find((limiter) => limiter.has(runId));
   }
+}
+
+async function bytesBelow(directory: string): Promise<number> {
+  return 1024 * (Number.parseInt(await useTools('du -s -k -x "$directory" 2> /dev/null || :', { directory })) || 0);
 }
 
 /** Or missing. */

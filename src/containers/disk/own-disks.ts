@@ -97,6 +97,10 @@ export class OwnDisks implements DiskLimiter {
     if (await isMounted(this.#image(runId), sandbox)) await useTools('fstrim "$sandbox"', { sandbox }).catch(() => {});
   }
 
+  async usedBytes(runId: string): Promise<number> {
+    return (await stat(this.#image(runId))).blocks * 512;
+  }
+
   async remove(runId: string): Promise<void> {
     await remove(this.#image(runId), this.#options.sandbox(runId));
   }
