@@ -86,9 +86,11 @@ export const rooms: readonly Room[] = [
   // Both ends of a stream between masters, whatever carries it.
   { path: "wire/peer-stream", imports: [], types: ["ports", "wire/gen"] },
   { path: "async", imports: ["base"] },
-  { path: "telemetry", imports: ["base", "async"] },
+  // Connections to servers outside the cluster: the CAs and the proxy of the host.
+  { path: "egress", imports: ["base", "model"] },
+  { path: "telemetry", imports: ["base", "async", "egress"] },
   // Certificates and tokens: who is who.
-  { path: "identity", imports: ["base", "model", "async", "files", "core/authorization", "wire/gen", "wire/channel"], types: ["ports"] },
+  { path: "identity", imports: ["base", "model", "async", "files", "egress", "core/authorization", "wire/gen", "wire/channel"], types: ["ports"] },
   { path: "etcd", imports: [...ADAPTER, "wire/channel"] },
   { path: "checkpoint", imports: [...ADAPTER, "wire/encoded"] },
   { path: "containers", imports: ADAPTER },
@@ -97,7 +99,7 @@ export const rooms: readonly Room[] = [
   { path: "networks", imports: ADAPTER },
   { path: "checks", imports: ADAPTER },
   // Speaks to containerd, which it may start, and to registries.
-  { path: "images", imports: [...ADAPTER, "wire/channel"] },
+  { path: "images", imports: [...ADAPTER, "egress", "wire/channel"] },
   // Another adapter: only tells who leads.
   { path: "zookeeper", imports: ["base", "model", "async", "telemetry", "wire/gen", "wire/json"] },
   // Speaks the master machine's inputs and outputs, which is why those may be named here; never its handlers' insides.
@@ -174,6 +176,7 @@ export const rooms: readonly Room[] = [
         "ports",
         "wire",
         "wire/gen",
+        "egress",
         "telemetry",
         "identity",
         "etcd",
@@ -221,7 +224,8 @@ export const fences: readonly Fence[] = [
   { name: "protobuf", modules: ["@bufbuild/protobuf"], rooms: ["wire", "wire/gen", "grpc", "http", "sdk"] },
   // The SDK knows the API alone, as users' programs do.
   { name: "telemetry-sdk", modules: ["@opentelemetry", "pino"], rooms: ["telemetry", "sdk/tracing"] },
-  { name: "option-syntax", modules: ["smol-toml"], rooms: ["config"] },
+  // containerd's hosts.toml has the same syntax.
+  { name: "option-syntax", modules: ["smol-toml"], rooms: ["config", "images"] },
   { name: "command-line", modules: ["commander", "picocolors"], rooms: ["cli"] },
   { name: "yaml", modules: ["yaml"], rooms: ["config", "cli"] },
   // Files are the business of some adapters, of configuration, of the log's own file, and of programs that set things up.
@@ -237,9 +241,9 @@ export const fences: readonly Fence[] = [
   {
     name: "sockets",
     modules: ["net", "tls", "dgram", "dns"],
-    rooms: ["wire/channel", "wire/secure-port", "identity", "checkpoint", "containers", "checks", "zookeeper", "http", "sdk", "dev"],
+    rooms: ["wire/channel", "wire/secure-port", "egress", "identity", "checkpoint", "containers", "checks", "zookeeper", "http", "sdk", "dev"],
   },
-  { name: "http", modules: ["http", "https", "http2"], rooms: ["http", "checks", "sdk", "etcd", "telemetry"] },
+  { name: "http", modules: ["http", "https", "http2"], rooms: ["http", "egress", "checks", "sdk", "etcd", "telemetry"] },
   // None needs a thread: a heartbeat from a worker would hide a main loop that stands still (2.9).
   { name: "threads", modules: ["worker_threads", "cluster", "vm"], rooms: [] },
 ];

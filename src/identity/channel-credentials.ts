@@ -40,7 +40,8 @@ export function identityCredentials({ material, server, isOptional = () => false
       secure = ChannelCredentials.createSsl(Buffer.from(now.ca), bytesOf(now.key), bytesOf(now.cert), check);
       used = now;
     }
-    return (secure ??= ChannelCredentials.createSsl(null, null, null, check));
+    // Without an identity no CA is trusted: those of the host do not vouch for members of the cluster.
+    return (secure ??= ChannelCredentials.createSsl(Buffer.alloc(0), null, null, check));
   };
   const create = (...of: Of): object => {
     let isPlainNext = false;

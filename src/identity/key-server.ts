@@ -1,5 +1,6 @@
 /** Fetches the keys that others publish: with a bound on time and size, and no further than where it was sent. */
-import { MesarchError } from "../base/errors.ts";
+import { errorChain, MesarchError } from "../base/errors.ts";
+import { sendRequest } from "../egress/send-request.ts";
 
 const PATIENCE_MS = 5_000;
 const MAX_BYTES = 1024 * 1024;
@@ -15,22 +16,26 @@ export interface KeyRequest {
 export async function fetchKeys(url: string, { bearerToken, timeoutMs = PATIENCE_MS }: KeyRequest = {}): Promise<string> {
   const headers = { accept: ACCEPT, ...(bearerToken !== undefined && { authorization: `Bearer ${bearerToken}` }) };
   const failed = (why: string, cause?: unknown): MesarchError => new MesarchError("unavailable", `${url}: ${why}`, { cause });
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const finished = new AbortController();
   try {
-    const answer = await fetch(url, { headers, redirect: "manual", signal: AbortSignal.timeout(timeoutMs) });
-    if (answer.status === 401 || answer.status === 403)
-      throw failed(`the server responded with status ${answer.status}: it needs a valid bearer token in --jwt-keys-token-file`);
-    if (answer.status !== 200) throw failed(`the server responded with status ${answer.status}`);
+    const answer = await sendRequest({ url: new URL(url), headers }, AbortSignal.any([timeout, finished.signal]));
+    if (answer.statusCode === 401 || answer.statusCode === 403)
+      throw failed(`the server responded with status ${answer.statusCode}: it needs a valid bearer token in --jwt-keys-token-file`);
+    if (answer.statusCode !== 200) throw failed(`the server responded with status ${answer.statusCode}`);
     const parts: Uint8Array[] = [];
     let size = 0;
-    for await (const part of answer.body ?? []) {
+    for await (const part of answer as AsyncIterable<Buffer>) {
       size += part.length;
       if (size > MAX_BYTES) throw failed("the response is larger than 1 MiB");
       parts.push(part);
     }
+    timeout.throwIfAborted();
     return Buffer.concat(parts).toString();
   } catch (error) {
     if (error instanceof MesarchError) throw error;
-    const { name, message, cause } = error as Error;
-    throw failed(name === "TimeoutError" ? `no answer within ${timeoutMs / 1000} s` : cause instanceof Error ? cause.message : message, error);
+    throw failed(timeout.aborted ? `no answer within ${timeoutMs / 1000} s` : errorChain(error)[0]!, error);
+  } finally {
+    finished.abort();
   }
 }

@@ -1,6 +1,7 @@
 import { endpointWithoutSecrets } from "../base/uri-secrets.ts";
 import { cleanText } from "../base/clean-text.ts";
 import { errorChain } from "../base/errors.ts";
+import { trustHostAuthorities } from "../egress/host-trust.ts";
 import { type Exporter, isForeign, readConfiguration } from "./configuration.ts";
 import { type Facts, Identity } from "./identity.ts";
 import { agentMetrics, daemonMetrics, masterMetrics } from "./metrics/instruments.ts";
@@ -71,8 +72,15 @@ async function startExporters(options: SdkOptions): Promise<Telemetry> {
   }
   if (![...traces, ...metrics, ...logs].some((exporter) => exporter !== "prometheus")) return telemetryOff(log, measured);
   log.info(`telemetry: ${["traces", "metrics", "logs"].map((signal) => target(signal, configuration[signal as "traces"])).join(", ")}`);
+  if (mayUseTls(process.env)) trustHostAuthorities();
   const { startSdk } = await import("./sdk.ts");
   return startSdk(options);
+}
+
+/** A gRPC endpoint without a scheme uses TLS. */
+function mayUseTls(env: NodeJS.ProcessEnv): boolean {
+  const endpoints = ["", "TRACES_", "METRICS_", "LOGS_"].map((signal) => env[`OTEL_EXPORTER_OTLP_${signal}ENDPOINT`]?.trim() ?? "");
+  return endpoints.some((endpoint) => endpoint !== "" && !/^http:\/\//i.test(endpoint));
 }
 
 function target(signal: string, exporters: readonly Exporter[]): string {

@@ -2,6 +2,7 @@
 import { MesarchError } from "../../base/errors.ts";
 import { ConfigError } from "../../config/compile.ts";
 import type { EtcdConfig } from "../../config/etcd-options.ts";
+import { trustHostAuthorities } from "../../egress/host-trust.ts";
 import type { RestorePort } from "../../ports/registry.ts";
 import type { EtcdOptions } from "../../etcd/options.ts";
 import { readClientTls } from "../security/client-tls.ts";
@@ -10,6 +11,7 @@ import { readClientTls } from "../security/client-tls.ts";
 export async function etcdAccess(config: EtcdConfig): Promise<EtcdOptions> {
   const { tls, problems } = await readEtcdTls(config);
   if (problems.length > 0) throw new ConfigError(problems);
+  if (tls === undefined && config.etcdEndpoints.some((url) => url.startsWith("https:"))) trustHostAuthorities();
   return { endpoints: config.etcdEndpoints, prefix: config.etcdPrefix, ...(tls === undefined ? {} : { tls }) };
 }
 

@@ -1,0 +1,17 @@
+/** Node verifies servers against its own list of CAs. This adds the host's, as curl, Docker and containerd use them. */
+import tls from "node:tls";
+
+let isDone = false;
+
+/**
+ * Adds the host's CAs (`/etc/ssl/certs`, or `SSL_CERT_FILE` and `SSL_CERT_DIR`) to the defaults of this process. Connections that name
+ * their own CA, as all connections within a cluster do, are not affected. The first call blocks for about 100 ms, so daemons make it
+ * at startup. The SDK must not call it: the process belongs to the SDK's user.
+ */
+export function trustHostAuthorities(): void {
+  if (isDone) return;
+  isDone = true;
+  // Node has the setter since 24.5.
+  if (!("setDefaultCACertificates" in tls)) return;
+  tls.setDefaultCACertificates([...new Set([...tls.getCACertificates("default"), ...tls.getCACertificates("system")])]);
+}
