@@ -1,6 +1,6 @@
 /** Opens the file of an image archive with the rights of the run that names it. */
 import { constants } from "node:fs";
-import { type FileHandle, open, realpath } from "node:fs/promises";
+import { type FileHandle, open, realpath, stat } from "node:fs/promises";
 import { MesarchError } from "../base/errors.ts";
 import { fileTrouble } from "../base/file-errors.ts";
 import { wayTo } from "../files/open-path.ts";
@@ -24,6 +24,12 @@ export async function openArchiveFile({ path, tag }: ArchiveReference, user: Use
     const remedy = "It must be a file on the agent's host, as written by docker save.";
     throw new MesarchError(cause.code === "ENOENT" ? "not_found" : "invalid", `${path} cannot be read: ${fileTrouble(cause)}`, { remedy, cause });
   });
+}
+
+/** Changes whenever the archive is replaced or rewritten. Returns undefined if it does not exist. */
+export async function archiveRevision({ path, tag = "" }: ArchiveReference): Promise<string | undefined> {
+  const stats = await stat(path, { bigint: true }).catch(() => undefined);
+  return stats && `${stats.dev}:${stats.ino}:${stats.size}:${stats.mtimeNs}:${stats.ctimeNs}:${tag}`;
 }
 
 async function openAs(path: string, user: UserIds): Promise<FileHandle> {

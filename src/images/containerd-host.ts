@@ -35,9 +35,11 @@ const MAX_SOCKET_BYTES = 107 - ".ttrpc".length;
 /**
  * `$1`: its directory. The lock belongs to the open file, and so to containerd and nobody else. What it was started with is
  * written anew each time. What it mounts while it unpacks is seen by nobody else, and ends with it. Status 75: another one runs, or is about to.
+ * containerd applies its umask to the directories of layers, which every user of a container must be able to enter.
  */
 const START = `
 cd "$1" || exit
+umask 022
 exec 9>> lock
 flock -n 9 || [ $? -ne 1 ] || exit 75
 echo $$ > pid

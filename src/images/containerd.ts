@@ -11,6 +11,7 @@ import { ContentService, WriteAction, type WriteContentRequest, type WriteConten
 import { IntrospectionService } from "../wire/gen/containerd/introspection.ts";
 import { LeasesService } from "../wire/gen/containerd/leases.ts";
 import type { Descriptor } from "./manifest.ts";
+import { rejectsOverlay } from "./overlay-probe.ts";
 import { inPieces } from "./source.ts";
 
 /** What is ours there, among what others keep in it. */
@@ -59,10 +60,16 @@ export class Containerd implements Disposable {
       await connected(containerd.#client, signal);
       const { plugins } = await containerd.ask(IntrospectionService.plugins, { filters: ["type==io.containerd.snapshotter.v1"] }, { signal });
       const able = SNAPSHOTTERS.flatMap((name) => plugins.filter(({ id, initErr }) => id === name && initErr === undefined));
+      const overlayRoot = able[0]?.id === "overlayfs" ? able[0].exports["root"] : undefined;
+      if (overlayRoot !== undefined && existsSync(overlayRoot) && (await rejectsOverlay(overlayRoot, signal))) able.shift();
+      signal.throwIfAborted();
       if (able[0] === undefined)
-        throw new MesarchError("refused", `containerd at ${socket} has none of the snapshotters ${SNAPSHOTTERS.join(" and ")}`);
+        throw new MesarchError("refused", `containerd at ${socket} can use neither of the snapshotters ${SNAPSHOTTERS.join(" and ")}`, {
+          remedy: "Enable its native snapshotter, or move its data to a file system that supports overlay mounts.",
+        });
       containerd.#snapshotter = able[0].id;
-      const { root } = able[0].exports;
+      // The native snapshotter does not export its directory, which is beside that of the overlay snapshotter.
+      const root = able[0].exports["root"] ?? overlayRoot;
       if (root !== undefined && existsSync(root)) containerd.#directory = root;
       return containerd;
     } catch (error) {

@@ -1,64 +1,77 @@
+/** One HTTP request to an image registry and its response, under an idle timeout. */
+import { pipeline, type Readable } from "node:stream";
+import { createGunzip } from "node:zlib";
 import { onAbort } from "../async/abort.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
-import { connectionTrouble } from "../base/connection-trouble.ts";
-import { MesarchError } from "../base/errors.ts";
+import { certificateError, connectionTrouble } from "../base/connection-trouble.ts";
+import { errorChain, MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
+import { type IncomingResponse, type OutgoingRequest, ProxyError, sendRequest } from "../egress/send-request.ts";
+import { isTemporaryStatus, TemporaryError } from "./retries.ts";
 
-export interface Request {
-  readonly url: URL;
-  readonly headers: Readonly<Record<string, string>>;
-  /** Sent as a form. */
-  readonly form?: URLSearchParams;
-}
-
-export interface Patience {
-  /** A server that is silent for so long is given up, however long it may take in all. */
+export interface Timeouts {
+  /** A request fails if its server sends nothing for this long. The total time is not limited. */
   readonly stallMs: number;
-  readonly clock?: Clock;
+  readonly clock?: Clock | undefined;
 }
 
-/** A connection that broke or fell silent: what came before is good. */
-export class Interrupted extends MesarchError {}
+/** The server sent nothing for the stall timeout. */
+export class StallError extends MesarchError {}
 
-/** One request and its answer, which is read as it comes. Redirections are answers, too. */
+/** The server answered a TLS handshake in another protocol. */
+export class NoTlsError extends MesarchError {}
+
+/** Errors that a restart of the server, or a short outage of the network or the name server, can cause. */
+const TEMPORARY = /\b(?:ECONN(?:RESET|REFUSED|ABORTED)|EPIPE|ETIMEDOUT|E(?:HOST|NET)(?:UNREACH|DOWN)|EAI_AGAIN|HPE_INVALID_EOF_STATE)\b/;
+
+const CERTIFICATE_REMEDY =
+  "Install the registry's CA on the agent's host and restart the agent, or put the CA and any client certificate into --registry-config-dirs.";
+
+/** The body is read as it arrives. Redirects are returned like other responses. */
 export class Exchange implements Disposable {
+  readonly url: URL;
   readonly status: number;
-  readonly headers: Headers;
-  readonly #body: ReadableStream<Uint8Array> | null;
-  readonly #patiently: Patiently;
+  readonly #response: IncomingResponse;
+  readonly #timeout: IdleTimeout;
 
-  private constructor({ status, headers, body }: Response, patiently: Patiently) {
-    this.status = status;
-    this.headers = headers;
-    this.#body = body;
-    this.#patiently = patiently;
+  private constructor(url: URL, response: IncomingResponse, timeout: IdleTimeout) {
+    this.url = url;
+    this.status = response.statusCode ?? 0;
+    this.#response = response;
+    this.#timeout = timeout;
   }
 
-  /** Rejects with `Interrupted`, or the signal's reason. */
-  static async begin({ url, headers, form }: Request, patience: Patience, signal: AbortSignal): Promise<Exchange> {
-    const patiently = new Patiently(url.host, patience, signal);
+  /** Rejects with a `MesarchError`, or the signal's reason. */
+  static async begin(request: OutgoingRequest, timeouts: Timeouts, signal: AbortSignal): Promise<Exchange> {
+    signal.throwIfAborted();
+    const timeout = new IdleTimeout(request.url.host, timeouts, signal);
     try {
-      // Layers are compressed already, and their digests are those of the bytes as they are.
-      const all = { "accept-encoding": "identity", "user-agent": "mesarch", ...headers };
-      const given = { headers: all, redirect: "manual", signal: patiently.signal, ...(form && { method: "POST", body: form }) } as const;
-      return new Exchange(await patiently.wait(() => fetch(url, given)), patiently);
+      // Layers are already compressed.
+      const headers = { "accept-encoding": "identity", ...request.headers };
+      return new Exchange(request.url, await timeout.wait(() => sendRequest({ ...request, headers }, timeout.signal)), timeout);
     } catch (error) {
-      patiently[Symbol.dispose]();
+      timeout[Symbol.dispose]();
       throw error;
     }
   }
 
+  /** `name` is in lower case. Repeated headers are joined with commas. */
+  header(name: string): string | undefined {
+    return this.#response.headers[name]?.toString();
+  }
+
   async *pieces(): AsyncGenerator<Uint8Array, void> {
-    if (this.#body === null) return;
-    const reader = this.#body.getReader();
+    // Some object stores and proxies compress regardless of Accept-Encoding.
+    const body: Readable = this.header("content-encoding") === "gzip" ? pipeline(this.#response, createGunzip(), () => {}) : this.#response;
+    const chunks = body[Symbol.asyncIterator]() as AsyncIterator<Uint8Array, void>;
     for (;;) {
-      const { done, value } = await this.#patiently.wait(() => reader.read());
-      if (done) return;
+      const { done, value } = await this.#timeout.wait(() => chunks.next());
+      if (done === true) return;
       yield value;
     }
   }
 
-  /** All of it, if it is not longer than this; else its beginning. */
+  /** Returns the body. A body longer than `maxBytes` is cut off shortly after that size. */
   async whole(maxBytes: number): Promise<Uint8Array> {
     const pieces: Uint8Array[] = [];
     let length = 0;
@@ -70,23 +83,23 @@ export class Exchange implements Disposable {
     return Buffer.concat(pieces);
   }
 
-  /** What has not been read will not be. */
+  /** Closes the connection. */
   [Symbol.dispose](): void {
-    this.#patiently[Symbol.dispose]();
+    this.#timeout[Symbol.dispose]();
   }
 }
 
-/** Waits for one peer, as long as it says something now and then. */
-class Patiently implements Disposable {
+/** Aborts a request when one wait for its server exceeds the stall timeout. */
+class IdleTimeout implements Disposable {
   readonly #host: string;
-  readonly #patience: Patience;
+  readonly #timeouts: Timeouts;
   readonly #parent: AbortSignal;
   readonly #end = new AbortController();
   readonly #stopListening: () => void;
 
-  constructor(host: string, patience: Patience, signal: AbortSignal) {
+  constructor(host: string, timeouts: Timeouts, signal: AbortSignal) {
     this.#host = host;
-    this.#patience = patience;
+    this.#timeouts = timeouts;
     this.#parent = signal;
     this.#stopListening = onAbort(signal, () => this.#end.abort(signal.reason));
   }
@@ -96,15 +109,18 @@ class Patiently implements Disposable {
   }
 
   async wait<T>(next: () => Promise<T>): Promise<T> {
-    const { stallMs, clock = systemClock } = this.#patience;
+    const { stallMs, clock = systemClock } = this.#timeouts;
     const cancel = clock.after(stallMs, () =>
-      this.#end.abort(new Interrupted("unavailable", `${this.#host} has sent nothing for ${stallMs / 1000} s`)),
+      this.#end.abort(new StallError("unavailable", `${this.#host} has sent nothing for ${stallMs / 1000} s`)),
     );
     try {
-      return await next();
+      const result = await next();
+      // Closing the connection ends a body without a length as if it were complete.
+      this.signal.throwIfAborted();
+      return result;
     } catch (error) {
       this.#parent.throwIfAborted();
-      throw this.signal.aborted ? this.signal.reason : new Interrupted("unavailable", `${this.#host} ${troubleOf(error)}`, { cause: error });
+      throw this.signal.aborted ? this.signal.reason : connectionError(this.#host, error);
     } finally {
       cancel();
     }
@@ -112,19 +128,22 @@ class Patiently implements Disposable {
 
   [Symbol.dispose](): void {
     this.#stopListening();
-    this.#end.abort(new DOMException("not needed any more", "AbortError"));
+    this.#end.abort(new DOMException("the request is no longer needed", "AbortError"));
   }
 }
 
-/** Node wraps what the system said, some of it twice. */
-function troubleOf(error: unknown): string {
-  const { message, cause } = error as Error;
-  const { code = "", message: reason = message } = (cause ?? {}) as { code?: string; message?: string };
-  const said = `${code} ${reason}`.trim();
-  if (/^bad port$/.test(said)) return "uses a port that HTTP clients block";
-  if (/wrong version number|packet length too long|EPROTO/i.test(said)) return "does not speak TLS";
-  return (
-    connectionTrouble(said) ??
-    (/terminated|other side closed|UND_ERR_SOCKET/.test(said) ? "closes the connection" : `cannot be read from: ${printable(said)}`)
-  );
+/** Classifies an error of `sendRequest`, or of reading a response. */
+export function connectionError(host: string, cause: unknown): MesarchError {
+  if (cause instanceof MesarchError) return cause;
+  const details = errorChain(cause).join(": ");
+  const isTemporary = cause instanceof ProxyError && cause.status !== undefined ? isTemporaryStatus(cause.status) : TEMPORARY.test(details);
+  const Failure = isTemporary ? TemporaryError : MesarchError;
+  if (cause instanceof ProxyError) {
+    const remedy = "Check https_proxy and no_proxy in the agent's environment.";
+    return new Failure("unavailable", `${host} cannot be reached: ${printable(cause.message)}`, { remedy, cause });
+  }
+  if (/wrong version number|packet length too long/i.test(details))
+    return new NoTlsError("unavailable", `${host} does not speak TLS`, { remedy: "To use it without TLS, list it in --plain-registries.", cause });
+  const remedy = certificateError(details) === undefined ? undefined : CERTIFICATE_REMEDY;
+  return new Failure("unavailable", `${host} ${connectionTrouble(details) ?? `cannot be read from: ${printable(details)}`}`, { remedy, cause });
 }

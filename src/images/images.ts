@@ -1,10 +1,11 @@
 /** Root file systems of runs: the images they are made of are kept, found and removed here, by containerd. */
-import { statfs } from "node:fs/promises";
+import { chmod, statfs } from "node:fs/promises";
 import { status } from "@grpc/grpc-js";
 import { type Clock, systemClock } from "../async/clock.ts";
 import { whileHolds } from "../async/while-holds.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
+import { trustHostAuthorities } from "../egress/host-trust.ts";
 import { checkRoom, scarcest } from "../files/free-room.ts";
 import type { Images, RootFileSystem, WantedImage } from "../ports/images.ts";
 import { ImagesService } from "../wire/gen/containerd/images.ts";
@@ -14,8 +15,9 @@ import { accessProof, privateScope, provesAccess } from "./access.ts";
 import { type Containerd, hasStatus, inWords, isGone, wasInTheWay } from "./containerd.ts";
 import { ContainerdHost } from "./containerd-host.ts";
 import { readConfigFile } from "./manifest.ts";
-import { imageLabels, type KnownImage, knownImage, pull } from "./pull.ts";
+import { hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions } from "./pull.ts";
 import { nameOf, type Reference } from "./reference.ts";
+import { readSandboxCredentials } from "./sandbox-credentials.ts";
 import { SharedWork } from "./shared-work.ts";
 import { Sources, type SourcesOptions } from "./sources.ts";
 
@@ -45,6 +47,7 @@ const COLLECT_MS = 60_000;
 
 /** Starts nothing before the first image is wanted. Throws `invalid` for a `kept` one that is none. */
 export function openImages(options: ImagesOptions): Images {
+  trustHostAuthorities();
   return new ContainerdImages(options);
 }
 
@@ -60,6 +63,7 @@ class ContainerdImages implements Images {
   readonly #host: ContainerdHost;
   readonly #sources: Sources;
   readonly #pulls = new SharedWork<KnownImage>();
+  readonly #revisions = new SharedWork<string | undefined>();
   readonly #parts = new SharedWork<void>();
   readonly #end = new AbortController();
   readonly #kept: readonly string[];
@@ -84,12 +88,16 @@ class ContainerdImages implements Images {
   async rootFor(runId: string, wanted: WantedImage, signal: AbortSignal): Promise<RootFileSystem> {
     const reference = this.#sources.parse(wanted.reference);
     this.#runs.add(runOf(runId));
+    const { sandbox, user } = wanted;
+    const usesSandbox = sandbox !== undefined && reference.kind === "registry" && wanted.credentials === undefined;
+    const { warning, ...fetched } = usesSandbox ? await readSandboxCredentials(sandbox, user) : {};
     try {
-      return await this.#insist((containerd) => this.#rootFor(containerd, runId, reference, wanted, signal), signal);
+      return await this.#insist((containerd) => this.#rootFor(containerd, runId, reference, { ...wanted, ...fetched }, signal), signal);
     } catch (error) {
       signal.throwIfAborted();
       const { code, message, remedy } = toMesarchError(error);
-      throw new MesarchError(code, `image ${printable(wanted.reference)}: ${message}`, { remedy, cause: error });
+      const note = warning !== undefined && (code === "refused" || code === "not_found") ? `; ${warning}` : "";
+      throw new MesarchError(code, `image ${printable(wanted.reference)}: ${message}${note}`, { remedy, cause: error });
     }
   }
 
@@ -153,21 +161,33 @@ class ContainerdImages implements Images {
     const name = nameOf(reference);
     const { isCached, credentials, user } = wanted;
     const proof = await accessProof(reference, wanted);
-    const bring = (): Promise<KnownImage> =>
-      this.#pulls.join(JSON.stringify([name, credentials, proof]), (whole) => this.#pull(containerd, reference, wanted, proof, whole), signal);
-    const found = isCached ? (await containerd.ask(ImagesService.get, { name }, { signal }).catch(unlessMissing))?.image : undefined;
+    // Checking an archive costs only a stat, so it is done for every run.
+    const revision = isCached && reference.kind === "registry" ? undefined : await this.#revisionOf(reference, credentials, signal);
+    const labelled = { proof, revision: reference.kind === "archive" ? revision : undefined };
+    const pullKey = JSON.stringify([name, credentials, proof, revision]);
+    const bring = (): Promise<KnownImage> => this.#pulls.join(pullKey, (whole) => this.#pull(containerd, reference, wanted, labelled, whole), signal);
+    const found = (await containerd.ask(ImagesService.get, { name }, { signal }).catch(unlessMissing))?.image;
     const prepare = async (known?: KnownImage): Promise<RootFileSystem> => {
       const image = known ?? (await bring());
       const labels = { ...imageLabels(snapshotter, image), [ROOT]: "mesarch", [RUN]: runOf(runId), [AGENT]: this.#options.directory };
       const { mounts } = await containerd.ask(SnapshotsService.prepare, { snapshotter, key, parent: image.chainId ?? "", labels }, { signal });
+      // A containerd that this agent did not start may have a umask that keeps all users but root out of the root directory.
+      if (containerd.directory !== undefined) await chmod(layersOf(mounts)[0]!, 0o755).catch(() => {});
       return this.#describe(containerd, image, mounts);
     };
-    const isUsable = found !== undefined && (user === undefined || provesAccess(found.labels, proof));
+    const isCurrent = found !== undefined && (revision === undefined ? isCached : hasRevision(found, revision));
+    const isUsable = isCurrent && (user === undefined || provesAccess(found.labels, proof));
     return prepare(isUsable ? knownImage(snapshotter, found.labels) : undefined).catch((error: unknown) => {
       if (!hasStatus(error, status.NOT_FOUND)) throw error;
       // Somebody removed it just now, or a part of it; or, while it was brought, an image that had its lower layers.
       return prepare();
     });
+  }
+
+  /** Runs that are launched together share one request to the registry. */
+  #revisionOf(reference: Reference, credentials: string | undefined, signal: AbortSignal): Promise<string | undefined> {
+    const key = JSON.stringify([reference, credentials]);
+    return this.#revisions.join(key, (whole) => this.#sources.revision(reference, credentials, whole), signal);
   }
 
   async #describe(containerd: Containerd, { config }: KnownImage, mounts: readonly Mount[]): Promise<RootFileSystem> {
@@ -182,7 +202,7 @@ class ContainerdImages implements Images {
     containerd: Containerd,
     reference: Reference,
     wanted: WantedImage,
-    proof: string | undefined,
+    labels: Pick<PullOptions, "proof" | "revision">,
     signal: AbortSignal,
   ): Promise<KnownImage> {
     const { directory } = containerd;
@@ -193,7 +213,10 @@ class ContainerdImages implements Images {
     const scope = await privateScope(reference, wanted);
     const bring = (either: AbortSignal): Promise<KnownImage> =>
       this.#leased(containerd, (lease) =>
-        pull({ containerd, lease, source, name, proof, scope, agent: this.#options.directory, parts: this.#parts, tell, clock: this.#clock }, either),
+        pull(
+          { containerd, lease, source, name, ...labels, scope, agent: this.#options.directory, parts: this.#parts, tell, clock: this.#clock },
+          either,
+        ),
       );
     return await whileHolds(checkDisk, LOOK_AT_DISK_MS, bring, signal, this.#clock);
   }

@@ -5,7 +5,7 @@ import { type Clock, systemClock } from "../async/clock.ts";
 import { Places } from "../async/places.ts";
 import { MesarchError } from "../base/errors.ts";
 import { DiffService } from "../wire/gen/containerd/diff.ts";
-import { ImagesService } from "../wire/gen/containerd/images.ts";
+import { type Image, ImagesService } from "../wire/gen/containerd/images.ts";
 import { SnapshotsService } from "../wire/gen/containerd/snapshots.ts";
 import { accessLabels } from "./access.ts";
 import { type Containerd, hasStatus } from "./containerd.ts";
@@ -20,6 +20,8 @@ export interface PullOptions {
   readonly source: Source;
   /** Under which it is found again. */
   readonly name: string;
+  /** Identifies the content of an archive. Default: the digest of the manifest or index that the reference points to. */
+  readonly revision?: string | undefined;
   /** See access.ts. */
   readonly proof?: string | undefined;
   /** For a private image. Its layers are shared only within this scope, so another image cannot obtain them by naming their digests. */
@@ -44,6 +46,8 @@ export interface KnownImage {
 const CONFIG = "containerd.io/gc.ref.content.config";
 /** With the name of what keeps the files. */
 const SNAPSHOT = "containerd.io/gc.ref.snapshot.";
+/** See `PullOptions.revision`. */
+const REVISION = "mesarch/revision";
 /** An index may name others. */
 const MAX_INDEXES = 3;
 /** Of one image at a time. */
@@ -64,9 +68,14 @@ export function knownImage(snapshotter: string, labels: Readonly<Record<string, 
   return config === undefined || isElsewhere ? undefined : { config, chainId };
 }
 
+/** Images of earlier releases have no revision. They are recognized if the revision is the digest of their manifest. */
+export function hasRevision({ labels, target }: Image, revision: string): boolean {
+  return (labels[REVISION] ?? target?.digest) === revision;
+}
+
 export async function pull(options: PullOptions, signal: AbortSignal): Promise<KnownImage> {
   const { containerd, source, name, tell } = options;
-  const { bytes, manifest } = await findManifest(source, signal);
+  const { bytes, manifest, rootDigest } = await findManifest(source, signal);
   const configBytes = await readWhole(source, manifest.config, signal);
   if (digestOf(configBytes, manifest.config.digest) !== manifest.config.digest) {
     throw new MesarchError("unavailable", `${source.name} sent an image configuration that does not match ${manifest.config.digest}`);
@@ -88,7 +97,7 @@ export async function pull(options: PullOptions, signal: AbortSignal): Promise<K
     });
   }
   const known = { config: manifest.config.digest, chainId: scopedChain(options, diffIds).at(-1) };
-  const labels = imageLabels(containerd.snapshotter, known);
+  const labels = { ...imageLabels(containerd.snapshotter, known), [REVISION]: options.revision ?? rootDigest };
   const image = { name, target, labels: { ...labels, ...accessLabels(options.proof) } };
   await containerd.ask(ImagesService.create, { image }, { signal }).catch(async (error: unknown) => {
     if (!hasStatus(error, status.ALREADY_EXISTS)) throw error;
@@ -110,12 +119,14 @@ function scopedChain({ scope }: PullOptions, diffIds: readonly string[]): string
 async function findManifest(
   source: Source,
   signal: AbortSignal,
-): Promise<{ readonly bytes: Uint8Array; readonly manifest: Extract<Document, { kind: "manifest" }> }> {
+): Promise<{ readonly bytes: Uint8Array; readonly manifest: Extract<Document, { kind: "manifest" }>; readonly rootDigest: string }> {
   let digest: string | undefined;
+  let rootDigest: string | undefined;
   for (let depth = 0; depth <= MAX_INDEXES; depth += 1) {
     const bytes = await source.document(digest, signal);
     const document = readDocument(bytes);
-    if (document.kind === "manifest") return { bytes, manifest: document };
+    rootDigest ??= digestOf(bytes);
+    if (document.kind === "manifest") return { bytes, manifest: document, rootDigest };
     digest = choose(document, ownPlatform()).digest;
   }
   throw new MesarchError("invalid", "invalid image metadata: its indexes are nested too deeply");

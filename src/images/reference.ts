@@ -24,6 +24,7 @@ export type Reference = RegistryReference | ArchiveReference;
 
 export const DOCKER_HUB = "docker.io";
 
+const DOCKER_HUB_ALIAS = /^(?:index|registry-1)\.docker\.io$/;
 const COMPONENT = "[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*";
 const DIGEST = "sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128}";
 const FORM = new RegExp(`^(?<repository>${COMPONENT}(?:/${COMPONENT})*)(?::(?<tag>\\w[\\w.-]{0,127}))?(?:@(?<digest>${DIGEST}))?$`);
@@ -35,7 +36,7 @@ export function isDigest(text: string): boolean {
 }
 
 /**
- * `home`: the registry of names that have none, as `host` or `host:port`, or a directory with an archive for each name.
+ * `home`: the registry of names that have none, as `host[:port][/path]`, or a directory with an archive for each name.
  * Throws `invalid`.
  */
 export function parseReference(text: string, home: string = DOCKER_HUB): Reference {
@@ -46,11 +47,18 @@ export function parseReference(text: string, home: string = DOCKER_HUB): Referen
   const hasHost = others.length > 0 && /[.:]|^localhost$/.test(first);
   const name = hasHost ? others.join("/") : text;
   const { repository, tag, digest } = (text.length <= MAX_LENGTH && FORM.exec(name)?.groups) || {};
-  if (repository === undefined || (hasHost && !HOST.test(first))) throw noReference(text);
+  if (repository === undefined || (hasHost && !(HOST.test(first) && URL.canParse(`https://${first}`)))) throw noReference(text);
   if (home.startsWith("/")) return { kind: "archive", path: `${home}/${text}.tar`, tag: `${repository}:${tag ?? "latest"}` };
-  const registry = (hasHost ? first : home).replace(/^(?:index|registry-1)\.docker\.io$/, DOCKER_HUB);
-  const isOfficial = registry === DOCKER_HUB && !repository.includes("/");
-  return { kind: "registry", registry, repository: isOfficial ? `library/${repository}` : repository, version: digest ?? tag ?? "latest" };
+  const [host = "", ...prefix] = (hasHost ? first : home).split("/");
+  const registry = host.replace(DOCKER_HUB_ALIAS, DOCKER_HUB);
+  const path = [...prefix, repository].join("/");
+  const isOfficial = registry === DOCKER_HUB && !path.includes("/");
+  return { kind: "registry", registry, repository: isOfficial ? `library/${path}` : path, version: digest ?? tag ?? "latest" };
+}
+
+/** Returns the same string for all spellings of a registry's `host` or `host:port`. */
+export function canonicalRegistry(host: string): string {
+  return host.toLowerCase().replace(/:443$/, "").replace(DOCKER_HUB_ALIAS, DOCKER_HUB);
 }
 
 /** The same for all ways to write it. */

@@ -6,6 +6,8 @@ export interface WantedImage {
   readonly reference: string;
   /** A text as Docker's `config.json` has it, before those that the agent knows. */
   readonly credentials?: string;
+  /** A sandbox into which URIs were fetched. Without `credentials`, its `.docker/config.json` or `.dockercfg` is used. */
+  readonly sandbox?: string | undefined;
   /** False: its registry is asked whether it has another one by now. */
   readonly isCached: boolean;
   /** The host user of a restricted run. It must be able to read an archive, and a cached image needs the right to pull it. */

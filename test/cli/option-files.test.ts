@@ -41,13 +41,13 @@ test("a comment in a credentials file is never a login", (t) => {
 });
 
 test("registry credentials are checked at the start, and the last usable version stays in effect", async (t) => {
-  const path = file(t, '// ours\n{"auths": {"r": {}}, "credsStore": "pass",}');
+  const path = file(t, '// ours\n{"auths": {"r": {}}, "credsStore": "/bin/pass",}');
   const warnings: string[] = [];
   const log = { warn: (message: string) => void warnings.push(message) };
   const read = await givenDockerConfig(path, log);
-  t.regex(warnings.join(), /credential store/);
+  t.regex(warnings.join(), /credential helper "\/bin\/pass" is not used/);
   writeFileSync(path, "");
-  t.deepEqual(JSON.parse(await read()), { auths: { r: {} }, credsStore: "pass" });
+  t.deepEqual(JSON.parse(await read()), { auths: { r: {} }, credsStore: "/bin/pass" });
   await t.throwsAsync(givenDockerConfig(path, log), { message: /file\.json: the file has no value/ });
 });
 

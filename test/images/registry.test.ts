@@ -5,6 +5,7 @@ import { digestOf } from "../../src/images/manifest.ts";
 import { Sources, type SourcesOptions } from "../../src/images/sources.ts";
 import { readWhole, type Source } from "../../src/images/source.ts";
 import { buildImage, ImageWorld } from "./image-world.ts";
+import { SkippingClock } from "./registry-fixtures.ts";
 import { SmallRegistry } from "./small-registry.ts";
 
 const { never } = ImageWorld;
@@ -17,7 +18,7 @@ const image = buildImage([layer]);
 const blob = { mediaType: "", digest: digestOf(layer.bytes), size: layer.bytes.length };
 
 async function open({ address }: SmallRegistry, options: Partial<SourcesOptions> = {}, name = "team/app", own?: string): Promise<Source> {
-  const sources = new Sources({ stallMs: 10_000, ...options });
+  const sources = new Sources({ stallMs: 60_000, clock: new SkippingClock(), ...options });
   return sources.open(sources.parse(`${address}/${name}`), own);
 }
 
@@ -111,8 +112,8 @@ test("where a registry keeps its files nobody learns who we are, not even by ask
     return true;
   };
   const source = await open(registry, { credentials: async () => config(registry, { username: "me", password: "x" }) });
-  await t.throwsAsync(bytesOf(source), { message: `${registry.address} redirects to ${store.address}, which requires authentication` });
-  t.deepEqual(seen, [undefined]);
+  await t.throwsAsync(bytesOf(source), { message: /denied access to team\/app without credentials/ });
+  t.deepEqual(seen, [undefined, undefined]);
 });
 
 test("a connection that breaks is taken up where it was, as long as that brings something", async (t) => {

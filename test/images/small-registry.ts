@@ -1,4 +1,5 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createServer as createTlsServer, type ServerOptions } from "node:https";
 import type { AddressInfo } from "node:net";
 import { digestOf } from "../../src/images/manifest.ts";
 import { Arrivals } from "../support/arrivals.ts";
@@ -23,13 +24,19 @@ export class SmallRegistry implements AsyncDisposable {
     this.address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
 
-  static async serve({ manifest, blobs }: BuiltImage): Promise<SmallRegistry> {
-    const server = createServer((request, response) => void registry.#serve(request, response));
+  static async serve(image: BuiltImage, tls?: ServerOptions): Promise<SmallRegistry> {
+    const server = tls === undefined ? createServer() : createTlsServer(tls);
+    server.on("request", (request, response) => void registry.#serve(request, response));
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const registry = new SmallRegistry(server);
-    registry.#content.set("manifests/latest", manifest).set(`manifests/${digestOf(manifest)}`, manifest);
-    for (const blob of blobs) registry.#content.set(`blobs/${digestOfBlob(blob)}`, blob);
+    registry.publish(image);
     return registry;
+  }
+
+  /** Points the tag `latest` to this image. */
+  publish({ manifest, blobs }: BuiltImage): void {
+    this.#content.set("manifests/latest", manifest).set(`manifests/${digestOf(manifest)}`, manifest);
+    for (const blob of blobs) this.#content.set(`blobs/${digestOfBlob(blob)}`, blob);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -43,9 +50,9 @@ export class SmallRegistry implements AsyncDisposable {
     this.asked.push([method, url.replace("/v2/", ""), headers.range].filter(Boolean).join(" "));
     this.requests.push(request);
     if (await this.answer(request, response)) return;
-    const body = this.#content.get(/(?:manifests|blobs)\/.*$/.exec(url)?.[0] ?? "");
+    const body = this.#content.get(/(?:manifests|blobs)\/[^?]*/.exec(url)?.[0] ?? "");
     const from = Number(/^bytes=(\d+)-$/.exec(headers.range ?? "")?.[1] ?? 0);
     if (body === undefined) response.writeHead(404).end('{"errors": [{"message": "manifest unknown"}]}');
-    else response.writeHead(from === 0 ? 200 : 206).end(body.subarray(from));
+    else response.writeHead(from === 0 ? 200 : 206, { "docker-content-digest": digestOfBlob(body) }).end(body.subarray(from));
   }
 }

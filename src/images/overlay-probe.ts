@@ -1,0 +1,23 @@
+/** containerd loads its overlay snapshotter without trying a mount, but the kernel refuses upper directories on some file systems. */
+import { execFile } from "node:child_process";
+
+/** `$1` is the directory to test. The mount exists only in the namespace of this script. */
+const PROBE = `
+probe=$(mktemp -d "$1/mesarch-probe-XXXXXX") && cd "$probe" || exit
+mkdir lower upper work merged && unshare --mount mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay merged
+cd / && rm -rf "$probe"`;
+const TIMEOUT_MS = 10_000;
+const UNSUPPORTED = /wrong fs type|unknown filesystem type|not supported|Invalid argument|No such device/;
+
+/**
+ * Returns true only if the kernel rejects an overlay mount in the directory, as it does on another overlay or on NFS. A full disk or a
+ * timeout must not change the snapshotter, because the roots of running tasks belong to it.
+ */
+export function rejectsOverlay(directory: string, signal: AbortSignal): Promise<boolean> {
+  const options = { cwd: "/", env: { PATH: `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin:/usr/bin:/bin`, LC_ALL: "C" }, signal, timeout: TIMEOUT_MS };
+  return new Promise((resolve) => {
+    execFile("/bin/sh", ["-c", PROBE, "sh", directory], options, (_error, _stdout, stderr) =>
+      resolve(stderr.startsWith("mount:") && UNSUPPORTED.test(stderr)),
+    );
+  });
+}
