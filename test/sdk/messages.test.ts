@@ -1,8 +1,13 @@
 /** Incomplete messages are completed; arguments that cannot be are refused with the name of the field. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { buffer } from "node:stream/consumers";
 import test from "ava";
 import * as sdk from "../../src/sdk/index.ts";
 import { completeMessage } from "../../src/sdk/messages.ts";
 import { fieldsOf, isMessage } from "../../src/wire/json/schema.ts";
+import { Call as ExecutorCall } from "../../src/wire/gen/mesos/v1/executor/executor.ts";
 import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { FakeMaster } from "../support/fake-master.ts";
 import { connect, isKind, offer } from "../support/fake-session.ts";
@@ -114,4 +119,24 @@ test("constructors, builders and operator calls name an unusable argument", asyn
   master.onOperator = () => ({ $case: "tasks", value: { tasks: [], truncated: false } });
   await operator.call(untyped({ $case: "dumpRegistry", value: {} }));
   t.like(master.operatorRequests.at(-1), { call: { value: { kinds: [], after: "", limit: 0 } } });
+});
+
+test("an executor's update is completed, and an unusable one is refused by name", async (t) => {
+  const received = Promise.withResolvers<sdk.TaskStatus | undefined>();
+  await using agent = createServer(async (request, response) => {
+    const { update } = ExecutorCall.decode(await buffer(request));
+    if (update === undefined) return;
+    response.writeHead(202).end();
+    received.resolve(update.status);
+  });
+  await once(agent.listen(0, "127.0.0.1"), "listening");
+  const endpoint = `127.0.0.1:${(agent.address() as AddressInfo).port}`;
+  await using executor = new sdk.ExecutorSession({ MESOS_AGENT_ENDPOINT: endpoint, MESOS_FRAMEWORK_ID: "f", MESOS_EXECUTOR_ID: "e" });
+  const running = sdk.TaskState.TASK_RUNNING;
+  await t.throwsAsync(executor.update(untyped(), running), { code: "invalid", message: /^task is missing/ });
+  await t.throwsAsync(executor.update("t", untyped()), { code: "invalid", message: /^state is missing/ });
+  await t.throwsAsync(executor.update("t", running, { data: untyped("text") }), { code: "invalid", message: /^data must be a Uint8Array/ });
+  await t.throwsAsync(executor.message(untyped()), { code: "invalid", message: /^data is missing/ });
+  void executor.update("t", running, { labels: untyped({}) });
+  t.like(await received.promise, { taskId: { value: "t" }, state: running, labels: { labels: [] } });
 });
