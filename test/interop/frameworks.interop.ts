@@ -1,9 +1,8 @@
-/** Frameworks made with clients of other languages go on however a leadership ends, and when an agent dies. */
+/** Frameworks made with clients of other languages survive every way in which a leadership ends, and the death of an agent. */
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
-import { eventually } from "../support/eventually.ts";
 import { leadershipEndings } from "../support/leadership-endings.ts";
 import type { Member, ProcessCluster } from "../support/process-cluster.ts";
 import { ClientProgram } from "./client-program.ts";
@@ -58,8 +57,10 @@ interface Ways {
   readonly known?: Member;
 }
 
-async function isSubscribedWithLeader(cluster: ProcessCluster): Promise<void> {
-  await eventually("a new subscription", async () => (await cluster.operator.frameworks()).some(({ connected }) => connected));
+/** Also waits for the result of the reconciliation, because pymesos exits if a leadership ends during such a call. */
+async function resubscribed(framework: ClientProgram): Promise<void> {
+  await framework.says("SUBSCRIBED");
+  await framework.says("a TASK_RUNNING");
 }
 
 /** It follows its tasks to their ends. */
@@ -76,11 +77,11 @@ async function outlivesLeaderAndAgent(
     await cluster.whole();
     if ((await cluster.leader()) === known) {
       await cluster.operator.stepDown();
-      await isSubscribedWithLeader(cluster);
+      await resubscribed(framework);
       await cluster.whole();
     }
     await end(cluster, await cluster.leader());
-    await isSubscribedWithLeader(cluster);
+    await resubscribed(framework);
   }
   await cluster.whole();
 
