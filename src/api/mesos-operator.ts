@@ -18,13 +18,14 @@ import {
   type Response_GetMaster,
   Response_Type as ResponseType,
 } from "../wire/gen/mesos/v1/master/master.ts";
+import type { Metric } from "../wire/gen/mesos/v1/mesos.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { beginCall, endCall, NO_ORIGIN, type Origin } from "./call-traces.ts";
 import { type DaemonFacts, daemonCalls, setVerbosity } from "./daemon-calls.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
 import { LongAnswers } from "./long-answers.ts";
 import { demand, refuse, eventFor } from "./permission.ts";
-import { PermittedDaemon } from "./permitted-daemon.ts";
+import { type Ask, PermittedDaemon } from "./permitted-daemon.ts";
 import { type Asked, responseOf } from "./mesos-responses.ts";
 import { status, type StatusOutcome } from "./status.ts";
 import { Groups } from "../base/groups.ts";
@@ -36,6 +37,8 @@ export type { ListOf, Question, RoleRow, Row, TaskCounts } from "../core/views/m
 /** What only the master's process knows. */
 export interface MesosFacts extends DaemonFacts {
   master(): Response_GetMaster;
+  /** With a `caller`, also the metrics of the frameworks and roles that it may see. */
+  metrics(caller?: Caller): Metric[];
 }
 
 const common = daemonCalls(CallType, ResponseType);
@@ -222,7 +225,8 @@ export class MesosOperator {
 
   /** What this process tells of itself to somebody. */
   factsFor(caller: Caller): DaemonFacts {
-    return new PermittedDaemon(this.#facts, (action, about) => demand(this.#policy, caller, action, about));
+    const authorize: Ask = (action, about) => demand(this.#policy, caller, action, about);
+    return new PermittedDaemon(this.#facts, authorize, undefined, () => this.#facts.metrics(caller));
   }
 
   /** Throws if the caller may see nothing of the cluster. */

@@ -17,9 +17,11 @@ export class PermittedDaemon implements DaemonFacts {
   readonly verbosity: DaemonFacts["verbosity"];
   readonly #facts: DaemonFacts;
   readonly #ask: Ask;
+  readonly #metrics: DaemonFacts["metrics"];
 
-  /** `askFor`: default: all files are logs. */
-  constructor(facts: DaemonFacts, ask: Ask, askFor: AskFor = () => ask("viewLog")) {
+  /** `askFor`: default: all files are logs. `metrics`: those that this caller may see; default: all. */
+  constructor(facts: DaemonFacts, ask: Ask, askFor: AskFor = () => ask("viewLog"), metrics: DaemonFacts["metrics"] = () => facts.metrics()) {
+    this.#metrics = metrics;
     this.#facts = facts;
     this.#ask = ask;
     this.files = permittedFiles(facts.files, ask, askFor);
@@ -46,7 +48,7 @@ export class PermittedDaemon implements DaemonFacts {
 
   metrics(): ReturnType<DaemonFacts["metrics"]> {
     this.#ask("viewMetrics", { named: SNAPSHOT });
-    return this.#facts.metrics();
+    return this.#metrics();
   }
 
   async metricsPage(): Promise<string> {

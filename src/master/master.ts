@@ -152,6 +152,7 @@ export class Master implements AsyncDisposable {
       own: deps.mesos,
       leadership: () => this.#leadership?.loop,
       subscribers: () => this.mesosOperator.subscribed,
+      loadMs: () => (this.#follower.shownRevision === 0 ? undefined : this.#follower.loadMs),
     });
     this.#verbosity = report.verbosity;
     this.mesosOperator = new MesosOperator(this.#numbers, clock, report, options.machine.schedulerHeartbeatMs, telemetry, policy);

@@ -51,6 +51,8 @@ test("Mesos 14.3: a framework has its tasks, an agent its resources, a summary i
   const id = all.agent.agentId;
   const metrics = await json(rig, "/metrics/snapshot");
   t.true(metrics["allocator/mesos/allocation_runs"] > 0 && metrics["allocator/mesos/allocation_run_ms/max"] > 0);
+  t.true(metrics["registrar/state_store_ms"] > 0 && metrics["registrar/state_store_ms/count"] > 0 && metrics["registrar/state_fetch_ms"] > 0);
+  t.like(metrics, { "master/messages_launch_tasks": 1, "master/frameworks/web/web/calls/accept": 1, "registrar/log/recovered": 1 });
   const { slaves, frameworks, activated_slaves } = await json(rig, "/state");
   t.is(activated_slaves, 1);
   t.is(slaves[0].id, id);

@@ -26,7 +26,7 @@ import { ListeningTime } from "./state/listening-time.ts";
 import { Milestones } from "./state/milestones.ts";
 import { Pings } from "./state/pings.ts";
 import { Subscriptions } from "./state/subscriptions.ts";
-import { countChanges, countMessage } from "./state/tallies.ts";
+import { countChanges, countTraffic, newTallies } from "./state/tallies.ts";
 import { UnaccountedTasks } from "./state/unaccounted-tasks.ts";
 import * as messages from "./executors/messages.ts";
 import * as mesosEvents from "./outbound/mesos-events.ts";
@@ -117,7 +117,7 @@ export class MasterMachine {
       deadlines: new Deadlines(),
       random,
       watched: { own: options.watched ?? true, mesos: options.watched ?? true },
-      tallies: { allocations: 0, ended: new Map(), agents: new Map(), messages: new Map() },
+      tallies: newTallies(),
       answers: new Map(),
       proves: options.proves ?? (() => false),
       compatibility: options.compatibility ?? { format: NEWEST_FORMAT, canSeal: false },
@@ -171,7 +171,7 @@ export class MasterMachine {
       throw error;
     }
     const step = tx.finish();
-    countMessage(this.#state, input, step.words);
+    countTraffic(this.#state, input, step.words);
     if (step.rest?.kind !== "rest") return step;
     const onFailure = input.kind === "rest" ? input.onFailure : failureReplies(input, FAILED_MIDWAY);
     return { ...step, rest: { ...step.rest, ...(onFailure !== undefined && { onFailure }) } };

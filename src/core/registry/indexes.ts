@@ -140,6 +140,8 @@ export class FrameworkIndex {
   readonly tasksOn = new Map<string, Map<number, number>>();
   /** Number of its tasks whose newest state is not terminal. */
   running = 0;
+  /** The same by state; never 0. */
+  readonly activeStates = new Map<number, number>();
   /** Thousandths of scalars in use on all agents, by role and name, of rows whose newest state is not terminal; never 0. */
   readonly usedIn = new Map<string, Map<string, number>>();
   /** Numbers of its history rows, by their keys. */
@@ -203,6 +205,7 @@ export class FrameworkIndex {
   #countTask(task: TaskRecord, difference: 1 | -1): void {
     if (isExecutor(task)) return;
     const { agentId, latestState } = task;
+    if (!isTerminal(latestState)) count(this.activeStates, latestState, difference);
     let states = this.tasksOn.get(agentId);
     if (states === undefined) this.tasksOn.set(agentId, (states = new Map()));
     count(states, latestState, difference);

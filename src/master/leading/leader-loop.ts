@@ -18,6 +18,7 @@ import type { PipelineBatch } from "../../core/pipeline.ts";
 import type { Change } from "../../core/registry/change.ts";
 import { limits } from "../../model/limits.ts";
 import { MAKE_ROOM, StoreFull } from "../../ports/store-errors.ts";
+import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 import { encoded } from "../../wire/encoded.ts";
 import { encodeChange } from "../../wire/registry-codec.ts";
 import { HeadRecord } from "../../wire/gen/mesarch/v1/registry.ts";
@@ -42,6 +43,8 @@ export class LeaderLoop {
   /** For the head, once this leadership has a mark of its own (5.7). */
   tracedUntil: number | undefined;
   readonly allocationTimes = new AllocationTimes();
+  /** How long the writes to the registry took. */
+  readonly commitTimes = new DurationWindow();
   readonly #options: LeaderLoopOptions;
   readonly #mailbox: Inbox;
   readonly #uncommitted: Uncommitted;
@@ -303,6 +306,7 @@ export class LeaderLoop {
         this.#revision = result.revision;
         this.#headModRevision = result.revision;
         this.#batchNumber += 1;
+        this.commitTimes.add(clock.now() - sentAt);
         this.#bytesCommitted += batch.bytes;
         this.#options.follower.tables.head = head;
         tellCommit(

@@ -2,8 +2,10 @@
 import type { MasterState } from "../../core/master/state/state.ts";
 import { count } from "../../core/registry/count.ts";
 import { messageNames } from "../../core/master/state/tallies.ts";
+import { receivedNames } from "../../core/master/state/traffic.ts";
 import { shownStates } from "../../core/registry/task-view.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
+import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 import { type HostLoad, hostMetrics } from "../../telemetry/metrics/host.ts";
 import { AllocationTimes } from "./allocation-times.ts";
 
@@ -15,6 +17,10 @@ export interface MetricSources {
   readonly subscribers: number;
   /** Of the leader. */
   readonly allocationTimes?: AllocationTimes | undefined;
+  /** The leader's writes to the registry. */
+  readonly commitTimes?: DurationWindow | undefined;
+  /** How long the last load of the registry took. Absent until it is loaded. */
+  readonly loadMs?: number | undefined;
 }
 
 const RESOURCES = ["cpus", "gpus", "mem", "disk"];
@@ -43,8 +49,17 @@ const FINAL_STATES = {
 /**
  * What never happens here. Exporters read some metrics together, and none of them if one is missing: agents do not sign off, and are
  * not told to end because they were silent; whatever waits for the leader counts as messages, and the allocator has no queue of its own.
+ * Standbys redirect calls instead of dropping them, there are no operations, and some messages exist only in Mesos' v0 protocol.
  */
 const NEVER = [
+  "master/dropped_messages",
+  "master/messages_authenticate",
+  "master/messages_deactivate_framework",
+  "master/messages_operation_status_update",
+  "master/messages_unregister_slave",
+  "master/messages_update_slave",
+  "master/valid_operation_status_update_acknowledgements",
+  "master/slave_unreachable_canceled",
   "master/slave_removals/reason_registered",
   "master/slave_removals/reason_unregistered",
   "master/slave_shutdowns_scheduled",
@@ -56,7 +71,8 @@ const NEVER = [
   "allocator/mesos/event_queue_dispatches",
 ];
 
-export function mesosMetrics({ state, host, waiting, subscribers, allocationTimes = new AllocationTimes() }: MetricSources): Map<string, number> {
+export function mesosMetrics(sources: MetricSources): Map<string, number> {
+  const { state, host, waiting, subscribers, allocationTimes = new AllocationTimes(), commitTimes = new DurationWindow(), loadMs } = sources;
   return new Map([
     ["master/elected", state === undefined ? 0 : 1],
     ["master/uptime_secs", host.uptimeSeconds],
@@ -68,6 +84,9 @@ export function mesosMetrics({ state, host, waiting, subscribers, allocationTime
     ...tasks(state),
     ...messages(state),
     ...resources(state),
+    ...commitTimes.metrics("registrar/state_store_ms"),
+    ["registrar/state_fetch_ms", loadMs ?? 0],
+    ["registrar/log/recovered", loadMs === undefined ? 0 : 1],
     ...allocationTimes,
     ...allocated(state),
     ...NEVER.map((name) => [name, 0] as const),
@@ -90,7 +109,9 @@ function* agents(state: MetricSources["state"]): Metrics {
   yield ["master/slaves_unreachable", state?.tables.agents.standings.get("unreachableAt") ?? 0];
   yield ["master/slave_registrations", tally("registered")];
   yield ["master/slave_reregistrations", tally("returned")];
+  yield ["master/slave_unreachable_scheduled", tally("unreachable")];
   yield ["master/slave_unreachable_completed", tally("unreachable")];
+  yield ["master/recovery_slave_removals", state?.tallies.agentsNotRecovered ?? 0];
   yield ["master/slave_removals", tally("unreachable") + tally("gone")];
   yield ["master/slave_removals/reason_unhealthy", tally("unreachable")];
 }
@@ -108,9 +129,13 @@ function* tasks(state: MetricSources["state"]): Metrics {
   const now = state === undefined ? new Map<TaskState, number>() : shownStates(state.tables);
   for (const [name, number] of Object.entries(ACTIVE_STATES)) yield [`master/tasks_${name}`, now.get(number) ?? 0];
   for (const [name, number] of Object.entries(FINAL_STATES)) yield [`master/tasks_${name}`, state?.tallies.ended.get(number) ?? 0];
+  for (const [name, value] of state?.tallies.endedBy ?? []) yield [`master/${name}`, value];
 }
 
 function* messages(state: MetricSources["state"]): Metrics {
+  const received = state?.tallies.received;
+  for (const name of receivedNames) yield [`master/messages_${name}`, received?.get(name) ?? 0];
+  yield ["master/invalid_operation_status_update_acknowledgements", received?.get("operation_status_update_acknowledgement") ?? 0];
   for (const name of messageNames) {
     for (const what of ["valid", "invalid"] as const) yield [`master/${what}_${name}`, state?.tallies.messages.get(`${what}_${name}`) ?? 0];
   }

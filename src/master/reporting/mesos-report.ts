@@ -4,6 +4,7 @@ import type { MesosFacts } from "../../api/mesos-operator.ts";
 import type { Clock } from "../../async/clock.ts";
 import { MesarchError } from "../../base/errors.ts";
 import { leaderInfo } from "../../core/master/state/state.ts";
+import type { Caller } from "../../model/caller.ts";
 import { MESOS_VERSION } from "../../model/master-info.ts";
 import type { VirtualFiles } from "../../ports/virtual-files.ts";
 import { hostLoad } from "../../telemetry/metrics/host.ts";
@@ -12,6 +13,7 @@ import { Verbosity } from "../../telemetry/logs/verbosity.ts";
 import type { Response_GetMaster } from "../../wire/gen/mesos/v1/master/master.ts";
 import type { Flag, Metric, VersionInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { LeaderLoop } from "../leading/leader-loop.ts";
+import { frameworkMetrics } from "./framework-metrics.ts";
 import { mesosMetrics } from "./mesos-metrics.ts";
 
 /** What whoever started the process knows. */
@@ -34,6 +36,8 @@ export interface MesosReportOptions {
   readonly own: OwnFacts | undefined;
   readonly leadership: () => LeaderLoop | undefined;
   readonly subscribers: () => number;
+  /** How long the last load of the registry took; undefined until it is loaded. */
+  readonly loadMs: () => number | undefined;
 }
 
 export class MesosReport implements MesosFacts {
@@ -65,7 +69,7 @@ export class MesosReport implements MesosFacts {
     return this.#options.telemetry.metricsPage();
   }
 
-  metrics(): Metric[] {
+  metrics(caller?: Caller): Metric[] {
     const loop = this.#options.leadership();
     const metrics = mesosMetrics({
       state: loop?.machine.state,
@@ -73,8 +77,11 @@ export class MesosReport implements MesosFacts {
       waiting: loop?.mailboxDepth ?? 0,
       subscribers: this.#options.subscribers(),
       allocationTimes: loop?.allocationTimes,
+      commitTimes: loop?.commitTimes,
+      loadMs: this.#options.loadMs(),
     });
-    return [...metrics].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, value]) => ({ name, value }));
+    const individual = loop === undefined || caller === undefined ? [] : frameworkMetrics(loop.machine.state, caller);
+    return [...metrics, ...individual].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, value]) => ({ name, value }));
   }
 
   master(): Response_GetMaster {

@@ -60,6 +60,11 @@ export class Follower {
     return this.#position.revision;
   }
 
+  /** How long the last load took. */
+  get loadMs(): number {
+    return this.#loadMs;
+  }
+
   get headModRevision(): number {
     return this.#position.headModRevision;
   }

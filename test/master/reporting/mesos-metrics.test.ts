@@ -2,7 +2,7 @@
 import test from "ava";
 import { AllocationTimes } from "../../../src/master/reporting/allocation-times.ts";
 import { mesosMetrics } from "../../../src/master/reporting/mesos-metrics.ts";
-import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { TaskState, TaskStatus_Reason as Reason, TaskStatus_Source as Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { task } from "../../core/master/kit/framework-double.ts";
 import { Scenario } from "../../core/master/kit/scenario.ts";
@@ -92,4 +92,58 @@ test("statistics of allocations are those of the last thousand", (t) => {
   const told = ["", "/count", "/min", "/max", "/p50", "/p99", "/p9999"].map((each) => metrics.get(`allocator/mesos/allocation_run_ms${each}`));
   t.deepEqual(told, [1_000, 1_000, 1, 1_000, 500, 990, 1_000]);
   t.deepEqual([metrics.get("allocator/mesos/allocation_runs"), metrics.get("allocator/mesos/allocation_run_latency_ms")], [1_001, 2]);
+});
+
+test("calls and messages of agents are counted under Mesos' names", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const framework = s.subscribe();
+  framework.accept([task("t1", agent.id)]);
+  agent.update("t1", TaskState.TASK_RUNNING);
+  framework.acknowledge();
+  framework.call({ type: Call_Type.DECLINE, decline: { offerIds: [] } });
+  framework.call({ type: Call_Type.SUPPRESS });
+  for (let i = 0; i < 2; i++) framework.call({ type: Call_Type.REVIVE });
+  framework.call({ type: Call_Type.RECONCILE, reconcile: { tasks: [] } });
+  framework.call({ type: Call_Type.KILL, kill: { taskId: { value: "t1" } } });
+  framework.call({ type: Call_Type.TEARDOWN });
+  const expected = {
+    register_slave: 1,
+    launch_tasks: 1,
+    status_update: 1,
+    status_update_acknowledgement: 1,
+    decline_offers: 1,
+    suppress_offers: 1,
+    revive_offers: 2,
+    reconcile_tasks: 1,
+    kill_task: 1,
+    unregister_framework: 1,
+    resource_request: 0,
+  };
+  const metrics = mesosMetrics({ state: s.state, ...sources });
+  t.deepEqual(Object.fromEntries(Object.keys(expected).map((name) => [name, metrics.get(`master/messages_${name}`)])), expected);
+  t.is(s.state.tallies.frameworks.size, 0, "the counters of a removed framework are deleted");
+});
+
+test("tasks that end are counted once by state, source and reason, also when ACCEPT rejects them", (t) => {
+  const s = new Scenario();
+  const agent = s.agent();
+  const framework = s.subscribe();
+  framework.accept([task("t1", agent.id), task("invalid/id", agent.id)]);
+  agent.update("t1", TaskState.TASK_FAILED, { source: Source.SOURCE_AGENT, reason: Reason.REASON_CONTAINER_LIMITATION_MEMORY });
+  framework.call({ type: Call_Type.RECONCILE, reconcile: { tasks: [{ taskId: { value: "t1" } }] } });
+  t.like(Object.fromEntries(mesosMetrics({ state: s.state, ...sources })), {
+    "master/tasks_error": 1,
+    "master/tasks_failed": 1,
+    "master/task_error/source_master/reason_task_invalid": 1,
+    "master/task_failed/source_slave/reason_container_limitation_memory": 1,
+  });
+});
+
+test("an agent that never contacts a new leader counts as a removal during recovery", (t) => {
+  const s = new Scenario();
+  s.agent();
+  s.failover();
+  s.advance(2 * s.settings.agentPingTimeoutMs);
+  t.like(Object.fromEntries(mesosMetrics({ state: s.state, ...sources })), { "master/recovery_slave_removals": 1, "master/slave_removals": 1 });
 });

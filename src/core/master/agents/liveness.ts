@@ -114,6 +114,7 @@ function brakeMs(state: MasterState, tx: Tx): number {
 
 /** One write for the agent; what it means for each task is derived (4.1). */
 function declareUnreachable(state: MasterState, tx: Tx, agentId: string, row: AgentRecord): void {
+  if (!state.agents.isLost(agentId) && state.agents.lastHeard(agentId) === 0) state.tallies.agentsNotRecovered += 1;
   state.losses = [...state.losses, state.listening.at(tx.now)];
   const record: AgentRecord = {
     ...row,

@@ -1,6 +1,7 @@
 /** Counts what became of tasks and agents since this leadership began, for metrics: like events it follows from the rows written. */
 import { isTerminal } from "../../../model/task-state.ts";
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import { TaskState, type TaskStatus, TaskStatus_Reason as Reason, TaskStatus_Source as Source } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as CallType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { count } from "../../registry/count.ts";
 import { isExecutor } from "../../registry/indexes.ts";
@@ -8,16 +9,37 @@ import type { Input } from "../step/input.ts";
 import type { Output } from "../step/output.ts";
 import type { MasterState } from "./state.ts";
 import type { Tx } from "../step/tx.ts";
+import { countReceived, FrameworkTraffic, type ReceivedName } from "./traffic.ts";
 
 export interface Tallies {
   /** Runs of the allocator. */
   allocations: number;
+  /** Agents that became unreachable without ever having contacted this leader. */
+  agentsNotRecovered: number;
   /** Tasks that ended, by state. */
   readonly ended: Map<number, number>;
+  /** Terminal updates that have a reason, by `<state>/<source>/<reason>` as Mesos spells it. */
+  readonly endedBy: Map<string, number>;
+  readonly received: Map<ReceivedName, number>;
+  /** By framework id. An entry is deleted when its framework is removed. */
+  readonly frameworks: Map<string, FrameworkTraffic>;
   /** Agents that became members, came back, or were given up: by themselves, or by an operator. */
   readonly agents: Map<"registered" | "returned" | "unreachable" | "gone", number>;
   /** What frameworks, agents and executors said to each other, by its name in Mesos. */
   readonly messages: Map<`${"valid" | "invalid"}_${MessageName}`, number>;
+}
+
+export function newTallies(): Tallies {
+  return {
+    allocations: 0,
+    agentsNotRecovered: 0,
+    ended: new Map(),
+    endedBy: new Map(),
+    received: new Map(),
+    frameworks: new Map(),
+    agents: new Map(),
+    messages: new Map(),
+  };
 }
 
 export const messageNames = [
@@ -30,13 +52,11 @@ export const messageNames = [
 type MessageName = (typeof messageNames)[number];
 
 export function countChanges({ tallies }: MasterState, tx: Tx): void {
-  for (const [before, { table, record }] of tx.changes()) {
+  for (const [before, { table, id, record }] of tx.changes()) {
+    if (table === "frameworks" && (record === undefined || record.standing?.$case === "removedAt")) tallies.frameworks.delete(id);
     if (record === undefined) continue;
-    if (table === "tasks") {
-      const { latestState } = record;
-      if (!isExecutor(record as TaskRecord) && isTerminal(latestState) && !isTerminal((before as TaskRecord | undefined)?.latestState))
-        count(tallies.ended, latestState, 1);
-    } else if (table === "agents") {
+    if (table === "tasks") countTask(tallies, before as TaskRecord | undefined, record as TaskRecord);
+    else if (table === "agents") {
       const [was, is] = [(before as AgentRecord | undefined)?.standing?.$case, record.standing?.$case];
       if (was === is || is === undefined) continue;
       const what = is === "in" ? (was === undefined ? "registered" : "returned") : is === "goneAt" ? "gone" : "unreachable";
@@ -45,8 +65,66 @@ export function countChanges({ tallies }: MasterState, tx: Tx): void {
   }
 }
 
+function countTask(tallies: Tallies, before: TaskRecord | undefined, task: TaskRecord): void {
+  const hasEnded = isTerminal(task.latestState) && !isTerminal(before?.latestState);
+  if (isExecutor(task)) return hasEnded ? count(tallies.received, "exited_executor", 1) : undefined;
+  if (hasEnded) countEnd(tallies, task.frameworkId, task.latestState);
+  // The terminal status may arrive later than the state, behind updates that are not acknowledged yet.
+  if (isTerminal(task.state) && !isTerminal(before?.state) && task.status !== undefined) countReason(tallies, task.status);
+}
+
+function countEnd({ ended, frameworks }: Tallies, frameworkId: string, state: number): void {
+  count(ended, state, 1);
+  const traffic = frameworks.get(frameworkId);
+  if (traffic !== undefined) count(traffic.terminalTasks, state, 1);
+}
+
+/** Metrics use the names of Mesos' v0 protocol, which has "slave" for "agent". */
+function metricNames(type: Readonly<Record<string, number>>): ReadonlyMap<number | undefined, string> {
+  return new Map(Object.entries(type).map(([name, number]) => [number, name.toLowerCase().replace("_agent", "_slave")]));
+}
+
+const STATE_NAMES = metricNames(TaskState);
+const SOURCE_NAMES = metricNames(Source);
+const REASON_NAMES = metricNames(Reason);
+
+function countReason({ endedBy }: Tallies, { state, source, reason }: TaskStatus): void {
+  const parts = [STATE_NAMES.get(state), SOURCE_NAMES.get(source), REASON_NAMES.get(reason)];
+  if (!parts.includes(undefined)) count(endedBy, parts.join("/"), 1);
+}
+
+/** Counts the input of a step and the events that it sends. */
+export function countTraffic(state: MasterState, input: Input, outputs: readonly Output[]): void {
+  const { tallies, subscriptions } = state;
+  countReceived(tallies.received, input);
+  countMessage(state, input, outputs);
+  if (input.kind === "subscribe" || input.kind === "call") {
+    const frameworkId = subscriptions.byId.get(input.subscription)?.frameworkId;
+    if (frameworkId !== undefined) trafficOf(tallies, frameworkId).countCall(input.call);
+  }
+  const isAccept = input.kind === "acceptRest" || (input.kind === "call" && input.call.type === CallType.ACCEPT);
+  for (const output of outputs) {
+    if (output.kind !== "event") continue;
+    const frameworkId = subscriptions.byId.get(output.subscription)?.frameworkId;
+    if (frameworkId === undefined) continue;
+    trafficOf(tallies, frameworkId).countEvent(output.event);
+    const status = output.event.update?.status;
+    // A rejected task gets no row, so only its update shows that it ended.
+    if (isAccept && status?.source === Source.SOURCE_MASTER && isTerminal(status.state) && status.reason !== Reason.REASON_RECONCILIATION) {
+      countEnd(tallies, frameworkId, status.state!);
+      countReason(tallies, status);
+    }
+  }
+}
+
+function trafficOf({ frameworks }: Tallies, frameworkId: string): FrameworkTraffic {
+  let traffic = frameworks.get(frameworkId);
+  if (traffic === undefined) frameworks.set(frameworkId, (traffic = new FrameworkTraffic()));
+  return traffic;
+}
+
 /** `words`: what was said on this input. A message for nobody who is here is not valid. */
-export function countMessage({ tables, tallies }: MasterState, input: Input, words: readonly Output[]): void {
+function countMessage({ tables, tallies }: MasterState, input: Input, words: readonly Output[]): void {
   const name = nameOf(input);
   if (name === undefined) return;
   const isValid =
