@@ -123,11 +123,13 @@ test("constructors, builders and operator calls name an unusable argument", asyn
 
 test("an executor's update is completed, and an unusable one is refused by name", async (t) => {
   const received = Promise.withResolvers<sdk.TaskStatus | undefined>();
-  await using agent = createServer(async (request, response) => {
-    const { update } = ExecutorCall.decode(await buffer(request));
-    if (update === undefined) return;
-    response.writeHead(202).end();
-    received.resolve(update.status);
+  await using agent = createServer((request, response) => {
+    buffer(request).then((body) => {
+      const { update } = ExecutorCall.decode(body);
+      if (update === undefined) return;
+      response.writeHead(202).end();
+      received.resolve(update.status);
+    }, received.reject);
   });
   await once(agent.listen(0, "127.0.0.1"), "listening");
   const endpoint = `127.0.0.1:${(agent.address() as AddressInfo).port}`;
