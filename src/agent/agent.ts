@@ -17,6 +17,7 @@ import { executorGraceOf } from "../core/agent/launches.ts";
 import type { Output } from "../core/agent/output.ts";
 import type { AgentSettings } from "../core/agent/settings.ts";
 import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, type Run, runIdOf } from "../core/agent/state.ts";
+import { containerInGroup, sharesGroupIpc } from "../model/group-container.ts";
 import { limits } from "../model/limits.ts";
 import type { Checkpoint, Storage } from "../ports/checkpoint.ts";
 import type { Checks } from "../ports/checks.ts";
@@ -355,7 +356,9 @@ export class Agent implements Component {
   #wishOf(accepted: TaskAccepted): ContainerWish {
     const { host, run } = this.state.tasks.get(accepted.launchId) ?? {};
     const group = host !== undefined && host !== run && { runId: host.id, sandbox: this.#ports.sandboxes.path(host.id), container: accepted.task?.executor?.container };
-    return { command: commandBehind(accepted)!, container: containerBehind(accepted), ...(group && { group }) };
+    const [command, own] = [commandBehind(accepted)!, containerBehind(accepted)];
+    if (!group) return { command, container: own };
+    return { command, container: containerInGroup(own, group.container), sharesGroupIpc: sharesGroupIpc(own, group.container), group };
   }
 
   async #check(order: Extract<Output, { kind: "check" }>): Promise<void> {

@@ -3,6 +3,7 @@ import { MesarchError } from "../base/errors.ts";
 import { networkInfosOf, networksOf, reachedAt } from "../core/agent/networks.ts";
 import { splitUser, type UserIds } from "../model/run-user.ts";
 import type { RunSpec } from "../ports/containers.ts";
+import type { GroupIpc } from "../ports/group-ipc.ts";
 import type { Images } from "../ports/images.ts";
 import type { NameFiles, Networks, WantedNetwork } from "../ports/networks.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo } from "../wire/gen/mesos/v1/mesos.ts";
@@ -16,6 +17,7 @@ export interface ProvisionerOptions {
   readonly networks?: Networks | undefined;
   /** Absent: containers keep the name and the name files of their host. */
   readonly nameFiles?: NameFiles | undefined;
+  readonly groupIpc?: GroupIpc | undefined;
   readonly isolation: Isolation;
   /** Looks up a user of this host. Without it, restricted runs get no images. */
   readonly findUser?: (name: string) => Promise<UserIds>;
@@ -25,6 +27,8 @@ export interface ProvisionerOptions {
 export interface ContainerWish {
   readonly command: CommandInfo;
   readonly container: ContainerInfo | undefined;
+  /** Whether it uses the IPC namespace of its group. */
+  readonly sharesGroupIpc?: boolean;
   /** Of a task that the default executor runs: what all of its tasks share. */
   readonly group?: { readonly runId: string; readonly sandbox: string; readonly container: ContainerInfo | undefined } | undefined;
 }
@@ -71,6 +75,16 @@ export class Provisioner {
     return { ...preparation, spec: { ...spec, environment }, provided: { ...provided, network }, networks: infos };
   }
 
+  /** Rejects as the port does. */
+  async joinGroupIpc(preparation: Preparation): Promise<Preparation> {
+    const { group, sharesGroupIpc = false } = preparation.wish;
+    if (group === undefined || !sharesGroupIpc) return preparation;
+    if (this.#options.groupIpc === undefined) throw lacking("shared memory for task groups");
+    const mebibytes = group.container?.linuxInfo?.shmSize;
+    const groupIpc = await this.#options.groupIpc.join(group.runId, mebibytes === undefined ? undefined : mebibytes * 1024 * 1024);
+    return { ...preparation, provided: { ...preparation.provided, groupIpc } };
+  }
+
   /** Combines the task's ContainerInfo with what was provided. Throws `invalid`. */
   describeContainer(preparation: Preparation): Preparation {
     const { spec, wish, provided } = preparation;
@@ -112,12 +126,19 @@ export class Provisioner {
       const ended = ((await networks?.list()) ?? []).filter((runId) => !isLiving(runId));
       await Promise.all(ended.map((runId) => networks!.leave(runId)));
     };
-    await Promise.all([images?.releaseOthers(runIds), leaveAll()]);
+    await Promise.all([images?.releaseOthers(runIds), leaveAll(), this.#releaseEndedIpc(isLiving)]);
+  }
+
+  async #releaseEndedIpc(isLiving: (runId: string) => boolean): Promise<void> {
+    const { groupIpc } = this.#options;
+    const ended = ((await groupIpc?.list()) ?? []).filter((runId) => !isLiving(runId));
+    await Promise.all(ended.map((runId) => groupIpc!.release(runId)));
   }
 
   /** The run is over, and is not looked at any more. Rejects as the ports do. */
   async release(runId: string): Promise<void> {
     await this.freeNetworks(runId);
+    await this.#options.groupIpc?.release(runId);
     await this.#options.images?.release(runId);
   }
 }

@@ -88,6 +88,7 @@ export interface Provided {
   readonly network?: JoinedNetworks | undefined;
   /** Of the executor of its group. */
   readonly groupSandbox?: string | undefined;
+  readonly groupIpc?: RunContainer["groupIpc"];
 }
 
 /** `spec` as a container. Throws `invalid` where neither the task nor its image says what to run. */
@@ -118,6 +119,7 @@ export function asContainer(
     ...(network && { network: { namespace: network.namespace } }),
     ...(linuxInfo?.sharePidNamespace === true && { sharesProcesses: true }),
     ...(linuxInfo?.ipcMode === IpcMode.SHARE_PARENT && { sharesMemory: true }),
+    ...(provided.groupIpc && { groupIpc: provided.groupIpc }),
     ...(linuxInfo?.shmSize !== undefined && { shmBytes: linuxInfo.shmSize * 1024 * 1024 }),
     ...(capabilities && { capabilities }),
     ...(docker?.privileged === true && { isPrivileged: true }),

@@ -20,6 +20,7 @@
  *     ├── launched/<run id>   the same, of containers that operators launched
  *     ├── images              a containerd of its own, if the host has none
  *     ├── networks/<run id>   the network namespace of a run that has one, and what it joined
+ *     ├── ipc/<run id>        the IPC namespace and /dev/shm that the tasks of a group share
  *     └── sandboxes/<run id>
  *         ├── stdout, stderr  the task's output, and older parts of it: see files/log-parts.ts
  *         ├── .agent-authorities.pem  of an executor: by which it knows this agent
@@ -45,6 +46,7 @@ export interface WorkPaths {
   readonly runs: string;
   readonly launched: string;
   readonly networks: string;
+  readonly ipc: string;
   readonly images: string;
   readonly sandboxes: string;
   sandbox(runId: string): string;
@@ -70,6 +72,7 @@ export function workPaths(root: string): WorkPaths {
     runs: join(root, "runs"),
     launched: join(root, "launched"),
     networks: join(root, "networks"),
+    ipc: join(root, "ipc"),
     images: join(root, "images"),
     sandboxes,
     sandbox: (runId) => join(sandboxes, runId),

@@ -6,8 +6,9 @@ import { join } from "node:path";
 import { anySignal, onAbort } from "../async/abort.ts";
 import { MesarchError } from "../base/errors.ts";
 import { needsNoNewPrivileges } from "../model/privileges.ts";
+import { loginEnvironment } from "../model/run-user.ts";
 import type { InnerCommand, InnerEnd } from "../ports/containers.ts";
-import { type Account, findRunAccount } from "./host/account.ts";
+import { type Account, findRunAccount, ownLogin } from "./host/account.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import type { HostTools } from "./host/host-tools.ts";
 import { DEFAULT_PATH, joining, launcher, launchScript } from "./monitor/launch-script.ts";
@@ -39,10 +40,11 @@ export class InnerProcesses {
     using either = anySignal([signal, this.#endOf(runId)]);
     // Whoever runs the container is told there: its image may have named somebody whom the task did not.
     const inside = await this.#runtime?.enter(runId, { ...inner, user: undefined, group: this.#groups?.forVisitor(runId, name) });
-    const command = inside === undefined ? marked(inner, this.#directory) : { command: inside, environment: {} };
-    const script = launchScript(command, this.#tools);
     // In a container it is the runtime that changes the user.
     const account = inside === undefined ? await findRunAccount(inner, this.#tools.changeUser) : undefined;
+    const environment = { ...loginEnvironment(account ?? ownLogin(), inner.sandbox), ...inner.environment };
+    const command = inside === undefined ? marked({ ...inner, environment }, this.#directory) : { command: inside, environment: {} };
+    const script = launchScript(command, this.#tools);
     const child = await this.#start(inner, account, inside === undefined && needsNoNewPrivileges(inner.grant), either.signal);
     // While it waits for its script it is there to be identified.
     const leader = identify(child.pid!);

@@ -5,8 +5,11 @@ import { MesarchError, type ErrorCode } from "../base/errors.ts";
 import { systemClock, type Clock } from "../async/clock.ts";
 import { makeDirectory } from "../files/make-directory.ts";
 import { needsNoNewPrivileges } from "../model/privileges.ts";
+import { loginEnvironment } from "../model/run-user.ts";
 import type { Containers, InnerCommand, InnerCommands, InnerEnd, RunLimits, RunListener, RunSpec, RunState, RunUsage } from "../ports/containers.ts";
-import { type Account, findRunAccount } from "./host/account.ts";
+import { type Account, findRunAccount, ownLogin } from "./host/account.ts";
+import { gpuEnvironment } from "./host/gpu-environment.ts";
+import { transferSandbox } from "./host/sandbox-owner.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import { exceededMemoryLimit, recordSurvivedOomKills } from "./cgroups/memory-limit.ts";
 import { OomWatch } from "./cgroups/oom-watch.ts";
@@ -152,7 +155,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       const controlGroups = spec.within === undefined ? ((await groups?.create(runId, limits, spec.container !== undefined)) ?? []) : [];
       // From here on groups cannot be made either.
       groups?.anticipate();
-      const { command, account, owner, joined = [], noNewPrivileges = false } = await this.#command(runDirectory, spec, devices);
+      const { command, account, owner, joined = [], noNewPrivileges = false } = await this.#command(runDirectory, spec, devices, signal);
       await prepareRun(runDirectory, command, owner, this.tools);
       await using files = await openRunFiles(spec, runDirectory, owner);
       signal?.throwIfAborted();
@@ -165,7 +168,7 @@ export class ProcessContainers implements Containers, InnerCommands {
   }
 
   /** What its monitor is to run, as whom, whose its files are, and the control groups of another run that it joins. */
-  async #command(runDirectory: string, spec: RunSpec, devices: RunDevices | undefined): Promise<Order> {
+  async #command(runDirectory: string, spec: RunSpec, devices: RunDevices | undefined, signal: AbortSignal | undefined): Promise<Order> {
     const { container, user, within } = spec;
     const { runtime, controlGroups } = this.#options;
     // A session or nested container of a task that is a container runs inside it, and sees no more of the host than the task.
@@ -180,16 +183,22 @@ export class ProcessContainers implements Containers, InnerCommands {
     if (container === undefined) {
       const account = await findRunAccount(spec, this.tools.changeUser);
       const joined = within === undefined ? [] : controlGroups?.limitedBy(within);
-      return { command: spec, account, owner: account, joined, noNewPrivileges: needsNoNewPrivileges(spec.grant) };
+      const environment = {
+        ...loginEnvironment(account ?? ownLogin(), spec.sandbox),
+        ...gpuEnvironment(devices, controlGroups?.enforces.includes("gpus") === true),
+        ...spec.environment,
+      };
+      return { command: { ...spec, environment }, account, owner: account, joined, noNewPrivileges: needsNoNewPrivileges(spec.grant) };
     }
     if (runtime === undefined || controlGroups === undefined) {
       throw new MesarchError("refused", "this host cannot run containers", {
         remedy: "Its agent needs root, control groups, and runc and unshare (packages runc and util-linux). Then restart it.",
       });
     }
-    const owner = await findRunUser(user, container.root?.layers, spec.grant);
+    const owner = await findRunUser(user, container.root?.layers, spec.grant, container.ifUserUnknown);
     const account = { name: String(owner.uid), uid: owner.uid, gid: owner.gid };
     await makeDirectory(runDirectory, 0o700);
+    await transferSandbox(spec.sandbox, account, spec.grant !== undefined, signal);
     await makeSandbox(spec.sandbox, account);
     const command = await runtime.prepare(runDirectory, spec, owner, controlGroups.forRuntime(spec.runId), devices);
     // What it starts with is in the runtime's own configuration.

@@ -1,5 +1,6 @@
 /** What a run has apart from the rest of its host, beside limits: with any of this it is a container, and else a plain process. */
 import type { UnknownUser } from "../model/run-user.ts";
+import type { SharedIpc } from "./group-ipc.ts";
 
 /** To be mounted in this order, each over those before it. */
 export interface RootMount {
@@ -32,6 +33,8 @@ export interface RunContainer {
   /** Uses the shared memory of the host. */
   readonly sharesMemory?: boolean;
   readonly shmBytes?: number;
+  /** The IPC namespace and `/dev/shm` of its task group, in place of its own. */
+  readonly groupIpc?: SharedIpc | undefined;
   /** Names as the kernel's, such as CAP_CHOWN. `effective`: those that it has from the start, whoever runs it. Absent: a usual, harmless set. */
   readonly capabilities?: { readonly bounding?: readonly string[]; readonly effective?: readonly string[] };
   /** Beside those, or of them; CAP_ALL: each that there is. */

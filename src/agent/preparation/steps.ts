@@ -21,6 +21,7 @@ export function preparationSteps({ fetcher, provisioner, limitDisk }: StepDepend
     fetchUris(fetcher),
     forContainers((preparation, signal) => provisioner.pullImages(preparation, signal)),
     forContainers((preparation) => provisioner.joinNetworks(preparation)),
+    forContainers((preparation) => provisioner.joinGroupIpc(preparation)),
     forContainers((preparation) => provisioner.describeContainer(preparation)),
     forContainers((preparation) => provisioner.nameContainer(preparation)),
   ];

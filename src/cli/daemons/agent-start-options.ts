@@ -7,7 +7,7 @@ import type { PortBounds } from "../../agent/port-watch.ts";
 import type { Isolation } from "../../agent/run-container.ts";
 import { DEFAULT_PLUGINS } from "../../config/agent-options.ts";
 import { detectResources, processesPerTask } from "../../containers/host/detect-resources.ts";
-import { type Device, findGpus, Gpus, type HostGpus, numberOf } from "../../containers/host/gpus.ts";
+import { createGpuDevices, type Device, findGpus, Gpus, type HostGpus, numberOf } from "../../containers/host/gpus.ts";
 import { type DiskBounds, defaultDiskBounds } from "../../containers/disk/disk-use.ts";
 import type { DiskLimitsChoice } from "../../containers/disk/open-disk-limits.ts";
 import type { CommonLimits } from "../../containers/cgroups/hierarchies.ts";
@@ -215,7 +215,8 @@ export async function compileAgentOptions(
 }
 
 /** Those of this host, and which of them are offered unless `resources` says how many. */
-async function gpusFor({ gpuDevices, isolation }: AgentOptions): Promise<{ all: HostGpus; offered: readonly Device[] }> {
+async function gpusFor({ gpuDevices, isolation, resources = "" }: AgentOptions): Promise<{ all: HostGpus; offered: readonly Device[] }> {
+  if (gpuDevices !== undefined || isolation?.includes("gpu/nvidia") === true || resources.includes("gpus")) await createGpuDevices();
   const all = await findGpus();
   // As in Mesos: frameworks that know nothing of GPUs are not offered hosts that have some.
   if (gpuDevices === undefined) return { all, offered: isolation?.includes("gpu/nvidia") === true ? all.gpus : [] };
@@ -232,7 +233,7 @@ function givenGpus(all: HostGpus, offered: readonly Device[], declared: number, 
   }
   if (declared === 0) return undefined;
   const given = areNamed ? offered : all.gpus.slice(0, declared);
-  return new Gpus(all, given.length < declared ? [] : given);
+  return new Gpus(all, given.length < declared ? [] : given, findGpus);
 }
 
 /** What is declared, and what is detected for each name that is not. */

@@ -26,6 +26,7 @@ import { ControlGroups } from "../../containers/cgroups/control-groups.ts";
 import { openDiskLimits } from "../../containers/disk/open-disk-limits.ts";
 import { findHostUser } from "../../containers/host/account.ts";
 import type { HostTools } from "../../containers/host/host-tools.ts";
+import { MountedGroupIpc } from "../../containers/oci/group-ipc.ts";
 import { ContainerRuntime } from "../../containers/oci/runtime.ts";
 import { OwnProcess } from "../../containers/host/own-process.ts";
 import { ProcessContainers } from "../../containers/process-containers.ts";
@@ -258,6 +259,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const provisioner = new Provisioner({
     isolation: options.isolation,
     findUser: findHostUser,
+    groupIpc: runtime && new MountedGroupIpc(paths.ipc),
     images,
     networks: runtime && networks,
     nameFiles,

@@ -1,6 +1,8 @@
 /** GPUs as whole devices, each for one run at a time. Which run has which is kept with the run, so that the next agent knows it. */
+import { execFile } from "node:child_process";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { MesarchError } from "../../base/errors.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
 import { replaceFile } from "../../files/replace-file.ts";
@@ -11,6 +13,8 @@ export interface Device {
   readonly name: string;
   readonly major: number;
   readonly minor: number;
+  /** Of a GPU, if its driver reports one. */
+  readonly uuid?: string;
 }
 
 /** What a run may use of the devices that are given to single runs. */
@@ -27,14 +31,43 @@ export interface HostGpus {
 
 /** In the directory of a run. */
 const FILE = "gpus";
+/** Has a directory for each GPU once the driver is loaded. */
+const DRIVER = "/proc/driver/nvidia/gpus";
+const CREATE_MS = 30_000;
 const CONTROL = /^nvidia(?:ctl|-uvm|-uvm-tools|-modeset)$/;
 
 /** By the numbers in their names. None where there is no such directory. */
-export async function findGpus(directory = "/dev"): Promise<HostGpus> {
+export async function findGpus(directory = "/dev", driver = DRIVER): Promise<HostGpus> {
   const names = (await readdir(directory).catch(() => [])).filter((name) => name.startsWith("nvidia"));
   const found = await Promise.all(names.map((name) => deviceAt(directory, name)));
   const devices = found.filter((device) => device !== undefined).toSorted((a, b) => numberOf(a) - numberOf(b));
-  return { gpus: devices.filter((device) => numberOf(device) >= 0), control: devices.filter(({ name }) => CONTROL.test(name)) };
+  const uuids = await readUuids(driver);
+  const withUuid = (device: Device): Device => (uuids.has(device.minor) ? { ...device, uuid: uuids.get(device.minor)! } : device);
+  return { gpus: devices.filter((device) => numberOf(device) >= 0).map(withUuid), control: devices.filter(({ name }) => CONTROL.test(name)) };
+}
+
+/**
+ * NVIDIA's device files are created on first use, so they are often missing after a boot. Listing the GPUs creates theirs, and
+ * `nvidia-modprobe` those of unified memory, which CUDA needs. A host without these programs is left as it is.
+ */
+export async function createGpuDevices(path = `${process.env["PATH"] ?? ""}:/usr/bin`): Promise<void> {
+  for (const [program, ...words] of [
+    ["nvidia-smi", "-L"],
+    ["nvidia-modprobe", "-u", "-c", "0"],
+  ] as const) {
+    await promisify(execFile)(program, words, { env: { PATH: path }, timeout: CREATE_MS, killSignal: "SIGKILL" }).catch(() => {});
+  }
+}
+
+/** By the minor number of the device. */
+async function readUuids(driver: string): Promise<Map<number, string>> {
+  const uuids = new Map<number, string>();
+  for (const name of await readdir(driver).catch(() => [])) {
+    const text = await readFile(join(driver, name, "information"), "latin1").catch(() => "");
+    const [minor, uuid] = [/^Device Minor:[ \t]*(\d+)/m.exec(text)?.[1], /^GPU UUID:[ \t]*(GPU-[0-9a-f-]{36})/m.exec(text)?.[1]];
+    if (minor !== undefined && uuid !== undefined) uuids.set(Number(minor), uuid);
+  }
+  return uuids;
 }
 
 /** As in its name; -1: it is no GPU. */
@@ -54,9 +87,11 @@ export class Gpus {
   readonly #all: HostGpus;
   readonly #offered: readonly Device[];
   readonly #holders = new Map<Device, string>();
+  readonly #findAgain: () => Promise<HostGpus>;
 
-  /** `offered`: those that runs can have. Nobody gets the others. */
-  constructor(all: HostGpus, offered = all.gpus) {
+  /** `offered`: those that runs can have. Nobody gets the others. `findAgain` finds the control devices that exist at a launch. */
+  constructor(all: HostGpus, offered = all.gpus, findAgain = async (): Promise<HostGpus> => all) {
+    this.#findAgain = findAgain;
     this.#all = all;
     this.#offered = offered;
   }
@@ -82,7 +117,7 @@ export class Gpus {
     }
     const own = this.#of(runId);
     const withheld = this.#all.gpus.filter((device) => !own.includes(device));
-    return own.length === 0 ? { own, withheld } : { own: [...own, ...this.#all.control], withheld };
+    return own.length === 0 ? { own, withheld } : { own: [...own, ...(await this.#findAgain()).control], withheld };
   }
 
   /** What an earlier process gave to a run. False: nothing. */

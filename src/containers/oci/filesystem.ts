@@ -17,11 +17,12 @@ const MASKED = [
 ];
 const READ_ONLY = ["/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger"];
 
-const DEFAULT_SHM_BYTES = 64 * 1024 * 1024;
+export const DEFAULT_SHM_BYTES = 64 * 1024 * 1024;
 
 export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidden, files }) => {
   const mode = container.isPrivileged === true ? "rw" : "ro";
   const within = (target: string): string => (target.startsWith("/") ? target : join(container.sandbox, target));
+  const sharedShm = container.sharesMemory === true ? "/dev/shm" : container.groupIpc?.shm;
   const shm: Mount = {
     destination: "/dev/shm",
     type: "tmpfs",
@@ -42,7 +43,7 @@ export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidde
       source: "devpts",
       options: ["nosuid", "noexec", "newinstance", "ptmxmode=0666", "mode=0620", "gid=5"],
     },
-    container.sharesMemory === true ? bind("/dev/shm", "/dev/shm", "rw") : shm,
+    sharedShm === undefined ? shm : bind(sharedShm, "/dev/shm", "rw"),
     { destination: "/dev/mqueue", type: "mqueue", source: "mqueue", options: ["nosuid", "noexec", "nodev"] },
     { destination: "/sys", type: "sysfs", source: "sysfs", options: ["nosuid", "noexec", "nodev", mode] },
     { destination: "/sys/fs/cgroup", type: "cgroup", source: "cgroup", options: ["nosuid", "noexec", "nodev", "relatime", mode] },

@@ -4,7 +4,8 @@ import { limits as bounds } from "../../model/limits.ts";
 import { measure, sizeError } from "../../model/message-size.ts";
 import { type Call, Call_AttachContainerInput_Type as InputType, Call_Type as CallType } from "../../wire/gen/mesos/v1/agent/agent.ts";
 import type { CommandInfo, ContainerID, ContainerInfo, Resource, Value_Scalar } from "../../wire/gen/mesos/v1/mesos.ts";
-import { commandError, containerError, hasImage } from "./task.ts";
+import { unsupportedLaunchField } from "./launched-container.ts";
+import { commandError, containerError } from "./task.ts";
 
 /** What such a call says, whichever of its names it goes by. */
 export interface ContainerCall {
@@ -77,9 +78,9 @@ export function containerCallError(call: Call): string | undefined {
   const { linuxInfo, ...rest } = container ?? { volumes: [], networkInfos: [] };
   const unsupported = container && containerError({ ...rest, ...(depth !== 2 && linuxInfo && { linuxInfo }) });
   if (unsupported !== undefined) return `'${part}.container' is invalid: ${unsupported}`;
-  if (hasImage(container) || rest.volumes.length > 0) {
-    return `'${part}.container' is invalid: images and volumes of containers that operators launch are not supported by this version`;
-  }
+  const field = container && unsupportedLaunchField(container, depth > 1);
+  if (field !== undefined)
+    return `'${part}.container.${field}' is not supported for containers that are launched through the agent API: launch a task instead`;
   if (depth > 2 && (resources.length > 0 || Object.keys(limits).length > 0)) {
     return `'${part}' is invalid: containers at the second level of nesting or deeper have neither resources nor limits of their own`;
   }

@@ -30,6 +30,29 @@ test("a user is who the image says, by name or number, with its groups", async (
   await t.throwsAsync(of("web:nobody"), { code: "invalid", message: /no group "nobody"/ });
 });
 
+test("a name that the image lacks is looked up on the host, or replaced, only where the run allows that", async (t) => {
+  const image = [await layer(t, "web:x:33:34::/:\n")];
+  const uid = Number(execFileSync("id", ["-u", "nobody"]));
+  t.like(await findContainerUser("nobody", image, "host"), { uid, login: { name: "nobody" } });
+  t.like(await findContainerUser("nobody", image, { instead: "web" }), { uid: 33 });
+  t.like(await findContainerUser("root", [await layer(t)]), { uid: 0, gid: 0 });
+  await t.throwsAsync(findContainerUser("no-such-user", image, "host"), { code: "invalid", message: /neither the image nor this host/ });
+});
+
+test("links to the account files are resolved within the image, across its layers", async (t) => {
+  const below = await layer(t, "web:x:1:1::/:\n");
+  for (const [script, uid] of [
+    ["ln -s /store/passwd etc/passwd", 2],
+    ["ln -s ../../../store/passwd etc/passwd", 2],
+    ["rm -r etc; ln -s store etc", 2],
+    ["true", 1],
+  ]) {
+    const [top, middle] = [await layer(t), await layer(t)];
+    execFileSync("sh", ["-ec", `${script}; cd ${middle}; mkdir store; echo web:x:2:2::/: > store/passwd`], { cwd: top });
+    t.like(await findContainerUser("web", [top, middle, below]), { uid }, script);
+  }
+});
+
 test("numbers that cannot be a user's are the image's fault, not the host's", async (t) => {
   const odd = await layer(t, "high:x:4294967296:1::/:\nword:x:one:1::/:\n");
   for (const user of ["high", "word", "5000000000", "1:5000000000"])

@@ -1,8 +1,9 @@
 /** Authorizes a task together with its executor (6.10). */
 import { accept, type Checked, refuse } from "../../../model/checked.ts";
+import { containerInGroup } from "../../../model/group-container.ts";
 import type { Resources } from "../../../model/resources/resources.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
-import type { TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
+import type { ContainerInfo, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { authorizeRun } from "../../authorization/run-grant.ts";
 import type { MasterState, Subscription } from "../state/state.ts";
 
@@ -12,16 +13,17 @@ export interface LaunchGrants {
   readonly executor: RunGrant | undefined;
 }
 
-/** `resources` are those of the task. The error is the message of its TASK_ERROR. */
+/** `resources` are those of the task; `group` is given for a task of the default executor. The error is the message of its TASK_ERROR. */
 export function authorizeLaunch(
   { tables, policy }: MasterState,
   { caller, frameworkId }: Subscription,
   info: TaskInfo,
   resources: Resources,
+  group?: { readonly container?: ContainerInfo | undefined },
 ): Checked<LaunchGrants> {
   const { info: framework, principal: owner } = tables.frameworks.get(frameworkId)!;
   const launcher = { caller, owner, frameworkUser: framework?.user ?? "" };
-  const task = authorizeRun(policy, launcher, info);
+  const task = authorizeRun(policy, launcher, group ? { ...info, container: containerInGroup(info.container, group.container) } : info);
   if (!task.ok) return refuse(`Not authorized: ${task.error}`);
   const executor = info.executor === undefined ? accept(undefined) : authorizeRun(policy, launcher, info.executor);
   if (!executor.ok) return refuse(`Not authorized: ${executor.error}`);

@@ -1,6 +1,11 @@
 /** LAUNCH_GROUP (Mesos 7.2, 6.8): tasks that start together or not at all, below one executor. */
 import { sameContent } from "../../../base/same-content.ts";
-import { type Offer_Operation_LaunchGroup as LaunchGroup, type TaskInfo, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
+import {
+  ExecutorInfo_Type as ExecutorType,
+  type Offer_Operation_LaunchGroup as LaunchGroup,
+  type TaskInfo,
+  TaskStatus_Reason as Reason,
+} from "../../../wire/gen/mesos/v1/mesos.ts";
 import { groupExecutorError } from "../../validation/executor.ts";
 import { groupTaskError, taskIdError } from "../../validation/task.ts";
 import { place } from "../executors/placement.ts";
@@ -22,6 +27,9 @@ import {
   terminating,
 } from "./launch.ts";
 
+/** Each is authorized in the step that launches the group. */
+const MAX_INHERITED_VOLUMES = 4_096;
+
 /** Launches all tasks of a group, or tells each of them why not. */
 export function launchGroup(state: MasterState, tx: Tx, subscription: Subscription, asked: LaunchGroup, grant: Grant, trace: LaunchTrace): void {
   const { frameworkId } = subscription;
@@ -38,10 +46,14 @@ export function launchGroup(state: MasterState, tx: Tx, subscription: Subscripti
   }
   const checked = check(state, asked, tasks, grant);
   if (typeof checked === "string") return refused(checked);
+  const inherited = executor.type === ExecutorType.DEFAULT ? executor : undefined;
+  if (inherited !== undefined && (executor.container?.volumes.length ?? 0) * tasks.length > MAX_INHERITED_VOLUMES) {
+    return refused(`The executor's volumes are mounted in every task of the group, which makes more than ${MAX_INHERITED_VOLUMES} mounts`);
+  }
   const grants: LaunchGrants[] = [];
   for (const [i, task] of tasks.entries()) {
     // The executor is the same for all tasks, so it is authorized only with the first.
-    const authorized = authorizeLaunch(state, subscription, i === 0 ? task : { ...task, executor: undefined }, checked[i]!);
+    const authorized = authorizeLaunch(state, subscription, i === 0 ? task : { ...task, executor: undefined }, checked[i]!, inherited);
     if (!authorized.ok) return refused(authorized.error, Reason.REASON_TASK_GROUP_UNAUTHORIZED);
     grants.push(authorized.value);
   }

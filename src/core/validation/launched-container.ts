@@ -1,0 +1,23 @@
+/** A container that is launched through the agent API runs in its parent's namespaces, or as a plain process if it has no parent. */
+import { type ContainerInfo, ContainerInfo_Type as ContainerType, LinuxInfo_IpcMode as IpcMode } from "../../wire/gen/mesos/v1/mesos.ts";
+
+/** Returns the first field that asks for more than that. */
+export function unsupportedLaunchField(container: ContainerInfo, isNested: boolean): string | undefined {
+  const { type, mesos, volumes, hostname, networkInfos, rlimitInfo, linuxInfo } = container;
+  const requested = {
+    docker: type === ContainerType.DOCKER,
+    "mesos.image": mesos?.image !== undefined,
+    volumes: volumes.length > 0,
+    hostname: Boolean(hostname),
+    // An entry without a name stands for the network that it would have anyway.
+    network_infos: networkInfos.some(({ name, portMappings }) => Boolean(name) || portMappings.length > 0),
+    rlimit_info: (rlimitInfo?.rlimits.length ?? 0) > 0,
+    "linux_info.capability_info": linuxInfo?.capabilityInfo !== undefined,
+    "linux_info.effective_capabilities": linuxInfo?.effectiveCapabilities !== undefined,
+    "linux_info.bounding_capabilities": linuxInfo?.boundingCapabilities !== undefined,
+    "linux_info.seccomp": Boolean(linuxInfo?.seccomp?.profileName) || (isNested && linuxInfo?.seccomp?.unconfined === true),
+    "linux_info.ipc_mode": linuxInfo?.ipcMode === IpcMode.PRIVATE,
+    "linux_info.shm_size": linuxInfo?.shmSize !== undefined,
+  };
+  return Object.entries(requested).find(([, isRequested]) => isRequested)?.[0];
+}
