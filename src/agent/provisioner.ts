@@ -52,11 +52,11 @@ export class Provisioner {
     const volumes = wish.container === undefined ? [] : imageVolumesOf(wish.container);
     if (image === undefined && volumes.length === 0) return preparation;
     if (images === undefined) throw lacking("container images");
-    const restricted = await this.#restriction(spec);
-    const root = image && (await images.rootFor(spec.runId, { ...image, ...restricted }, signal));
+    const access = { ...(await this.#restriction(spec)), ...(wish.command.uris.length > 0 && { sandbox: spec.sandbox }) };
+    const root = image && (await images.rootFor(spec.runId, { ...image, ...access }, signal));
     const shown = [];
     for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {
-      const { mounts } = await images.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...restricted }, signal);
+      const { mounts } = await images.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...access }, signal);
       shown.push({ target, isReadOnly, mounts });
     }
     return { ...preparation, provided: { ...preparation.provided, root, images: shown } };

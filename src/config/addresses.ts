@@ -27,3 +27,24 @@ export function readRegistry(text: string): Checked<string> {
   if (isHost(host) || parseHostPort(host) !== undefined) return accept(`${scheme.toLowerCase()}${host}`);
   return refuse(`"${text}" is not a valid registry address: write host:port`);
 }
+
+/** Like `readRegistry`, with an optional path that is put before the names of images. */
+export function readDefaultRegistry(text: string): Checked<string> {
+  const [, address = "", path = ""] = /^((?:https?:\/\/)?[^/]*)(.*)$/is.exec(text) ?? [];
+  const segments = path.split("/").filter((segment) => segment !== "");
+  const registry = readRegistry(address);
+  // As in image names, only a dot or a port distinguishes a host from the first part of a path.
+  const isValid = segments.length === 0 || (/[.:]|^localhost$/.test(address) && segments.every((segment) => /^[a-z0-9][a-z0-9._-]*$/.test(segment)));
+  if (registry.ok && isValid) return accept([registry.value, ...segments].join("/"));
+  return refuse(`"${text}" is not a valid registry address: write host:port, optionally followed by a path in lower case`);
+}
+
+/** `URL` for a mirror of Docker Hub, or `registry=URL`. */
+export function readMirror(text: string): Checked<string> {
+  const [address = "", registry = "docker.io", ...extra] = text.split("=").toReversed();
+  const url = URL.parse(address.includes("://") ? address : `https://${address}`);
+  // The text is not quoted, because it may contain a password.
+  if (text.includes("@")) return refuse("a mirror's URL cannot contain credentials: put them into --docker-config");
+  const isValid = url !== null && /^https?:$/.test(url.protocol) && extra.length === 0 && !registry.includes("/") && readRegistry(registry).ok;
+  return isValid ? accept(text) : refuse(`"${text}" is not a valid mirror: write https://host/path for Docker Hub, or registry=https://host/path`);
+}

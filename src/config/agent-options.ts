@@ -3,7 +3,7 @@ import { relative, resolve } from "node:path";
 import { accept } from "../model/checked.ts";
 import { parseDnsDefaults } from "../model/container-dns.ts";
 import { readMaster } from "../model/host-port.ts";
-import { checkHost, readRegistry } from "./addresses.ts";
+import { checkHost, readDefaultRegistry, readMirror, readRegistry } from "./addresses.ts";
 import { domainOption, hostName, logOptions } from "./daemon-options.ts";
 import { bytes, choice, decimal, duration, fromHome, integer, list, onOff, path, text, type Values } from "./declare.ts";
 import { readIsolator } from "./isolators.ts";
@@ -181,9 +181,9 @@ export const agentOptions = {
   updateRetryMax: duration({ doc: "Maximum interval between retries of a status update", default: "10min", min: 100, group: tasks }),
 
   dockerRegistry: text({
-    doc: "Registry for image names that do not include one, as host:port or URL; or a directory of docker save archives, each named IMAGE.tar",
+    doc: "Registry for image names that do not include one, as host:port or URL, with an optional path; or a directory of docker save archives, each named IMAGE.tar",
     default: "docker.io",
-    rewrite: (value) => (value.startsWith("/") ? accept(value) : readRegistry(value)),
+    rewrite: (value) => (value.startsWith("/") ? accept(value) : readDefaultRegistry(value)),
     placeholder: "address",
     group: images,
   }),
@@ -196,10 +196,30 @@ export const agentOptions = {
     group: images,
   }),
   plainRegistries: list({
-    doc: "Registries to access without TLS, as host:port; loopback registries are always accessed without it",
+    doc: "Registries to access without TLS, as host:port",
     default: [],
     rewrite: (value) => readRegistry(value.replace(/^https?:\/\//, "")),
     placeholder: "addresses",
+    group: images,
+  }),
+  insecureRegistries: list({
+    doc: "Registries whose certificate is not verified, and which may also lack TLS, as host:port; loopback registries are always treated this way",
+    default: [],
+    rewrite: (value) => readRegistry(value.replace(/^https?:\/\//, "")),
+    placeholder: "addresses",
+    group: images,
+  }),
+  registryMirrors: list({
+    doc: "Mirrors to try before a registry, in order: a URL for Docker Hub, or registry=URL",
+    default: [],
+    rewrite: readMirror,
+    placeholder: "urls",
+    group: images,
+  }),
+  registryConfigDirs: list({
+    doc: "Directories with a subdirectory for each registry, which holds its CAs, a client certificate or a hosts.toml",
+    default: ["/etc/docker/certs.d", "/etc/containerd/certs.d", "/etc/containers/certs.d"],
+    placeholder: "paths",
     group: images,
   }),
   keepImages: list({ doc: "Images that are never removed to free disk space", default: [], placeholder: "images", group: images }),

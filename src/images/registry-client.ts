@@ -74,7 +74,7 @@ export class RegistryClient {
       if (response.status === 401) response = await this.#authenticate(response, request, signal);
       if (response.status === 200 || response.status === 206) return response;
       using current = response;
-      const location = current.status >= 300 && current.status < 400 ? current.header("location") : undefined;
+      const location = redirectOf(current);
       if (location === undefined) throw await this.#errorOf(current);
       if (redirects === MAX_REDIRECTS) throw new MesarchError("unavailable", `${this.endpoint.name} redirects too many times`);
       response = await this.#send(this.#resolve(location, current.url), request, signal);
@@ -189,7 +189,7 @@ export class RegistryClient {
       const body = String(new URLSearchParams({ grant_type: "refresh_token", refresh_token: credentials.token, client_id: "mesarch", ...query }));
       request = { url, method: "POST", headers: { "content-type": "application/x-www-form-urlencoded" }, body };
     } else for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
-    using response = await this.#begin(request, signal);
+    using response = await this.#requestToken(request, signal);
     // OAuth rejects a refresh token with 400.
     if (isDenial(response) || response.status === 400) return { denial: await errorDetail(response) };
     if (response.status !== 200) throw await this.#errorOf(response);
@@ -197,6 +197,19 @@ export class RegistryClient {
     const granted = token || accessToken;
     if (typeof granted === "string" && /^[\x21-\x7e]+$/.test(granted)) return { authorization: `Bearer ${granted}` };
     throw new MesarchError("unavailable", `${this.#nameOf(challenge.url)} sent no valid token in its authentication response`);
+  }
+
+  /** Follows redirects. Credentials, which a POST has in its body, stay with the origin that the challenge named. */
+  async #requestToken(request: OutgoingRequest, signal: AbortSignal): Promise<Exchange> {
+    let response = await this.#begin(request, signal);
+    for (let redirects = 0; redirects < MAX_REDIRECTS; redirects += 1) {
+      const location = redirectOf(response);
+      if (location === undefined) break;
+      response[Symbol.dispose]();
+      const url = this.#resolve(location, response.url);
+      response = await this.#begin(url.origin === request.url.origin ? { ...request, url } : { url, headers: {} }, signal);
+    }
+    return response;
   }
 
   async #errorOf(response: Exchange): Promise<MesarchError> {
@@ -217,6 +230,10 @@ export class RegistryClient {
   #nameOf(url: URL): string {
     return this.#isOwn(url) ? this.endpoint.name : `${url.host} (via ${this.endpoint.name})`;
   }
+}
+
+function redirectOf(response: Exchange): string | undefined {
+  return response.status >= 300 && response.status < 400 ? response.header("location") : undefined;
 }
 
 function isDenial({ status }: Exchange): boolean {

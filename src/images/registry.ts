@@ -21,7 +21,7 @@ const DOCUMENT_HEADERS = {
     ...["application/vnd.docker.distribution.manifest.list.v2+json", "application/vnd.docker.distribution.manifest.v2+json"],
   ].join(", "),
 };
-/** A download that advanced this far before it failed is resumed immediately, with a new retry budget. */
+/** A download that has advanced this far on its retry budget is resumed immediately, with a new one. */
 const PROGRESS_BYTES = 64 * 1024;
 
 interface Failure {
@@ -79,9 +79,9 @@ export class RegistrySource implements Source {
   async *read({ digest, size }: Descriptor, offset: number, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
     let position = offset;
     let budget = new RetryBudget(this.#options.stallMs);
+    let budgetStart = offset;
     while (position < size) {
       const failures: Failure[] = [];
-      const start = position;
       for (const client of this.#candidates(digest)) {
         try {
           for await (const piece of download(client, digest, position, size, signal)) {
@@ -95,7 +95,8 @@ export class RegistrySource implements Source {
         }
       }
       const wasInterrupted = failures.some(({ error }) => error instanceof TemporaryError || error instanceof StallError);
-      if (wasInterrupted && position - start >= PROGRESS_BYTES) {
+      if (wasInterrupted && position - budgetStart >= PROGRESS_BYTES) {
+        budgetStart = position;
         budget = new RetryBudget(this.#options.stallMs);
         this.#stalled.clear();
       } else await this.#pauseOrThrow(failures, budget, signal);

@@ -21,7 +21,7 @@ export interface SourcesOptions extends HostOptions, Timeouts {
   readonly credentials?: (() => Promise<string>) | undefined;
 }
 
-/** Tasks choose the registries, and so how many different helper calls are needed at once. */
+/** Tasks can name any number of registries, and each may need its own helper call. */
 const MAX_HELPER_PROCESSES = 4;
 
 export class Sources {

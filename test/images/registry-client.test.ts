@@ -49,6 +49,23 @@ test("a redirect cannot make the agent log in to anything but the registry API",
   t.deepEqual(real.asked, ["GET /api/users"]);
 });
 
+test("a token server may redirect, but credentials do not follow to another origin", async (t) => {
+  await using registry = await SmallRegistry.serve(image);
+  await using other = await SmallRegistry.serve(image);
+  const origin = `http://${registry.address}`;
+  const authenticate = requiringToken(origin, "ann:secret");
+  const config = agent(dockerConfig({ [registry.address]: "ann:secret" }));
+  let location = "/token/moved";
+  registry.answer = (request, response) =>
+    request.url!.startsWith("/token?") ? respond(response, 302, { location }) : authenticate(request, response);
+  t.true(await pulls(`${registry.address}/app`, config));
+
+  location = `http://${other.address}/token`;
+  other.answer = requiringToken(origin);
+  t.true(await pulls(`${registry.address}/app`, config));
+  t.is((await other.requests.next()).headers.authorization, undefined);
+});
+
 test("when a task's credentials are denied, the agent's are tried, and then none", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   const [stale, good] = [dockerConfig({ [registry.address]: "old:x" }), dockerConfig({ [registry.address]: "ann:secret" })];

@@ -57,6 +57,7 @@ export const define: Define = (command, io) => {
     .option("--env <NAME=value>", "set an environment variable of the task; may be repeated", repeatable)
     .option("--uri <URI>", "fetch this URI into the task's working directory before it starts, extracting archives; may be repeated", repeatable)
     .option("--image <reference>", "run the task in this container image, for example nginx:1.27 or registry:5000/app")
+    .option("--pull", "check with the registry whether the tag of --image has changed, instead of using the agent's cached image")
     .option("--volume <SOURCE:TARGET[:ro]>", "mount a host file or directory into the task; a relative SOURCE is resolved in the task's working directory; may be repeated", repeatable)
     .option("--publish <HOST:CONTAINER[/udp]>", "publish a container port on a host port; may be repeated", repeatable)
     .option("--network <name>", "connect the task to this network, with its own IP address; default: the host's network, or bridge with --publish")
@@ -82,6 +83,7 @@ interface RunFlags {
   readonly env?: string[];
   readonly uri?: string[];
   readonly image?: string;
+  readonly pull?: boolean;
   readonly volume?: string[];
   readonly publish?: string[];
   readonly network?: string;
@@ -148,8 +150,9 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   }
 }
 
-function containerOptions({ image, volume: volumes, publish: ports, network }: RunFlags): ContainerOptions | undefined {
-  const options = { image, volumes, ports, network };
+function containerOptions({ image, pull: forcePull, volume: volumes, publish: ports, network }: RunFlags): ContainerOptions | undefined {
+  if (forcePull === true && image === undefined) throw new UsageError("--pull requires --image");
+  const options = { image, forcePull, volumes, ports, network };
   return Object.values(options).every((value) => value === undefined) ? undefined : options;
 }
 

@@ -31,7 +31,10 @@ interface FetcherSettings extends Pick<SandboxFetcherOptions, "stallMs" | "frame
   readonly cacheBytes: number;
 }
 
-type ImageSettings = Pick<ImagesOptions, "registry" | "credentials" | "plainRegistries" | "stallMs" | "containerd" | "kept">;
+type ImageSettings = Pick<
+  ImagesOptions,
+  "registry" | "credentials" | "plainRegistries" | "insecureRegistries" | "mirrors" | "configDirectories" | "stallMs" | "containerd" | "kept"
+>;
 
 /** What an agent can be told when it is started; the command line has the same in its own words. */
 export interface AgentOptions {

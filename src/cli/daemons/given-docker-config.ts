@@ -34,6 +34,6 @@ export async function givenDockerConfig(given: string, log: Pick<Logger, "warn">
     }
   };
   if (given.startsWith("{") || existsSync(pathOf(given))) await read();
-  else warn([`docker-config: ${pathOf(given)} cannot be read, so images cannot be pulled from registries until it exists`]);
+  else warn([`docker-config: ${pathOf(given)} cannot be read, so images are pulled without its credentials until it exists`]);
   return read;
 }

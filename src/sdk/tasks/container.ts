@@ -6,6 +6,8 @@ import { stringsOf } from "../arguments.ts";
 export interface ContainerOptions {
   /** Image that it runs in, as for `docker run`: `nginx`, `registry:5000/app:1.2`. Default: it sees the files of its host. */
   readonly image?: string | undefined;
+  /** Checks with the registry whether the tag now points to another image. Default: a cached image is used. */
+  readonly forcePull?: boolean | undefined;
   /** `SOURCE:TARGET` or `SOURCE:TARGET:ro`. A source that begins with `/` is a path of the host, any other one lies in its sandbox. */
   readonly volumes?: readonly string[] | undefined;
   /** Network that it joins, with an address of its own. Default: that of its host; with `ports`, `bridge`. */
@@ -16,13 +18,14 @@ export interface ContainerOptions {
 }
 
 /** Throws `MesarchError` "invalid" for a volume or a port that cannot be read. */
-export function containerOf({ image, volumes = [], network, ports = [], hostname }: ContainerOptions): ContainerInfo {
+export function containerOf({ image, forcePull, volumes = [], network, ports = [], hostname }: ContainerOptions): ContainerInfo {
   const mappings = stringsOf("container.ports", ports).map(port);
   const name = network ?? (mappings.length > 0 ? "bridge" : undefined);
   return {
     type: ContainerInfo_Type.MESOS,
     hostname,
-    mesos: image === undefined ? undefined : { image: { type: Image_Type.DOCKER, docker: { name: image } } },
+    mesos:
+      image === undefined ? undefined : { image: { type: Image_Type.DOCKER, docker: { name: image }, ...(forcePull === true && { cached: false }) } },
     volumes: stringsOf("container.volumes", volumes).map(volume),
     networkInfos: name === undefined ? [] : [{ name, ipAddresses: [], groups: [], portMappings: mappings }],
   };
