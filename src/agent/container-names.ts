@@ -1,5 +1,6 @@
 /** Decides a container's host name, and whether it gets its own `hostname`, `hosts` and `resolv.conf`. */
 import { networksOf } from "../core/agent/networks.ts";
+import { parameterValues } from "../model/container-requests.ts";
 import { dockerNetworkingOf } from "../model/docker-networking.ts";
 import type { RunSpec } from "../ports/containers.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../ports/networks.ts";
@@ -12,7 +13,8 @@ export function nameRequestOf(runId: string, { container, group }: ContainerWish
   const hasOwnNetwork = container !== undefined && networksOf(container) !== undefined;
   // The id of a container is that of its run.
   const networkName = hasOwnNetwork ? runId : joined && (requestedName(group!.container) ?? group!.runId);
-  const hostname = requestedName(container) ?? (hasOwnNetwork ? undefined : requestedName(group?.container)) ?? networkName;
+  const ownName = requestedName(container) ?? (hasOwnNetwork ? undefined : requestedName(group?.container)) ?? networkName;
+  const hostname = parameterValues(container?.docker?.parameters, "uts").includes("host") ? undefined : ownName;
   if (hostname === undefined && docker === undefined) return undefined;
   const { domainname, extraHosts = [], dns = {} } = docker ?? {};
   // A task with a name of its own still finds the other tasks of its group by the group's name.

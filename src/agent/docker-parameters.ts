@@ -5,13 +5,29 @@ import { parameterValues } from "../model/container-requests.ts";
 import type { RunSpec } from "../ports/containers.ts";
 import type { RunContainer } from "../ports/run-container.ts";
 import type { Parameter } from "../wire/gen/mesos/v1/mesos.ts";
+import { terminalOf } from "./run-spec.ts";
 
-/** Throws `invalid` for an unsupported parameter, which can happen only if an older agent accepted the task. */
-export function withParameters(spec: RunSpec & { readonly container: RunContainer }, parameters: readonly Parameter[]): RunSpec {
+/**
+ * `ownVariables` are those of the task, without those of its image. Throws `invalid` for an unsupported parameter, which can happen
+ * only if an older agent accepted the task.
+ */
+export function withParameters(
+  spec: RunSpec & { readonly container: RunContainer },
+  parameters: readonly Parameter[],
+  ownVariables: RunSpec["environment"] = spec.environment,
+): RunSpec {
   const parsed = parseDockerParameters(parameters);
   if (!parsed.ok) throw new MesarchError("invalid", parsed.error);
-  const { container, variables } = parsed.value;
-  return { ...spec, container: merged(spec.container, container), environment: { ...spec.environment, ...Object.fromEntries(variables) } };
+  const { container, variables, hasTerminal } = parsed.value;
+  const inherited = new Map(Object.entries(ownVariables));
+  const added = Object.fromEntries(variables.map(([name, value]) => [name, value ?? inherited.get(name) ?? ""]));
+  const precedence = container.environmentFiles && { taskVariables: [...inherited.keys(), ...Object.keys(added)] };
+  return {
+    ...spec,
+    ...(hasTerminal && { terminal: spec.terminal ?? terminalOf({}) }),
+    container: merged(spec.container, { ...container, ...precedence }),
+    environment: { ...spec.environment, ...added },
+  };
 }
 
 function merged(container: RunContainer, changes: Partial<RunContainer>): RunContainer {

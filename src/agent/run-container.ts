@@ -4,6 +4,7 @@ import { networksOf } from "../core/agent/networks.ts";
 import { entryPointOf, withParameters } from "./docker-parameters.ts";
 import { capabilityNames, volumeSource } from "../model/container-requests.ts";
 import { effectiveUser, unknownUserRule } from "../model/run-user.ts";
+import { DOCKER_NETWORK_SYSCTLS } from "../model/sysctls.ts";
 import type { RunCommand, RunSpec } from "../ports/containers.ts";
 import type { ImageConfig, RootFileSystem, WantedImage } from "../ports/images.ts";
 import type { JoinedNetworks } from "../ports/networks.ts";
@@ -102,6 +103,7 @@ export function asContainer(
   const { root, network, groupSandbox, images } = provided;
   const sandbox = root === undefined ? spec.sandbox : SANDBOX;
   const { linuxInfo, rlimitInfo, docker, hostname, volumes = [] } = container ?? {};
+  const isDocker = container?.type === ContainerType.DOCKER;
   const capabilities = capabilitiesOf(linuxInfo?.boundingCapabilities, linuxInfo?.effectiveCapabilities ?? linuxInfo?.capabilityInfo);
   const secrets = volumes.flatMap(({ containerPath: target = "", mode, source }) =>
     source?.secret === undefined ? [] : [{ target, isReadOnly: mode === VolumeMode.RO, data: source.secret.value?.data ?? new Uint8Array() }],
@@ -117,6 +119,9 @@ export function asContainer(
     ...(secrets.length > 0 && { secrets }),
     ...(hostname !== undefined && { hostname }),
     ...(network && { network: { namespace: network.namespace } }),
+    ...(isDocker && network && { sysctls: DOCKER_NETWORK_SYSCTLS }),
+    // Mesos' own containerizer ignores the volumes that an image declares.
+    ...(isDocker && root?.config.volumes && { anonymousVolumes: root.config.volumes }),
     ...(linuxInfo?.sharePidNamespace === true && { sharesProcesses: true }),
     ...(linuxInfo?.ipcMode === IpcMode.SHARE_PARENT && { sharesMemory: true }),
     ...(provided.groupIpc && { groupIpc: provided.groupIpc }),
@@ -144,7 +149,7 @@ export function asContainer(
     environment: { ...environmentOf(root.config), ...spec.environment, MESOS_SANDBOX: sandbox },
     container: { ...contained, ifUserUnknown: unknownUserRule(sources) },
   };
-  return withParameters(made, docker?.parameters ?? []);
+  return withParameters(made, docker?.parameters ?? [], spec.environment);
 }
 
 /** As Mesos combines both; of a Docker container, as `docker run` does, all that the task names are arguments of the entry point. */

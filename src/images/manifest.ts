@@ -30,6 +30,8 @@ export interface ConfigFile {
 
 /** By the names that Go has for them, as images do. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386", ppc64: "ppc64le" };
+/** PATH_MAX of Linux. */
+const MAX_PATH_LENGTH = 4_096;
 const LAYER = /^application\/vnd\.(?:oci\.image\.layer|docker\.image\.rootfs)\.[\w.]+(?:\+(?:gzip|zstd))?$/;
 
 export function ownPlatform(architecture: string = process.arch): Platform {
@@ -63,10 +65,11 @@ export function readDocument(bytes: Uint8Array): Document {
 /** Throws `invalid`. */
 export function readConfigFile(bytes: Uint8Array): ConfigFile {
   const { architecture, config, rootfs } = parse(bytes);
-  const { Entrypoint, Cmd, Env, WorkingDir, User } = part(config ?? {});
+  const { Entrypoint, Cmd, Env, WorkingDir, User, Volumes } = part(config ?? {});
   const diffIds = texts(part(rootfs)["diff_ids"]);
   if (!diffIds.every(isDigest)) throw unusable("its layers have no digests");
   const entrypoint = texts(Entrypoint);
+  const volumes = Object.keys(part(Volumes ?? {})).filter((path) => path.length <= MAX_PATH_LENGTH && !path.includes("\0"));
   // An empty word is how images are rid of the entry point of the one below.
   const hasNone = entrypoint.length === 1 && entrypoint[0] === "";
   return {
@@ -78,6 +81,7 @@ export function readConfigFile(bytes: Uint8Array): ConfigFile {
       environment: texts(Env),
       workingDirectory: text(WorkingDir),
       user: text(User),
+      ...(volumes.length > 0 && { volumes }),
     },
   };
 }

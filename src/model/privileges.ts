@@ -4,13 +4,20 @@
  */
 import { printable } from "../base/printable.ts";
 import type { HostPathGrant, RunGrant } from "../wire/gen/mesarch/v1/registry.ts";
+import { CapabilityInfo_Capability as Capability } from "../wire/gen/mesos/v1/mesos.ts";
 
 /** The privileges that take no argument, by their names in `--task-privileges`. Each text completes the phrase "may not". */
 export const PRIVILEGES = {
   privileged: "run a privileged container",
   host_pid: "share the host's PID namespace",
   host_ipc: "share the host's IPC namespace",
-  unconfined: "disable the seccomp filter",
+  host_cgroups: "share the host's cgroup namespace",
+  unconfined: "disable the seccomp filter or replace it",
+  devices: "use a device of the host",
+  sysctls: "set a kernel parameter that can affect other tasks",
+  groups: "add a supplementary group",
+  named_volumes: "use a named volume, which all tasks of a host share",
+  resources: "use Docker parameters to exceed its allocated resources or the agent's limits",
   rlimits: "raise a hard resource limit above the agent's",
   ip_addresses: "choose the IP address of a container",
   setuid: "gain privileges through setuid programs",
@@ -47,6 +54,12 @@ export const DEFAULT_CAPABILITIES: readonly string[] = [
 /** Returns the kernel's name of a capability: `net_admin` becomes `CAP_NET_ADMIN`. */
 export function capabilityName(name: string): string {
   return `CAP_${name.toUpperCase().replace(/^CAP_/, "")}`;
+}
+
+/** CAP_ALL stands for every capability. */
+export function isKnownCapability(name: string): boolean {
+  const bare = name.slice("CAP_".length);
+  return bare === "ALL" || (Object.hasOwn(Capability, bare) && Capability[bare as keyof typeof Capability] > Capability.UNKNOWN);
 }
 
 /** Every effective capability needs a grant. A capability in the bounding set needs one unless it is there by default. */

@@ -32,6 +32,8 @@ export interface ImageConfig {
   readonly workingDirectory: string;
   /** `user`, `uid`, `user:group` or `uid:gid`; empty: none is named. */
   readonly user: string;
+  /** The paths that it declares as volumes. */
+  readonly volumes?: readonly string[];
 }
 
 /**

@@ -1,4 +1,6 @@
 /** What a run has apart from the rest of its host, beside limits: with any of this it is a container, and else a plain process. */
+import type { DeviceMapping, NamedVolume, TmpfsMount } from "../model/docker-mounts.ts";
+import type { ResourceOverrides } from "../model/resource-overrides.ts";
 import type { UnknownUser } from "../model/run-user.ts";
 import type { SharedIpc } from "./group-ipc.ts";
 
@@ -48,6 +50,28 @@ export interface RunContainer {
   /** By names as the kernel's, such as RLIMIT_NOFILE; Infinity: none. */
   readonly rlimits?: readonly { readonly type: string; readonly soft: number; readonly hard: number }[];
   readonly isReadOnly?: boolean;
+  readonly tmpfs?: readonly TmpfsMount[];
+  readonly namedVolumes?: readonly NamedVolume[];
+  /** Directories that start with the image's files, stay writable if the root is read-only, and are removed with the run. */
+  readonly anonymousVolumes?: readonly string[];
+  readonly devices?: readonly DeviceMapping[];
+  /** Devices that it may create and open. An absent number matches any. */
+  readonly deviceRules?: readonly { readonly type: "b" | "c"; readonly major?: number; readonly minor?: number; readonly access: string }[];
+  readonly sysctls?: readonly { readonly name: string; readonly value: string }[];
+  /** Supplementary groups, by name or gid. */
+  readonly addedGroups?: readonly string[];
+  readonly resources?: ResourceOverrides;
+  /** It keeps the UTS namespace of the host, also in a network of its own. */
+  readonly sharesHostname?: boolean;
+  /** Default: private with cgroups v2, and the host's with v1. */
+  readonly cgroupNamespace?: "host" | "private";
+  /** No path below /proc and /sys is masked or read-only. */
+  readonly unmasksPaths?: boolean;
+  /** A file that replaces the agent's seccomp profile: on the host, or relative to the sandbox. */
+  readonly seccompProfile?: string;
+  /** Files with variables, located in the same way. They override every variable that is not among `taskVariables`. */
+  readonly environmentFiles?: readonly string[];
+  readonly taskVariables?: readonly string[];
 }
 
 /** A file or directory of the host, at a path of the container. */

@@ -51,9 +51,9 @@ test("another entry point takes the place of the image's, with its command", (t)
 
 test("what cannot be had, or cannot be read, is refused by its name", (t) => {
   for (const [parameter, message] of [
-    ["volume-driver rexray", /volume-driver of DockerInfo is not supported/],
+    ["storage-opt size=1G", /storage-opt of DockerInfo is not supported/],
     ["constructor x", /constructor of DockerInfo is not supported/],
-    ["volume data:/srv", /volume of DockerInfo does not accept the value "data:\/srv"/],
+    ["volume data:srv", /volume of DockerInfo does not accept the value "data:srv"/],
     ["ulimit nofile", /ulimit/],
     ["shm-size much", /shm-size/],
   ])

@@ -37,7 +37,16 @@ test("13.7 an agent accepts a task in linear time, whichever field is large", (t
 test("13.7 Docker parameters take linear time", (t) => {
   const container = { sandbox: "/s", workingDirectory: "/", volumes: [] };
   const spec = { runId: "r", command: { shell: true, value: "x" }, environment: {}, sandbox: "/s", container } as const;
-  const values = { env: "A#=b", volume: "/a#:/b", "cap-add": "NET_ADMIN", "cap-drop": "KILL", ulimit: "nofile=#" };
+  const values = {
+    env: "A#=b",
+    volume: "/a#:/b",
+    "cap-add": "NET_ADMIN",
+    "cap-drop": "KILL",
+    ulimit: "nofile=#",
+    tmpfs: "/t#",
+    device: "/dev/d#",
+    "cpu-shares": "2#",
+  };
   const applying = (key: string, value: string, count: number): (() => RunSpec) => {
     const parameters = Array.from({ length: count }, (_, i) => ({ key, value: value.replace("#", String(i)) }));
     return () => withParameters(spec, parameters);

@@ -16,7 +16,7 @@ export const defaultDiskBounds: DiskBounds = Object.freeze({ intervalMs: 15_000,
 
 export interface DiskUseOptions extends Pick<DiskBounds, "intervalMs"> {
   readonly clock: Clock;
-  /** Of each run it has the sandbox as `<run id>/sandbox`, and what else it writes as `<run id>/written`. */
+  /** Has the sandbox of each run as `<run id>/sandbox`, its writable layer as `<run id>/written`, and its anonymous volumes. */
   readonly directory: string;
   /** Asked at every look. */
   readonly runs: () => Iterable<string>;
@@ -44,7 +44,8 @@ const LONG_MS = 1_000;
 /** Times as long as a look took a sandbox is left alone: a large one must not keep the disk busy. */
 const REST = 9;
 /** As du(1) counts, without what else is mounted there, and after all others that want the disk. Ends when nobody listens any more. */
-const SCRIPT = 'ionice -c 3 -p $$; for run; do echo "$run"; du -s -k -x "$run/sandbox/." "$run/written/."; [ $? -le 1 ] || exit; echo; done';
+const SCRIPT =
+  'ionice -c 3 -p $$; for run; do echo "$run"; du -s -k -x "$run/sandbox/." "$run/written/." "$run/container/anonymous"; [ $? -le 1 ] || exit; echo; done';
 
 export class DiskUse implements Disposable {
   readonly #options: DiskUseOptions;

@@ -1,6 +1,17 @@
 /** What a container may do of what is root's alone. */
+import { MesarchError } from "../../base/errors.ts";
 import { DEFAULT_CAPABILITIES } from "../../model/privileges.ts";
+import type { RunContainer } from "../../ports/run-container.ts";
 import type { Isolator } from "./configuration.ts";
+
+/** Throws `refused` if the container requests a capability by name that the agent cannot pass on. */
+export function checkCapabilities({ capabilities: listed, addedCapabilities = [] }: RunContainer, ownCapabilities: ReadonlySet<string>): void {
+  const missing = [...(listed?.effective ?? []), ...addedCapabilities].find((name) => name !== "CAP_ALL" && !ownCapabilities.has(name));
+  if (missing === undefined) return;
+  throw new MesarchError("refused", `the capability ${missing} is not available on this host`, {
+    remedy: "The agent lacks it, or the kernel is too old for it.",
+  });
+}
 
 export const capabilities: Isolator = ({ process }, { container, user, ownCapabilities }) => {
   const { bounding, effective } = container.capabilities ?? {};

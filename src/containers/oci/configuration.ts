@@ -4,13 +4,18 @@ import type { RunCommand, RunSpec, WindowSize } from "../../ports/containers.ts"
 import type { RunContainer } from "../../ports/run-container.ts";
 import type { RunDevices } from "../host/gpus.ts";
 import { withDefaults } from "../monitor/launch-script.ts";
+import { addedGroups } from "./added-groups.ts";
 import { capabilities } from "./capabilities.ts";
 import { devices } from "./devices.ts";
 import { filesystem } from "./filesystem.ts";
+import type { DeviceNode } from "./host-devices.ts";
 import { limits } from "./limits.ts";
 import { namespaces } from "./namespaces.ts";
+import { resourceOverrides } from "./resource-overrides.ts";
 import { restriction } from "./restriction.ts";
 import { rlimits } from "./rlimits.ts";
+import type { SeccompProfile } from "./seccomp-profile.ts";
+import { sysctls } from "./sysctls.ts";
 import { systemCalls } from "./system-calls.ts";
 
 export interface Mount {
@@ -33,6 +38,7 @@ export interface Process extends Terminal {
   capabilities: Record<"bounding" | "effective" | "permitted" | "inheritable" | "ambient", string[]>;
   rlimits: { type: string; soft: number; hard: number }[];
   noNewPrivileges: boolean;
+  oomScoreAdj?: number;
 }
 
 export interface Hook {
@@ -82,7 +88,16 @@ export interface ContainerOrder {
   readonly swaps?: false;
   /** The host has control groups of version 2. */
   readonly isUnified?: boolean;
+  /** False if the host's control groups cannot limit swap. */
+  readonly countsSwap?: boolean;
+  /** False if the kernel does not have the mount option `rro`. */
+  readonly hasRecursiveReadOnly?: boolean;
   readonly devices?: RunDevices | undefined;
+  /** The other devices of the host that it gets. */
+  readonly deviceNodes?: readonly DeviceNode[];
+  readonly addedGroupIds?: readonly number[];
+  /** Replaces the default one. */
+  readonly seccompProfile?: SeccompProfile | undefined;
 }
 
 export interface ContainerUser extends UserIds {
@@ -93,7 +108,19 @@ export interface ContainerUser extends UserIds {
 /** Adds its part to the configuration; what others have added is there already, in the order below. */
 export type Isolator = (configuration: Configuration, order: ContainerOrder) => void;
 
-const isolators: readonly Isolator[] = [filesystem, namespaces, capabilities, systemCalls, rlimits, limits, devices, restriction];
+const isolators: readonly Isolator[] = [
+  filesystem,
+  namespaces,
+  sysctls,
+  capabilities,
+  systemCalls,
+  rlimits,
+  limits,
+  resourceOverrides,
+  devices,
+  restriction,
+  addedGroups,
+];
 
 export function configurationOf(order: ContainerOrder): Configuration {
   const { spec, container, user, rootDirectory, groupPath } = order;

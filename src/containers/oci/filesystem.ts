@@ -1,11 +1,13 @@
 /** What a container sees of files: its root, the kernel's own file systems, its sandbox and its volumes. */
 import { join } from "node:path";
+import type { RunVolume } from "../../ports/run-container.ts";
 import type { Isolator, Mount } from "./configuration.ts";
 
 /** What tells of the host, or changes it. */
 const MASKED = [
   "/proc/acpi",
   "/proc/asound",
+  "/proc/interrupts",
   "/proc/kcore",
   "/proc/keys",
   "/proc/latency_stats",
@@ -13,16 +15,24 @@ const MASKED = [
   "/proc/scsi",
   "/proc/timer_list",
   "/proc/timer_stats",
+  // Its energy counters are a side channel.
+  "/sys/devices/virtual/powercap",
   "/sys/firmware",
 ];
 const READ_ONLY = ["/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger"];
 
 export const DEFAULT_SHM_BYTES = 64 * 1024 * 1024;
 
-export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidden, files }) => {
+export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidden, files, hasRecursiveReadOnly = true }) => {
   const mode = container.isPrivileged === true ? "rw" : "ro";
   const within = (target: string): string => (target.startsWith("/") ? target : join(container.sandbox, target));
   const sharedShm = container.sharesMemory === true ? "/dev/shm" : container.groupIpc?.shm;
+  const volumeMount = ({ source, target, isReadOnly, followsHost }: RunVolume): Mount => {
+    const mount = bind(join("/", source), within(target), isReadOnly ? "ro" : "rw", followsHost);
+    // "ro" alone leaves the mounts below the source writable.
+    if (isReadOnly && hasRecursiveReadOnly) mount.options!.push("rro");
+    return mount;
+  };
   const shm: Mount = {
     destination: "/dev/shm",
     type: "tmpfs",
@@ -50,11 +60,9 @@ export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidde
     ...Object.entries(files).map(([path, file]) => (hasWritableNames ? writableFile(file, path) : bind(file, path, "ro"))),
     bind(spec.sandbox, container.sandbox, "rw"),
     // None hides another that lies in it, in whatever order they were named.
-    ...container.volumes
-      .map(({ source, target, isReadOnly, followsHost }) => bind(join("/", source), within(target), isReadOnly ? "ro" : "rw", followsHost))
-      .toSorted((a, b) => depthOf(a) - depthOf(b)),
+    ...container.volumes.map(volumeMount).toSorted((a, b) => depthOf(a) - depthOf(b)),
   );
-  if (container.isPrivileged === true) return;
+  if (container.isPrivileged === true || container.unmasksPaths === true) return;
   linux.maskedPaths.push(...MASKED);
   linux.readonlyPaths.push(...READ_ONLY);
 };

@@ -1,9 +1,10 @@
 /** What a container may use of its host. */
 import type { Isolator } from "./configuration.ts";
 import { OOM_GROUP, PERIOD_US, quotaOf, sharesOf } from "../cgroups/hierarchies.ts";
+import { effectiveLimits } from "./resource-overrides.ts";
 
-export const limits: Isolator = ({ linux }, { spec, maxProcesses, swaps, isUnified }) => {
-  const { cpus, cpuLimit, memoryBytes, keptMemoryBytes } = spec.limits ?? {};
+export const limits: Isolator = ({ linux }, { spec, container, maxProcesses, swaps, isUnified }) => {
+  const { cpus, cpuLimit, memoryBytes, keptMemoryBytes } = effectiveLimits({ ...spec, container });
   Object.assign(linux.resources, {
     cpu: {
       ...(cpus !== undefined && { shares: sharesOf(cpus) }),

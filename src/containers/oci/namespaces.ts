@@ -6,11 +6,11 @@ export const namespaces: Isolator = (configuration, { container, isUnified }) =>
   const { namespaces: own } = configuration.linux;
   own.push({ type: "mount" });
   // Without it the runtime mounts the host's whole cgroup v2 tree. In version 1 it mounts only the container's groups anyway.
-  if (isUnified === true) own.push({ type: "cgroup" });
+  if ((container.cgroupNamespace ?? (isUnified === true ? "private" : "host")) === "private") own.push({ type: "cgroup" });
   if (container.sharesProcesses !== true) own.push({ type: "pid" });
   if (container.sharesMemory !== true) own.push({ type: "ipc", ...(container.groupIpc && { path: container.groupIpc.namespace }) });
   // Where the network is that of the host, so is its name, unless another is asked for.
-  if (hostname !== undefined || domainname !== undefined || network !== undefined) own.push({ type: "uts" });
+  if (hostname !== undefined || domainname !== undefined || (network !== undefined && container.sharesHostname !== true)) own.push({ type: "uts" });
   if (hostname !== undefined) configuration.hostname = hostname;
   // runc knows the field `domainname` only since 1.2.
   if (domainname !== undefined) (configuration.linux.sysctl ??= {})["kernel.domainname"] = domainname;

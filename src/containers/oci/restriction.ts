@@ -1,23 +1,38 @@
 /** Holds a container to the grant of its run (6.10). It checks what the runtime is about to get, however the task expressed it. */
 import { join } from "node:path";
 import { MesarchError } from "../../base/errors.ts";
-import { flagRequests } from "../../model/container-requests.ts";
+import { deviceRequests, flagRequests, hostFileRequests } from "../../model/container-requests.ts";
 import { capabilityRequests, describeRequest, isGranted, needsNoNewPrivileges, type PrivilegeRequest } from "../../model/privileges.ts";
+import { isHarmlessSysctl } from "../../model/sysctls.ts";
+import type { RunLimits } from "../../ports/containers.ts";
 import type { RootMount, RunContainer, RunVolume } from "../../ports/run-container.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
-import type { Isolator } from "./configuration.ts";
+import type { ContainerOrder, Isolator } from "./configuration.ts";
+import { exceedsAllocation } from "./resource-overrides.ts";
+
+/** The limits of a run: its allocation, and those that the agent sets for every run. */
+export interface Allowance extends Pick<ContainerOrder, "maxProcesses" | "swaps"> {
+  readonly limits?: RunLimits | undefined;
+}
 
 /** Throws `refused` for the first request that the grant does not cover. `hardLimits` are the agent's own, by their kernel names. */
-export function checkGrant(container: RunContainer, grant: RunGrant, hardLimits: ReadonlyMap<string, number>): void {
-  const { capabilities, addedCapabilities = [], rlimits = [], volumes } = container;
+export function checkGrant(container: RunContainer, grant: RunGrant, hardLimits: ReadonlyMap<string, number>, allowance: Allowance = {}): void {
+  const { capabilities, addedCapabilities = [], rlimits = [], volumes, devices = [], environmentFiles = [], seccompProfile, resources } = container;
   const requests: PrivilegeRequest[] = [
     ...flagRequests({
-      privileged: container.isPrivileged,
+      privileged: container.isPrivileged === true || container.unmasksPaths === true || container.deviceRules !== undefined,
       host_pid: container.sharesProcesses,
       host_ipc: container.sharesMemory,
-      unconfined: container.filtersCalls === false,
+      host_cgroups: container.cgroupNamespace === "host",
+      unconfined: container.filtersCalls === false || seccompProfile !== undefined,
       rlimits: rlimits.some(({ type, hard }) => !(hard <= (hardLimits.get(type) ?? 0))),
+      sysctls: container.sysctls?.some(({ name }) => !isHarmlessSysctl(name)),
+      groups: container.addedGroups !== undefined,
+      named_volumes: container.namedVolumes !== undefined,
+      resources: resources && exceedsAllocation(resources, allowance.limits ?? {}, allowance),
     }),
+    ...deviceRequests(devices),
+    ...hostFileRequests([...environmentFiles, seccompProfile ?? ""]),
     ...capabilityRequests(capabilities?.effective ?? [], [...(capabilities?.bounding ?? []), ...addedCapabilities]),
     ...volumes.flatMap(({ source: path, isReadOnly }) => (path.startsWith("/") ? [{ kind: "hostPath", path, isReadOnly } as const] : [])),
   ];
@@ -32,7 +47,7 @@ export function checkGrant(container: RunContainer, grant: RunGrant, hardLimits:
 const RUNTIME_PATHS = /^\/(?:dev\/(?:console|null|ptmx|pts)\/.*|dev\/|proc\/.*)?$/s;
 
 /** Throws `refused` for a volume that would let the task choose the files that the runtime works on. */
-export function checkMountPoints(volumes: readonly RunVolume[], grant: RunGrant): void {
+export function checkMountPoints(volumes: readonly Pick<RunVolume, "target">[], grant: RunGrant): void {
   const covering = volumes.find(({ target }) => RUNTIME_PATHS.test(join(target, "/")));
   if (covering === undefined || isGranted(grant, { kind: "privileged" })) return;
   throw new MesarchError("refused", `this framework may not mount a volume at ${JSON.stringify(covering.target)}, which the runtime uses`, {

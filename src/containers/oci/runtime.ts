@@ -19,6 +19,8 @@ import type { Account } from "../host/account.ts";
 import type { RunDevices } from "../host/gpus.ts";
 import { DEFAULT_PATH, quote } from "../monitor/launch-script.ts";
 import { makeSandbox } from "../monitor/prepare-run.ts";
+import { findAddedGroups } from "./added-groups.ts";
+import { checkCapabilities } from "./capabilities.ts";
 import {
   type Configuration,
   type ContainerUser,
@@ -29,13 +31,19 @@ import {
   processTerminal,
   processUser,
 } from "./configuration.ts";
+import { readyDockerVolumes } from "./docker-volumes.ts";
 import { findRunUser } from "./granted-user.ts";
+import { findDeviceNodes } from "./host-devices.ts";
 import { namesOfHost } from "./host-names.ts";
 import { mountLine } from "./mount-line.ts";
 import { type ProtectedMountPoints, protectMountPoints } from "./mount-points.ts";
 import { hasNestedSandbox, mountNestedSandbox, nestedSandboxPath, shareNestedSandboxes, unmountNestedSandbox } from "./nested-sandboxes.ts";
+import { readOwnSeccompProfile, withEnvironmentFiles } from "./parameter-files.ts";
+import { hasRecursiveReadOnly, withReadOnlySubmounts } from "./read-only-mounts.ts";
+import { countsSwap } from "./resource-overrides.ts";
 import { checkGrant, checkMountPoints, withoutImageDevices } from "./restriction.ts";
 import { NO_LIMIT, ownHardLimits } from "./rlimits.ts";
+import type { SeccompProfile } from "./seccomp-profile.ts";
 import { readyImages, readySecrets, readyVolumes, stageVolumes } from "./volumes.ts";
 
 const run = promisify(execFile);
@@ -89,6 +97,12 @@ export interface ContainerRuntimeOptions {
   readonly maxProcesses?: number | undefined;
   /** False: what is beyond a memory limit is not swapped out. */
   readonly swaps?: boolean | undefined;
+  /** The directory of the named volumes. Absent: a task that names one is refused. */
+  readonly namedVolumes?: string | undefined;
+  /** Replaces the default one. */
+  readonly seccompProfile?: SeccompProfile | undefined;
+  /** Whether the kernel has the mount option `rro`. By default its version decides. */
+  readonly hasRecursiveReadOnly?: boolean;
 }
 
 export class ContainerRuntime {
@@ -118,7 +132,10 @@ export class ContainerRuntime {
    */
   async prepare(runDirectory: string, spec: RunSpec, user: ContainerUser, groups: RuntimeGroups, devices?: RunDevices): Promise<RunCommand> {
     const { grant, sandbox } = spec;
-    if (grant !== undefined) checkGrant(spec.container!, grant, ownHardLimits());
+    const { maxProcesses, swaps, namedVolumes, hasRecursiveReadOnly: hasRro = hasRecursiveReadOnly() } = this.#options;
+    const bounds = { ...(maxProcesses !== undefined && { maxProcesses }), ...(swaps === false && { swaps }) };
+    if (grant !== undefined) checkGrant(spec.container!, grant, ownHardLimits(), { ...bounds, limits: spec.limits });
+    checkCapabilities(spec.container!, this.#ownCapabilities);
     const container = grant === undefined ? spec.container! : withoutImageDevices(spec.container!);
     const bundle = join(runDirectory, BUNDLE);
     const rootDirectory = join(bundle, ROOT);
@@ -130,13 +147,15 @@ export class ContainerRuntime {
         : await stageVolumes(container, { sandbox, grant }, user, join(bundle, VOLUMES));
     const images = await readyImages(container.images, join(bundle, IMAGES));
     const secrets = await readySecrets(container.secrets, bundle, user);
-    const volumes = [...images.volumes, ...secrets.volumes, ...own.volumes];
+    const docker = await readyDockerVolumes(spec.runId, container, { bundle, root: rootDirectory, named: namedVolumes });
+    const all = [...images.volumes, ...secrets.volumes, ...docker.volumes, ...own.volumes];
+    const volumes = hasRro ? all : await withReadOnlySubmounts(all);
     const nested = await shareNestedSandboxes(bundle, { ...container, volumes }, this.#options.hidden[0]);
     const points: ProtectedMountPoints =
       grant !== undefined && container.root === undefined ? await protectMountPoints(volumes, sandbox, user) : { volumes, lines: [] };
-    if (grant !== undefined) checkMountPoints(points.volumes, grant);
+    if (grant !== undefined) checkMountPoints([...points.volumes, ...(container.devices ?? [])], grant);
     const configuration = configurationOf({
-      spec,
+      spec: { ...spec, environment: await withEnvironmentFiles(spec, user) },
       container: { ...container, volumes: [...nested.volumes, ...points.volumes] },
       user,
       rootDirectory,
@@ -145,8 +164,12 @@ export class ContainerRuntime {
       hidden: this.#options.hidden,
       files: names.files,
       ownCapabilities: this.#ownCapabilities,
-      ...(this.#options.maxProcesses !== undefined && { maxProcesses: this.#options.maxProcesses }),
-      ...(this.#options.swaps === false && { swaps: false }),
+      ...bounds,
+      countsSwap: container.resources === undefined || countsSwap(groups),
+      hasRecursiveReadOnly: hasRro,
+      deviceNodes: await findDeviceNodes(container, { user, grant, withheld: devices?.withheld ?? [] }),
+      addedGroupIds: await findAddedGroups(spec),
+      seccompProfile: (await readOwnSeccompProfile(spec, user)) ?? this.#options.seccompProfile,
       devices,
     });
     if (points.hook !== undefined) configuration.hooks = { createRuntime: [points.hook] };
@@ -158,7 +181,7 @@ export class ContainerRuntime {
       ...images.lines,
       ...secrets.lines,
       ...nested.lines,
-      ...(await inFile(join(bundle, MOUNTS), [...own.lines, ...points.lines])),
+      ...(await inFile(join(bundle, MOUNTS), [...docker.lines, ...own.lines, ...points.lines])),
     ];
     const script = this.#script(bundle, spec, container, lines, groups.own);
     return { shell: false, value: "unshare", arguments: ["unshare", "--mount", "--propagation", "slave", "/bin/sh", "-c", script] };

@@ -63,7 +63,7 @@ export function orFail(test: string, message: string): string {
 }
 
 /** The operator vouches for the path up to the granted directory. Below it, the rights of the task's user apply. */
-async function openHostPath({ source: path, isReadOnly, isMade }: RunVolume, user: ContainerUser, grant: RunGrant): Promise<FileHandle> {
+export async function openHostPath({ source: path, isReadOnly, isMade }: RunVolume, user: ContainerUser, grant: RunGrant): Promise<FileHandle> {
   const granted = coveringHostPath(grant, { kind: "hostPath", path, isReadOnly })!.path;
   try {
     const root = await followLinksOfRoot(granted);

@@ -44,9 +44,10 @@ export async function stageVolumes(
 }
 
 async function checkPathsInVolumes(container: RunContainer, user: ContainerUser, grant: RunGrant): Promise<void> {
-  const { sandbox, workingDirectory, images = [], secrets = [] } = container;
+  const { sandbox, workingDirectory, images = [], secrets = [], tmpfs = [], namedVolumes = [], devices = [] } = container;
   const volumes = container.volumes.map((volume) => ({ ...volume, target: resolve(sandbox, volume.target) }));
-  const paths = [workingDirectory, ...[...images, ...secrets, ...volumes].map(({ target }) => target)];
+  const mounts = [...images, ...secrets, ...tmpfs, ...namedVolumes, ...devices, ...volumes];
+  const paths = [workingDirectory, ...mounts.map(({ target }) => target)];
   for (const path of paths) await checkPathInVolume(resolve(sandbox, path), volumes, user, grant);
 }
 

@@ -41,13 +41,14 @@ function unsupported(task: TaskInfo, servesHttp: boolean): string | undefined {
   const { executor } = task;
   // What a custom executor does with its tasks is its own matter; the default one has no process.
   const isProcess = executor === undefined || (task.taskId === undefined) !== (executor.type === ExecutorType.DEFAULT);
-  if (!isProcess) return undefined;
+  // The container of the default executor applies to its tasks.
+  const { command, container } = task.taskId === undefined ? (executor ?? task) : task;
+  const unsupportedContainer =
+    container && (isProcess || task.taskId === undefined) ? containerSupportError(container, memoryLimitOf(task)) : undefined;
+  if (unsupportedContainer !== undefined || !isProcess) return unsupportedContainer;
   if (task.taskId === undefined && !servesHttp) return "This agent serves no HTTP API, which executors need";
-  const { command, container } = task.taskId === undefined ? executor! : task;
   if (command === undefined) return "The task has no command";
   if (command.value === undefined && !hasImage(container)) return "The command has no value";
-  const unsupportedContainer = container && containerSupportError(container);
-  if (unsupportedContainer !== undefined) return unsupportedContainer;
   const { check, healthCheck } = task;
   const invalidCheck = (check && checkError(check)) ?? (healthCheck && healthCheckError(healthCheck));
   if (invalidCheck !== undefined) return invalidCheck;
@@ -60,6 +61,12 @@ function unsupported(task: TaskInfo, servesHttp: boolean): string | undefined {
     return `The command has an argument or variable of more than ${MAX_ARGUMENT_BYTES} bytes, which Linux does not allow: put it into a file`;
   }
   return undefined;
+}
+
+/** In bytes. */
+function memoryLimitOf({ resources, limits }: TaskInfo): number {
+  const requested = resources.reduce((sum, { name, scalar }) => sum + (name === "mem" ? (scalar?.value ?? 0) : 0), 0);
+  return Math.round((limits["mem"]?.value ?? (requested || Infinity)) * 1024 * 1024);
 }
 
 function argumentsOf({ value = "", arguments: words, environment }: CommandInfo): string[] {

@@ -1,10 +1,9 @@
 /** Parses `--task-privileges`: what frameworks that may not run as root are allowed to request from hosts. */
 import { printable } from "../../base/printable.ts";
 import type { Checked } from "../../model/checked.ts";
-import { capabilityName, pathComponents, type Privilege, PRIVILEGES, type Privileges } from "../../model/privileges.ts";
+import { capabilityName, isKnownCapability, pathComponents, type Privilege, PRIVILEGES, type Privileges } from "../../model/privileges.ts";
 import { readWritten, type Written } from "../../model/written.ts";
 import type { HostPathGrant } from "../../wire/gen/mesarch/v1/registry.ts";
-import { CapabilityInfo_Capability as Capability } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /** The privileges of each principal. Those under `EVERY_PRINCIPAL` apply to all frameworks. */
 export type TaskPrivileges = ReadonlyMap<string, Privileges>;
@@ -50,8 +49,7 @@ function readPrivilege(written: Written): Privilege {
 
 function readCapability(written: Written): string {
   const name = capabilityName(written.text());
-  const isKnown = name === "CAP_ALL" || Object.hasOwn(Capability, name.slice("CAP_".length));
-  return isKnown ? name : written.wrong(`"${printable(written.text())}" must be ALL or a Linux capability, such as NET_BIND_SERVICE`);
+  return isKnownCapability(name) ? name : written.wrong(`"${printable(written.text())}" must be ALL or a Linux capability, such as NET_BIND_SERVICE`);
 }
 
 function readHostPath(written: Written): HostPathGrant {

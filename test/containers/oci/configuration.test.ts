@@ -1,5 +1,6 @@
 /** What a runtime is told, also where this host could not do it. */
 import test from "ava";
+import { checkCapabilities } from "../../../src/containers/oci/capabilities.ts";
 import { configurationOf } from "../../../src/containers/oci/configuration.ts";
 
 const ownCapabilities = new Set(["CAP_CHOWN", "CAP_KILL", "CAP_SYS_ADMIN", "CAP_NET_ADMIN"]);
@@ -50,8 +51,8 @@ test("nobody gets more than the agent has, and a user who is not root begins wit
 });
 
 test("calls are refused unless their capability was given, and to nobody who asks for none of this", (t) => {
-  const refused = (container) => configuration(container).linux.seccomp?.syscalls.flatMap(({ names }) => names) ?? [];
-  t.true(["mount", "bpf", "keyctl", "clone3"].every((name) => refused({}).includes(name)));
+  const refused = (container) => configuration(container).linux.seccomp?.syscalls.flatMap(({ names, errnoRet }) => (errnoRet ? names : [])) ?? [];
+  t.true(["mount", "bpf", "keyctl", "io_uring_setup"].every((name) => refused({}).includes(name)));
   const admin = refused({ capabilities: { bounding: ["CAP_SYS_ADMIN"] } });
   t.false(admin.includes("mount"));
   t.true(admin.includes("reboot"));
@@ -102,4 +103,24 @@ test("with cgroup v2 a container has a cgroup namespace, and an OOM kill ends al
   const [unified, legacy] = [configuration({}, { isUnified: true }), configuration()];
   t.deepEqual([hasNamespace(unified), hasNamespace(legacy)], [true, false]);
   t.deepEqual([unified.linux.resources.unified, legacy.linux.resources.unified], [{ "memory.oom.group": "1" }, undefined]);
+});
+
+test("the energy counters of the host are masked", (t) => {
+  t.true(configuration().linux.maskedPaths.includes("/sys/devices/virtual/powercap"));
+});
+
+test("swap parameters are translated for each version of control groups, and for a host that does not count swap", (t) => {
+  const memory = (resources, more) => configuration({ resources }, { spec: { limits: { memoryBytes: 100 } }, ...more }).linux.resources.memory;
+  t.deepEqual(memory({ memorySwapBytes: 150 }, { swaps: false }), { limit: 100, swap: 150 });
+  t.deepEqual(memory({ memorySwapBytes: 100 }, { countsSwap: false }), { limit: 100, swappiness: 0 });
+  t.deepEqual(memory({ memorySwapBytes: Infinity }, { isUnified: true, swaps: false }), { limit: 100, swap: -1 });
+  t.deepEqual(memory({ swappiness: 0, disablesOomKill: true }, { isUnified: true }), { limit: 100, swap: 100 });
+  t.deepEqual(memory({ swappiness: 10, disablesOomKill: true }), { limit: 100, swappiness: 10, disableOOMKiller: true });
+});
+
+test("a capability that is requested by name and that the agent lacks is refused", (t) => {
+  for (const container of [{ addedCapabilities: ["CAP_BPF"] }, { capabilities: { effective: ["CAP_BPF"] } }]) {
+    t.throws(() => checkCapabilities(container, ownCapabilities), { code: "refused", message: /CAP_BPF is not available/ });
+  }
+  t.notThrows(() => checkCapabilities({ addedCapabilities: ["CAP_ALL", "CAP_KILL"] }, ownCapabilities));
 });

@@ -14,6 +14,7 @@ const CAPABILITIES = ["SETUID", "KILL", "NET_ADMIN", "SYS_ADMIN"];
 const PATHS = ["/srv", "/srv/a", "//srv/./a/", "/srv/../etc", "/srv2", "/data", "/data/x", "/", "own"];
 const USERS = ["nobody", "web", "root", "0", "", "other", "nobody:0", ":0"];
 const HARD_LIMITS = new Map([["RLIMIT_NOFILE", 1000]]);
+const ALLOWANCE = { limits: { cpus: 1, cpuLimit: 0.5, memoryBytes: 2 ** 26, keptMemoryBytes: 2 ** 25 }, maxProcesses: 100, swaps: false };
 const ownCapabilities = new Set([...DEFAULT_CAPABILITIES, ...CAPABILITIES.map((name) => `CAP_${name}`)]);
 
 const rarely = (arbitrary) => fc.oneof({ weight: 4, arbitrary: fc.constant(undefined) }, arbitrary);
@@ -33,11 +34,18 @@ const containers = fc.record({
       fc.oneof(
         parameter(["user", "u"], one(...USERS)),
         parameter(["volume", "v"], volumeOption),
-        parameter(["privileged", "read-only"], one("", "true", "false")),
+        parameter(["privileged", "read-only"], one("", "true", "false", "1", "T")),
         parameter(["cap-add", "cap-drop"], one("all", "cap_sys_admin", ...CAPABILITIES)),
         parameter(["pid", "ipc"], one("host", "private")),
-        parameter(["security-opt"], one("seccomp=unconfined", "seccomp:unconfined", "no-new-privileges")),
+        parameter(["security-opt"], one("seccomp=unconfined", "seccomp:unconfined", "no-new-privileges", "systempaths=unconfined")),
         parameter(["ulimit"], one("nofile=10", "nofile=10:2000", "nofile=-1", "rtprio=1")),
+        parameter(["mount"], one(...PATHS.flatMap((path) => [`type=bind,src=${path},dst=/target`, `type=bind,source=${path},dst=/target,ro`]))),
+        parameter(["device-cgroup-rule"], one("b *:* rwm")),
+        parameter(["cgroupns"], one("host", "private")),
+        parameter(["sysctl"], one("kernel.shmmax=1", "kernel.shm_rmid_forced=1")),
+        parameter(["memory", "m", "memory-swap", "memory-reservation"], one("32m", "64m", "65m")),
+        parameter(["cpu-shares", "c", "cpu-quota", "cpu-period"], one("1000", "1025", "50000", "50001", "-1")),
+        parameter(["cpus", "pids-limit", "oom-score-adj", "memory-swappiness", "oom-kill-disable"], one("0", "1", "-1", "101", "0.5")),
       ),
     ),
   }),
@@ -68,11 +76,20 @@ function configure(grant, command, container, imageUser) {
   const hasImage = container.type === 1 || container.mesos !== undefined;
   const config = { entrypoint: [], command: [], environment: [], workingDirectory: "", user: imageUser };
   const root = hasImage ? { mounts: [{ type: "overlay", source: "overlay", options: [] }], layers: [], config } : undefined;
-  const plain = { runId: "r", command: { shell: true, value: "x" }, environment: {}, sandbox: "/work/s", user: command.user || "nobody", grant };
+  const { limits, ...host } = ALLOWANCE;
+  const plain = {
+    runId: "r",
+    command: { shell: true, value: "x" },
+    environment: {},
+    sandbox: "/work/s",
+    user: command.user || "nobody",
+    grant,
+    limits,
+  };
   let spec;
   try {
     spec = asContainer(plain, command, container, { root }, new Set());
-    checkGrant(spec.container, grant, HARD_LIMITS);
+    checkGrant(spec.container, grant, HARD_LIMITS, ALLOWANCE);
   } catch (error) {
     if (error.code === "invalid" || error.code === "refused") return undefined;
     throw error;
@@ -87,8 +104,17 @@ function configure(grant, command, container, imageUser) {
     hidden: [],
     files: {},
     ownCapabilities,
+    ...host,
   };
   return { user: spec.user, ...configurationOf({ ...order, container: { ...restricted, volumes } }), hasImage, restricted };
+}
+
+function isWithinAllowance({ cpu, memory, pids }, { oomScoreAdj = 0 }) {
+  const swaps = (memory.swap ?? Infinity) > memory.limit && memory.swappiness !== 0;
+  const isKillable = memory.disableOOMKiller !== true && oomScoreAdj >= 0;
+  return (
+    cpu.shares <= 1024 && cpu.quota > 0 && cpu.quota <= cpu.period / 2 + 1 && memory.limit <= 2 ** 26 && !swaps && isKillable && pids.limit <= 100
+  );
 }
 
 function assertWithin(t, { process, linux, mounts, hasImage, restricted }, { allow, capabilities, host_paths }) {
@@ -104,9 +130,12 @@ function assertWithin(t, { process, linux, mounts, hasImage, restricted }, { all
   t.true(may("privileged") || bounding.every((name) => granted.includes(name) || DEFAULT_CAPABILITIES.includes(name)));
   t.true(may("setuid") || process.noNewPrivileges);
   t.true(may("privileged") || may("unconfined") || linux.seccomp !== undefined);
-  t.true(may("privileged") || (!linux.resources.devices[0].allow && linux.maskedPaths.includes("/proc/kcore")));
+  t.true(may("privileged") || (!linux.resources.devices.some(({ allow: isAllowed }) => isAllowed) && linux.maskedPaths.includes("/proc/kcore")));
   t.true(may("host_pid") || linux.namespaces.some(({ type }) => type === "pid"));
   t.true(may("host_ipc") || linux.namespaces.some(({ type }) => type === "ipc"));
+  t.true(may("sysctls") || linux.sysctl?.["kernel.shmmax"] === undefined);
+  t.true(may("host_cgroups") || restricted.cgroupNamespace !== "host");
+  t.true(may("resources") || isWithinAllowance(linux.resources, process), JSON.stringify(linux.resources));
   t.true(may("rlimits") || process.rlimits.every(({ type, hard }) => hard <= (HARD_LIMITS.get(type) ?? 0)));
   if (hasImage) t.deepEqual([process.user.additionalGids, restricted.root.mounts[0].options], [undefined, ["nodev"]]);
   for (const { source, options } of mounts.filter(({ destination }) => destination === "/target")) {

@@ -3,12 +3,12 @@ import test from "ava";
 import { spawn, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdir, open, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ControlGroups } from "../../../src/containers/cgroups/control-groups.ts";
 import { ContainerRuntime, inJson } from "../../../src/containers/oci/runtime.ts";
-import { Runc } from "../../support/host-programs.ts";
+import { hasProgram, Runc } from "../../support/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
 
@@ -239,4 +239,52 @@ test.runIf(Runtime.possible)("programs for 32 bits run as on the host", async (t
   if (spawnSync(join(host.sandbox, "small")).status !== 9) return t.pass("this host runs none");
   await containers.start(run(`exec ${join(host.sandbox, "small")}`, { runId: host.runId, sandbox: host.sandbox }));
   t.is((await runs.until(host.runId, "exited")).status, 9);
+});
+
+async function outputOf(t, value, container, options) {
+  const { host, containers, runs, run } = await start(t, {}, container, options);
+  const spec = run(value);
+  await containers.start(spec);
+  t.is((await runs.until(spec.runId, "exited")).status, 0, await host.output(spec.runId, "stderr"));
+  return (await host.output(spec.runId)).trim();
+}
+
+for (const [kernel, options] of [
+  ["this kernel", {}],
+  ["a kernel without rro", { hasRecursiveReadOnly: false }],
+]) {
+  test.runIf(Runtime.possible)(`a mount below a read-only volume is read-only on ${kernel}`, async (t) => {
+    const name = `mesarch-test-${randomBytes(4).toString("hex")}`;
+    t.teardown(() => rmSync(join("/dev/shm", name), { force: true }));
+    const volume = (target, isReadOnly) => ({ source: "/dev", target, isReadOnly });
+    const value = `touch writable/shm/${name} && [ -e protected/shm/${name} ] && { rm protected/shm/${name} 2>&1 | grep -o Read-only; }`;
+    t.is(await outputOf(t, value, { volumes: [volume("protected", true), volume("writable", false)] }, options), "Read-only");
+  });
+}
+
+/** The numbers of system calls below are those of x86-64. */
+const Calls = { possible: Runtime.possible && process.arch === "x64" && hasProgram("perl") };
+
+test.runIf(Calls.possible)("system calls and socket families are allowed by a list, which follows the capabilities", async (t) => {
+  const calls = {
+    ioUring: "425, 1, 0",
+    vsock: "41, 40, 1, 0",
+    alg: "41, 38, 5, 0",
+    vsockWithHighBits: "41, 2**32 + 40, 1, 0",
+    inet: "41, 2, 1, 0",
+    readClock: '159, $buffer = "\\0" x 256',
+    newUserNamespace: "56, 0x10000000 | 0x200, 0, 0, 0, 0",
+    bpf: "321, 1000, 0, 0",
+    unlisted: "139, 3",
+  };
+  const script = Object.entries(calls).map(([name, call]) => `print "${name}=", syscall(${call}) < 0 ? $! + 0 : "ok", " ";`);
+  const common = "ioUring=1 vsock=97 alg=97 vsockWithHighBits=38 inet=ok readClock=ok newUserNamespace=1";
+  t.is(await outputOf(t, `perl -e '${script.join(" ")}'`), `${common} bpf=1 unlisted=38`);
+  // EINVAL comes from the kernel, so the filter has let the call pass.
+  t.is(await outputOf(t, `perl -e '${script.join(" ")}'`, { addedCapabilities: ["CAP_BPF"] }), `${common} bpf=22 unlisted=38`);
+});
+
+test.runIf(Runtime.possible)("a program with threads and child processes runs under the filter", async (t) => {
+  const script = `new worker_threads.Worker("console.log(require(\\"child_process\\").execSync(\\"echo child\\").toString())", { eval: true })`;
+  t.is(await outputOf(t, `${process.execPath} -e '${script}'`), "child");
 });
