@@ -1,7 +1,7 @@
-/** Runs the commands of docs/containers.md as they are written there, on a host whose network is its own. Ends with an error if one fails. */
+/** Runs the commands of docs/containers.md as they are written there, as a user other than root, on a host whose network is its own. Ends with an error if one fails. */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { execFile, execFileSync } from "node:child_process";
+import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -16,6 +16,11 @@ const page = readFileSync(join(root, "docs/containers.md"), "utf8");
 const commands = [...page.matchAll(/^```console\n([^]*?)^```/gm)].flatMap(([, block]) => block!.trim().split("\n"));
 const PROGRAMS = "mkdir bin; for name in echo httpd ls; do ln -s busybox bin/$name; done";
 const bin = mkdtempSync(join(tmpdir(), "mesarch-page-"));
+const home = join(bin, "home");
+chmodSync(bin, 0o755);
+execFileSync("install", ["-d", "-o", "daemon", home]);
+/** The image does not know this user. The capability lets it read a checkout in a private directory. */
+const AS_USER = "setpriv --reuid=daemon --regid=daemon --init-groups --inh-caps=+dac_read_search --ambient-caps=+dac_read_search";
 process.on("exit", () => rmSync(bin, { recursive: true }));
 
 await using registry = await TestRegistry.start();
@@ -55,7 +60,7 @@ async function asWritten(): Promise<void> {
 }
 
 async function run(line: string): Promise<string> {
-  const env = { ...process.env, ...processEnv, MESARCH_MASTERS: cluster.addresses.join(",") };
-  const definition = `mesarch() { ${process.execPath} ${root}/${mesarch.at(-1)} "$@"; }`;
+  const env = { ...process.env, ...processEnv, HOME: home, MESARCH_MASTERS: cluster.addresses.join(",") };
+  const definition = `mesarch() { ${AS_USER} ${process.execPath} ${root}/${mesarch.at(-1)} "$@"; }`;
   return (await promisify(execFile)("sh", ["-c", `${definition}\n${line}`], { env })).stdout;
 }

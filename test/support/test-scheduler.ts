@@ -7,6 +7,7 @@ import {
   type Offer,
   type SchedulerEvent,
   type SchedulerSession,
+  type TaskGroup,
   type TaskInfo,
   TaskState,
   type TaskStatus,
@@ -45,6 +46,7 @@ export class TestScheduler implements AsyncDisposable {
   readonly #acknowledge: boolean;
   readonly #launched = new Map<string, Wanted>();
   #wanted: Wanted[] = [];
+  readonly #groups: { readonly group: TaskGroup; readonly accepted: PromiseWithResolvers<void> }[] = [];
 
   private constructor(session: SchedulerSession, acknowledge: boolean) {
     this.session = session;
@@ -74,6 +76,13 @@ export class TestScheduler implements AsyncDisposable {
     const all = Promise.all([...launched, this.call(this.session.revive())]).then(() => {});
     all.catch(() => {}); // whoever waits for it may do so later
     return all;
+  }
+
+  /** Launches the group on the first offer that fits it. */
+  async launchGroup(group: TaskGroup): Promise<void> {
+    const accepted = Promise.withResolvers<void>();
+    this.#groups.push({ group, accepted });
+    await Promise.all([accepted.promise, this.call(this.session.revive())]);
   }
 
   async kill(taskId: string, graceMs?: number): Promise<void> {
@@ -165,12 +174,16 @@ export class TestScheduler implements AsyncDisposable {
 
   /** Fills the offer with waiting tasks that are alike. */
   #use(offer: Offer): void {
+    if (this.#groups[0] !== undefined && fits(offer, this.#groups[0].group) > 0) {
+      const { group, accepted } = this.#groups.shift()!;
+      return void this.session.launchGroup(offer, group, { refuseSeconds: 0 }).then(accepted.resolve, accepted.reject);
+    }
     const fitting = this.#wanted.filter(({ hostname }) => hostname === undefined || hostname === offer.hostname);
     const [first] = fitting;
     const chosen = first === undefined ? [] : fitting.slice(0, fits(offer, first.task)).filter(({ traceparent }) => traceparent === first.traceparent);
     if (first === undefined || chosen.length === 0) {
       // While something waits, the offer may be whole again soon.
-      const refuseSeconds = this.#wanted.length > 0 ? 0.2 : 3_600;
+      const refuseSeconds = this.#wanted.length + this.#groups.length > 0 ? 0.2 : 3_600;
       return void this.call(this.session.decline(offer, { refuseSeconds }));
     }
     this.#wanted = this.#wanted.filter((wanted) => !chosen.includes(wanted));

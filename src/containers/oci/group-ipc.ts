@@ -12,7 +12,7 @@ import { DEFAULT_SHM_BYTES } from "./filesystem.ts";
 const LIMIT_MS = 30_000;
 
 /** Both scripts complete what an interrupted one began. $1 is the group's directory. */
-const CREATE = `cd "$1" && mkdir -p shm && touch namespace &&
+const CREATE = `cd "$1" && mkdir -p shm && { [ -e namespace ] || touch namespace; } &&
   { [ "$(stat -c %d namespace)" != "$(stat -c %d .)" ] || unshare --ipc=namespace true; } &&
   { mountpoint -q shm || mount -t tmpfs -o "nosuid,noexec,nodev,mode=1777,size=$2" shm "$1/shm"; }`;
 const REMOVE = `umount --lazy "$1/shm" "$1/namespace" 2> /dev/null
