@@ -1,4 +1,4 @@
-/** Decides which failures of a registry are retried, and when. */
+/** Decides which failures of an HTTP server, such as an image registry, are retried, and when. */
 import { backoff } from "./backoff.ts";
 import { systemRandom } from "./system-random.ts";
 import { type ErrorCode, type ErrorDetail, MesarchError } from "../base/errors.ts";

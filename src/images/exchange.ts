@@ -7,7 +7,7 @@ import { certificateError, connectionTrouble } from "../base/connection-trouble.
 import { errorChain, MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { type IncomingResponse, type OutgoingRequest, ProxyError, sendRequest } from "../egress/send-request.ts";
-import { isTemporaryStatus, TemporaryError } from "./retries.ts";
+import { isTemporaryStatus, TemporaryError } from "../async/retries.ts";
 
 export interface Timeouts {
   /** A request fails if its server sends nothing for this long. The total time is not limited. */

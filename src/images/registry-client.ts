@@ -6,7 +6,7 @@ import type { OutgoingRequest } from "../egress/send-request.ts";
 import type { Credentials } from "./docker-config.ts";
 import { Exchange, NoTlsError, StallError, type Timeouts } from "./exchange.ts";
 import type { Endpoint, HostSettings } from "./registry-hosts.ts";
-import { isTemporaryStatus, retryAfterMs, TemporaryError } from "./retries.ts";
+import { isTemporaryStatus, retryAfterMs, TemporaryError } from "../async/retries.ts";
 
 /** The credentials to try for a repository, in order. */
 export interface Logins {

@@ -6,7 +6,7 @@ import { type Descriptor, digestOf, readDocument } from "./manifest.ts";
 import { isDigest, type RegistryReference } from "./reference.ts";
 import { type ClientOptions, RegistryClient } from "./registry-client.ts";
 import type { Endpoint } from "./registry-hosts.ts";
-import { RetryBudget, TemporaryError } from "./retries.ts";
+import { RetryBudget, TemporaryError } from "../async/retries.ts";
 import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
 
 export interface RegistryOptions extends ClientOptions {

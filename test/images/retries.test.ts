@@ -3,7 +3,7 @@ import test from "ava";
 import { systemClock } from "../../src/async/clock.ts";
 import { connectionError } from "../../src/images/exchange.ts";
 import { digestOf } from "../../src/images/manifest.ts";
-import { TemporaryError } from "../../src/images/retries.ts";
+import { TemporaryError } from "../../src/async/retries.ts";
 import { image, layerBytes, openSource, pulls, requiringToken, respond, SkippingClock } from "./registry-fixtures.ts";
 import { SmallRegistry } from "./small-registry.ts";
 
