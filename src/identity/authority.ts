@@ -12,6 +12,7 @@ import { hasKeyIdentifiers } from "./key-identifiers.ts";
 import { seal, unseal } from "./sealed.ts";
 import type { CredentialInfo } from "../model/access.ts";
 import { derivedId, type Lineage, lineageUri, readLineage } from "./credential-info.ts";
+import { loadCertificates, loadJose } from "./lazy-modules.ts";
 
 /** Of certificates, which renew themselves. */
 export const CERTIFICATE_DAYS = 30;
@@ -46,7 +47,7 @@ export class Authority {
 
   /** The record of one more: the first, or one that takes over from the last. */
   static async next(before: Authorities | undefined, keyFile: string, now: number): Promise<Authorities> {
-    const { makeIssuer } = await import("./certificates.ts");
+    const { makeIssuer } = await loadCertificates();
     const issuers = before?.issuers ?? [];
     const previous = before && (await Authority.open(before, keyFile)).#issuer;
     const made = await makeIssuer(`mesarch authority ${issuers.length + 1} ${new Date(now).toISOString().slice(0, 10)}`, now, previous);
@@ -72,7 +73,7 @@ export class Authority {
 
   /** A certificate with what leads to those who know only an earlier authority. `request`: of its owner, in DER. */
   async issue(request: Uint8Array, grant: Grant, hosts: readonly string[], now: number, lineage?: Lineage): Promise<string> {
-    const { issue } = await import("./certificates.ts");
+    const { issue } = await loadCertificates();
     const own = await issue(this.#issuer, request, { grant, hosts, days: CERTIFICATE_DAYS, uris: lineage ? [lineageUri(lineage)] : [] }, now);
     const before = this.#record.issuers.flatMap(({ signedByPrevious }) => signedByPrevious ?? []).toReversed();
     return own + before.map(pem).join("");
@@ -80,7 +81,7 @@ export class Authority {
 
   /** A token that says who its bearer is, and by which authority the cluster is known. */
   async token(grant: Grant, lifeMs: number, now: number, lineage?: Lineage): Promise<string> {
-    const { SignJWT } = await import("jose");
+    const { SignJWT } = await loadJose();
     const claims = {
       grant: grantText(grant),
       ca: this.#record.issuers.map(({ certificate }) => fingerprint(certificate)).toReversed(),
@@ -100,7 +101,7 @@ export class Authority {
 async function strictCertificate({ certificate, sealedKey }: Authorities["issuers"][number], keyFile: string): Promise<string> {
   const key = hasKeyIdentifiers(certificate) ? undefined : await unseal(sealedKey, keyFile);
   if (key === undefined) return pem(certificate);
-  const { withKeyIdentifiers } = await import("./certificates.ts");
+  const { withKeyIdentifiers } = await loadCertificates();
   return pem(await withKeyIdentifiers({ certificate, key }));
 }
 
@@ -120,7 +121,7 @@ export class TokenReader {
     const claims = claimsOf(token);
     const key = claims && this.#keys.get(claims.ca[0] ?? "");
     if (key === undefined) return undefined;
-    const { errors, jwtVerify } = await import("jose");
+    const { errors, jwtVerify } = await loadJose();
     try {
       await jwtVerify(token, key, { issuer: ISSUER, algorithms: [ALGORITHM], currentDate: new Date(now), clockTolerance: 60 });
     } catch (error) {

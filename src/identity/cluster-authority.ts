@@ -19,6 +19,7 @@ import { certificateLineage, issuedIdentity, issuedToken, tokenLineage } from ".
 import { IssuedRecorder } from "./issued-recorder.ts";
 import { Shares } from "../base/shares.ts";
 import { consumerOf } from "../model/consumer.ts";
+import { loadCertificates } from "./lazy-modules.ts";
 
 /** What the registry has of it. */
 export interface AuthorityRecords {
@@ -136,7 +137,7 @@ export class ClusterAuthority implements Identities, Disposable {
     address: string,
   ): Promise<{ response: EnrollResponse; entries: IssuedCredential[] }> {
     const authority = this.#need();
-    const { publicKeyIn } = await import("./certificates.ts");
+    const { publicKeyIn } = await loadCertificates();
     // Whoever joins by a token for all agents is named by its key, so that it stays itself, and nobody else can become it.
     const principal = caller.principal || keyName(publicKeyIn(request));
     const grant = { ...caller, kind: caller.kind as Kind, principal };
@@ -235,7 +236,7 @@ export class ClusterAuthority implements Identities, Disposable {
 
   async #renew(authority: Authority): Promise<void> {
     const { master: principal, hosts, clock } = this.#options;
-    const { makeRequest } = await import("./certificates.ts");
+    const { makeRequest } = await loadCertificates();
     const { key, request } = await makeRequest();
     const chain = await authority.issue(request, { kind: "master", principal }, hosts, clock.wall());
     const identity = readIdentity(identityText({ key, chain, authorities: authority.trusted }));

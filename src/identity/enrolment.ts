@@ -11,6 +11,7 @@ import { certificatesOf, claimsOf, fingerprint, tokenInfo } from "./authority.ts
 import { identityCredentials } from "./channel-credentials.ts";
 import { type Identity, identityText, readIdentity } from "./own-identity.ts";
 import { certificateInfo } from "./credential-info.ts";
+import { loadCertificates } from "./lazy-modules.ts";
 
 const PATIENCE_MS = 10_000;
 const { enroll } = IdentityServiceService;
@@ -76,7 +77,7 @@ async function byFirst<T>(masters: readonly string[], act: (address: string) => 
 }
 
 async function ask(client: Client, metadata: Metadata, known: string | undefined): Promise<Identity> {
-  const { makeRequest } = await import("./certificates.ts");
+  const { makeRequest } = await loadCertificates();
   const { key, request } = await makeRequest(known);
   const { promise, resolve, reject } = Promise.withResolvers<EnrollResponse>();
   const deadline = Date.now() + PATIENCE_MS;

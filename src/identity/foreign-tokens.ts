@@ -7,6 +7,7 @@ import type { Clock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
 import type { Grant } from "../model/caller.ts";
 import { type ClaimMapping, grantFromClaims } from "./jwt-claims.ts";
+import { loadJose } from "./lazy-modules.ts";
 
 const DEFAULT_AUDIENCES: readonly string[] = ["mesarch"];
 /** A token without `kid` costs one signature check for each key of its type, before its sender is authenticated. */
@@ -62,7 +63,7 @@ export class ForeignTokens implements Disposable {
     try {
       return await this.#grantOf(token);
     } catch (error) {
-      const { errors } = await import("jose");
+      const { errors } = await loadJose();
       if (error instanceof errors.JWSInvalid) return undefined;
       if (!(error instanceof errors.JWKSNoMatchingKey)) throw refusal(error, errors);
       if (this.#options.clock.now() - this.#readAt >= PAUSE_MS || this.#reading !== undefined) await this.#refresh().catch(() => {});
@@ -74,7 +75,7 @@ export class ForeignTokens implements Disposable {
   }
 
   async #grantOf(token: string): Promise<Grant> {
-    const { errors } = await import("jose");
+    const { errors } = await loadJose();
     if (this.#keys === undefined) throw new errors.JWKSNoMatchingKey();
     const { issuers, audiences = DEFAULT_AUDIENCES, clock } = this.#options;
     const payload = await verify(token, this.#keys, {
@@ -98,7 +99,7 @@ export class ForeignTokens implements Disposable {
   }
 
   async #readKeys(): Promise<void> {
-    const { createLocalJWKSet } = await import("jose");
+    const { createLocalJWKSet } = await loadJose();
     const text = await this.#options.read();
     try {
       // To JSON a byte order mark is no blank.
@@ -115,7 +116,7 @@ export class ForeignTokens implements Disposable {
 
 /** Tries each key that fits the token. Without `kid`, a signature that fits no key may be from a key that was not fetched yet. */
 async function verify(token: string, keys: LocalJWKSet, options: JWTVerifyOptions): Promise<JWTPayload> {
-  const { decodeProtectedHeader, errors, jwtVerify } = await import("jose");
+  const { decodeProtectedHeader, errors, jwtVerify } = await loadJose();
   try {
     return (await jwtVerify(token, keys, options)).payload;
   } catch (error) {

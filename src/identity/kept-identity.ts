@@ -136,11 +136,11 @@ export class KeptIdentity {
       present !== undefined && !isDue(present, now) && (this.#options.needsKeyIdentifiers !== true || hasKeyIdentifiers(present.chain));
     if (token === undefined && isCurrent) return undefined;
     // Most who show an identity never need this.
-    const { enrolByToken, isOfOther, renew } = await import("./enrolment.ts");
+    const { enrolByToken, isOfOther, renew } = await loadEnrolment();
     // The cluster has begun anew, and knows nobody by the certificates that it gave out before.
     if (present !== undefined && token !== undefined && isOfOther(token, present, now)) return enrolByToken(masters(), token, present.key);
     if (present !== undefined && token !== undefined && !this.#isRevocationChecked && now < present.until) {
-      const { replaceIfRevoked } = await import("./enrolment.ts");
+      const { replaceIfRevoked } = await loadEnrolment();
       const next = await replaceIfRevoked(masters(), present, token, now);
       this.#isRevocationChecked = true;
       if (next !== undefined) return next;
@@ -152,4 +152,11 @@ export class KeptIdentity {
       "the certificate has expired, unless the clock of this host is ahead: restart the agent with a new --join-token, or log in again",
     );
   }
+}
+
+let enrolment: Promise<typeof import("./enrolment.ts")> | undefined;
+
+/** Imports the module once; lazy-modules.ts says why. */
+export function loadEnrolment(): Promise<typeof import("./enrolment.ts")> {
+  return (enrolment ??= import("./enrolment.ts"));
 }

@@ -8,6 +8,7 @@ import { agentMetrics, daemonMetrics, masterMetrics } from "./metrics/instrument
 import type { Logger } from "./logs/logger.ts";
 import { Metrics } from "./metrics/metrics.ts";
 import { type Measured, telemetryOff } from "./off.ts";
+import { prometheusPage } from "./metrics/prometheus.ts";
 import { observeRuntime } from "./metrics/runtime.ts";
 import type { SdkOptions } from "./sdk.ts";
 import type { Telemetry } from "./telemetry.ts";
@@ -30,7 +31,7 @@ export async function startTelemetry({ role, log, ...facts }: TelemetryOptions):
   const measured: Measured = {
     instruments: metrics.instruments,
     clusterIs: (id) => identity.clusterIs(id),
-    metricsPage: async () => (await import("./metrics/prometheus.ts")).prometheusPage(metrics.all, identity.attributes),
+    metricsPage: () => prometheusPage(metrics.all, identity.attributes),
   };
   tidy(process.env);
   await obeyFile(process.env, log);

@@ -6,7 +6,7 @@ import type { AgentConfig } from "../../config/agent-options.ts";
 import { expiryOf } from "../../etcd/expiry.ts";
 import { authentication, type ReadToken } from "../../identity/authentication.ts";
 import { certificatesOf, TokenReader } from "../../identity/authority.ts";
-import { KeptIdentity } from "../../identity/kept-identity.ts";
+import { KeptIdentity, loadEnrolment } from "../../identity/kept-identity.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
 import type { DoorSecurity, TlsMaterial } from "../../ports/door-security.ts";
 import { givenGuests } from "./given-guests.ts";
@@ -14,6 +14,7 @@ import { doubtsOf, givenTls } from "./given-tls.ts";
 import { readToken } from "./join-token.ts";
 import type { Reader } from "../daemons/read-again.ts";
 import { RevocationsFile } from "../../checkpoint/revocations-file.ts";
+import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
 
 export interface AgentSecurity extends Disposable {
   readonly door: DoorSecurity;
@@ -41,6 +42,8 @@ export async function agentSecurity(config: AgentConfig, reader: Reader): Promis
     }));
   if (given === undefined) await makeDirectory(workDir, 0o755);
   const isKept = given === undefined && (token !== undefined || existsSync(path));
+  // Now, because the package may be replaced before the first renewal or token.
+  await Promise.all([isKept && loadEnrolment(), isKept && loadCertificates(), (isKept || (given ?? guests) !== undefined) && loadJose()]);
   const kept = isKept ? new KeptIdentity({ path, token, masters: () => masters, needsKeyIdentifiers: true, log: reader.log }) : undefined;
   const material = given ?? kept?.material;
   if (material === undefined) {

@@ -16,6 +16,7 @@ import { doubtsOf, givenTls } from "./given-tls.ts";
 import { advertisedHost, advertisedIp } from "../daemons/own-address.ts";
 import type { Reader } from "../daemons/read-again.ts";
 import type { Revocations } from "../../model/revocations.ts";
+import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
 
 export interface MasterSecurity extends Disposable {
   readonly door: DoorSecurity;
@@ -39,6 +40,8 @@ export async function masterSecurity(config: MasterConfig, policy: Policy, reade
   const { authorityKey, requireSecurity: isRequired, resetAuthority: mayReset, name: master } = config;
   const given = await givenTls(config, reader);
   const guests = await givenGuests(config, reader);
+  // Now, because the package may be replaced before the first certificate or token.
+  await Promise.all([authorityKey !== undefined && loadCertificates(), (authorityKey ?? given ?? guests) !== undefined && loadJose()]);
   if (authorityKey === undefined && given === undefined) {
     if (guests === undefined) return undefined;
     return { ...guests, door: { callerOf: authentication({ isRequired, ...guests }) }, material: undefined, isRequired, authority: undefined };
