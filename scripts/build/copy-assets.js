@@ -7,6 +7,8 @@ const assets = [
   "src/containers/monitor/monitor.sh",
   "src/containers/monitor/posix-monitor.sh",
   "src/containers/io/log-copier.sh",
+  "src/containers/systemd/keeper.sh",
+  "src/containers/systemd/stop-runs.sh",
   "src/fetcher/fetch.sh",
 ];
 

@@ -13,7 +13,7 @@ import { MesarchError } from "../base/errors.ts";
 import type { Random } from "../base/random.ts";
 import type { Input } from "../core/agent/input.ts";
 import { AgentMachine } from "../core/agent/machine.ts";
-import { executorGraceOf } from "../core/agent/launches.ts";
+import { executorGraceOf, graceOf } from "../core/agent/launches.ts";
 import type { Output } from "../core/agent/output.ts";
 import type { AgentSettings } from "../core/agent/settings.ts";
 import { type AgentState, executorKey, hasProcess, isExecutor, livingIn, type Run, runIdOf } from "../core/agent/state.ts";
@@ -39,6 +39,7 @@ import { probeOf } from "./probe.ts";
 import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, ownerBehind, runSpecOf } from "./run-spec.ts";
 import { type PortBounds, watchPorts } from "./port-watch.ts";
 import { type ContainerWish, Provisioner } from "./provisioner.ts";
+import { sharedGroupOf, sharedLimitsOf } from "./shared-limits.ts";
 import { endWithoutProcess, taskContainerOf } from "./task-container.ts";
 import { TaskRunner } from "./task-runner.ts";
 import { observeUse } from "./task-use.ts";
@@ -206,6 +207,8 @@ export class Agent implements Component {
 
   async #begin(): Promise<void> {
     const { telemetry, checkpoint } = this.#ports;
+    this.#ports.containers.shareLimits?.((executorRunId) => sharedLimitsOf(this.state, executorRunId));
+    this.#ports.containers.recordGrace?.((runId) => this.#graceOf(runId));
     const runs = await this.#runner.inspectAll(this.state.runs.keys());
     this.#scope.defer(telemetry.instruments.epoch.observe((report) => report(this.state.epoch.revision)));
     this.#scope.defer(observeUse(telemetry.instruments, () => this.#useOfTasks(), () => this.#ports.clock.now()));
@@ -255,6 +258,12 @@ export class Agent implements Component {
   async #useOfTasks(): Promise<ReadonlyMap<string, RunUsage>> {
     const running = [...this.state.runs.values()].filter(({ phase }) => phase === "running").map(({ id }) => id);
     return (await this.#ports.containers.usage?.(running)) ?? new Map();
+  }
+
+  /** A custom executor gets the longest grace period among its own and those of its tasks. */
+  #graceOf(runId: string): number | undefined {
+    const living = livingIn(this.state.runs.get(runId));
+    return living.length === 0 ? undefined : living.reduce((longest, task) => Math.max(longest, graceOf(this.state, task)), 0);
   }
 
   async #limitDisk(runId: string): Promise<void> {
@@ -342,7 +351,9 @@ export class Agent implements Component {
     // Until it has a network of its own.
     const address = { MESOS_CONTAINER_IP: this.#settings.ip };
     const more = { ...telemetryEnvironment(task, agentId, this.#exporter), ...address, ...ofExecutor, ...this.#proofOf(runId, task) };
-    this.#runner.start(runId, runSpecOf(task, sandbox, agentId, context, more), this.#wishOf(task), isOfExecutor && introduceTo ? () => introduceTo(sandbox) : undefined);
+    const sharedGroup = sharedGroupOf(this.state.tasks.get(task.launchId));
+    const spec = { ...runSpecOf(task, sandbox, agentId, context, more), ...(sharedGroup !== undefined && { sharedGroup }) };
+    this.#runner.start(runId, spec, this.#wishOf(task), isOfExecutor && introduceTo ? () => introduceTo(sandbox) : undefined);
   }
 
   /** With which an executor shows who it is. */

@@ -6,6 +6,7 @@ import { workPaths } from "../checkpoint/paths.ts";
 import { ControlGroups } from "../containers/cgroups/control-groups.ts";
 import { append, ledgerPath, parseLedger, type Ledger } from "../containers/monitor/ledger.ts";
 import { bootId, isRunning, signalGroup } from "../containers/host/process-identity.ts";
+import { TaskScope } from "../containers/systemd/task-scope.ts";
 import { endOwnContainerd } from "../images/end-own-containerd.ts";
 import { openNetworks } from "../networks/networks.ts";
 import { DEFAULT_PLUGINS } from "../config/agent-options.ts";
@@ -26,7 +27,7 @@ interface Run {
  */
 export async function endAbandonedRuns(workDirectories: readonly string[], timeoutMs: number): Promise<{ ended: number; left: number }> {
   const deadline = performance.now() + timeoutMs;
-  const groups = await ControlGroups.open(CONTROL_GROUP);
+  const groups = TaskScope.isPossible ? undefined : await ControlGroups.open(CONTROL_GROUP);
   const ended = new Set<string>();
   await cancelUnstarted(runsIn(workDirectories));
   for (;;) {
@@ -36,6 +37,7 @@ export async function endAbandonedRuns(workDirectories: readonly string[], timeo
     for (const { runId } of live) ended.add(runId);
     const clean = (await removeGroups(groups, runs)) && !endImageStores(workDirectories);
     if ((live.length === 0 && clean) || performance.now() > deadline) {
+      if (TaskScope.isPossible) for (const workDirectory of workDirectories) await TaskScope.kill(workDirectory);
       await leaveNetworks(workDirectories);
       return { ended: ended.size, left: live.length };
     }

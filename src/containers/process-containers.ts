@@ -6,13 +6,25 @@ import { systemClock, type Clock } from "../async/clock.ts";
 import { makeDirectory } from "../files/make-directory.ts";
 import { needsNoNewPrivileges } from "../model/privileges.ts";
 import { loginEnvironment } from "../model/run-user.ts";
-import type { Containers, InnerCommand, InnerCommands, InnerEnd, RunLimits, RunListener, RunSpec, RunState, RunUsage } from "../ports/containers.ts";
+import type {
+  Containers,
+  InnerCommand,
+  InnerCommands,
+  InnerEnd,
+  RunLimits,
+  RunListener,
+  RunSpec,
+  RunState,
+  RunUsage,
+  SharedLimits,
+} from "../ports/containers.ts";
 import { type Account, findRunAccount, ownLogin } from "./host/account.ts";
 import { gpuEnvironment } from "./host/gpu-environment.ts";
 import { transferSandbox } from "./host/sandbox-owner.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import { exceededMemoryLimit, recordSurvivedOomKills } from "./cgroups/memory-limit.ts";
 import { OomWatch } from "./cgroups/oom-watch.ts";
+import { withSharedLimits } from "./cgroups/shared-group.ts";
 import type { DiskLimiter } from "./disk/host-disk-limits.ts";
 import { type DiskBounds, defaultDiskBounds, DiskUse } from "./disk/disk-use.ts";
 import type { Gpus, RunDevices } from "./host/gpus.ts";
@@ -23,13 +35,13 @@ import { KillEnforcer } from "./monitor/kill-enforcer.ts";
 import { type ContainerRuntime, isUnderRuntime, removeContainer } from "./oci/runtime.ts";
 import { findRunUser } from "./oci/granted-user.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
-import { append, ledgerPath } from "./monitor/ledger.ts";
+import { append, ledgerPath, readLedger } from "./monitor/ledger.ts";
 import { DEFAULT_PATH } from "./monitor/launch-script.ts";
 import { endLeftCommands } from "./left-commands.ts";
 import { Listeners } from "./statistics/listeners.ts";
 import { defaultLogBounds, LogRotation, type LogBounds } from "./io/log-rotation.ts";
 import { makeSandbox, prepareLedger, prepareRun } from "./monitor/prepare-run.ts";
-import { bootId } from "./host/process-identity.ts";
+import { bootId, isRunning } from "./host/process-identity.ts";
 import { hasProcessFiles } from "./host/process-table.ts";
 import { openRunFiles } from "./io/run-files.ts";
 import { RunWatch } from "./monitor/run-watch.ts";
@@ -92,6 +104,8 @@ export class ProcessContainers implements Containers, InnerCommands {
   #disk: DiskUse | undefined;
   #oom: OomWatch | undefined;
   #diskLimitOf: (runId: string) => number | undefined = () => undefined;
+  #sharedLimitsOf: SharedLimits = () => undefined;
+  #graceOf: (runId: string) => number | undefined = () => undefined;
 
   private constructor(options: ProcessContainersOptions, tools: HostTools, found: readonly string[]) {
     this.shortcomings = shortcomingsOf(tools, options.controlGroups !== undefined);
@@ -125,10 +139,11 @@ export class ProcessContainers implements Containers, InnerCommands {
   }
 
   async start(spec: RunSpec, signal?: AbortSignal): Promise<void> {
-    const { gpus } = this.#options;
+    const { gpus, controlGroups } = this.#options;
     const heldSome = gpus?.holds(spec.runId) === true;
     try {
-      await this.#start(spec, signal);
+      const limited = await translateErrors(`start run ${spec.runId}`, () => withSharedLimits(spec, controlGroups, this.#sharedLimitsOf));
+      await this.#start(limited, signal);
     } catch (error) {
       // What an earlier call began may still have them.
       if (!heldSome) gpus?.release(spec.runId);
@@ -163,7 +178,11 @@ export class ProcessContainers implements Containers, InnerCommands {
       this.#watch?.add(runId, { kind: "absent" });
       const onExit = (): void => void this.#watch?.lookAfterMonitor(runId);
       const shell = this.#options.shell ?? "/bin/sh";
-      await spawnMonitor({ shell, runDirectory, sandbox, controlGroups, joined, account, noNewPrivileges, tools: this.tools, files }, onExit);
+      const ownGroups = groups?.unit?.monitorGroups;
+      await spawnMonitor(
+        { shell, ownGroups, runDirectory, sandbox, controlGroups, joined, account, noNewPrivileges, tools: this.tools, files },
+        onExit,
+      );
     });
   }
 
@@ -273,6 +292,14 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.#diskLimitOf = limitOf;
   }
 
+  shareLimits(limitsOf: SharedLimits): void {
+    this.#sharedLimitsOf = limitsOf;
+  }
+
+  recordGrace(graceOf: (runId: string) => number | undefined): void {
+    this.#graceOf = graceOf;
+  }
+
   watch(listener: RunListener): void {
     assert(!this.#watch, "runs have one listener");
     const watch = new RunWatch({
@@ -308,7 +335,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     const runDirectory = this.#directoryOf(runId);
     this.#inner.end(runId);
     await translateErrors(`remove run ${runId}`, async () => {
-      await this.#options.controlGroups?.remove(runId);
+      await this.#removeGroup(runId);
       this.#watch?.forget(runId);
       this.#options.gpus?.release(runId);
       this.streams.forget(runId);
@@ -327,6 +354,22 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.streams[Symbol.dispose]();
     this.#kills[Symbol.dispose]();
     await this.#rotation?.[Symbol.asyncDispose]();
+  }
+
+  async #removeGroup(runId: string): Promise<void> {
+    const groups = this.#options.controlGroups;
+    const sharedId = groups?.sharedIdOf(runId);
+    await groups?.remove(runId);
+    const limits = sharedId === undefined ? undefined : this.#sharedLimitsOf(sharedId);
+    if (limits !== undefined) await groups!.share(sharedId!, limits).catch((problem: unknown) => this.#report(`limits of ${sharedId}`, problem));
+  }
+
+  /** Appends only a longer one, which bounds the ledger of an executor whose tasks come and go. */
+  async #recordGrace(runId: string, { state, ledger }: Finding): Promise<void> {
+    const graceMs = state.kind === "running" ? this.#graceOf(runId) : undefined;
+    if (graceMs === undefined) return;
+    const seconds = (graceMs / 1000).toFixed(3);
+    if (Number(seconds) > (ledger.shutdownGraceSeconds ?? -1)) await append(this.#directoryOf(runId), `grace ${seconds}`).catch(unlessMissing);
   }
 
   /** What the run's ledger says, and of one that ended what only its control group knows. */
@@ -370,6 +413,7 @@ export class ProcessContainers implements Containers, InnerCommands {
   }
 
   #attend(runId: string, finding: Finding): void {
+    void this.#recordGrace(runId, finding).catch((problem: unknown) => this.#report(`grace period of run ${runId}`, problem));
     try {
       if (isFinal(finding.state)) {
         this.#options.gpus?.release(runId);
@@ -398,9 +442,16 @@ export class ProcessContainers implements Containers, InnerCommands {
 /** Brings a run that an earlier release started up to date. A failure must not keep the agent from starting. */
 async function adoptEarlierRun({ directory, controlGroups, onProblem }: ProcessContainersOptions, runId: string): Promise<void> {
   if (controlGroups === undefined) return;
-  await recordSurvivedOomKills(controlGroups, runId, join(directory, runId), bootId()).catch((problem: unknown) =>
-    onProblem?.(`run ${runId}`, problem),
-  );
+  const runDirectory = join(directory, runId);
+  try {
+    await recordSurvivedOomKills(controlGroups, runId, runDirectory, bootId());
+    if (controlGroups.unit === undefined) return;
+    // Its monitor is in the agent's own unit.
+    const { start } = (await readLedger(runDirectory)) ?? {};
+    if (typeof start === "object" && start.boot === bootId() && isRunning(start)) await controlGroups.unit.adopt(start.pid);
+  } catch (problem) {
+    onProblem?.(`run ${runId}`, problem);
+  }
 }
 
 /** Those of a run that goes on are not free. */

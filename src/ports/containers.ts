@@ -31,6 +31,8 @@ export interface RunSpec {
   readonly sandbox: string;
   /** Kept only by hosts with control groups and an agent that may use them; else `cpuLimit` is refused, the rest ignored. */
   readonly limits?: RunLimits;
+  /** Names the runs that are limited together: see `shareLimits`. It has the form of a run id. */
+  readonly sharedGroup?: string;
   /** Its standard streams are a terminal of this size. `refused` where the host cannot give it one. */
   readonly terminal?: WindowSize;
   /** Its standard streams lead to this process, with which it ends. The sandbox is there already, and gets no files. */
@@ -111,8 +113,14 @@ export type RunState =
     }
   /** The monitor died, or gave up, before its child; the adapter made sure that it stays so. Final. */
   | { readonly kind: "neverRan" }
-  /** Monitor and command are dead, or the host restarted, and no exit status was kept. Final. */
-  | { readonly kind: "lost" };
+  /**
+   * Monitor and command are dead, or the host restarted, and no exit status was kept. `byShutdown`: it was stopped because its host
+   * shut down, so its status says nothing about its work. Final.
+   */
+  | { readonly kind: "lost"; readonly byShutdown?: true };
+
+/** Returns the present limits of the runs in a `sharedGroup`, all together; undefined if none of them is left. */
+export type SharedLimits = (sharedGroup: string) => RunLimits | undefined;
 
 export type RunListener = (runId: string, state: RunState) => void;
 
@@ -191,6 +199,12 @@ export interface Containers extends AsyncDisposable {
 
   /** From now on ends runs whose sandboxes take more bytes than `limitOf` says, where that is enforced. Absent: it is not here. */
   limitDisk?(limitOf: (runId: string) => number | undefined): void;
+
+  /** From now on runs with a `sharedGroup` have these limits together. They are read whenever such a run starts or is removed. */
+  shareLimits?(limitsOf: SharedLimits): void;
+
+  /** From now on records the grace period of each run, in milliseconds, so that a shutdown of the host can honour it without the agent. */
+  recordGrace?(graceOf: (runId: string) => number | undefined): void;
 
   /** Of those among these runs that are running. Absent: it is not known here. */
   usage?(runIds: readonly string[]): Promise<ReadonlyMap<string, RunUsage>>;

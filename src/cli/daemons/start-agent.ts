@@ -22,7 +22,6 @@ import { SandboxCollector } from "../../checkpoint/sandbox-collector.ts";
 import { SandboxOwners } from "../../checkpoint/sandbox-owners.ts";
 import { SandboxLogs } from "../../checkpoint/sandbox-logs.ts";
 import { HostChecks } from "../../checks/checks.ts";
-import { ControlGroups } from "../../containers/cgroups/control-groups.ts";
 import { openDiskLimits } from "../../containers/disk/open-disk-limits.ts";
 import { findHostUser } from "../../containers/host/account.ts";
 import type { HostTools } from "../../containers/host/host-tools.ts";
@@ -52,10 +51,10 @@ import type { Checkpoint } from "../../ports/checkpoint.ts";
 import type { Containers, InnerCommands, RunState } from "../../ports/containers.ts";
 import type { Presented } from "../../ports/door-security.ts";
 import type { MasterDialer } from "../../ports/master-links.ts";
-import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { audited } from "../security/audit-log.ts";
 import { type AgentOptions, type CompiledAgentOptions, compileAgentOptions } from "./agent-start-options.ts";
+import { openControlGroups } from "./open-control-groups.ts";
 import { openOnPort } from "./open-on-port.ts";
 import { withRevocations } from "../../agent/revocation-links.ts";
 
@@ -107,15 +106,6 @@ async function makeWorkDirectory(path: string): Promise<void> {
   }
 }
 
-async function openControlGroups({ controlGroup, commonLimits, resources, gpus }: CompiledAgentOptions, log: Logger): Promise<ControlGroups | undefined> {
-  if (controlGroup === undefined) return undefined;
-  const onProblem = (error: unknown): void => log.warn("control groups for tasks cannot be created", { error });
-  return ControlGroups.open(controlGroup, undefined, onProblem, commonLimits, {
-    keptMemoryBytes: Math.round((resources.scalar("mem") / 1000) * 1024 * 1024),
-    givesDevices: gpus?.areThere === true,
-  });
-}
-
 async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scope): Promise<RunningAgent> {
   const { telemetry, clock = systemClock, random = systemRandom } = deps;
   const { log } = telemetry;
@@ -126,7 +116,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const { processes: maxProcesses, swaps } = options.commonLimits;
   const openRuntime = (): Promise<ContainerRuntime | undefined> =>
     ContainerRuntime.open({ runs: [paths.runs, paths.launched], hidden: [paths.root], maxProcesses, swaps }, (error) => log.debug("containers cannot be run on this host", { error }));
-  const [controlGroups, found] = deps.containers === undefined ? await Promise.all([openControlGroups(options, log), openRuntime()]) : [];
+  const [controlGroups, found] = deps.containers === undefined ? await Promise.all([openControlGroups(options, scope, clock, log), openRuntime()]) : [];
   const runtime = controlGroups && found;
   if (runtime === undefined && makesContainers(options.isolation)) {
     throw new MesarchError("refused", `this host cannot isolate tasks as requested (${[...options.isolation].join(", ")})`, {

@@ -1,12 +1,21 @@
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { mkdir, rmdir, writeFile } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
-import { promisify } from "node:util";
+import { existsSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
+import { mkdir, readFile, rmdir, writeFile } from "node:fs/promises";
+import { basename, dirname, join, relative } from "node:path";
+import { isDeepStrictEqual, promisify } from "node:util";
 import { delay } from "../../async/abort.ts";
 import type { RunLimits, RunUsage } from "../../ports/containers.ts";
-import { type CommonLimits, type GroupLimits, type Hierarchy, members, ownGroup, PROCESSES, waysToHierarchies } from "./hierarchies.ts";
+import {
+  type CommonLimits,
+  type GroupLimits,
+  type Hierarchy,
+  type MemoryController,
+  members,
+  ownGroup,
+  PROCESSES,
+  waysToHierarchies,
+} from "./hierarchies.ts";
 import { isOfGroup } from "../host/process-identity.ts";
 import { trafficOf } from "../statistics/traffic.ts";
 import { usageOfAll } from "../statistics/usage.ts";
@@ -18,6 +27,8 @@ const REMOVAL_PAUSE_MS = 20;
 /** Within the group of a run that is a container: that of the container, with the limits, and that of its runtime. */
 const CONTAINER = "container";
 const RUNTIME = "runtime";
+/** Begins the name of a group that limits several runs together. Their own groups are inside it. */
+const SHARED = "shared-";
 /** Of the numbers that Linux leaves to whoever tries something. */
 const NO_DEVICE = { name: "", major: 60, minor: 0 };
 /** A shell that does it joins these groups. */
@@ -38,7 +49,23 @@ export interface VisitorGroup {
   readonly name: string;
 }
 
+/** A systemd unit whose control group is ours to manage. */
+export interface DelegatedUnit {
+  /** Relative to where groups are mounted. */
+  readonly path: string;
+  /** The directories that a process joins to outlive the agent inside the unit, outside any run's limits. */
+  readonly monitorGroups: readonly string[];
+  /** Starts the unit unless it is running. */
+  start(): Promise<void>;
+  /** Moves a process into `monitorGroups`. Never rejects. */
+  adopt(pid: number): Promise<void>;
+}
+
 export interface SharedAmongRuns {
+  /** Their share of the processors against the rest of the host. */
+  readonly cpus?: number;
+  /** Where new groups are made. Groups that an earlier release made outside it are still found. */
+  readonly unit?: DelegatedUnit | undefined;
   /** What they keep together: in version 2 no group keeps memory that the one around it does not. */
   readonly keptMemoryBytes?: number;
   /** Some devices are for single runs. */
@@ -54,9 +81,27 @@ export class ControlGroups {
   /** The group this very process is in; undefined where that is not to be seen. */
   readonly #own: string | undefined;
   readonly #common: CommonLimits;
+  readonly unit: DelegatedUnit | undefined;
+  /** Runs whose groups are not directly in the usual parent: in a shared group, or where an earlier release made them. */
+  readonly #elsewhere = new Map<string, readonly Hierarchy[]>();
+  /** Makes the parent again after its unit was stopped. */
+  readonly #reopen: () => Promise<unknown>;
+  #reopening: Promise<void> | undefined;
+  /** Limits of shared groups change one at a time. */
+  #sharing: Promise<unknown> = Promise.resolve();
+  /** By the name of a shared group: the bounds that its runs were last given. */
+  readonly #sharedBounds = new Map<string, RunLimits>();
   #anticipatedAt = -Infinity;
 
-  private constructor(hierarchies: readonly Hierarchy[], own: string | undefined, common: CommonLimits) {
+  private constructor(
+    hierarchies: readonly Hierarchy[],
+    own: string | undefined,
+    common: CommonLimits,
+    unit: DelegatedUnit | undefined,
+    reopen: () => Promise<unknown>,
+  ) {
+    this.unit = unit;
+    this.#reopen = reopen;
     this.#hierarchies = hierarchies;
     this.#own = own;
     this.#common = common;
@@ -68,14 +113,17 @@ export class ControlGroups {
     root = "/sys/fs/cgroup",
     onProblem: (problem: unknown) => void = () => {},
     common: CommonLimits = {},
-    { keptMemoryBytes, givesDevices }: SharedAmongRuns = {},
+    { givesDevices, unit, ...share }: SharedAmongRuns = {},
   ): Promise<ControlGroups | undefined> {
     let problem: unknown;
-    for (const open of waysToHierarchies(root, name, givesDevices)) {
+    for (const open of waysToHierarchies(root, name, givesDevices, unit?.path)) {
       try {
-        const groups = new ControlGroups(await open(), ownGroup(root), common);
+        const reopen = (): Promise<void> => open().then(() => groups.resize("", share));
+        const groups: ControlGroups = new ControlGroups(await open(), ownGroup(root), common, unit, reopen);
         await groups.#tryOut();
-        await groups.resize("", { ...(keptMemoryBytes !== undefined && { keptMemoryBytes }) });
+        await groups.resize("", share);
+        groups.#findRuns(groups.#hierarchies);
+        if (unit !== undefined) groups.#findRuns(groups.#hierarchies.map((each) => ({ ...each, parent: join(each.mount, name) })));
         return groups;
       } catch (error) {
         problem = error;
@@ -106,12 +154,13 @@ export class ControlGroups {
 
   /**
    * The directories of the run's group, one per hierarchy. Making it again keeps it. `isContainer`: a group within it will have
-   * the limits, and this one only its share among other runs. Rejects with a system error.
+   * the limits, and this one only its share among other runs. Rejects with a system error, or as the unit's `start` does.
    */
   async create(runId: string, limits: GroupLimits, isContainer = false): Promise<string[]> {
+    await this.#restoreParent();
     const own = isContainer ? shareOf(limits) : { ...this.#common, ...limits };
     return Promise.all(
-      this.#hierarchies.map(async ({ parent, limitFiles, memory }) => {
+      this.#of(runId).map(async ({ parent, limitFiles, memory }) => {
         const directory = join(parent, runId);
         await mkdir(directory, { recursive: true });
         for (const [file, value] of limitFiles(own)) await writeFile(join(directory, file), String(value));
@@ -121,9 +170,36 @@ export class ControlGroups {
     );
   }
 
+  /**
+   * Makes `create` put the run's group inside a shared one, which this makes if necessary. Returns and rejects as `share` does, and
+   * as the unit's `start` does.
+   */
+  async joinShared(runId: string, sharedId: string, wanted: RunLimits): Promise<RunLimits> {
+    this.#elsewhere.set(runId, inside(this.#hierarchies, SHARED + sharedId));
+    await this.#restoreParent();
+    await this.#createShared(sharedId);
+    return this.share(sharedId, wanted);
+  }
+
+  /**
+   * Sets the limits of a shared group, if it exists. As in Mesos, the memory limit is never lowered. Returns the limits that apply.
+   * Rejects with a system error.
+   */
+  share(sharedId: string, wanted: RunLimits): Promise<RunLimits> {
+    const result = this.#sharing.then(() => this.#share(SHARED + sharedId, wanted));
+    this.#sharing = result.catch(() => {});
+    return result;
+  }
+
+  /** Returns the id of the shared group that the run's group is in. */
+  sharedIdOf(runId: string): string | undefined {
+    const name = basename(this.#of(runId)[0]!.parent);
+    return name.startsWith(SHARED) ? name.slice(SHARED.length) : undefined;
+  }
+
   /** For the runtime of a run that is a container. */
   forRuntime(runId: string): RuntimeGroups {
-    const [{ mount, parent, isUnified = false }] = this.#hierarchies as [Hierarchy];
+    const [{ mount, parent, isUnified = false }] = this.#of(runId) as [Hierarchy];
     // A group of version 2 that limits others can hold no process itself.
     const own = isUnified ? [join(parent, runId, RUNTIME)] : [];
     return { path: `/${relative(mount, join(parent, runId, CONTAINER))}`, own, isUnified };
@@ -131,7 +207,7 @@ export class ControlGroups {
 
   /** For a command beside those of a container, so that all that it starts is known: a group to be made within that of the container, and its name there. */
   forVisitor(runId: string, name: string): VisitorGroup {
-    const [{ parent, isUnified }] = this.#hierarchies as [Hierarchy];
+    const [{ parent, isUnified }] = this.#of(runId) as [Hierarchy];
     return { directory: join(parent, runId, CONTAINER, name), name: isUnified === true ? name : `cpu:${name}` };
   }
 
@@ -141,20 +217,16 @@ export class ControlGroups {
   }
 
   has(runId: string): boolean {
-    return existsSync(join(this.#hierarchies[0]!.parent, runId));
+    return existsSync(join(this.#of(runId)[0]!.parent, runId));
   }
 
   /** Other limits for a group that is there. The kernel takes no memory that is in use. */
   async resize(runId: string, limits: GroupLimits): Promise<void> {
-    const files = this.#hierarchies.flatMap(({ parent, limitFiles }) => [
+    const files = this.#of(runId).flatMap(({ parent, limitFiles }) => [
       ...limitFiles(shareOf(limits)).map(([file, value]) => [join(parent, runId, file), value] as const),
       ...limitFiles(limits).map(([file, value]) => [join(limitedGroup(parent, runId), file), value] as const),
     ]);
-    for (const [file, value] of files) {
-      await writeFile(file, String(value), { flag: "r+" }).catch((error: NodeJS.ErrnoException) => {
-        if (error.code !== "ENOENT" && error.code !== "EBUSY") throw error;
-      });
-    }
+    for (const [file, value] of files) await writeLimit(file, value);
   }
 
   /** Where what joins a run counts towards its limits. */
@@ -164,7 +236,9 @@ export class ControlGroups {
 
   /** The directories of a group that is there. One that an older agent made need not be in every hierarchy. */
   directoriesOf(runId: string): string[] {
-    return this.#hierarchies.map(({ parent }) => join(parent, runId)).filter((directory, i) => i === 0 || existsSync(directory));
+    return this.#of(runId)
+      .map(({ parent }) => join(parent, runId))
+      .filter((directory, i) => i === 0 || existsSync(directory));
   }
 
   /** Of a group within the run's, which has its limits. Rejects with a system error, as where the run has no group any more. */
@@ -203,26 +277,23 @@ export class ControlGroups {
 
   /** The run's memory limit in bytes, if the kernel ended any of its processes for that; else undefined. */
   exceededMemory(runId: string): number | undefined {
-    for (const { parent, memory } of this.#hierarchies) {
-      const read = (file: string): ReadonlyMap<string, number> => numbersIn(join(limitedGroup(parent, runId), file));
-      if (memory?.isExceeded(read) !== true) continue;
-      const limit = read(memory.limit).get("");
-      // Without one it is a word, or a number larger than any memory.
-      return Number.isSafeInteger(limit) ? limit : undefined;
-    }
-    return undefined;
+    const { parent, memory } = this.#memoryOf(runId);
+    const reader = (group: string) => (file: string) => numbersIn(join(group, file));
+    const own = reader(limitedGroup(parent, runId));
+    const isExceeded = memory.isExceeded(own) || (this.sharedIdOf(runId) !== undefined && memory.isExceeded(own, reader(parent)));
+    return isExceeded ? this.#memoryLimit(runId) : undefined;
   }
 
   /** How many processes of the run the OOM killer has ended. */
   oomKills(runId: string): number {
-    const { parent, memory } = this.#hierarchies.find((each) => each.memory !== undefined)!;
-    return numbersIn(join(limitedGroup(parent, runId), memory!.events)).get("oom_kill") ?? 0;
+    const { parent, memory } = this.#memoryOf(runId);
+    return numbersIn(join(limitedGroup(parent, runId), memory.events)).get("oom_kill") ?? 0;
   }
 
   /** Of everything in the run's group: what the kernel counts there, and the rest by its processes. */
   usage(runId: string): RunUsage {
-    const pids = this.#hierarchies.flatMap(({ parent }) => members(limitedGroup(parent, runId)));
-    const counted = this.#hierarchies.map(({ parent, usage }) => usage((file) => numbersIn(join(limitedGroup(parent, runId), file))));
+    const pids = this.#of(runId).flatMap(({ parent }) => members(limitedGroup(parent, runId)));
+    const counted = this.#of(runId).map(({ parent, usage }) => usage((file) => numbersIn(join(limitedGroup(parent, runId), file))));
     // A container begins in the network that it was given; what it starts may make others.
     const traffic = pids.length === 0 ? {} : trafficOf(pids.reduce((first, pid) => Math.min(first, pid)));
     return Object.assign(usageOfAll([...new Set(pids)]), traffic, ...counted) as RunUsage;
@@ -235,12 +306,86 @@ export class ControlGroups {
 
   /** Rejects with EBUSY while anything runs in it, or in a group within it. */
   async remove(runId: string): Promise<void> {
-    const [{ mount, parent, isUnified }] = this.#hierarchies as [Hierarchy];
+    const [{ mount, parent, isUnified }] = this.#of(runId) as [Hierarchy];
     // A runtime makes groups in every hierarchy that the host has, and tasks that may do so make some in theirs.
     const mounts = isUnified === true ? [mount] : readdirSync(dirname(mount)).map((name) => join(dirname(mount), name));
     for (const each of mounts) {
       for (const group of withInnerGroups(join(each, relative(mount, parent), runId)).toReversed()) await removeGroup(group);
     }
+    const isShared = this.sharedIdOf(runId) !== undefined;
+    this.#elsewhere.delete(runId);
+    if (!isShared || [...this.#elsewhere.values()].some(([first]) => first!.parent === parent)) return;
+    this.#sharedBounds.delete(basename(parent));
+    // Synchronously, so that no other run is on its way into it.
+    for (const each of mounts) removeIfEmpty(join(each, relative(mount, parent)));
+  }
+
+  /** Returns the hierarchies whose `parent` holds the run's group. `path` is a run id, or leads from it to an inner group. */
+  #of(path: string): readonly Hierarchy[] {
+    return this.#elsewhere.get(path.split("/", 1)[0]!) ?? this.#hierarchies;
+  }
+
+  /** Remembers the groups below these parents that are not in the usual place. */
+  #findRuns(hierarchies: readonly Hierarchy[]): void {
+    for (const name of innerGroups(hierarchies[0]!.parent)) {
+      if (name.startsWith(SHARED)) this.#findRuns(inside(hierarchies, name));
+      else if (hierarchies !== this.#hierarchies) this.#elsewhere.set(name, hierarchies);
+    }
+  }
+
+  async #restoreParent(): Promise<void> {
+    const { unit } = this;
+    if (unit !== undefined && !existsSync(this.#hierarchies[0]!.parent)) {
+      this.#reopening ??= (async () => {
+        await unit.start();
+        await this.#reopen();
+      })().finally(() => (this.#reopening = undefined));
+    }
+    await this.#reopening;
+  }
+
+  async #createShared(sharedId: string): Promise<void> {
+    for (const { parent, isUnified, memory } of this.#hierarchies) {
+      const directory = join(parent, SHARED + sharedId);
+      await mkdir(directory, { recursive: true });
+      if (memory?.killsTogether !== undefined) await writeFile(join(directory, memory.killsTogether), "1");
+      if (isUnified !== true) continue;
+      const controllers = (await readFile(join(directory, "cgroup.controllers"), "latin1")).trim().split(" ");
+      await writeFile(join(directory, "cgroup.subtree_control"), controllers.map((name) => `+${name}`).join(" "));
+    }
+  }
+
+  async #share(name: string, wanted: RunLimits): Promise<RunLimits> {
+    const { cpuLimit = Infinity } = wanted;
+    const memoryBytes = Math.max(wanted.memoryBytes ?? Infinity, this.#memoryLimit(name) ?? 0);
+    const bounds = { cpuLimit, memoryBytes };
+    if (!isDeepStrictEqual(bounds, this.#sharedBounds.get(name))) {
+      // Its runs get the same bounds, because a program reads only those of its own group.
+      const runs = innerGroups(join(this.#hierarchies[0]!.parent, name)).flatMap((runId) => [join(name, runId), join(name, runId, CONTAINER)]);
+      const set = async (group: string): Promise<void> => {
+        for (const { parent, limitFiles } of this.#hierarchies) {
+          for (const [file, value] of limitFiles(bounds)) await writeLimit(join(parent, group, file), value);
+        }
+      };
+      // Version 1 rejects a CPU limit above that of the parent, so a lower one is set from the inside and a higher one from the outside.
+      for (const group of runs.toReversed()) await set(group).catch(() => {});
+      for (const group of [name, ...runs]) await set(group);
+      if (this.has(name)) this.#sharedBounds.set(name, bounds);
+    }
+    await this.resize(name, shareOf(wanted));
+    return { ...wanted, ...bounds };
+  }
+
+  #memoryOf(runId: string): { readonly parent: string; readonly memory: MemoryController } {
+    const { parent, memory } = this.#of(runId).find((each) => each.memory !== undefined)!;
+    return { parent, memory: memory! };
+  }
+
+  #memoryLimit(runId: string): number | undefined {
+    const { parent, memory } = this.#memoryOf(runId);
+    const limit = numbersIn(join(limitedGroup(parent, runId), memory.limit)).get("");
+    // Without one it is a word, or a number larger than any memory.
+    return Number.isSafeInteger(limit) ? limit : undefined;
   }
 
   /** Puts a process into a group with limits: whether that is allowed shows in nothing else. */
@@ -253,6 +398,25 @@ export class ControlGroups {
     } finally {
       await this.remove(name);
     }
+  }
+}
+
+/** The group may be gone, and the kernel takes no memory that is in use. */
+async function writeLimit(file: string, value: number | string): Promise<void> {
+  await writeFile(file, String(value), { flag: "r+" }).catch((error: NodeJS.ErrnoException) => {
+    if (!["ENOENT", "ENODEV", "EBUSY"].includes(error.code ?? "")) throw error;
+  });
+}
+
+function inside(hierarchies: readonly Hierarchy[], name: string): Hierarchy[] {
+  return hierarchies.map((each) => ({ ...each, parent: join(each.parent, name) }));
+}
+
+function removeIfEmpty(directory: string): void {
+  try {
+    rmdirSync(directory);
+  } catch {
+    // Not every hierarchy has it.
   }
 }
 

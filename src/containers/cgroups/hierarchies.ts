@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { access, mkdir, readFile, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { MesarchError } from "../../base/errors.ts";
 import type { RunLimits, RunUsage } from "../../ports/containers.ts";
 import type { Device, RunDevices } from "../host/gpus.ts";
 import { TICKS_PER_SECOND } from "../host/process-identity.ts";
@@ -30,7 +31,7 @@ export interface Hierarchy {
   /** The limits that it enforces, for people. */
   readonly enforces: readonly string[];
   limitFiles(limits: GroupLimits): Setting[];
-  /** Of the hierarchy that has memory. */
+  /** Only the hierarchy with the memory controller has it. */
   readonly memory?: MemoryController;
   /** What a group uses, by the numbers in its files. */
   usage(read: ReadNumbers): RunUsage;
@@ -43,8 +44,8 @@ export interface MemoryController {
   readonly events: string;
   /** The switch that makes an OOM kill end all processes of a group. Version 1 has none. */
   readonly killsTogether?: string;
-  /** Whether the kernel ended anything because of the group's own limit. */
-  isExceeded(read: ReadNumbers): boolean;
+  /** Whether the kernel ended anything in a group because of the limit of `limiting`: by default, that of the group itself. */
+  isExceeded(read: ReadNumbers, limiting?: ReadNumbers): boolean;
 }
 
 /** Numbers by their names, of several in a line the total; one that is alone in its file has none. Nothing for a file that is not there. */
@@ -60,7 +61,7 @@ const PROCESSOR = ["cpu shares", "cpu limits"];
 export const PROCESSES = "processes";
 export const GPUS = "gpus";
 export const SOFT_LIMITS = "soft memory limits";
-/** Of version 2, since Linux 4.19. */
+/** Version 2 has this file since Linux 4.19. */
 export const OOM_GROUP = "memory.oom.group";
 /** Of version 1. */
 const KEPT = "memory.soft_limit_in_bytes";
@@ -69,17 +70,17 @@ const HARMLESS_LIMIT = 2 ** 52;
 
 /**
  * Ways to get hierarchies for groups inside the group `name`, the best first. Each rejects where it leads nowhere. `givesDevices`:
- * if possible also that which keeps devices from runs.
+ * if possible also that which keeps devices from runs. `within`: the path of a group that systemd has delegated, the only place to use.
  */
-export function waysToHierarchies(root: string, name: string, givesDevices = false): (() => Promise<Hierarchy[]>)[] {
+export function waysToHierarchies(root: string, name: string, givesDevices = false, within = ""): (() => Promise<Hierarchy[]>)[] {
   if (!isUnified(root)) {
     // A controller that is not mounted must not become a plain directory.
     const others = ["pids", ...(givesDevices ? ["devices"] : []), "blkio"].filter((each) => existsSync(join(root, each, "cgroup.procs")));
-    return [...others.keys(), others.length].toReversed().map((many) => () => openLegacy(root, name, others.slice(0, many)));
+    return [...others.keys(), others.length].toReversed().map((many) => () => openLegacy(root, join(within, name), others.slice(0, many)));
   }
   const places = [
-    (counts: boolean) => openUnified(root, root, name, counts),
-    (counts: boolean) => openInOwn(ownGroup(root), name, counts, root),
+    (counts: boolean) => openUnified(root, join(root, within), name, counts),
+    ...(within === "" ? [(counts: boolean) => openInOwn(ownGroup(root), name, counts, root)] : []),
   ];
   // Not every host has the controller that counts processes.
   return places.flatMap((open) => [() => open(true), () => open(false)]);
@@ -114,6 +115,12 @@ export function members(directory: string): number[] {
  */
 export async function openInOwn(own: string | undefined, name: string, countsProcesses: boolean, root = own ?? ""): Promise<Hierarchy[]> {
   if (own === undefined) throw new Error("the control group of the agent is not to be seen");
+  // systemd starts the next process in that group, which the kernel refuses while limited groups exist below it (status 219/CGROUP).
+  if (own.endsWith(".service")) {
+    throw new MesarchError("refused", `limits below ${basename(own)} would keep systemd from restarting it while tasks run`, {
+      remedy: `Run the agent as root, or add DelegateSubgroup=${name}-agent to the unit, which needs systemd 254.`,
+    });
+  }
   const leafName = `${name}-agent`;
   const base = basename(own) === leafName ? dirname(own) : own;
   const leaf = join(base, leafName);
@@ -147,10 +154,11 @@ async function openUnified(root: string, base: string, name: string, countsProce
         events: "memory.events",
         ...(existsSync(join(parent, OOM_GROUP)) && { killsTogether: OOM_GROUP }),
         // The local file, where the kernel has it, leaves out the limits of groups that the task made itself.
-        isExceeded: (read) => areCounted(read("memory.events"), "oom", "oom_kill") && read("memory.events.local").get("oom") !== 0,
+        isExceeded: (read, limiting = read) =>
+          areCounted(read("memory.events"), "oom_kill") && areCounted(limiting("memory.events"), "oom") && limiting("memory.events.local").get("oom") !== 0,
       },
       limitFiles: ({ cpus, cpuLimit, memoryBytes, keptMemoryBytes, swaps, processes }) => [
-        ...settings(cpus, (share) => [["cpu.weight", Math.min(10_000, Math.max(1, Math.round(share * 100)))]]),
+        ...settings(cpus, (share) => [["cpu.weight", weightOf(share)]]),
         ...settings(cpus, (share) => weights.map((file) => [file, diskWeightOf(share)])),
         ...settings(cpuLimit, (limit) => [["cpu.max", `${Number.isFinite(limit) ? quotaOf(limit) : "max"} ${PERIOD_US}`]]),
         ...settings(memoryBytes, (most) => [["memory.max", Number.isFinite(most) ? most : "max"]]),
@@ -216,7 +224,7 @@ async function openLegacy(root: string, name: string, others: readonly string[])
       memory: {
         limit: "memory.limit_in_bytes",
         events: "memory.oom_control",
-        isExceeded: (read) => areCounted(read("memory.oom_control"), "oom_kill") && areCounted(read("memory.failcnt"), ""),
+        isExceeded: (read, limiting = read) => areCounted(read("memory.oom_control"), "oom_kill") && areCounted(limiting("memory.failcnt"), ""),
       },
       limitFiles: ({ memoryBytes, keptMemoryBytes, swaps }) => [
         ...settings(memoryBytes, (most) => [["memory.limit_in_bytes", Number.isFinite(most) ? most : -1]]),
@@ -305,6 +313,11 @@ function bytes(name: keyof RunUsage, value: number | undefined): RunUsage {
 /** None for a limit that was not asked for. */
 function settings(limit: number | undefined, filesFor: (limit: number) => Setting[]): Setting[] {
   return limit === undefined ? [] : filesFor(limit);
+}
+
+/** One processor weighs as much as a service has by default. */
+export function weightOf(processors: number): number {
+  return Math.min(10_000, Math.max(1, Math.round(processors * 100)));
 }
 
 export function sharesOf(processors: number): number {

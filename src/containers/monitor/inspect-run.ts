@@ -34,7 +34,11 @@ export function isFinal({ kind }: RunState): boolean {
   return kind === "cancelled" || kind === "exited" || kind === "neverRan" || kind === "lost";
 }
 
-async function recordedState(runDirectory: string, { start, child, signalled, returned, exit, diskLimit }: Ledger): Promise<RunState | undefined> {
+async function recordedState(
+  runDirectory: string,
+  { start, child, signalled, returned, exit, shutdown, diskLimit }: Ledger,
+): Promise<RunState | undefined> {
+  if (exit && shutdown) return { kind: "lost", byShutdown: true };
   // The exit is the last entry of all but a late kill.
   if (exit) {
     const endedAtMs = Math.trunc((await stat(ledgerPath(runDirectory))).mtimeMs);

@@ -13,6 +13,8 @@ import type { ProcessIdentity } from "../host/process-identity.ts";
  *     exceeded disk <bytes>            the kill that follows is for taking more than that
  *     exceeded memory <bytes>          the same, after the kernel has killed one of its processes for that
  *     survived oom <count>             OOM kills from before an upgrade, which do not count
+ *     grace <seconds>                  for the kill that a shutdown of the host makes
+ *     shutdown                         its host shuts down; counts unless a kill or the exit came first
  *     kill <seconds>                   TERM now, KILL after so long
  *     signalled <number>               the stop signal would have ended the first process, which gets KILL in its place
  *     returned <status>                a status above 128 is the command's own, not that of a signal
@@ -30,6 +32,8 @@ export interface Ledger {
   /** In bytes; the kernel killed one of its processes for using more. */
   readonly memoryLimit?: number;
   readonly survivedOomKills?: number;
+  readonly shutdownGraceSeconds?: number;
+  readonly shutdown?: true;
   /** Of the last kill request. */
   readonly graceSeconds?: number;
   readonly signalled?: number;
@@ -48,7 +52,7 @@ export type AgentEntry =
   | "child void"
   | `exceeded ${"disk" | "memory"} ${number}`
   | `survived oom ${number}`
-  | `kill ${string}`;
+  | `${"kill" | "grace"} ${string}`;
 
 const HEADER = "run 1\n";
 
@@ -69,6 +73,8 @@ export function parseLedger(text: string): Ledger {
     else if (kind === "exceeded" && words[0] === "disk" && Number.isSafeInteger(Number(words[1]))) ledger.diskLimit = Number(words[1]);
     else if (/^exceeded memory \d+$/.test(line)) ledger.memoryLimit = Number(words[1]);
     else if (/^survived oom \d+$/.test(line)) ledger.survivedOomKills ??= Number(words[1]);
+    else if (kind === "grace" && Number.isFinite(Number(words[0]))) ledger.shutdownGraceSeconds = Number(words[0]);
+    else if (kind === "shutdown" && ledger.graceSeconds === undefined && ledger.exit === undefined) ledger.shutdown = true;
     else if (kind === "kill" && Number.isFinite(Number(words[0]))) ledger.graceSeconds = Number(words[0]);
     else if (/^signalled \d+$/.test(line)) ledger.signalled ??= Number(words[0]);
     else if (kind === "returned") ledger.returned = true;

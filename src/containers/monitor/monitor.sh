@@ -224,9 +224,18 @@ record_exit() {
   sync "$ledger" "$run"
 }
 
+# Whether systemd may have signalled the task itself. In the agent's scope it does not: see systemd/keeper.sh.
+is_host_stopping() {
+  [ -z "$grace" ] && [ -d /run/systemd/system ] || return 1
+  read -r init < /proc/1/comm && [ "$init" = systemd-shutdow ] && return
+  case $cgroups in */mesarch.slice/*) return 1 ;; esac
+  command eval '[ "$(systemctl is-system-running)" = stopping ]'
+}
+
 finish() {
   await_task
   if has_returned; then echo "returned $status" >> "$ledger"; fi
+  if is_host_stopping; then echo shutdown >> "$ledger"; fi
   await_session
   kill -s KILL -- "-$child"
   empty_cgroups

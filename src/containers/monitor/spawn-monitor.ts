@@ -21,6 +21,8 @@ export interface MonitorSpec {
   readonly files: RunFiles;
   /** Control groups that are another run's: it joins them, and leaves them as they are. */
   readonly joined: readonly string[];
+  /** The control groups of the monitor itself. Default: those of this process. */
+  readonly ownGroups?: readonly string[] | undefined;
 }
 
 /**
@@ -34,7 +36,8 @@ export async function spawnMonitor(spec: MonitorSpec, onExit: () => void): Promi
     ...launcher(spec.account, spec.tools, !hasProcessFiles, spec.noNewPrivileges),
   ];
   const place = hasProcessFiles ? spec.controlGroups.join(" ") : bootId();
-  const monitor = spawn(spec.shell, [monitorScriptPath(spec.runDirectory), spec.runDirectory, place, ...words], {
+  const [program, ...before] = [...(spec.ownGroups === undefined ? [] : joining(spec.ownGroups)), spec.shell];
+  const monitor = spawn(program, [...before, monitorScriptPath(spec.runDirectory), spec.runDirectory, place, ...words], {
     argv0: "sh",
     cwd: spec.sandbox,
     detached: true,

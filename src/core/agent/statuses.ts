@@ -121,6 +121,8 @@ export const HOST_RESTARTED: Verdict = {
   message: "The host restarted",
 };
 
+const HOST_SHUT_DOWN: Verdict = { ...HOST_RESTARTED, message: "Stopped because its host shut down" };
+
 /** What an executor says of a task, with what only the agent knows. */
 export function filledIn(state: AgentState, task: AgentTask, status: TaskStatus, wall: number): TaskStatus {
   const own = statusOf(state, task, { state: status.state!, message: "" }, wall);
@@ -152,6 +154,7 @@ function isWithin(id: ContainerID | undefined, { value }: ContainerID): boolean 
 
 /** How a run that will never change again ended. */
 export function endOf(task: AgentTask, run: RunState, bootId: string): Verdict | undefined {
+  if (run.kind === "lost" && run.byShutdown === true) return HOST_SHUT_DOWN;
   if (isMember(task)) return endWithExecutor(task, run, bootId);
   switch (run.kind) {
     case "exited":

@@ -324,3 +324,14 @@ test("a group is found by its controller, also where several are mounted as one"
   const text = "12:cpu,cpuacct:/a:b\n4:cpuset:/c\n0::/d\n";
   t.deepEqual(["cpu", "cpuset", "", "memory"].map((controller) => groupPath(text, controller)), ["/a:b", "/c", "/d", undefined]);
 });
+
+test("version 2: the group of a systemd service itself is left alone, because limits below it would block its restart", async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
+  t.teardown(() => rm(directory, { recursive: true }));
+  const service = join(directory, "agent.service");
+  await mkdir(join(service, "mesarch-agent"), { recursive: true });
+  await t.throwsAsync(openInOwn(service, "mesarch", true), { code: "refused", message: /would keep systemd from restarting/ });
+  t.false(existsSync(join(service, "cgroup.subtree_control")));
+  const [hierarchy] = await openInOwn(join(service, "mesarch-agent"), "mesarch", true);
+  t.is(hierarchy.parent, join(service, "mesarch"));
+});

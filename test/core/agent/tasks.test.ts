@@ -443,3 +443,12 @@ test("6.1: a secret that is only named is an ERROR on arrival, and one with its 
     t.deepEqual(world.take(), [`start ${n + 3}`]);
   }
 });
+
+test("a task that a shutdown of its host stopped is TASK_GONE", (t) => {
+  const world = AgentWorld.started();
+  world.confirmed().launch(1);
+  world.run(1, RUNNING);
+  world.run(1, { kind: "lost", byShutdown: true });
+  const { status } = world.machine.state.tasks.get(launchId(1)).updates.at(-1);
+  t.like(status, { state: TaskState.TASK_GONE, reason: Reason.REASON_AGENT_RESTARTED, message: "Stopped because its host shut down" });
+});
