@@ -21,6 +21,7 @@
  *     ├── images              a containerd of its own, if the host has none
  *     ├── networks/<run id>   the network namespace of a run that has one, and what it joined
  *     ├── ipc/<run id>        the IPC namespace and /dev/shm that the tasks of a group share
+ *     ├── volumes/<name>      named volumes of Docker containers, until an operator removes them
  *     └── sandboxes/<run id>
  *         ├── stdout, stderr  the task's output, and older parts of it: see files/log-parts.ts
  *         ├── .agent-authorities.pem  of an executor: by which it knows this agent
@@ -48,6 +49,7 @@ export interface WorkPaths {
   readonly networks: string;
   readonly ipc: string;
   readonly images: string;
+  readonly volumes: string;
   readonly sandboxes: string;
   sandbox(runId: string): string;
 }
@@ -74,6 +76,7 @@ export function workPaths(root: string): WorkPaths {
     networks: join(root, "networks"),
     ipc: join(root, "ipc"),
     images: join(root, "images"),
+    volumes: join(root, "volumes"),
     sandboxes,
     sandbox: (runId) => join(sandboxes, runId),
   };

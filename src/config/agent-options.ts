@@ -141,6 +141,7 @@ export const agentOptions = {
     max: 4_194_304,
     group: tasks,
   }),
+  seccompProfile: path({ doc: "Seccomp profile in Docker's JSON format that replaces the built-in filter of containers; read when the agent starts", group: tasks }),
   killGrace: duration({ doc: "Time between SIGTERM and SIGKILL when neither the task nor the kill request sets it", default: "3s", max: hour, group: tasks }),
   gcDelay: duration({ doc: "How long to keep the sandbox of a finished task", default: "1week", group: tasks }),
   gcDiskHeadroom: decimal({

@@ -12,6 +12,7 @@ import { type DiskBounds, defaultDiskBounds } from "../../containers/disk/disk-u
 import type { DiskLimitsChoice } from "../../containers/disk/open-disk-limits.ts";
 import type { CommonLimits } from "../../containers/cgroups/hierarchies.ts";
 import { type LogBounds, defaultLogBounds } from "../../containers/io/log-rotation.ts";
+import { readSeccompProfile, type SeccompProfile } from "../../containers/oci/seccomp-profile.ts";
 import type { Policy } from "../../core/authorization/policy.ts";
 import { type AgentTimings, defaultAgentTimings } from "../../core/agent/settings.ts";
 import type { SandboxFetcherOptions } from "../../fetcher/fetcher.ts";
@@ -98,6 +99,8 @@ export interface AgentOptions {
   readonly defaultContainerDns?: string | undefined;
   /** Whether what a task needs beyond its memory limit may be swapped out. Default true. */
   readonly swaps?: boolean;
+  /** A file in Docker's format that replaces the built-in seccomp filter of containers. */
+  readonly seccompProfile?: string | undefined;
   /** Processes and threads that each task may have, where there are control groups; 0: no limit. Default: 15 % of what the host can have. */
   readonly processesPerTask?: number | undefined;
   /** Operators may end the agent's process. Default false. */
@@ -145,6 +148,7 @@ export interface CompiledAgentOptions {
   readonly networks: Pick<NetworksOptions, "configurations" | "plugins">;
   readonly dnsDefaults: readonly DnsDefault[];
   readonly images: ImageSettings;
+  readonly seccompProfile: SeccompProfile | undefined;
   readonly commonLimits: CommonLimits;
   readonly allowDrills: boolean;
   readonly allowExec: boolean;
@@ -204,6 +208,7 @@ export async function compileAgentOptions(
     networks: { plugins: DEFAULT_PLUGINS, ...options.networks },
     dnsDefaults: options.defaultContainerDns === undefined ? [] : required("default container DNS", parseDnsDefaults(options.defaultContainerDns)),
     commonLimits: { swaps: options.swaps ?? true, processes: (options.processesPerTask ?? (await processesPerTask())) || undefined },
+    seccompProfile: options.seccompProfile === undefined ? undefined : await readSeccompProfile(options.seccompProfile),
     allowDrills: options.allowDrills ?? false,
     allowExec: options.allowExec ?? true,
     security: options.security,

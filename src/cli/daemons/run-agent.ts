@@ -80,6 +80,7 @@ export async function runAgent(config: AgentConfig, { signal, onHangup }: Omit<D
       ...(config.cgroups === "off" ? { controlGroup: undefined } : {}),
       swaps: !config.cgroupsLimitSwap,
       processesPerTask: config.pidsLimit,
+      seccompProfile: config.seccompProfile,
       ports: { intervalMs: config.containerPortsWatchInterval, isEnforced: config.enforceContainerPorts },
       disk: { intervalMs: config.containerDiskWatchInterval, isEnforced: config.enforceContainerDiskQuota },
       diskLimits: config.diskLimits,

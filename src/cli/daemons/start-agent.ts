@@ -115,7 +115,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random)));
   const { processes: maxProcesses, swaps } = options.commonLimits;
   const openRuntime = (): Promise<ContainerRuntime | undefined> =>
-    ContainerRuntime.open({ runs: [paths.runs, paths.launched], hidden: [paths.root], maxProcesses, swaps }, (error) => log.debug("containers cannot be run on this host", { error }));
+    ContainerRuntime.open({ runs: [paths.runs, paths.launched], hidden: [paths.root], maxProcesses, swaps, namedVolumes: paths.volumes, seccompProfile: options.seccompProfile }, (error) => log.debug("containers cannot be run on this host", { error }));
   const [controlGroups, found] = deps.containers === undefined ? await Promise.all([openControlGroups(options, scope, clock, log), openRuntime()]) : [];
   const runtime = controlGroups && found;
   if (runtime === undefined && makesContainers(options.isolation)) {

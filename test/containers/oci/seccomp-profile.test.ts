@@ -1,5 +1,5 @@
 import test from "ava";
-import { parseSeccompProfile, resolveProfile } from "../../../src/containers/oci/seccomp-profile.ts";
+import { parseSeccompProfile, readSeccompProfile, resolveProfile } from "../../../src/containers/oci/seccomp-profile.ts";
 
 test("a rule of a profile applies only where its conditions hold", (t) => {
   const rule = (name, more) => ({ names: [name], action: "SCMP_ACT_ALLOW", args: null, comment: "", includes: {}, excludes: {}, ...more });
@@ -36,4 +36,9 @@ test("an invalid profile is rejected without quoting it", (t) => {
     ),
     ["it is not JSON", "its defaultAction", "its defaultAction", "its syscalls", "its syscalls"],
   );
+});
+
+test("an agent's profile that cannot be read is an error with a remedy", async (t) => {
+  const error = await t.throwsAsync(readSeccompProfile("/nonexistent/seccomp.json"), { code: "invalid", message: /seccomp.json cannot be used/ });
+  t.regex(error.remedy, /--seccomp-profile/);
 });
