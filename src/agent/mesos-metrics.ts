@@ -3,6 +3,8 @@ import type { ExecutorOnAgent } from "../core/agent/executors.ts";
 import { type AgentState, type AgentTask, isExecutor } from "../core/agent/state.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { FetchCounts } from "../ports/fetcher.ts";
+import type { RemovalCounts } from "../ports/sandboxes.ts";
+import type { DurationWindow } from "../telemetry/metrics/duration-window.ts";
 import { type HostLoad, hostMetrics } from "../telemetry/metrics/host.ts";
 import { TaskState, TaskStatus_Reason as Reason, type TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
 
@@ -45,6 +47,14 @@ export interface FetchReport {
   readonly cache: { readonly maxBytes: number; readonly usedBytes: number };
 }
 
+/** Measurements of the parts of the agent that are outside its state machine. */
+export interface HostActivity {
+  readonly sandboxes: { readonly removalCounts: RemovalCounts };
+  readonly pullTimes: DurationWindow;
+  /** From the start of the process until it had recovered its tasks; undefined until then. */
+  recoverySeconds: number | undefined;
+}
+
 export interface AgentMetricSources {
   readonly state: Readonly<AgentState>;
   readonly executors: readonly ExecutorOnAgent[];
@@ -52,9 +62,10 @@ export interface AgentMetricSources {
   readonly host: HostLoad;
   readonly sandboxKeepMs: number;
   readonly fetches: FetchReport | undefined;
+  readonly activity: HostActivity | undefined;
 }
 
-export function agentMetrics({ state, executors, counts, host, sandboxKeepMs, fetches }: AgentMetricSources): Map<string, number> {
+export function agentMetrics({ state, executors, counts, host, sandboxKeepMs, fetches, activity }: AgentMetricSources): Map<string, number> {
   const present = executors.filter(({ isOver }) => !isOver);
   const tasks = present.flatMap((executor) => executor.tasks.map(({ task }) => task.state));
   const isIn = (wanted: TaskState): number => tasks.filter((each) => each === wanted).length;
@@ -81,6 +92,7 @@ export function agentMetrics({ state, executors, counts, host, sandboxKeepMs, fe
     ["slave/container_launch_errors", counts.launchErrors],
     ["slave/recovery_errors", 0],
     ...(fetches === undefined ? [] : fetcher(fetches)),
+    ...(activity === undefined ? [] : hostActivity(activity)),
     ...resources(state),
     ...hostMetrics(host),
   ]);
@@ -91,6 +103,14 @@ function* fetcher({ counts, cache }: FetchReport): Iterable<readonly [name: stri
   yield ["containerizer/fetcher/task_fetches_failed", counts.failed];
   yield ["containerizer/fetcher/cache_size_total_bytes", cache.maxBytes];
   yield ["containerizer/fetcher/cache_size_used_bytes", cache.usedBytes];
+}
+
+function* hostActivity({ sandboxes, pullTimes, recoverySeconds }: HostActivity): Iterable<readonly [name: string, value: number]> {
+  for (const [name, value] of Object.entries(sandboxes.removalCounts)) yield [`gc/path_removals_${name}`, value];
+  // Both container types share one image store.
+  yield* pullTimes.metrics("containerizer/docker/image_pull_ms");
+  yield* pullTimes.metrics("containerizer/mesos/provisioner/docker_store/image_pull_ms");
+  if (recoverySeconds !== undefined) yield ["slave/recovery_time_secs", recoverySeconds];
 }
 
 function* resources({ settings, used }: Readonly<AgentState>): Iterable<readonly [name: string, value: number]> {

@@ -16,7 +16,7 @@ import type { Telemetry } from "../telemetry/telemetry.ts";
 import { Verbosity } from "../telemetry/logs/verbosity.ts";
 import type { AgentInfo, Metric, Resource, ResourceStatistics, VersionInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { EndedTasks } from "./ended-tasks.ts";
-import { agentMetrics, type FetchReport, UpdateCounts } from "./mesos-metrics.ts";
+import { agentMetrics, type FetchReport, type HostActivity, UpdateCounts } from "./mesos-metrics.ts";
 import { PodUse } from "./pod-use.ts";
 import { ownerBehind } from "./run-spec.ts";
 import type { SandboxNames, SandboxPaths } from "./sandbox-paths.ts";
@@ -35,6 +35,7 @@ export interface OwnFacts extends Pick<DaemonFacts, "flags" | "files"> {
   readonly ownerOfForgotten?: ((run: string) => Promise<SandboxOwner | undefined>) | undefined;
   /** Undefined: nothing is fetched here. */
   readonly fetches?: FetchReport | undefined;
+  readonly activity?: HostActivity | undefined;
   /** How long one is kept at most after its task. */
   readonly sandboxKeepMs: number;
 }
@@ -132,6 +133,7 @@ export class MesosReport implements AgentFacts {
       counts: this.#counts,
       host: hostLoad(),
       fetches: this.#own.fetches,
+      activity: this.#own.activity,
       sandboxKeepMs: this.#own.sandboxKeepMs,
     });
     return [...metrics].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, value]) => ({ name, value }));

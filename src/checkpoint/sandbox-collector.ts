@@ -11,7 +11,7 @@ import { NoRoomError, scarcest } from "../files/free-room.ts";
 import { makeDirectory } from "../files/make-directory.ts";
 import { isLaunchId } from "../model/ids.ts";
 import type { DiskLimits } from "../ports/disk-limits.ts";
-import type { SandboxOwner, Sandboxes } from "../ports/sandboxes.ts";
+import type { RemovalCounts, SandboxOwner, Sandboxes } from "../ports/sandboxes.ts";
 import { removeTree } from "../files/remove-tree.ts";
 import { link } from "./sandbox-links.ts";
 import type { SandboxOwners } from "./sandbox-owners.ts";
@@ -64,6 +64,7 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
   readonly #removals = new Map<string, Promise<void>>();
   /** Of what no look has seen yet, and nobody spoke of. */
   #unseenSince: number;
+  readonly #outcomes = { succeeded: 0, failed: 0 };
   #cancel: (() => void) | undefined;
   #pass: Promise<void> = Promise.resolve();
 
@@ -71,6 +72,11 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
     this.#options = options;
     this.#unseenSince = options.clock.now();
     this.#schedule();
+  }
+
+  /** Attempts to remove a sandbox since this process started, and the sandboxes that wait for their removal. */
+  get removalCounts(): RemovalCounts {
+    return { ...this.#outcomes, pending: this.#since.size };
   }
 
   path(runId: string): string {
@@ -183,8 +189,15 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
   async #remove(runId: string): Promise<void> {
     const { limits, owners } = this.#options;
     const removed = async (): Promise<void> => {
-      await owners?.drop(runId);
-      await (limits === undefined ? removeTree(this.path(runId)) : limits.remove(runId));
+      try {
+        await owners?.drop(runId);
+        await (limits === undefined ? removeTree(this.path(runId)) : limits.remove(runId));
+      } catch (error) {
+        this.#outcomes.failed += 1;
+        throw error;
+      }
+      this.#outcomes.succeeded += 1;
+      this.#since.delete(runId);
     };
     const removal = this.#removals.get(runId) ?? removed().finally(() => this.#removals.delete(runId));
     this.#removals.set(runId, removal);

@@ -31,6 +31,8 @@ export interface ImagesOptions extends SourcesOptions {
   readonly kept?: readonly string[];
   /** Of one that takes long to come, now and then. */
   readonly onProgress?: (image: string, line: string) => void;
+  /** Called after each successful pull. */
+  readonly onPulled?: (durationMs: number) => void;
   /** Unused ones could not be removed. */
   readonly onProblem: (error: unknown) => void;
   /** Where the containerd of a host listens; for tests. */
@@ -209,6 +211,7 @@ class ContainerdImages implements Images {
     const checkDisk = async (): Promise<void> => (directory === undefined ? undefined : checkRoom(directory));
     const name = nameOf(reference);
     const tell = (line: string): void => this.#options.onProgress?.(name, line);
+    const startedAt = this.#clock.now();
     await using source = await this.#sources.open(reference, wanted.credentials, wanted.user);
     const scope = await privateScope(reference, wanted);
     const bring = (either: AbortSignal): Promise<KnownImage> =>
@@ -218,7 +221,9 @@ class ContainerdImages implements Images {
           either,
         ),
       );
-    return await whileHolds(checkDisk, LOOK_AT_DISK_MS, bring, signal, this.#clock);
+    const image = await whileHolds(checkDisk, LOOK_AT_DISK_MS, bring, signal, this.#clock);
+    this.#options.onPulled?.(this.#clock.now() - startedAt);
+    return image;
   }
 
   async #leased<T>(containerd: Containerd, work: (lease: string) => Promise<T>): Promise<T> {

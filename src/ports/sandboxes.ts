@@ -31,3 +31,9 @@ export interface Sandboxes {
   /** The disk is full: removes now what may be removed. Never rejects. */
   collect(): Promise<void>;
 }
+
+export interface RemovalCounts {
+  readonly succeeded: number;
+  readonly failed: number;
+  readonly pending: number;
+}

@@ -43,6 +43,16 @@ async function world(freeNow: () => Promise<number>, { maxKept }: { maxKept?: nu
   return { directory, clock, held, collector, collect, restart, forgotten, left, [Symbol.asyncDispose]: close };
 }
 
+test("sandboxes are counted while they wait for removal, and when they are removed", async (t) => {
+  await using w = await world(async () => 1);
+  await w.forgotten(1);
+  w.clock.advance(HOUR);
+  await w.forgotten(2);
+  t.deepEqual(w.collector.removalCounts, { succeeded: 0, failed: 0, pending: 2 });
+  await w.collect();
+  t.deepEqual(w.collector.removalCounts, { succeeded: 1, failed: 0, pending: 1 });
+});
+
 test("whose a sandbox is stays known after its task, also to the next agent, and no longer than the sandbox", async (t) => {
   const root = await mkdtemp(join(tmpdir(), "mesarch-owners-"));
   t.teardown(() => rm(root, { recursive: true }));

@@ -18,7 +18,8 @@ const test = lacking === undefined ? anyTest : (title: string, _: unknown): void
 
 test("an image is brought once, and each run has a root of its own on it, also for the next process", async (t) => {
   await using registry = await TestRegistry.start();
-  await using w = await ImageWorld.make();
+  const pullTimes: number[] = [];
+  await using w = await ImageWorld.make({ onPulled: (durationMs) => void pullTimes.push(durationMs) });
   const [shell, text] = [await shellLayer("zstd"), await makeLayer("mkdir data; echo hello > data/file; chmod 700 data; chown 7 data/file")];
   const config = { Entrypoint: ["/bin/sh", "-c"], Cmd: ["true"], Env: ["A=b"], WorkingDir: "/data", User: "7" };
   const reference = await registry.push("team/app:1", buildImage([shell, text], config));
@@ -36,6 +37,7 @@ test("an image is brought once, and each run has a root of its own on it, also f
   t.deepEqual(await w.rootFor(one, reference), root);
   t.is(await w.runIn(root!, "/bin/busybox", "cat", "/data/file"), "mine\n");
   t.is(w.pid, pid);
+  t.true(pullTimes.length === 1 && pullTimes[0]! > 0, "the one pull is timed");
 });
 
 test("what a run had goes with it, and images that none uses when they are pruned", async (t) => {

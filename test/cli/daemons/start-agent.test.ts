@@ -147,7 +147,11 @@ test("the metrics of Mesos tell what was fetched, and what is kept of it", async
     const answer = await fetch(`${url}/api/v1`, { method: "POST", headers: { "Content-Type": "application/json" }, body });
     t.is(answer.status, name === "text" ? 200 : 400);
   }
-  t.like(await (await fetch(`${url}/metrics/snapshot`)).json(), {
+  const metrics = (await (await fetch(`${url}/metrics/snapshot`)).json()) as Record<string, number>;
+  t.true(metrics["slave/recovery_time_secs"]! > 0);
+  t.like(metrics, {
+    "gc/path_removals_failed": 0,
+    "containerizer/docker/image_pull_ms/count": 0,
     "containerizer/fetcher/task_fetches_succeeded": 1,
     "containerizer/fetcher/task_fetches_failed": 1,
     "containerizer/fetcher/cache_size_total_bytes": 2 * 1024 ** 3,
