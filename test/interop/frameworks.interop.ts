@@ -111,7 +111,7 @@ async function outlivesLeaderAndAgent(
 test.serial.runIf(Clients.pymesos)("pymesos: a scheduler finds leaders in ZooKeeper, an operator follows by way of a standby", async (t) => {
   await using zooKeeper = await ZooKeeperServer.start();
   const url = `zk://${zooKeeper.address}/mesos`;
-  const { cluster, masters, agent } = await start(t, [`--zk=${url}`, "--http-relay"]);
+  const { cluster, masters, standby, agent } = await start(t, [`--zk=${url}`, "--http-relay"]);
   const operator = new ClientProgram(t, [Python.program, sourceOf("operator-client.py"), masters[1], agent], Python.env);
   await operator.says("SUBSCRIBED");
   const framework = new ClientProgram(t, [Python.program, sourceOf("framework.py"), url, "", ...tasksOf(cluster)], Python.env);
@@ -119,7 +119,7 @@ test.serial.runIf(Clients.pymesos)("pymesos: a scheduler finds leaders in ZooKee
   await operator.says("TASK_RUNNING");
   t.regex(await operator.says("master State"), /"pymesos"/);
   t.regex(await operator.says("agent Containers"), /"container_id"/);
-  await outlivesLeaderAndAgent(t, cluster, framework);
+  await outlivesLeaderAndAgent(t, cluster, framework, { known: standby });
   await operator.says("TASK_FAILED b");
   await operator.says("FRAMEWORK_REMOVED pymesos");
 });

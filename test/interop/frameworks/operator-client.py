@@ -12,12 +12,15 @@ AGENT_QUESTIONS = "Health Flags Version LoggingLevel State Frameworks Executors 
 
 
 class Listener(OperatorMaster):
+    has_queried = False
+
     def taskAdded(self, task):
         print("TASK_ADDED", task["task_id"]["value"], flush=True)
 
     def taskUpdated(self, update):
         print(update["state"], update["status"]["task_id"]["value"], flush=True)
-        if update["state"] == "TASK_RUNNING":
+        if update["state"] == "TASK_RUNNING" and not self.has_queried:
+            self.has_queried = True
             ask()
 
     def frameworkAdded(self, framework):
