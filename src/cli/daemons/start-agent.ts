@@ -18,6 +18,8 @@ import { MastersFile } from "../../checkpoint/known-masters.ts";
 import { LaunchedSandboxLinks } from "../../checkpoint/launched-sandboxes.ts";
 import { workPaths } from "../../checkpoint/paths.ts";
 import { makeSocketPlace } from "../../checkpoint/socket-place.ts";
+import type { HostActivity } from "../../agent/mesos-metrics.ts";
+import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 import { SandboxCollector } from "../../checkpoint/sandbox-collector.ts";
 import { SandboxOwners } from "../../checkpoint/sandbox-owners.ts";
 import { SandboxLogs } from "../../checkpoint/sandbox-logs.ts";
@@ -226,6 +228,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
       onProblem: (about, error) => log.warn(`${about}, launched by an operator`, { error }),
     });
   }
+  const activity: HostActivity = { sandboxes, pullTimes: new DurationWindow(), recoverySeconds: undefined };
   const images =
     runtime &&
     (await scope.start(async () =>
@@ -234,10 +237,11 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
         directory: paths.images,
         freeShare: options.diskFreeShare,
         onProgress: (image, line) => log.info(`container image ${line}`, { image }),
+        onPulled: (durationMs) => activity.pullTimes.add(durationMs),
         onProblem: (error) => log.warn("cannot remove unused images", { error }),
       }),
     ));
-  const mesos = { images, flags, files, fetches: { counts: fetches, cache }, build: options.build, logFile: options.logFile, sandboxes: sandboxPaths, sandboxKeepMs: options.sandboxKeepMs, ownerOfForgotten: owners && ((run: string) => owners.find(run)), launched: options.allowExec ? launched : undefined };
+  const mesos = { activity, images, flags, files, fetches: { counts: fetches, cache }, build: options.build, logFile: options.logFile, sandboxes: sandboxPaths, sandboxKeepMs: options.sandboxKeepMs, ownerOfForgotten: owners && ((run: string) => owners.find(run)), launched: options.allowExec ? launched : undefined };
   const onRun = (runId: string, state: RunState): void => launched?.taskChanged(runId, state);
   const networks = openNetworks({ ...options.networks, directory: paths.networks });
   const nameFiles = openNameFiles({
@@ -264,6 +268,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const ports = { introduceTo: (sandbox: string) => authorities.give(sandbox), checkpoint, containers, checks, fetcher: fetcherFor(paths.runs), provisioner, sandboxes, portBounds: options.ports, dialer: security?.revocations === undefined ? dialer : withRevocations(dialer, security.revocations, () => agent?.state.identity.clusterId ?? ""), knownMasters, clock, random, telemetry, mesos, onRun, certificateDoubt: security?.doubts && (() => security.doubts!().join("; ")), acceptsAnyIssuer: options.acceptsAnyIssuer, executorToken: executorTokens && ((executor: ExecutorClaims) => executorTokens.tokenOf(executor)) };
   const running = await scope.start(() => Agent.start(settings, options.masters, ports));
   agent = running;
+  activity.recoverySeconds = process.uptime();
   scope.run((signal) => authorities.keep(signal));
   const firewall: FirewallWatchOptions = {
     repair: (signal) => networks.repairFirewall(signal),
