@@ -124,9 +124,12 @@ test.runIf(OwnHost.possible)("what cannot be given up now is kept for later", as
   await host.plugin("stubborn", `[ "$CNI_COMMAND" = ADD ] && echo '{}' && exit; [ -e mended ] || { echo not now >&2; exit 1; }`);
   await host.configure("1.conf", { name: "stubborn", type: "stubborn" });
   const agent = host.agent();
-  await agent.join(A, [{ name: "stubborn", ports: [] }]);
+  const { namespace } = await agent.join(A, [{ name: "stubborn", ports: [] }]);
+  const isMounted = async (): Promise<boolean> => (await host.output("cat", "/proc/self/mountinfo")).includes(namespace);
+  t.true(await isMounted());
   await t.throwsAsync(agent.leave(A), { code: "unavailable", message: "network stubborn: CNI plugin stubborn: not now (status 1)" });
   t.deepEqual(await agent.list(), [A]);
+  t.false(await isMounted(), "the namespace is released nevertheless");
   await host.write("mended");
   await agent.leave(A);
   t.deepEqual(await agent.list(), []);
@@ -192,4 +195,37 @@ test.runIf(OwnHost.possible)("a plugin that loses the race for a shared iptables
   await agent.join(A, [{ name: "firewall", ports: [] }]);
   await t.throwsAsync(agent.join(B, [{ name: "portmap", ports: [] }]), { code: "unavailable", message: /CHAIN_USER_ADD failed/ });
   t.deepEqual(await agent.list(), [A]);
+});
+
+test.runIf(OwnHost.possible)("a configuration that its plugin rejects for ADD and DEL leaves nothing behind", async (t) => {
+  await using host = await OwnHost.make();
+  await host.configure("bad.conf", { cniVersion: "0.4.0", name: "bad", type: "bridge", mtu: "large" });
+  await t.throwsAsync(host.agent().join(A, [{ name: "bad", ports: [] }]), { code: "unavailable", message: /mtu/ });
+  t.deepEqual(await host.leftovers(), []);
+});
+
+test.runIf(OwnHost.possible)("a run gets the addresses that it asks for, and a port is published on one address of the host", async (t) => {
+  await using host = await OwnHost.make();
+  await host.configure("fixed.conf", {
+    cniVersion: "0.4.0",
+    name: "fixed",
+    type: "bridge",
+    ipam: { type: "static", addresses: [{ address: "10.40.0.2/24" }] },
+  });
+  await host.configure("bare.conf", { cniVersion: "0.4.0", name: "bare", type: "bridge", ipam: { type: "static" } });
+  const agent = host.agent();
+  const ports = [{ host: 31000, container: 80, protocol: "tcp", hostIp: "127.0.0.1" }] as const;
+  const joined = await agent.join(A, [
+    { ...bridge, ports, addresses: ["172.30.0.99"], mac: "02:42:ac:11:00:02" },
+    { name: "fixed", ports: [], addresses: ["10.40.0.7"] },
+  ]);
+  const interfaces = await host.output("nsenter", `--net=${joined.namespace}`, "ip", "address");
+  for (const expected of ["link/ether 02:42:ac:11:00:02", "inet 172.30.0.99/16", "inet 10.40.0.7/24"])
+    t.true(interfaces.includes(expected), interfaces);
+  await host.serve(joined, 80, "hello");
+  t.is(await host.ask(undefined, "127.0.0.1", 31000), "hello");
+  await t.throwsAsync(host.ask(undefined, "172.30.0.1", 31000), { message: /refused/ });
+  await t.throwsAsync(agent.join(B, [{ name: "bare", ports: [], addresses: ["10.40.0.8"] }]), { code: "invalid", message: /needs a prefix length/ });
+  await agent.leave(A);
+  t.deepEqual(await host.leftovers(), []);
 });

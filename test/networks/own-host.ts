@@ -8,7 +8,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { MesarchError, type ErrorCode } from "../../src/base/errors.ts";
-import type { NetworksOptions } from "../../src/networks/networks.ts";
+import type { FirewallEvents } from "../../src/networks/firewall-repair.ts";
+import type { HostNetworks, NetworksOptions } from "../../src/networks/networks.ts";
 import type { JoinedNetworks, Networks, WantedNetwork } from "../../src/ports/networks.ts";
 import { eventually } from "../support/eventually.ts";
 
@@ -183,13 +184,17 @@ export class Agent implements Networks {
     return this.#call("list") as Promise<string[]>;
   }
 
+  repairFirewall(): Promise<FirewallEvents> {
+    return this.#call("repairFirewall") as Promise<FirewallEvents>;
+  }
+
   /** What it has been asked for stays without an answer. */
   async kill(): Promise<void> {
     if (!this.#process.kill("SIGKILL")) return;
     await once(this.#process, "exit");
   }
 
-  #call(method: keyof Networks, ...given: readonly unknown[]): Promise<unknown> {
+  #call(method: keyof HostNetworks, ...given: readonly unknown[]): Promise<unknown> {
     const id = (this.#calls += 1);
     const waiting = Promise.withResolvers<unknown>();
     this.#waiting.set(id, waiting);
