@@ -1,6 +1,6 @@
 /**
  * Connects from inside a task's network namespace. Node cannot enter a namespace, so each connection is a short-lived relay process
- * that `nsenter` starts there. The relay only copies bytes: names are resolved, and TLS and HTTP are spoken, by the agent.
+ * that `nsenter` starts there. The relay only copies bytes: the agent resolves names and implements TLS and HTTP.
  *
  * A relay gets a port and IP addresses as arguments, and tries the addresses in order. It writes the one that accepted to descriptor 3,
  * and then copies between the socket and its standard streams until its input ends, which also happens when the agent dies.
@@ -10,6 +10,7 @@ import { lookup } from "node:dns/promises";
 import { existsSync } from "node:fs";
 import { Duplex, type Readable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { abortable } from "../async/abort.ts";
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { type Connection, type Connector, connectFromHost } from "./connection.ts";
@@ -44,7 +45,7 @@ const NODE_RELAY = `
     });
   })();`;
 
-/** Commands that start a relay. The one for bash costs a tenth of the other, which serves hosts without bash. */
+/** Commands that start a relay. The one for bash costs a sixth of the other, which serves hosts without bash. */
 export const RELAYS = {
   bash: ["bash", "--norc", "-c", BASH_RELAY, "relay"],
   node: [process.execPath, "-e", NODE_RELAY],
@@ -68,7 +69,7 @@ export interface TaskNamespace {
  */
 export function connectorIn({ path, addresses }: TaskNamespace, relay: readonly string[] = DEFAULT_RELAY): Connector {
   return async (host, port, signal) => {
-    const resolved = (await lookup(host, { all: true })).map(({ address }) => address);
+    const resolved = (await abortable(lookup(host, { all: true }), signal)).map(({ address }) => address);
     const substitutes = addresses.filter((address) => resolved.includes(address.includes(":") ? "::1" : "127.0.0.1"));
     try {
       const { stream, address } = await openRelay([`--net=${path}`, ...relay, String(port), ...resolved, ...substitutes], signal);
@@ -112,13 +113,7 @@ async function connectedAddress(relay: ChildProcess, signal: AbortSignal): Promi
   // A process that could not be started for lack of descriptors has no streams.
   relay.stderr?.on("data", (data: Buffer) => (stderr = (stderr + data.toString()).slice(0, MAX_STDERR)));
   (relay.stdio?.[3] as Readable | undefined)?.on("data", (data: Buffer) => resolve(data.toString().trim()));
-  const abort = (): void => reject(signal.reason);
-  signal.addEventListener("abort", abort);
-  try {
-    return await promise;
-  } finally {
-    signal.removeEventListener("abort", abort);
-  }
+  return abortable(promise, signal);
 }
 
 function streamOf(relay: ChildProcess): Duplex {

@@ -12,9 +12,9 @@ export interface DnsSettings {
 }
 
 export interface DnsDefault {
-  /** Absent: containers of both types. */
+  /** Without it, the entry applies to containers of both types. */
   readonly isDocker?: boolean;
-  /** Absent: any network that has no entry of its own. */
+  /** Without it, the entry applies to every network that no other entry names. */
   readonly network?: string;
   readonly dns: DnsSettings;
 }
@@ -50,7 +50,8 @@ function parseEntry({ network_mode: mode, network_name: name, dns }: Record<stri
   const modes: unknown[] = isDocker ? ["BRIDGE", "USER"] : ["CNI"];
   if (!modes.includes(mode)) return refuse(`whose network_mode is not ${modes.join(" or ")}`);
   if (name !== undefined && typeof name !== "string") return refuse("whose network_name is not a string");
-  if (!isDnsSettings(dns)) return refuse("whose dns is invalid: nameservers must list IP addresses, and search and options must list single words");
+  if (!isDnsSettings(dns))
+    return refuse("whose dns is invalid: nameservers must list IP addresses, and search and options must list values without spaces");
   const network = mode === "BRIDGE" ? BRIDGE : name;
   return accept({ isDocker, ...(network !== undefined && { network }), dns });
 }
@@ -60,11 +61,11 @@ function isDnsSettings(value: unknown): value is DnsSettings {
   const { nameservers = [], domain = ".", search = [], options = [] } = value as Record<string, unknown>;
   const all = (list: unknown, isValid: (item: string) => boolean): boolean =>
     Array.isArray(list) && list.every((item) => typeof item === "string" && isValid(item));
-  return all(nameservers, (server) => ipVersion(server) !== undefined) && [[domain], search, options].every((list) => all(list, isResolverWord));
+  return all(nameservers, (server) => ipVersion(server) !== undefined) && [[domain], search, options].every((list) => all(list, isResolverToken));
 }
 
 /** Whether the text can be one entry of a line in `hosts` or `resolv.conf`. */
-export function isResolverWord(text: string): boolean {
+export function isResolverToken(text: string): boolean {
   return /^[\w.:*-]{1,253}$/.test(text);
 }
 

@@ -4,7 +4,7 @@ import {
   ContainerInfo_DockerInfo_Network as DockerNetwork,
   ContainerInfo_Type as ContainerType,
 } from "../wire/gen/mesos/v1/mesos.ts";
-import { type DnsSettings, isResolverWord } from "./container-dns.ts";
+import { type DnsSettings, isResolverToken } from "./container-dns.ts";
 import { dockerParameterName } from "./docker-parameter-name.ts";
 import { parseDockerBoolean } from "./docker-values.ts";
 import { ipVersion } from "./ip-address.ts";
@@ -64,11 +64,11 @@ const network: Parser = (value, networking) => {
   return true;
 };
 
-const dnsOption: Parser = (value, { dns }) => isResolverWord(value) && append((dns.options ??= []), value);
+const dnsOption: Parser = (value, { dns }) => isResolverToken(value) && append((dns.options ??= []), value);
 
 function ownName(field: "hostname" | "domainname"): Parser {
   return (value, networking) => {
-    if (value !== "" && (!isResolverWord(value) || value.length > MAX_HOSTNAME_BYTES))
+    if (value !== "" && (!isResolverToken(value) || value.length > MAX_HOSTNAME_BYTES))
       return `use a DNS name of at most ${MAX_HOSTNAME_BYTES} characters`;
     networking[field] = value || undefined;
     return true;
@@ -91,14 +91,14 @@ export const NETWORK_PARAMETERS: Readonly<Record<string, Parser>> = {
   "add-host": (value, { extraHosts }) => {
     const at = value.includes("=") ? value.indexOf("=") : value.indexOf(":");
     const [names, address] = [value.slice(0, at).split(" ").filter(Boolean), withoutBrackets(value.slice(at + 1))];
-    const isValid = at > 0 && names.length > 0 && names.every(isResolverWord) && (address === HOST_GATEWAY || ipVersion(address) !== undefined);
+    const isValid = at > 0 && names.length > 0 && names.every(isResolverToken) && (address === HOST_GATEWAY || ipVersion(address) !== undefined);
     return isValid ? append(extraHosts, { name: names.join(" "), address }) : `use NAME:ADDRESS or NAME:${HOST_GATEWAY}`;
   },
   dns: (value, { dns }) => (ipVersion(value) === undefined ? "use an IP address" : append((dns.nameservers ??= []), value)),
   "dns-search": (value, { dns }) => {
     dns.search ??= [];
     // A dot alone clears the host's search list.
-    return value === "." || (isResolverWord(value) && append(dns.search, value));
+    return value === "." || (isResolverToken(value) && append(dns.search, value));
   },
   "dns-option": dnsOption,
   "dns-opt": dnsOption,

@@ -40,10 +40,10 @@ export async function presentRules(keys: readonly string[]): Promise<Set<string>
   const present = new Set<string>();
   for (const table of new Set(keys.map((key) => key.split(" ", 2).join(" ")))) {
     for (const line of (await listRules(table)).split("\n")) {
-      const words = line.split(" ");
+      const fields = line.split(" ");
       for (const option of ["-j", "-s"]) {
-        const at = words.lastIndexOf(option);
-        if (at > 0) present.add(`${table} ${words[1]} ${words[at + 1]?.split("/", 1)[0]}`);
+        const at = fields.lastIndexOf(option);
+        if (at > 0) present.add(`${table} ${fields[1]} ${fields[at + 1]?.split("/", 1)[0]}`);
       }
     }
   }

@@ -3,10 +3,10 @@ import type { DnsSettings } from "../model/container-dns.ts";
 
 export function parseResolver(text: string): DnsSettings {
   const lines = text.split("\n").map((line) => line.split(/[#;]/, 1)[0]!.trim().split(/\s+/));
-  const values = (keyword: string): string[][] => lines.filter(([first]) => first === keyword).map((words) => words.slice(1));
+  const values = (keyword: string): string[][] => lines.filter(([first]) => first === keyword).map((fields) => fields.slice(1));
   // The resolver uses only the last `domain` or `search` line.
   const search = lines.findLast(([first]) => first === "search" || first === "domain")?.slice(1) ?? [];
-  return { nameservers: values("nameserver").flatMap((words) => words.slice(0, 1)), search, options: values("options").flat() };
+  return { nameservers: values("nameserver").flatMap((fields) => fields.slice(0, 1)), search, options: values("options").flat() };
 }
 
 export function formatResolver({ nameservers = [], domain, search = [], options = [] }: DnsSettings): string {
@@ -16,7 +16,7 @@ export function formatResolver({ nameservers = [], domain, search = [], options 
     ["options", ...options],
     ...nameservers.map((server) => ["nameserver", server]),
   ];
-  return lines.flatMap((words) => (words.length > 1 ? [`${words.join(" ")}\n`] : [])).join("");
+  return lines.flatMap((fields) => (fields.length > 1 ? [`${fields.join(" ")}\n`] : [])).join("");
 }
 
 /** Combines the settings of several networks as Mesos does. A field that none of them sets is absent. */

@@ -68,7 +68,7 @@ export class RunNetworks {
     return this.#tell(attachments);
   }
 
-  /** Rejects with what a plugin said first of its failure. Then the namespace is released nevertheless, and this can be repeated. */
+  /** Rejects with the first error of a plugin. The namespace is released even then, and the call can be repeated. */
   async leave(): Promise<void> {
     if (!(await isThere(this.#directory))) return;
     const { attachments } = await readKept(this.#directory);

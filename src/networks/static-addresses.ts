@@ -4,7 +4,7 @@ import { printable } from "../base/printable.ts";
 import type { WantedNetwork } from "../ports/networks.ts";
 import { ipamOf, type NetworkConfiguration } from "./configurations.ts";
 
-/** Takes the length from a configured address of the same family. Throws `invalid` if there is none. */
+/** Takes the length from a configured address of the same family. Throws `invalid` if no such address is configured. */
 export function withPrefixLengths(wanted: WantedNetwork, network: NetworkConfiguration): WantedNetwork {
   const ipam = network.plugins.map(ipamOf).find((each) => each?.type === "static");
   if (ipam === undefined || wanted.addresses === undefined) return wanted;

@@ -10,7 +10,7 @@ const KNOWN = [...INTERCHANGEABLE, "0.2.0", "0.1.0"];
 
 /**
  * Returns the newest version that the configuration lists and every plugin supports, or else the newest interchangeable one that
- * every plugin supports. If there is none, the configured version stays, and the plugin's own error explains the mismatch.
+ * every plugin supports. If both fail, the configured version stays, and the plugin's own error explains the mismatch.
  */
 export function chooseVersion({ cniVersion, cniVersions = [] }: NetworkConfiguration, supported: readonly (readonly string[])[]): string | undefined {
   const listed = KNOWN.filter((version) => version === cniVersion || cniVersions.includes(version));
@@ -27,7 +27,7 @@ export class PluginVersions {
     this.#options = options;
   }
 
-  /** A plugin that is missing or does not report its versions has no say in the choice. */
+  /** A plugin that is missing or does not report its versions does not restrict the choice. */
   async negotiate(network: NetworkConfiguration): Promise<NetworkConfiguration> {
     if (network.cniVersion === undefined && network.cniVersions === undefined) return network;
     const types = network.plugins.flatMap((plugin) => [plugin, ipamOf(plugin) ?? []].flat().map(({ type }) => type));
