@@ -33,7 +33,7 @@ export interface PublishedPort {
 }
 
 export class DockerNetworking implements NameSettings {
-  /** `host`, `none`, or the name of a network. */
+  /** `host`, `none`, or the name of a network. It is empty for the mode USER without a named network. */
   network = "host";
   hostname: string | undefined;
   domainname: string | undefined;
@@ -126,7 +126,7 @@ export function dockerNetworkingOf({ type, docker, networkInfos }: ContainerInfo
   const networking = new DockerNetworking();
   if (docker?.network === DockerNetwork.BRIDGE) networking.network = BRIDGE;
   if (docker?.network === DockerNetwork.NONE) networking.network = "none";
-  if (docker?.network === DockerNetwork.USER) networking.network = networkInfos.find(({ name }) => name)?.name ?? "none";
+  if (docker?.network === DockerNetwork.USER) networking.network = networkInfos.find(({ name }) => name)?.name ?? "";
   for (const { key, value = "" } of docker?.parameters ?? []) {
     const name = dockerParameterName(key);
     const outcome = !Object.hasOwn(NETWORK_PARAMETERS, name) || NETWORK_PARAMETERS[name]!(value, networking);

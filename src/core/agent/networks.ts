@@ -14,7 +14,7 @@ export function networksOf(container: ContainerInfo): readonly WantedNetwork[] |
   const docker = dockerNetworkingOf(container);
   if (docker === undefined) return named.length === 0 ? undefined : named;
   const { network: name, published, mac } = docker;
-  if (!docker.isAttached) return name === "host" ? undefined : [];
+  if (!docker.isAttached || name === "") return name === "host" ? undefined : [];
   const ports = [...(container.docker?.portMappings ?? []), ...published].map(portOf);
   const described = name === BRIDGE && container.docker?.network !== DockerNetwork.USER ? undefined : named.find((each) => each.name === name);
   const addresses = Object.values(docker.addresses);
