@@ -35,6 +35,7 @@ export function containerBehind({ task }: TaskAccepted): ContainerInfo | undefin
 export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: string, traceparent: string | undefined, more = {}): RunSpec {
   const task = accepted.task!;
   const command = commandBehind(accepted)!;
+  const ttyInfo = containerBehind(accepted)?.ttyInfo;
   // An empty name is none: without any, the task runs as the agent does.
   const user = effectiveUser({ command, frameworkUser: accepted.framework?.user });
   return {
@@ -57,7 +58,7 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
     ...(user !== "" && { user }),
     ...(accepted.grant && { grant: accepted.grant }),
     limits: limitsOf(task),
-    ...(task.container?.ttyInfo && { terminal: terminalOf(task.container.ttyInfo) }),
+    ...(ttyInfo && { terminal: terminalOf(ttyInfo) }),
   };
 }
 

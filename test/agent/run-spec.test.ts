@@ -67,3 +67,9 @@ test("a task may use 32 MiB, however little it asks for, and so may several toge
   t.is(limit(limitsOfAll([asks(10), asks(30)])), 40);
   t.is(limitsOf(TaskInfo.fromPartial({})).memoryBytes, undefined);
 });
+
+test("a custom executor gets the terminal that its container requests", (t) => {
+  const container = { type: 2, ttyInfo: { windowSize: { rows: 30, columns: 90 } } };
+  const accepted = TaskAccepted.fromPartial({ launchId: "1", task: { executor: { command: { value: "x" }, container } } } as object);
+  t.deepEqual(runSpecOf(accepted, "/sandbox", "a1", undefined).terminal, { rows: 30, columns: 90 });
+});
