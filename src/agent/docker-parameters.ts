@@ -2,7 +2,7 @@
 import { MesarchError } from "../base/errors.ts";
 import { parseDockerParameters } from "../core/validation/docker/parameters.ts";
 import { parameterValues } from "../model/container-requests.ts";
-import type { RunSpec } from "../ports/containers.ts";
+import type { RunCommand, RunSpec } from "../ports/containers.ts";
 import type { RunContainer } from "../ports/run-container.ts";
 import type { Parameter } from "../wire/gen/mesos/v1/mesos.ts";
 import { terminalOf } from "./run-spec.ts";
@@ -24,10 +24,16 @@ export function withParameters(
   const precedence = container.environmentFiles && { taskVariables: [...inherited.keys(), ...Object.keys(added)] };
   return {
     ...spec,
+    command: throughEntryPoint(spec.command, entryPointOf(parameters)),
     ...(hasTerminal && { terminal: spec.terminal ?? terminalOf({}) }),
     container: merged(spec.container, { ...container, ...precedence }),
     environment: { ...spec.environment, ...added },
   };
+}
+
+/** Mesos runs a shell command by setting the entry point to `/bin/sh`, so the parameter replaces that shell. */
+function throughEntryPoint(command: RunCommand, entryPoint = ""): RunCommand {
+  return command.shell && entryPoint !== "" ? { shell: false, value: entryPoint, arguments: [entryPoint, "-c", command.value] } : command;
 }
 
 function merged(container: RunContainer, changes: Partial<RunContainer>): RunContainer {

@@ -19,7 +19,7 @@ const NO_NETWORK = { network: 3 };
 
 /** `/linked` is an absolute link to a directory that the host has, too. */
 const ROOT = `chmod 755 .; mkdir -p bin etc tmp proc data srv; chmod 1777 tmp; cp $BUSYBOX bin/busybox
-  for name in sh id cat grep touch ls stat tty readlink mkdir cp mknod; do ln -s busybox bin/$name; done
+  for name in sh echo id cat grep touch ls stat tty readlink mkdir cp mknod; do ln -s busybox bin/$name; done
   printf 'root:x:0:0::/:/bin/sh\\nnobody:x:65534:65534::/:/bin/sh\\n' > etc/passwd; echo audio:x:63: > etc/group
   echo seed > data/file; chown -R 70:71 data; chmod 750 data; ln -s /srv linked; echo image > srv/marker`;
 const CONFIG = { Env: ["PATH=/bin", "FROM_IMAGE=image"], Volumes: { "/data": {}, "/linked": {}, "/missing/volume": {}, "/mnt": {} } };
@@ -189,6 +189,11 @@ onHost("groups, sysctls, namespaces and a terminal are as requested", async (t) 
   });
   await assertOutput(t, "", `[ "$(readlink /proc/self/ns/cgroup)" != '${own("cgroup")}' ]`, ["cgroupns=private"]);
   await assertOutput(t, "/dev/pts/0", "tty", ["t=true"]);
+});
+
+onHost("an entry point replaces the shell of a shell command", async (t) => {
+  await assertOutput(t, "-c text", "text", ["entrypoint=/bin/echo"]);
+  await assertOutput(t, "text", "echo text", ["entrypoint="]);
 });
 
 onHost("an env-file overrides the image, and neither the task nor the parameter env", async (t) => {
