@@ -57,7 +57,7 @@ interface Ways {
   readonly known?: Member;
 }
 
-/** Also waits for the result of the reconciliation, because pymesos exits if a leadership ends during such a call. */
+/** Also waits for the result of the reconciliation, which shows that the new leader accepts the calls of the framework. */
 async function resubscribed(framework: ClientProgram): Promise<void> {
   await framework.says("SUBSCRIBED");
   await framework.says("a TASK_RUNNING");

@@ -6,6 +6,7 @@ EXECUTOR: the command line of an executor, which is given the commands as data a
 """
 import getpass
 import sys
+import traceback
 
 from pymesos import MesosSchedulerDriver, Scheduler, decode_data, encode_data
 
@@ -51,5 +52,15 @@ class Runner(Scheduler):
         print("MESSAGE", decode_data(data).decode(), flush=True)
 
 
+class Driver(MesosSchedulerDriver):
+    """pymesos exits if a call raises in a callback, as one does when the leadership ends at that moment."""
+
+    def on_event(self, event):
+        try:
+            super().on_event(event)
+        except Exception:
+            traceback.print_exc()
+
+
 # It acknowledges each update after statusUpdate, and removes the framework when it is stopped.
-MesosSchedulerDriver(Runner(), {"name": "pymesos", "user": getpass.getuser()}, master).run()
+Driver(Runner(), {"name": "pymesos", "user": getpass.getuser()}, master).run()

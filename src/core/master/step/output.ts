@@ -17,7 +17,7 @@ export interface Answer {
 
 export type Output =
   | { readonly kind: "event"; readonly subscription: SubscriptionId; readonly event: Event }
-  /** Ends a subscription after what was said before. `resubscribe`: the framework still exists, and its scheduler should return. */
+  /** Ends a subscription after its earlier events. `resubscribe`: the framework still exists, and its scheduler should return. */
   | { readonly kind: "closeScheduler"; readonly subscription: SubscriptionId; readonly resubscribe?: true }
   /** The outcome of a scheduler call, as an HTTP status code (200, 202, 400, 403, 500, 503). */
   | { readonly kind: "reply"; readonly token: Token; readonly code: number; readonly message: string }
