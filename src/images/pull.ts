@@ -76,10 +76,7 @@ export function hasRevision({ labels, target }: Image, revision: string): boolea
 export async function pull(options: PullOptions, signal: AbortSignal): Promise<KnownImage> {
   const { containerd, source, name, tell } = options;
   const { bytes, manifest, rootDigest } = await findManifest(source, signal);
-  const configBytes = await readWhole(source, manifest.config, signal);
-  if (digestOf(configBytes, manifest.config.digest) !== manifest.config.digest) {
-    throw new MesarchError("unavailable", `${source.name} sent an image configuration that does not match ${manifest.config.digest}`);
-  }
+  const configBytes = await readConfiguration(source, manifest.config, signal);
   const { architecture, diffIds } = readConfigFile(configBytes);
   if (diffIds.length !== manifest.layers.length)
     throw new MesarchError("invalid", "invalid image metadata: the manifest and the configuration list different numbers of layers");
@@ -106,6 +103,15 @@ export async function pull(options: PullOptions, signal: AbortSignal): Promise<K
     return containerd.ask(ImagesService.update, { image: { ...image, labels: { ...labels, ...access } } }, { signal });
   });
   return known;
+}
+
+async function readConfiguration(source: Source, blob: Descriptor, signal: AbortSignal, isRetry = false): Promise<Uint8Array> {
+  const bytes = await readWhole(source, blob, signal);
+  if (digestOf(bytes, blob.digest) === blob.digest) return bytes;
+  if (isRetry || source.reportCorrupt === undefined)
+    throw new MesarchError("unavailable", `${source.name} sent an image configuration that does not match ${blob.digest}`);
+  source.reportCorrupt(blob);
+  return readConfiguration(source, blob, signal, true);
 }
 
 /** A private key must not look like a digest: the key of an image's first layer is whatever digest its configuration names. */
@@ -187,7 +193,7 @@ async function isThere(containerd: Containerd, key: string, signal: AbortSignal)
   }
 }
 
-async function download(options: PullOptions, layer: Descriptor, progress: Progress, signal: AbortSignal): Promise<void> {
+async function download(options: PullOptions, layer: Descriptor, progress: Progress, signal: AbortSignal, isRetry = false): Promise<void> {
   const { source } = options;
   try {
     await keep(options, source.name, layer, signal, async function* (offset, whole) {
@@ -198,9 +204,10 @@ async function download(options: PullOptions, layer: Descriptor, progress: Progr
       }
     });
   } catch (error) {
-    if (error instanceof MesarchError && error.code === "invalid")
-      throw new MesarchError("unavailable", `${source.name}: ${error.message}`, { cause: error });
-    throw error;
+    if (!(error instanceof MesarchError) || error.code !== "invalid") throw error;
+    if (isRetry || source.reportCorrupt === undefined) throw new MesarchError("unavailable", `${source.name}: ${error.message}`, { cause: error });
+    source.reportCorrupt(layer);
+    await download(options, layer, progress, signal, true);
   }
 }
 

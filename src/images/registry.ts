@@ -36,6 +36,8 @@ export class RegistrySource implements Source {
   readonly #failed = new Set<RegistryClient>();
   /** Endpoints that used up the stall timeout are skipped while there are others. */
   readonly #stalled = new Set<RegistryClient>();
+  /** The endpoint that was last asked for each blob. */
+  readonly #suppliers = new Map<string, RegistryClient>();
 
   constructor(options: RegistryOptions) {
     this.#options = options;
@@ -83,12 +85,13 @@ export class RegistrySource implements Source {
     while (position < size) {
       const failures: Failure[] = [];
       for (const client of this.#candidates(digest)) {
+        this.#suppliers.set(digest, client);
         try {
           for await (const piece of download(client, digest, position, size, signal)) {
             position += piece.length;
             yield piece;
           }
-          return void this.#failed.delete(client);
+          return;
         } catch (error) {
           failures.push(this.#recordFailure(client, error, signal));
           if (position === size) throw error;
@@ -101,6 +104,11 @@ export class RegistrySource implements Source {
         this.#stalled.clear();
       } else await this.#pauseOrThrow(failures, budget, signal);
     }
+  }
+
+  reportCorrupt({ digest }: Descriptor): void {
+    const supplier = this.#suppliers.get(digest);
+    if (supplier !== undefined) this.#failed.add(supplier);
   }
 
   /** No connection outlives its request. */

@@ -12,6 +12,8 @@ export interface Source {
   document(digest: string | undefined, signal: AbortSignal): Promise<Uint8Array>;
   /** A part of the image from this offset on. Who asks compares its digest. */
   read(blob: Descriptor, offset: number, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** Reports that a blob did not match its digest. A source has this method if reading the blob again may give other bytes. */
+  reportCorrupt?(blob: Descriptor): void;
 }
 
 /** All of a small one. Rejects with `invalid` for one that is not, whatever an image says of it. */

@@ -73,6 +73,25 @@ test.runIf(Images.possible)("a forced pull fetches the manifest if the registry 
   }
 });
 
+test.runIf(Images.possible)("a blob that a mirror has corrupted is taken from the registry, and never cached", async (t) => {
+  await using world = await ImageWorld.make();
+  await using registry = await SmallRegistry.serve(await version("unused"));
+  await using mirror = await SmallRegistry.serve(await version("unused"));
+  Object.assign(world.options, { mirrors: [`${registry.address}=http://${mirror.address}`] });
+  await world.reopen();
+  for (const [index, name] of ["configuration", "layer"].entries()) {
+    const image = await version(name);
+    const blob = image.blobs[index]!;
+    for (const server of [registry, mirror]) {
+      server.publish(image);
+      server.answer = ({ url }, response) => url!.includes(digestOf(blob)) && respond(response, 200, {}, "x".repeat(blob.length));
+    }
+    await t.throwsAsync(commandOf(world, `${registry.address}/${name}`), { message: /does not match/ });
+    registry.answer = () => false;
+    t.is(await commandOf(world, `${registry.address}/${name}`), name);
+  }
+});
+
 test.runIf(Images.possible)("6.10: credentials in the sandbox pull a private image, which other restricted runs cannot then use", async (t) => {
   await using world = await ImageWorld.make();
   await using registry = await SmallRegistry.serve(await version("private"));
