@@ -6,6 +6,7 @@ import "./on-one-cluster/checks.ts";
 import "./on-one-cluster/executors.ts";
 import "./on-one-cluster/containers.ts";
 import "./on-one-cluster/hostile-task.ts";
+import "./on-one-cluster/memory-limits.ts";
 import "./on-one-cluster/frameworks.ts";
 import "./on-one-cluster/http-frameworks.ts";
 // Behind all others that a leader's death interrupts: its tasks are short.
