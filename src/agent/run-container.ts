@@ -126,6 +126,8 @@ export function asContainer(
     ...(linuxInfo?.ipcMode === IpcMode.SHARE_PARENT && { sharesMemory: true }),
     ...(provided.groupIpc && { groupIpc: provided.groupIpc }),
     ...(linuxInfo?.shmSize !== undefined && { shmBytes: linuxInfo.shmSize * 1024 * 1024 }),
+    // As with `docker run` and `docker stop`, or else as for a plain task.
+    ...(docker === undefined ? { init: "optional" } : { stopsProgramOnly: true, stopSignal: root?.config.stopSignal }),
     ...(capabilities && { capabilities }),
     ...(docker?.privileged === true && { isPrivileged: true }),
     ...(isolation.has("linux/nnp") && { noNewPrivileges: true }),

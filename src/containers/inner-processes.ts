@@ -1,7 +1,7 @@
 /** Commands beside those of a run, such as its checks: they have its limits, and with each goes all that it started. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { type FileHandle, stat } from "node:fs/promises";
+import { type FileHandle, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { anySignal, onAbort } from "../async/abort.ts";
 import { MesarchError } from "../base/errors.ts";
@@ -15,7 +15,10 @@ import { DEFAULT_PATH, joining, launcher, launchScript } from "./monitor/launch-
 import { openLogPipe } from "./io/log-copier.ts";
 import { marked } from "./left-commands.ts";
 import { openOutput } from "./monitor/prepare-run.ts";
+import { findRuntimeFailure } from "./oci/launch-failure.ts";
 import type { ContainerRuntime } from "./oci/runtime.ts";
+import { runtimeFiles } from "./oci/runtime-files.ts";
+import { afterProgramEnds, killMembers } from "./oci/visitors.ts";
 import { identify, signalRemains, signalTree } from "./host/process-identity.ts";
 
 export class InnerProcesses {
@@ -38,8 +41,11 @@ export class InnerProcesses {
   async execute(inner: InnerCommand, signal: AbortSignal): Promise<InnerEnd> {
     const { runId, name } = inner;
     using either = anySignal([signal, this.#endOf(runId)]);
+    const files = runtimeFiles(join(this.#directory, runId), `runtime-${name}`);
+    const group = this.#groups?.forVisitor(runId, name);
     // Whoever runs the container is told there: its image may have named somebody whom the task did not.
-    const inside = await this.#runtime?.enter(runId, { ...inner, user: undefined, group: this.#groups?.forVisitor(runId, name) });
+    const inside = await this.#runtime?.enter(runId, { ...inner, user: undefined, group, files });
+    if (inside !== undefined) await Promise.all([files.pid, files.log].map((file) => rm(file, { force: true })));
     // In a container it is the runtime that changes the user.
     const account = inside === undefined ? await findRunAccount(inner, this.#tools.changeUser) : undefined;
     const environment = { ...loginEnvironment(account ?? ownLogin(), inner.sandbox), ...inner.environment };
@@ -54,11 +60,16 @@ export class InnerProcesses {
       if (leader !== undefined) signalTree(leader, "SIGKILL");
       endGroup();
     });
+    const exited = new AbortController();
+    // If the end cannot be seen, the caller's timeout applies.
+    if (inside !== undefined) afterProgramEnds(files, exited.signal, () => killMembers(group!.directory)).catch(() => {});
     try {
       if (child.exitCode === null && child.signalCode === null) await once(child, "exit");
       either.signal.throwIfAborted();
-      return { status: child.exitCode ?? undefined, signal: child.signalCode ?? undefined };
+      const failure = inside !== undefined && child.exitCode !== 0 ? await findRuntimeFailure(files) : undefined;
+      return { status: failure?.status ?? child.exitCode ?? undefined, signal: child.signalCode ?? undefined };
     } finally {
+      exited.abort();
       stopListening();
       if (leader !== undefined) signalRemains(leader, "SIGKILL");
       endGroup();

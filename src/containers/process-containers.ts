@@ -33,6 +33,10 @@ import { InnerProcesses } from "./inner-processes.ts";
 import { inspectRun, isFinal, type Finding } from "./monitor/inspect-run.ts";
 import { KillEnforcer } from "./monitor/kill-enforcer.ts";
 import { type ContainerRuntime, isUnderRuntime, removeContainer } from "./oci/runtime.ts";
+import { processArguments } from "./oci/configuration.ts";
+import { findLaunchFailure } from "./oci/launch-failure.ts";
+import { recordProgram, runtimeFiles } from "./oci/runtime-files.ts";
+import { Visitors } from "./oci/visitors.ts";
 import { findRunUser } from "./oci/granted-user.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
 import { append, ledgerPath, readLedger } from "./monitor/ledger.ts";
@@ -98,6 +102,7 @@ export class ProcessContainers implements Containers, InnerCommands {
   readonly #found: readonly string[];
   readonly #kills: KillEnforcer;
   readonly #inner: InnerProcesses;
+  readonly #visitors = new Visitors((runDirectory, problem) => this.#report(`processes of ${runDirectory}`, problem));
   readonly #listeners = new Listeners();
   #watch: RunWatch | undefined;
   #rotation: LogRotation | undefined;
@@ -119,6 +124,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.#inner = new InnerProcesses(options.directory, tools, options.controlGroups, options.runtime);
     this.#kills = new KillEnforcer({
       clock: this.#clock,
+      directoryOf: (runId) => this.#directoryOf(runId),
       monitorsKill: hasProcessFiles,
       signalControlGroup: (...order) => options.controlGroups?.signal(...order),
       onProblem: (runId, problem) => this.#report(`kill of run ${runId}`, problem),
@@ -191,10 +197,20 @@ export class ProcessContainers implements Containers, InnerCommands {
     const { container, user, within } = spec;
     const { runtime, controlGroups } = this.#options;
     // A session or nested container of a task that is a container runs inside it, and sees no more of the host than the task.
-    const visitor = { ...spec, user: spec.userInside };
+    const group = within === undefined ? undefined : controlGroups?.forVisitor(within, spec.runId);
+    const visitor = { ...spec, user: spec.userInside, group, files: runtimeFiles(runDirectory) };
     const nested = within !== undefined && spec.attended !== true ? await runtime?.nest(within, runDirectory, visitor) : undefined;
     const inside = nested?.command ?? (within !== undefined && spec.attended === true ? await runtime?.enter(within, visitor) : undefined);
     if (inside !== undefined) {
+      await makeDirectory(runDirectory, 0o700);
+      await recordProgram(runDirectory, {
+        kind: nested === undefined ? "session" : "nested",
+        name: processArguments(spec.command)[0]!,
+        group: group!.directory,
+        hasInit: false,
+        sparesChildren: false,
+        hasTerminal: spec.terminal !== undefined,
+      });
       // What the runtime itself needs is not taken from the container.
       const joined = await controlGroups?.createInner(within!, VISITORS);
       return { command: { ...spec, command: inside, environment: {} }, account: undefined, owner: nested?.owner, joined };
@@ -339,6 +355,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       this.#watch?.forget(runId);
       this.#options.gpus?.release(runId);
       this.streams.forget(runId);
+      await this.#visitors.removed(runDirectory);
       await removeContainer(runDirectory);
       // One step, so that a late monitor finds either its ledger or nothing to write to.
       const removed = REMOVED + runId;
@@ -353,6 +370,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.#oom?.[Symbol.dispose]();
     this.streams[Symbol.dispose]();
     this.#kills[Symbol.dispose]();
+    this.#visitors[Symbol.dispose]();
     await this.#rotation?.[Symbol.asyncDispose]();
   }
 
@@ -380,6 +398,8 @@ export class ProcessContainers implements Containers, InnerCommands {
     const { returned, ...state } = finding.state;
     // Of a container it is the runtime that returned: its command may have been ended by a signal.
     const isSure = returned === true && !isUnderRuntime(this.#directoryOf(runId));
+    const failure = state.killed || memoryLimit !== undefined ? undefined : await findLaunchFailure(this.#directoryOf(runId), state.status);
+    if (failure !== undefined) return { ...finding, state: { ...state, status: failure.status, launchError: failure.cause } };
     return { ...finding, state: { ...state, ...(isSure && { returned }), ...(memoryLimit !== undefined && { memoryLimit }) } };
   }
 
@@ -415,7 +435,9 @@ export class ProcessContainers implements Containers, InnerCommands {
   #attend(runId: string, finding: Finding): void {
     void this.#recordGrace(runId, finding).catch((problem: unknown) => this.#report(`grace period of run ${runId}`, problem));
     try {
+      if (finding.state.kind === "running") this.#visitors.running(this.#directoryOf(runId), finding.state.pid);
       if (isFinal(finding.state)) {
+        this.#visitors.ended(this.#directoryOf(runId), finding.ledger.graceSeconds !== undefined);
         this.#options.gpus?.release(runId);
         this.streams.ended(runId);
         this.#inner.end(runId);

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
+import { parseSignal } from "../model/signals.ts";
 import type { ImageConfig } from "../ports/images.ts";
 import { isDigest } from "./reference.ts";
 
@@ -65,13 +66,14 @@ export function readDocument(bytes: Uint8Array): Document {
 /** Throws `invalid`. */
 export function readConfigFile(bytes: Uint8Array): ConfigFile {
   const { architecture, config, rootfs } = parse(bytes);
-  const { Entrypoint, Cmd, Env, WorkingDir, User, Volumes } = part(config ?? {});
+  const { Entrypoint, Cmd, Env, WorkingDir, User, StopSignal, Volumes } = part(config ?? {});
   const diffIds = texts(part(rootfs)["diff_ids"]);
   if (!diffIds.every(isDigest)) throw unusable("its layers have no digests");
   const entrypoint = texts(Entrypoint);
   const volumes = Object.keys(part(Volumes ?? {})).filter((path) => path.length <= MAX_PATH_LENGTH && !path.includes("\0"));
   // An empty word is how images are rid of the entry point of the one below.
   const hasNone = entrypoint.length === 1 && entrypoint[0] === "";
+  const stopSignal = parseSignal(text(StopSignal));
   return {
     architecture: text(architecture),
     diffIds,
@@ -81,6 +83,7 @@ export function readConfigFile(bytes: Uint8Array): ConfigFile {
       environment: texts(Env),
       workingDirectory: text(WorkingDir),
       user: text(User),
+      ...(stopSignal !== undefined && { stopSignal }),
       ...(volumes.length > 0 && { volumes }),
     },
   };

@@ -110,6 +110,8 @@ export type RunState =
       readonly endedAtMs: number;
       readonly memoryLimit?: number;
       readonly diskLimit?: number;
+      /** Why the runtime could not start the command. `status` is then 127 (not found), 126 (not executable) or 125. */
+      readonly launchError?: string;
     }
   /** The monitor died, or gave up, before its child; the adapter made sure that it stays so. Final. */
   | { readonly kind: "neverRan" }
@@ -188,7 +190,7 @@ export interface Containers extends AsyncDisposable {
   list(): Promise<string[]>;
 
   /**
-   * TERM to all processes of the command, KILL after `graceMs`. Resolves when the request is on disk and delivered; the
+   * TERM to all processes of the command (`RunContainer` may ask for less, or for another signal), KILL after `graceMs`. Resolves when the request is on disk and delivered; the
    * end is told to the listener. Another call can only bring the KILL forward. The request outlives the agent; without
    * a monitor the grace starts again with the next agent. A run not yet started will never run; an ended one stays.
    */

@@ -34,6 +34,8 @@ export interface ImageConfig {
   readonly user: string;
   /** The paths that it declares as volumes. */
   readonly volumes?: readonly string[];
+  /** The number of the signal that asks its program to stop. Absent if it names none, or no valid one. */
+  readonly stopSignal?: number;
 }
 
 /**

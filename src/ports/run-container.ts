@@ -30,6 +30,12 @@ export interface RunContainer {
   readonly nameFiles?: Readonly<Record<string, string>>;
   /** The path of its network namespace. Absent: it uses the network of the host. */
   readonly network?: { readonly namespace: string };
+  /** Its program is the child of an init process. `optional`: unless the host cannot provide one. Absent: its program is PID 1. */
+  readonly init?: "optional" | "required" | undefined;
+  /** The number of the signal that asks it to stop. Default: SIGTERM. */
+  readonly stopSignal?: number | undefined;
+  /** If its program handles the stop signal, no other process gets it. */
+  readonly stopsProgramOnly?: boolean;
   /** Sees the processes of the host. */
   readonly sharesProcesses?: boolean;
   /** Uses the shared memory of the host. */

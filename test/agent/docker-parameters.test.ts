@@ -15,6 +15,17 @@ function made(...parameters) {
   return asContainer(spec, { shell: false, uris: [], arguments: ["once"] }, container, { root }, new Set());
 }
 
+test("the stop signal is that of the image unless a parameter names one, and init is there on request", (t) => {
+  const image = { ...root, config: { ...root.config, stopSignal: 2 } };
+  const inImage = (info) => asContainer(spec, { uris: [], arguments: [] }, ContainerInfo.fromPartial(info), { root: image }, new Set()).container;
+  t.like(inImage({ type: 1, docker: { image: "app" } }), { stopSignal: 2, stopsProgramOnly: true, init: undefined });
+  t.like(inImage({ type: 1, docker: { image: "app", parameters: [{ key: "stop-signal", value: "SIGRTMIN+3" }] } }), { stopSignal: 37 });
+  t.like(inImage({ type: 2 }), { stopSignal: undefined, stopsProgramOnly: undefined, init: "optional" });
+  t.is(made("init true").container.init, "required");
+  t.is(made("init", "init false").container.init, undefined);
+  for (const text of ["init maybe", "stop-signal SIGNOPE", "stop-timeout 1s"]) t.throws(() => made(text), { message: /does not accept/ });
+});
+
 test("a container has what options of `docker run` ask for", (t) => {
   const all = made(
     "env A=b=c",

@@ -417,6 +417,20 @@ test("Mesos 13.2: a container of its own", async (t) => {
   t.is((await ask({ type: "REMOVE_CONTAINER", remove_container: { container_id: own } })).status, 200);
 });
 
+test("Mesos 13.2: after SIGTERM, a server behind a shell runs until it exits or gets SIGKILL", async (t) => {
+  const { id, launch, kill, wait, sandbox } = await serve(t);
+  for (const [name, handler] of Object.entries({ drains: "; exit", stays: "" })) {
+    const [ready, drained] = [join(sandbox, `${name}.ready`), join(sandbox, `${name}.drained`)];
+    const server = `trap "sleep 0.3; touch ${drained}${handler}" TERM; touch ${ready}; while :; do sleep 0.05; done`;
+    t.is(await launch(id(name), `sh -c '${server}'; true`), 200);
+    await eventually(() => existsSync(ready), "the server");
+    t.is(await kill(id(name), 15), 200);
+    await eventually(() => existsSync(drained), "its handler");
+    if (name === "stays") t.is(await kill(id(name), 9), 200);
+    t.deepEqual(await wait(id(name)), { exit_status: 15 });
+  }
+});
+
 test("Mesos 13.2: a container is killed while files are fetched for it, and a session gets none", async (t) => {
   const { id, launch, ask, kill, wait, fetching, sandbox } = await serve(t);
   const command = { value: "true", uris: [{ value: "slow" }] };

@@ -16,6 +16,8 @@ export class Held {
   readonly isTask: boolean;
   /** Of a task that has ended: ports for which the agent killed it. */
   takenPorts: readonly number[] | undefined;
+  /** It has been sent SIGTERM. */
+  isStopping = false;
   readonly #streams: OpenRuns | undefined;
   readonly #started = Promise.withResolvers<void>();
   /** Those who wait for its end. They may come and go for as long as it runs. */

@@ -8,9 +8,11 @@ import { MesarchError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
 import { excessOf } from "../../core/agent/statuses.ts";
 import { parentName } from "../../model/container-ids.ts";
+import { MAX_GRACE_MS } from "../../model/kill-grace.ts";
 import { limits } from "../../model/limits.ts";
 import { splitUser } from "../../model/run-user.ts";
 import { valueOf } from "../../model/secrets.ts";
+import { SIGKILL, SIGTERM } from "../../model/signals.ts";
 import type { Containers, RunSpec, RunState } from "../../ports/containers.ts";
 import type { Fetcher, FetchOrder } from "../../ports/fetcher.ts";
 import type { ContainerEnd, ContainerInput, ContainerOrder, ContainerSeen, LaunchedContainers, Place } from "../../ports/launched-containers.ts";
@@ -156,7 +158,23 @@ export class NestedContainers implements LaunchedContainers {
     const { members } = (held.isTask && this.#options.taskOf(held.runId)) || {};
     if (members !== undefined) return (await Promise.all(members.map((each) => this.kill(each, signal)))).includes(true);
     if (!held.isTask && !this.#fetches.has(held)) await held.started;
-    return this.#giveUp(held) || (!held.isOver && held.streams.signal(held.runId, signal));
+    return this.#giveUp(held) || (!held.isOver && this.#signal(held, signal));
+  }
+
+  /** The first SIGTERM begins a grace period that the caller ends with SIGKILL, so a server outlives the shell that started it. */
+  async #signal(held: Held, signal: number): Promise<boolean> {
+    const { containers } = this.#options;
+    if (held.isTask || held.kept.isSession) return held.streams.signal(held.runId, signal);
+    if (signal === SIGTERM && !held.isStopping) {
+      await containers.kill(held.runId, MAX_GRACE_MS);
+      held.isStopping = true;
+      return true;
+    }
+    const isSent = await held.streams.signal(held.runId, signal);
+    if (isSent || signal !== SIGKILL) return isSent;
+    // Only its first process has ended.
+    await containers.kill(held.runId, 0);
+    return true;
   }
 
   async remove(name: string): Promise<void> {

@@ -37,6 +37,8 @@ const JOIN = 'for group; do echo 0 > "$group/cgroup.procs" || exit; done';
 export interface RuntimeGroups {
   /** That which it is to make, from where groups are mounted. */
   readonly path: string;
+  /** The directory of that group, in the first hierarchy. */
+  readonly directory: string;
   /** Those that it goes into first itself. */
   readonly own: readonly string[];
   /** Of version 2. */
@@ -202,7 +204,7 @@ export class ControlGroups {
     const [{ mount, parent, isUnified = false }] = this.#of(runId) as [Hierarchy];
     // A group of version 2 that limits others can hold no process itself.
     const own = isUnified ? [join(parent, runId, RUNTIME)] : [];
-    return { path: `/${relative(mount, join(parent, runId, CONTAINER))}`, own, isUnified };
+    return { path: `/${relative(mount, join(parent, runId, CONTAINER))}`, directory: join(parent, runId, CONTAINER), own, isUnified };
   }
 
   /** For a command beside those of a container, so that all that it starts is known: a group to be made within that of the container, and its name there. */
@@ -292,7 +294,7 @@ export class ControlGroups {
 
   /** Of everything in the run's group: what the kernel counts there, and the rest by its processes. */
   usage(runId: string): RunUsage {
-    const pids = this.#of(runId).flatMap(({ parent }) => members(limitedGroup(parent, runId)));
+    const pids = this.#of(runId).flatMap(({ parent }) => withInnerGroups(limitedGroup(parent, runId)).flatMap(members));
     const counted = this.#of(runId).map(({ parent, usage }) => usage((file) => numbersIn(join(limitedGroup(parent, runId), file))));
     // A container begins in the network that it was given; what it starts may make others.
     const traffic = pids.length === 0 ? {} : trafficOf(pids.reduce((first, pid) => Math.min(first, pid)));

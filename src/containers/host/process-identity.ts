@@ -46,7 +46,7 @@ export function isRunning(identity: ProcessIdentity): boolean {
 }
 
 /** Signals this very process; false, and nothing sent, if it is gone. Throws EPERM for someone else's process. */
-export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals): boolean {
+export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals | number): boolean {
   return isRunning(identity) && send(identity.pid, signal);
 }
 

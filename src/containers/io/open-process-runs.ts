@@ -8,6 +8,7 @@ import { followOutput } from "./follow-output.ts";
 import { PipeInput } from "./pipe-input.ts";
 import { readLedger } from "../monitor/ledger.ts";
 import { isRunning, signalGroup, type ProcessIdentity, identify } from "../host/process-identity.ts";
+import { signalProgram } from "../oci/signal-program.ts";
 import { resizeTerminal, terminalCommand } from "./terminal.ts";
 
 export class OpenProcessRuns implements OpenRuns, Disposable {
@@ -60,6 +61,7 @@ export class OpenProcessRuns implements OpenRuns, Disposable {
   async signal(runId: string, signal: number): Promise<boolean> {
     const first = await this.#command(runId);
     if (first === undefined) return false;
+    if (await signalProgram(this.#directoryOf(runId), signal)) return true;
     const pid = (await this.#hasTerminal(runId)) ? await terminalCommand(first.pid) : first.pid;
     const command = pid === undefined ? undefined : identify(pid);
     return command !== undefined && signalGroup(command, signal);

@@ -1,5 +1,9 @@
+import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type { Clock } from "../../async/clock.ts";
 import type { Finding } from "./inspect-run.ts";
+import { DEFAULT_PATH } from "./launch-script.ts";
 import { isRunning, signalGroup, signalProcess, signalRemains, type ProcessIdentity } from "../host/process-identity.ts";
 
 interface Kill {
@@ -14,8 +18,14 @@ interface Kill {
 /** A monitor that was woken needs no second signal, but one could get lost. */
 const WAKE_AGAIN_MS = 10_000;
 
+/** A run may have a script that delivers its stop signal: see `oci/stop-script.ts`. */
+export function stopScriptPath(runDirectory: string): string {
+  return join(runDirectory, "stop");
+}
+
 export interface KillEnforcerOptions {
   readonly clock: Clock;
+  readonly directoryOf: (runId: string) => string;
   /** Monitors carry out kills by themselves when they are woken. */
   readonly monitorsKill: boolean;
   /** Signals the run's control group, if it has one, but for the process group `told`. */
@@ -81,10 +91,25 @@ export class KillEnforcer {
     const due = this.#clock.now() + graceSeconds * 1000;
     const until = present && !present.monitored && present.until > this.#clock.now() ? Math.min(present.until, due) : due;
     this.#cancel(runId);
-    signalGroup(leader, "SIGTERM");
-    this.#options.signalControlGroup(runId, "SIGTERM", leader.pid);
+    const script = stopScriptPath(this.#options.directoryOf(runId));
+    if (existsSync(script)) this.#runStopScript(runId, script, leader, graceSeconds);
+    else this.#terminate(runId, leader);
     const cancel = this.#clock.after(until - this.#clock.now(), () => this.#endByForce(runId, leader));
     this.#kills.set(runId, { graceSeconds, until, monitored: false, cancel });
+  }
+
+  #terminate(runId: string, leader: ProcessIdentity): void {
+    signalGroup(leader, "SIGTERM");
+    this.#options.signalControlGroup(runId, "SIGTERM", leader.pid);
+  }
+
+  #runStopScript(runId: string, script: string, leader: ProcessIdentity, graceSeconds: number): void {
+    const options = { detached: true, stdio: "ignore", env: { PATH: DEFAULT_PATH }, cwd: "/" } as const;
+    spawn("/bin/sh", [script, graceSeconds.toFixed(3), String(leader.pid)], options)
+      .on("error", (problem) => this.#options.onProblem(runId, problem))
+      // Only an agent that is root starts such runs, so it may signal them.
+      .on("exit", (status) => void (status === 0 || this.#terminate(runId, leader)))
+      .unref();
   }
 
   #endByForce(runId: string, leader: ProcessIdentity): void {

@@ -17,6 +17,11 @@ const NOT_EXPORTABLE = new RegExp(
   "s",
 );
 
+/** Whether a shell passes a variable with this name on unchanged. */
+export function isExportable(name: string): boolean {
+  return !NOT_EXPORTABLE.test(name);
+}
+
 /**
  * What each task starts with, whatever the agent has. With this, the launcher and the monitor nothing is left to chance: what a
  * task has of the agent is its groups (unless the user changes), hard limits, processors and place in the file system.

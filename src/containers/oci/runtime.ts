@@ -9,6 +9,7 @@ import { mkdir, readFile, rm, rmdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
+import { MesarchError } from "../../base/errors.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
 import { replaceFile } from "../../files/replace-file.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../ports/containers.ts";
@@ -35,6 +36,7 @@ import { readyDockerVolumes } from "./docker-volumes.ts";
 import { findRunUser } from "./granted-user.ts";
 import { findDeviceNodes } from "./host-devices.ts";
 import { namesOfHost } from "./host-names.ts";
+import { addInit, findInitTools, type InitTools, programEnvironment } from "./init.ts";
 import { mountLine } from "./mount-line.ts";
 import { type ProtectedMountPoints, protectMountPoints } from "./mount-points.ts";
 import { hasNestedSandbox, mountNestedSandbox, nestedSandboxPath, shareNestedSandboxes, unmountNestedSandbox } from "./nested-sandboxes.ts";
@@ -44,6 +46,7 @@ import { countsSwap } from "./resource-overrides.ts";
 import { checkGrant, checkMountPoints, withoutImageDevices } from "./restriction.ts";
 import { NO_LIMIT, ownHardLimits } from "./rlimits.ts";
 import type { SeccompProfile } from "./seccomp-profile.ts";
+import { recordProgram, type RuntimeFiles, runtimeFiles } from "./runtime-files.ts";
 import { readyImages, readySecrets, readyVolumes, stageVolumes } from "./volumes.ts";
 
 const run = promisify(execFile);
@@ -69,6 +72,7 @@ export interface Visitor extends Pick<RunSpec, "command" | "environment" | "term
   readonly user: string | undefined;
   /** Default: that of the container. */
   readonly group?: VisitorGroup | undefined;
+  readonly files: RuntimeFiles;
 }
 
 /** Descriptor at which the runtime finds what to run. */
@@ -109,6 +113,7 @@ export class ContainerRuntime {
   readonly #options: ContainerRuntimeOptions;
   readonly #runc: string;
   readonly #ownCapabilities = ownCapabilities();
+  #initTools: Promise<InitTools | undefined> | undefined;
 
   private constructor(options: ContainerRuntimeOptions, runc: string) {
     this.#options = options;
@@ -173,6 +178,14 @@ export class ContainerRuntime {
       devices,
     });
     if (points.hook !== undefined) configuration.hooks = { createRuntime: [points.hook] };
+    const name = configuration.process.args[0]!;
+    const hasInit = await this.#addInit(configuration, container);
+    const sparesChildren = container.stopsProgramOnly === true;
+    await recordProgram(
+      runDirectory,
+      { kind: "container", name, group: groups.directory, hasInit, sparesChildren, hasTerminal: spec.terminal !== undefined },
+      { signal: container.stopSignal, stateFile: join(bundle, STATE, spec.runId, "state.json") },
+    );
     const users: Users = { layers: container.root?.layers };
     await replaceFile(join(bundle, USERS), JSON.stringify(users), { mode: 0o600 });
     await replaceFile(join(bundle, "config.json"), inJson(configuration), { mode: 0o600 });
@@ -185,6 +198,19 @@ export class ContainerRuntime {
     ];
     const script = this.#script(bundle, spec, container, lines, groups.own);
     return { shell: false, value: "unshare", arguments: ["unshare", "--mount", "--propagation", "slave", "/bin/sh", "-c", script] };
+  }
+
+  /** Returns whether the container got an init process. Rejects with `refused` if it must have one and cannot. */
+  async #addInit(configuration: Configuration, { init, root }: RunContainer): Promise<boolean> {
+    if (init === undefined) return false;
+    const tools = await (this.#initTools ??= findInitTools().catch(() => undefined));
+    // The failure may have been temporary.
+    if (tools === undefined) this.#initTools = undefined;
+    const isAdded = tools !== undefined && addInit(configuration, tools, root !== undefined);
+    if (isAdded || init === "optional") return isAdded;
+    throw new MesarchError("refused", "this host cannot give the container an init process", {
+      remedy: "It needs ldd, setsid, sleep and the env of GNU coreutils 8.30 or newer.",
+    });
   }
 
   /** A run is seen before its container is made, and has its limits: resolves then, or after a while. Undefined: the run is none. */
@@ -220,7 +246,7 @@ export class ContainerRuntime {
     const bundle = await this.made(runId);
     if (bundle === undefined) return undefined;
     const configuration = await readConfiguration(bundle);
-    const { process } = configuration;
+    const process = { ...configuration.process, env: programEnvironment(configuration.process.env) };
     const nestedSandbox = basename(sandbox) === runId ? undefined : nestedSandboxPath(bundle, configuration, sandbox);
     const file = join(bundle, `visitor-${randomBytes(8).toString("hex")}.json`);
     // Where it is, the container knows better.
@@ -248,19 +274,23 @@ export class ContainerRuntime {
       ...(group === undefined ? [] : [`mkdir -p ${quote(group.directory)}`]),
     ];
     const place = group === undefined ? [] : ["--cgroup", group.name];
-    const runtime = this.#runcLine(bundle, "exec", "--process", `/proc/self/fd/${VISIT}`, ...place, runId);
+    const runtime = this.#runcLine(bundle, given.files, "exec", "--process", `/proc/self/fd/${VISIT}`, ...place, runId);
     return { shell: true, value: [...opened, `exec ${runtime}`].join(" && ") };
   }
 
   #script(bundle: string, { runId, terminal }: RunSpec, { root }: RunContainer, more: readonly string[], ownGroups: readonly string[]): string {
     const directory = join(bundle, ROOT);
     const mounts = root === undefined ? hostRoot(directory) : root.mounts.map((mount) => mountLine(mount, directory));
-    const runtime = this.#runcLine(bundle, "run", "--keep", "--bundle", bundle, runId);
-    return [...ownGroups.map(moveInto), ...mounts, ...more, ...relayed(terminal), `exec ${runtime}`].join(" &&\n");
+    const files = runtimeFiles(dirname(bundle));
+    const runtime = this.#runcLine(bundle, files, "run", "--keep", "--bundle", bundle, runId);
+    // The errors of these commands go to the runtime's log, and to the task's if the runtime is not reached.
+    const logErrors = `exec 8>&2 2>> ${quote(files.log)} && trap ${quote(`cat ${quote(files.log)} >&8`)} EXIT`;
+    return [logErrors, ...ownGroups.map(moveInto), ...mounts, ...more, ...relayed(terminal), `exec ${runtime} 2>&8 8>&-`].join(" &&\n");
   }
 
-  #runcLine(bundle: string, ...words: readonly string[]): string {
-    return [this.#runc, "--root", join(bundle, STATE), ...words].map(quote).join(" ");
+  #runcLine(bundle: string, { log, pid }: RuntimeFiles, action: "run" | "exec", ...words: readonly string[]): string {
+    const options = ["--root", join(bundle, STATE), "--log", log, "--log-format", "json"];
+    return [this.#runc, ...options, action, "--pid-file", pid, ...words].map(quote).join(" ");
   }
 }
 

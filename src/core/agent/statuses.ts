@@ -185,6 +185,7 @@ function endWithExecutor({ accepted, killGraceMs, run: { failure } }: AgentTask,
   }
   if (accepted.bootId !== bootId) return HOST_RESTARTED;
   if (failure !== undefined) return failure;
+  if (run.kind === "exited" && run.launchError !== undefined && killGraceMs === undefined) return notProvided(run.launchError);
   const exceeded = run.kind === "exited" ? exceededBy(run) : undefined;
   const why = exceeded === undefined ? "" : `, as its ${EXCEEDED[exceeded.name].words} was exceeded`;
   return {
@@ -197,6 +198,7 @@ function endWithExecutor({ accepted, killGraceMs, run: { failure } }: AgentTask,
 
 function exitOf(task: AgentTask, run: Exited): Verdict {
   const { status, returned, killed } = run;
+  if (run.launchError !== undefined) return { ...notProvided(run.launchError), exitStatus: status };
   const exceeded = exceededBy(run);
   const excess = exceeded === undefined ? "" : `${inWords(exceeded)}. `;
   const signal = status > 128 && status < 193 && returned !== true ? ` (signal ${status - 128})` : "";
@@ -238,6 +240,7 @@ function exitOf(task: AgentTask, run: Exited): Verdict {
  */
 export function excessOf(run: RunState, takenPorts: readonly number[] = []): Pick<TaskStatus, "state" | "reason" | "limitation" | "message"> {
   if (run.kind !== "exited") return {};
+  if (run.launchError !== undefined) return notProvided(run.launchError);
   const { killed } = run;
   const state = TaskState.TASK_FAILED;
   const exceeded = exceededBy(run);

@@ -205,7 +205,12 @@ test.runIf(Runtime.possible)("who begins with it is not disturbed by an agent th
   const { host, run } = await start(t);
   const directory = join(host.directory, "prepared");
   const prepare = (value) =>
-    runtime.prepare(directory, run("true", { environment: { value } }), { uid: 0, gid: 0, groups: [] }, { path: "/x", own: [], isUnified: false });
+    runtime.prepare(
+      directory,
+      run("true", { environment: { value } }),
+      { uid: 0, gid: 0, groups: [] },
+      { path: "/x", directory: "/x", own: [], isUnified: false },
+    );
   await prepare("first");
   await using read = await open(join(directory, "container/config.json"));
   await prepare("second");

@@ -28,6 +28,17 @@ test("6.4, 6.1: a kill of a launch that was never taken is answered as forgotten
   t.deepEqual(world.take(), ["forgotten 1"]);
 });
 
+test("a launch failure of the runtime ends the task with its cause, not with the command's exit", (t) => {
+  const world = AgentWorld.started();
+  const link = world.confirmed();
+  link.launch(1);
+  world.run(1, RUNNING);
+  link.acknowledge(world.update());
+  world.run(1, { kind: "exited", status: 127, killed: false, endedAtMs: 0, launchError: "cannot execute app" });
+  const message = "Failed to launch container: cannot execute app";
+  t.like(world.update().status, { reason: Reason.REASON_CONTAINER_LAUNCH_FAILED, message });
+});
+
 test("6.4: a repeated kill only shortens the grace", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();

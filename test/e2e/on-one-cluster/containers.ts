@@ -14,7 +14,7 @@ async function run(...words) {
 }
 
 test.serial.runIf(Runc.possible)("`mesarch run` shows a task what it names of its host, and no more", async (t) => {
-  t.deepEqual(await run("--volume", "/usr/share/doc:/mnt:ro", "--", "[ -d /mnt/coreutils ] && ! touch /mnt/x && echo $$ && exit 3"), [3, "1\n"]);
+  t.deepEqual(await run("--volume", "/usr/share/doc:/mnt:ro", "--", "[ -d /mnt/coreutils ] && ! touch /mnt/x && echo $PPID && exit 3"), [3, "1\n"]);
   const [code, text] = await run("--volume", "own:/srv", "--", "echo kept > /srv/file; cat own/file; id -u");
   t.is(code, 0, text);
   t.is(text, "kept\n0\n");
@@ -53,4 +53,17 @@ test.serial.runIf(Images.possible)("`mesarch run` runs a container image, and it
   t.is(lines.trim(), "1");
   await cluster.command("task", "exec", "lasting", "--", "sh", "-c", "/bin/busybox touch $MESOS_SANDBOX/end");
   t.is(exitStatus(await scheduler.until("lasting", "TASK_FAILED")), 3);
+});
+
+test.serial.runIf(Images.possible)("a Docker task is stopped with the signal that its image names", async (t) => {
+  await using registry = await TestRegistry.start();
+  const image = await registry.push("stopping", buildImage([await shellLayer()], { StopSignal: "SIGRTMIN+3" }));
+  const cluster = shared();
+  await using scheduler = await cluster.scheduler();
+  const command = "trap 'exit 37' 37; echo ready; while :; do /bin/busybox sleep 0.05; done";
+  const docker = { image, parameters: [{ key: "stop-timeout", value: "3600" }], portMappings: [] };
+  await scheduler.launch([{ ...commandTask({ id: "stopping", command }), container: { type: 1, docker, volumes: [], networkInfos: [] } }]);
+  await eventually("its handler", async () => (await cluster.command("task", "logs", "stopping")).out.includes("ready"));
+  await cluster.command("task", "kill", "stopping");
+  t.is(exitStatus(await scheduler.until("stopping", "TASK_KILLED")), 37);
 });

@@ -6,7 +6,7 @@ import { millisecondsOf } from "../../../model/duration.ts";
 import { limits } from "../../../model/limits.ts";
 import { type FrameworkInfo, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { killGraceOf } from "../../../model/kill-grace.ts";
+import { taskGraceOf } from "../../../model/kill-grace.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { EXECUTOR_ENDED, end } from "./ended-by-master.ts";
 import { inSteps } from "../state/in-steps.ts";
@@ -84,7 +84,7 @@ export function graceOf(state: MasterState, record: TaskRecord): number {
   const { kill, info } = record;
   if (kill !== undefined) return kill.graceMs;
   if (isExecutor(record)) return millisecondsOf(info?.executor?.shutdownGracePeriod) ?? state.settings.executorShutdownMs;
-  return killGraceOf(info?.killPolicy) ?? state.settings.killGraceMs;
+  return taskGraceOf(info) ?? state.settings.killGraceMs;
 }
 
 /** In their order, and as the agent takes them (8.14): more than a stream holds would end it, and the next one again. */

@@ -3,6 +3,8 @@ import { printable } from "../../../base/printable.ts";
 import { accept, type Checked, refuse } from "../../../model/checked.ts";
 import { dockerParameterName } from "../../../model/docker-parameter-name.ts";
 import { splitAssignment } from "../../../model/docker-values.ts";
+import { parseStopTimeout } from "../../../model/kill-grace.ts";
+import { parseSignal } from "../../../model/signals.ts";
 import type { Parameter } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { DEFAULTS } from "./defaults.ts";
 import { ISOLATION } from "./isolation.ts";
@@ -33,6 +35,13 @@ const PARAMETERS: ParameterTable = {
   user: () => true,
   entrypoint: () => true,
   workdir: (workingDirectory, settings) => workingDirectory.startsWith("/") && settings.set({ workingDirectory }),
+  init: flag((isOn, settings) => settings.set({ init: isOn ? "required" : undefined })),
+  "stop-signal": (value, settings) => {
+    const stopSignal = parseSignal(value);
+    return stopSignal !== undefined && settings.set({ stopSignal });
+  },
+  // `taskGraceOf` reads it.
+  "stop-timeout": (value) => parseStopTimeout(value) !== undefined,
   annotation: withoutEffect,
   label: withoutEffect,
   "label-file": withoutEffect,
