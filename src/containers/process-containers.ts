@@ -38,6 +38,7 @@ import { findLaunchFailure } from "./oci/launch-failure.ts";
 import { recordProgram, runtimeFiles } from "./oci/runtime-files.ts";
 import { Visitors } from "./oci/visitors.ts";
 import { findRunUser } from "./oci/granted-user.ts";
+import { effectiveLimits } from "./oci/resource-overrides.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
 import { append, ledgerPath, readLedger } from "./monitor/ledger.ts";
 import { DEFAULT_PATH } from "./monitor/launch-script.ts";
@@ -172,7 +173,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       }
       // What is within another run has what that has.
       const devices = spec.within === undefined ? await this.#options.gpus?.give(runId, runDirectory, spec.limits?.gpus ?? 0) : undefined;
-      const limits = { ...spec.limits, devices };
+      const limits = { ...effectiveLimits(spec), devices };
       const controlGroups = spec.within === undefined ? ((await groups?.create(runId, limits, spec.container !== undefined)) ?? []) : [];
       // From here on groups cannot be made either.
       groups?.anticipate();

@@ -293,3 +293,13 @@ test.runIf(Runtime.possible)("a program with threads and child processes runs un
   const script = `new worker_threads.Worker("console.log(require(\\"child_process\\").execSync(\\"echo child\\").toString())", { eval: true })`;
   t.is(await outputOf(t, `${process.execPath} -e '${script}'`), "child");
 });
+
+test.runIf(Runtime.possible)("a CPU share that a parameter sets applies among the runs of the host", async (t) => {
+  const { containers, runs, run } = await start(t, { limits: { cpus: 2 } }, { resources: { cpuShares: 512 } });
+  const spec = run("exec sleep 600");
+  await containers.start(spec);
+  await runs.until(spec.runId, "running");
+  const [group] = controlGroups.directoriesOf(spec.runId);
+  const [file, expected] = existsSync(join(group, "cpu.shares")) ? ["cpu.shares", 512] : ["cpu.weight", 50];
+  t.is(Number(readFileSync(join(group, file))), expected);
+});
