@@ -88,7 +88,7 @@ async function run(command: string, container: object): Promise<{ id: string; ou
 }
 
 onHost("a container on its own network is named by its id, with or without an image", async (t) => {
-  for (const container of [LAB, docker(DockerNetwork.HOST, { net: "lab" })]) {
+  for (const container of [LAB, docker(DockerNetwork.HOST, { net: "lab", tmpfs: "/run" })]) {
     const { id, out } = await run('echo $(hostname) "$HOSTNAME" $(cat /etc/hostname) $(hostname -i); cat /etc/resolv.conf', container);
     t.is(out.split("\n")[0], `${id} ${id} ${id} 10.55.0.7`);
     t.deepEqual(out.match(/^nameserver.*/gm), ["nameserver 10.55.0.53"]);

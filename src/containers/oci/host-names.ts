@@ -5,13 +5,14 @@ import { join } from "node:path";
 import type { RunContainer } from "../../ports/run-container.ts";
 import { quote } from "../monitor/launch-script.ts";
 
+const NAMES = ["resolv.conf", "hosts", "hostname"];
 /** How much a container can add to its own files. No disk limit covers them, so they are in a tmpfs with a size. */
 const WRITABLE_BYTES = 1024 * 1024;
 
 export interface NameFileMounts {
   /** The source of each file, by its path in the container. */
   readonly files: Readonly<Record<string, string>>;
-  /** Shell commands that create the sources, in the run's mount namespace. */
+  /** Shell commands to run in the run's mount namespace, once its root is mounted. */
   readonly lines: readonly string[];
 }
 
@@ -19,12 +20,12 @@ export interface NameFileMounts {
  * `bundle` receives the container's own files, and `own` contains the host's, which need not have all of them.
  * A container with the root of the host gets no file that the host lacks, because its mount point would be created on the host.
  */
-export async function namesOfHost(bundle: string, { root, nameFiles }: RunContainer, own = "/etc"): Promise<NameFileMounts> {
+export async function namesOfHost(bundle: string, rootDirectory: string, { root, nameFiles }: RunContainer, own = "/etc"): Promise<NameFileMounts> {
   const isOnHost = (name: string): boolean => existsSync(join(own, name));
   const placed = (from: string, names: readonly string[]): Record<string, string> =>
     Object.fromEntries(names.map((name) => [`/etc/${name}`, join(from, name)]));
-  if (nameFiles === undefined)
-    return { files: root === undefined ? {} : placed(own, ["resolv.conf", "hosts", "hostname"].filter(isOnHost)), lines: [] };
+  const unlinked = root === undefined ? [] : [removeLinks(join(rootDirectory, "etc"))];
+  if (nameFiles === undefined) return { files: root === undefined ? {} : placed(own, NAMES.filter(isOnHost)), lines: unlinked };
   const [initial, memory] = [join(bundle, "initial-names"), join(bundle, "names")];
   for (const directory of [initial, memory]) await mkdir(directory, { recursive: true, mode: 0o700 });
   for (const [name, text] of Object.entries(nameFiles)) await writeFile(join(initial, name), text);
@@ -33,8 +34,18 @@ export async function namesOfHost(bundle: string, { root, nameFiles }: RunContai
   return {
     files: placed(memory, names),
     lines: [
+      ...unlinked,
       `mount -t tmpfs -o size=${size},mode=700,nosuid,nodev,noexec names ${quote(memory)}`,
       `install -m 644 ${quote(initial)}/* ${quote(memory)}`,
     ],
   };
+}
+
+/**
+ * The runtime would mount a file at the target of an image's symbolic link, where a volume such as a tmpfs at /run can hide it.
+ * Nothing runs in the root yet, so `etc` cannot become a link to the host's directory after the test.
+ */
+function removeLinks(etc: string): string {
+  const file = `${quote(etc)}/$name`;
+  return `{ [ -L ${quote(etc)} ] || for name in ${NAMES.join(" ")}; do [ ! -L ${file} ] || rm ${file}; done; }`;
 }

@@ -145,7 +145,7 @@ export class ContainerRuntime {
     const bundle = join(runDirectory, BUNDLE);
     const rootDirectory = join(bundle, ROOT);
     await mkdir(rootDirectory, { recursive: true, mode: 0o700 });
-    const names = await namesOfHost(bundle, container);
+    const names = await namesOfHost(bundle, rootDirectory, container);
     const own =
       grant === undefined
         ? { volumes: await readyVolumes(container, sandbox, user), lines: [] }

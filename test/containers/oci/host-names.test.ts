@@ -1,5 +1,6 @@
 import test from "ava";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { execFileSync } from "node:child_process";
+import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { namesOfHost } from "../../../src/containers/oci/host-names.ts";
@@ -14,15 +15,30 @@ test("an image has the names that its host knows, as far as that has such files"
   const own = await directory(t);
   await writeFile(join(own, "hosts"), "127.0.0.1 localhost\n");
   const root = { mounts: [], layers: [] };
-  t.deepEqual(await namesOfHost("/nowhere", { root }, own), { files: { "/etc/hosts": join(own, "hosts") }, lines: [] });
-  t.deepEqual(await namesOfHost("/nowhere", {}, own), { files: {}, lines: [] });
+  t.deepEqual((await namesOfHost("/nowhere", "/nowhere", { root }, own)).files, { "/etc/hosts": join(own, "hosts") });
+  t.deepEqual(await namesOfHost("/nowhere", "/nowhere", {}, own), { files: {}, lines: [] });
 });
 
 test("a container gets its own files, but with the host's root only those that have a mount point", async (t) => {
   const [own, bundle] = [await directory(t), await directory(t)];
   await writeFile(join(own, "hosts"), "");
   const nameFiles = { hostname: "web\n", hosts: "10.0.0.7 web\n", "resolv.conf": "" };
-  t.deepEqual(Object.keys((await namesOfHost(bundle, { nameFiles }, own)).files), ["/etc/hosts"]);
-  const { files } = await namesOfHost(bundle, { root: { mounts: [], layers: [] }, nameFiles }, own);
+  t.deepEqual(Object.keys((await namesOfHost(bundle, "/nowhere", { nameFiles }, own)).files), ["/etc/hosts"]);
+  const { files } = await namesOfHost(bundle, "/nowhere", { root: { mounts: [], layers: [] }, nameFiles }, own);
   t.deepEqual(Object.keys(files).sort(), ["/etc/hostname", "/etc/hosts", "/etc/resolv.conf"]);
+});
+
+test("an image's links are removed from the mount points, but not through a link to another directory", async (t) => {
+  const [image, linked] = [await directory(t), await directory(t)];
+  await mkdir(join(image, "etc"));
+  await symlink("/run/resolv.conf", join(image, "etc/resolv.conf"));
+  await writeFile(join(image, "etc/hosts"), "");
+  await symlink(join(image, "etc"), join(linked, "etc"));
+  const prepare = async (rootDirectory: string): Promise<string[]> => {
+    const { lines } = await namesOfHost("/nowhere", rootDirectory, { root: { mounts: [], layers: [] } });
+    execFileSync("sh", ["-c", lines.join(" && ")]);
+    return (await readdir(join(image, "etc"))).sort();
+  };
+  t.deepEqual(await prepare(linked), ["hosts", "resolv.conf"]);
+  t.deepEqual(await prepare(image), ["hosts"]);
 });
