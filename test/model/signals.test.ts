@@ -6,7 +6,7 @@ test("signals are parsed by name, by number and relative to the real-time range"
   for (const [text, number] of Object.entries(numbers)) t.is(parseSignal(text), number, text);
 });
 
-test("a text that is not a signal is rejected", (t) => {
+test("an invalid signal is rejected", (t) => {
   for (const text of ["", "SIG", "0", "65", "-1", "1.5", "SIGNOPE", "RTMIN-1", "RTMAX+1", "RTMIN+31", "TERM "])
     t.is(parseSignal(text), undefined, text);
 });

@@ -1,4 +1,4 @@
-/** Tells a program that could not be started from one that ran and failed. The runtime exits with an ordinary status in both cases. */
+/** Distinguishes a program that could not be started from one that ran and failed. The runtime exits with an ordinary status in both cases. */
 import { constants } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { join } from "node:path";

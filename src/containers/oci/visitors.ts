@@ -51,7 +51,7 @@ export class Visitors implements Disposable {
     });
   }
 
-  /** Kills what the run has left. Only the daemons of a session that ended by itself go on, as after `docker exec`. */
+  /** Kills the remaining processes of the run. Only the daemons of a session that ended by itself keep running, as after `docker exec`. */
   ended(runDirectory: string, wasKilled: boolean): void {
     this.#watched.get(runDirectory)?.abort();
     this.#watched.delete(runDirectory);

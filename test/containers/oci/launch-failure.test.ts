@@ -71,7 +71,7 @@ test.serial.runIf(Containers.possible)("nested containers, sessions and checks t
   }
 });
 
-test("the runtime's last error is the cause, and a warning is none", (t) => {
+test("the runtime's last error is the cause, and warnings are ignored", (t) => {
   const warning = '{"level":"warning","msg":"unknown capability"}\n';
   const hook = "runc run failed: error running hook #0: exit status 1, stderr: chown: no such file or directory";
   t.is(parseRuntimeLog(warning), undefined);
