@@ -28,6 +28,8 @@ export interface RuntimeProgram extends Pick<StopTarget, "group" | "hasInit" | "
   /** The path or name of what is executed. */
   readonly name: string;
   readonly hasTerminal: boolean;
+  /** The container has no PID namespace of its own, so its other processes outlive the first one. */
+  readonly sharesProcesses?: boolean;
 }
 
 interface StopOptions {

@@ -181,9 +181,10 @@ export class ContainerRuntime {
     const name = configuration.process.args[0]!;
     const hasInit = await this.#addInit(configuration, container);
     const sparesChildren = container.stopsProgramOnly === true;
+    const sharesProcesses = container.sharesProcesses === true;
     await recordProgram(
       runDirectory,
-      { kind: "container", name, group: groups.directory, hasInit, sparesChildren, hasTerminal: spec.terminal !== undefined },
+      { kind: "container", name, group: groups.directory, hasInit, sparesChildren, sharesProcesses, hasTerminal: spec.terminal !== undefined },
       { signal: container.stopSignal, stateFile: join(bundle, STATE, spec.runId, "state.json") },
     );
     const users: Users = { layers: container.root?.layers };

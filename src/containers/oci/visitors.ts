@@ -4,6 +4,7 @@
  *
  * `runc exec` relays output through pipes, and exits only when every process has closed them. So the end of the program is polled,
  * and processes that still hold the pipes then are killed. The runtime relays what is left and exits with the program's status.
+ * `runc run` waits in the same way for a container without a PID namespace of its own, so that is watched too.
  */
 import { readdir, readlink, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -73,7 +74,7 @@ export class Visitors implements Disposable {
 
   async #watch(runDirectory: string, childPid: number, signal: AbortSignal): Promise<void> {
     const program = await readProgram(runDirectory);
-    if (program === undefined || program.kind === "container") return;
+    if (program === undefined || (program.kind === "container" && program.sharesProcesses !== true)) return;
     await afterProgramEnds(runtimeFiles(runDirectory), signal, () => killPipeHolders(program.group, childPid));
   }
 }
