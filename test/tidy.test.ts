@@ -26,6 +26,11 @@ test("titles of tests cite rules that exist", (t) => {
   t.deepEqual(unknown.map(({ rule, file, title }) => `${rule}: ${title} [${file}]`), []);
 });
 
+test("every rule is cited by the title of a test", (t) => {
+  const cited = new Set(readCitations().map(({ rule }) => rule));
+  t.deepEqual(readRules().filter((rule) => !cited.has(rule)), []);
+});
+
 test("pages name files and headings that exist", (t) => {
   const pages = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", ...["docs", "chaos"].flatMap((folder) => filesIn(folder, ".md"))];
   t.deepEqual(pages.flatMap((file) => deadEnds(root, file).map((target) => `${file}: ${target}`)), []);

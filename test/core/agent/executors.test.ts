@@ -137,7 +137,7 @@ test("an update that comes twice counts once, and of two ends the first", (t) =>
   t.is(world.machine.state.tasks.get(launchId(1))!.updates.at(-1)!.status!.state, TaskState.TASK_FINISHED);
 });
 
-test("after a restart of the agent it is given what it lacks, and what is not too old, once the agent is confirmed", (t) => {
+test("8.11 once a restarted agent is confirmed, it sends the executor its missing tasks, except outdated ones", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -283,7 +283,7 @@ test("one whose only task is killed before it started never starts", (t) => {
   t.deepEqual(world.take(), ["update 9.1 TASK_KILLED"]);
 });
 
-test("its end is the end of its tasks, which is told first", (t) => {
+test("1.6 the end of an executor ends its tasks, and their updates are sent first", (t) => {
   const { world, link, executor } = withExecutor();
   world.run(9, RUNNING);
   link.acknowledge(world.update());
