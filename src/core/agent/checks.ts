@@ -1,6 +1,6 @@
 /**
- * Checks and health checks of the tasks that the agent itself runs (7.7): when the next is due, what is told of its finding,
- * and when it ends the task. An executor looks after its own.
+ * Checks and health checks of the tasks that the agent runs itself (7.7): schedules them, reports their results, and kills unhealthy
+ * tasks. A custom executor checks its own tasks.
  */
 import { sameContent } from "../../base/same-content.ts";
 import type { Finding } from "../../ports/checks.ts";
@@ -11,16 +11,16 @@ import { addUpdate } from "./status-stream.ts";
 import { newUuid, nothingFound } from "./statuses.ts";
 import type { Step } from "./step.ts";
 
-/** Of both kinds; in seconds, as frameworks give them. */
+/** Defaults for checks and health checks, in seconds as in the Mesos API. */
 const DEFAULTS = { delaySeconds: 15, intervalSeconds: 10, timeoutSeconds: 20 };
 const DEFAULT_GRACE_SECONDS = 10;
 const DEFAULT_FAILURES = 3;
-/** Between two checks, however short their interval: each may cost a process. */
-const LEAST_INTERVAL_MS = 100;
-/** As good as never, and a time that can be reckoned with. */
-const LONGEST_MS = 10 * 365 * 24 * 60 * 60 * 1000;
+/** Lower bound for the interval, because each check may start a process. */
+const MIN_INTERVAL_MS = 100;
+/** Upper bound for durations: effectively never, but finite so that arithmetic works. */
+const MAX_DURATION_MS = 10 * 365 * 24 * 60 * 60 * 1000;
 
-/** It was seen to run, maybe by an earlier process of the agent: then its checks go on in their rhythm, and its health stands. */
+/** Schedules the checks of a running task. After an agent restart, the checks keep their original schedule and the task keeps its health. */
 export function beginChecks(state: AgentState, step: Step, task: AgentTask, startedAt: number): void {
   const { command, healthCheck } = task.accepted.task ?? {};
   if (command === undefined) return;
@@ -35,7 +35,7 @@ export function beginChecks(state: AgentState, step: Step, task: AgentTask, star
   }
 }
 
-/** The deadlines `check/<launch id>` and `health/<launch id>`. */
+/** Handles the deadlines `check/<launch id>` and `health/<launch id>`. */
 export function checkDue(state: AgentState, step: Step, launchId: string, which: CheckKind): void {
   const task = state.tasks.get(launchId);
   if (task === undefined || !isChecked(task)) return;
@@ -47,45 +47,45 @@ export function checked(state: AgentState, step: Step, launchId: string, which: 
   if (task === undefined || !isChecked(task)) return;
   state.deadlines.set(`${which}/${launchId}`, step.now + timesOf(task, which)!.intervalMs);
   if (finding.kind === "undone") return;
-  if (which === "check") statusFound(state, step, task, finding);
+  if (which === "check") recordCheckResult(state, step, task, finding);
   else if (isHealthy(finding)) passed(state, step, task);
   else failed(state, step, task, finding);
 }
 
-/** Told where it differs from what was found before. */
-function statusFound(state: AgentState, step: Step, task: AgentTask, finding: Finding): void {
+/** Reports the result of a check if it differs from the previous one. */
+function recordCheckResult(state: AgentState, step: Step, task: AgentTask, finding: Finding): void {
   const checkStatus = { ...nothingFound(task.accepted.task!.check), ...valueOf(finding) };
   if (sameContent(checkStatus, latestUpdate(task)?.status?.checkStatus)) return;
-  tell(state, step, task, { checkStatus, reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
+  report(state, step, task, { checkStatus, reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
 }
 
-/** Told the first time, and after failures. From the first time on there is no grace. */
+/** Reports the first success, and the first one after a failure. A success ends the grace period. */
 function passed(state: AgentState, step: Step, task: AgentTask): void {
   task.checking = { failures: 0, graceUntil: -Infinity };
   if (latestUpdate(task)?.status?.healthy === true) return;
-  tell(state, step, task, { healthy: true, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message: "Healthy" });
+  report(state, step, task, { healthy: true, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message: "Healthy" });
 }
 
-/** Each that counts is told, and enough of them in a row end the task. */
+/** Reports each failure after the grace period, and kills the task after too many consecutive failures. */
 function failed(state: AgentState, step: Step, task: AgentTask, finding: Finding): void {
   const { failures: before, graceUntil } = task.checking!;
   if (step.now < graceUntil) return;
   const failures = before + 1;
   task.checking = { failures, graceUntil };
-  const what = `its health check failed${failures === 1 ? "" : ` ${failures} times in a row`}: ${inWords(finding)}`;
-  tell(state, step, task, { healthy: false, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message: `Unhealthy, because ${what}` });
+  const what = `its health check failed${failures === 1 ? "" : ` ${failures} times in a row`}: ${describeResult(finding)}`;
+  report(state, step, task, { healthy: false, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message: `Unhealthy, because ${what}` });
   if (failures >= (task.accepted.task!.healthCheck!.consecutiveFailures ?? DEFAULT_FAILURES)) {
     orderKill(state, step, task, { reason: what });
   }
 }
 
-/** All else is as the last update has it. */
-function tell(state: AgentState, step: Step, task: AgentTask, news: Partial<TaskStatus>): void {
+/** Adds an update that copies the latest status and applies `changes`. */
+function report(state: AgentState, step: Step, task: AgentTask, changes: Partial<TaskStatus>): void {
   const last = latestUpdate(task)!.status!;
-  addUpdate(state, step, task, { ...last, ...news, uuid: newUuid(state.random), timestamp: step.wall / 1000 });
+  addUpdate(state, step, task, { ...last, ...changes, uuid: newUuid(state.random), timestamp: step.wall / 1000 });
 }
 
-/** No more once it is to end. */
+/** Checks stop once a kill has been requested. */
 function isChecked(task: AgentTask): boolean {
   return task.checking !== undefined && task.killGraceMs === undefined && phaseOf(task) === "running";
 }
@@ -109,12 +109,12 @@ function valueOf(finding: Finding): CheckStatusInfo | undefined {
   }
 }
 
-function inWords(finding: Finding): string {
+function describeResult(finding: Finding): string {
   switch (finding.kind) {
     case "exited":
       return `its command exited with status ${finding.status}`;
     case "answered":
-      return `the answer has HTTP status ${finding.code}`;
+      return `the response has HTTP status ${finding.code}`;
     case "connected":
       return "connected";
     default:
@@ -122,19 +122,19 @@ function inWords(finding: Finding): string {
   }
 }
 
-/** Undefined: the task has no such check. */
+/** Returns undefined if the task has no check of this kind. */
 function timesOf({ accepted: { task } }: AgentTask, which: CheckKind) {
   const check = which === "check" ? task?.check : task?.healthCheck;
   if (check === undefined) return undefined;
   const { delaySeconds, intervalSeconds, timeoutSeconds } = check;
   return {
     delayMs: milliseconds(delaySeconds ?? DEFAULTS.delaySeconds),
-    intervalMs: Math.max(LEAST_INTERVAL_MS, milliseconds(intervalSeconds ?? DEFAULTS.intervalSeconds)),
-    // None is said as 0.
+    intervalMs: Math.max(MIN_INTERVAL_MS, milliseconds(intervalSeconds ?? DEFAULTS.intervalSeconds)),
+    // A timeout of 0 means no timeout.
     timeoutMs: milliseconds(timeoutSeconds ?? DEFAULTS.timeoutSeconds) || Infinity,
   };
 }
 
 function milliseconds(seconds: number): number {
-  return Math.min(seconds * 1000, LONGEST_MS);
+  return Math.min(seconds * 1000, MAX_DURATION_MS);
 }

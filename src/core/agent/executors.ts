@@ -1,11 +1,11 @@
-/** What runs on an agent, as Mesos tells it: a command task has an executor of its own, which is called like the task (Mesos 13). */
+/** An agent's executors and tasks as the Mesos API reports them. A command task has its own executor, with the task's id (Mesos 13). */
 import { Resources } from "../../model/resources/resources.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { CommandInfo, ContainerStatus, ExecutorInfo, FrameworkInfo, Resource, Task, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type AgentState, type AgentTask, isExecutor, latestUpdate, phaseOf, type Run } from "./state.ts";
 import { stateOf } from "./status-stream.ts";
 
-/** Mesos has a list of each: not started yet, started, ended and not yet acknowledged, over. */
+/** The Mesos list that a task appears in: not started yet, started, ended but not yet acknowledged, or ended and acknowledged. */
 export type Standing = "queued" | "launched" | "terminated" | "completed";
 
 export interface TaskOnAgent {
@@ -18,25 +18,25 @@ export interface ExecutorOnAgent {
   readonly framework: FrameworkInfo;
   readonly info: ExecutorInfo;
   readonly containerId: string;
-  /** Absent before its first sign of life. */
+  /** Undefined until an update has reported it. */
   readonly containerStatus: ContainerStatus | undefined;
-  /** Whether a process of it runs or is about to. */
+  /** Whether one of its processes is starting or running. */
   readonly isAlive: boolean;
-  /** All of its tasks are over. */
+  /** Whether all of its tasks are completed. */
   readonly isOver: boolean;
   readonly role: string;
-  /** Allocated to those of its tasks that have not ended. */
+  /** The resources allocated to its tasks that have not ended. */
   readonly resources: readonly Resource[];
   readonly tasks: readonly TaskOnAgent[];
 }
 
-/** Oldest first. `ended`: tasks that are over, or still held. */
+/** Returns the executors, oldest first. `ended` has tasks that have ended, which may still be in `state`. */
 export function executorsOf(state: Readonly<AgentState>, ended: Iterable<AgentTask>): ExecutorOnAgent[] {
   const runs = Map.groupBy(new Set([...ended, ...state.tasks.values()]), ({ host, run }) => host ?? run);
   return [...runs].map(([run, launches]) => executorOf(state, run, launches));
 }
 
-/** The names by which its executor is known. */
+/** Returns the id of a launch's executor. For a command task this is the task id. */
 export function executorIdOf({ task }: TaskAccepted): string {
   return task?.executor?.executorId?.value ?? task?.taskId?.value ?? "";
 }
@@ -59,12 +59,12 @@ function executorOf(state: Readonly<AgentState>, run: Run, launches: readonly Ag
   };
 }
 
-function taskOf(state: Readonly<AgentState>, held: AgentTask): TaskOnAgent {
-  const { accepted, resources, acknowledged, updates } = held;
+function taskOf(state: Readonly<AgentState>, agentTask: AgentTask): TaskOnAgent {
+  const { accepted, resources, acknowledged, updates } = agentTask;
   const info = accepted.task!;
   const statuses = [acknowledged, ...updates].flatMap((update) => update?.status ?? []);
   return {
-    standing: standingOf(state, held),
+    standing: categoryOf(state, agentTask),
     info,
     task: {
       name: info.name ?? "",
@@ -72,7 +72,7 @@ function taskOf(state: Readonly<AgentState>, held: AgentTask): TaskOnAgent {
       frameworkId: accepted.framework?.id,
       executorId: info.executor?.executorId,
       agentId: info.agentId,
-      state: stateOf(latestUpdate(held)),
+      state: stateOf(latestUpdate(agentTask)),
       resources: resources.toMesos({ allocationRole: accepted.role, reservations: "both" }),
       statuses,
       labels: info.labels,
@@ -86,14 +86,14 @@ function taskOf(state: Readonly<AgentState>, held: AgentTask): TaskOnAgent {
   };
 }
 
-function standingOf({ tasks }: Readonly<AgentState>, task: AgentTask): Standing {
+function categoryOf({ tasks }: Readonly<AgentState>, task: AgentTask): Standing {
   if (!tasks.has(task.accepted.launchId)) return "completed";
   const phase = phaseOf(task);
   if (phase === "ended") return "terminated";
   return phase === "running" ? "launched" : "queued";
 }
 
-/** The one that Mesos would give it; it needs nothing for itself. */
+/** The executor that Mesos would create for a command task. It has no resources of its own. */
 function commandExecutor({ task, framework }: TaskAccepted): ExecutorInfo {
   const id = task?.taskId?.value ?? "";
   return {
@@ -102,18 +102,18 @@ function commandExecutor({ task, framework }: TaskAccepted): ExecutorInfo {
     command: task?.command,
     container: task?.container,
     resources: [],
-    name: `Command Executor (Task: ${id}) (Command: ${briefly(task?.command)})`,
+    name: `Command Executor (Task: ${id}) (Command: ${abbreviate(task?.command)})`,
     source: id,
     discovery: task?.discovery,
     labels: task?.labels,
   };
 }
 
-/** Of its text 15 characters are enough. */
-function briefly(command: CommandInfo | undefined): string {
-  const { shell = true, value, arguments: words = [] } = command ?? {};
+/** Abbreviates a command to 15 characters. */
+function abbreviate(command: CommandInfo | undefined): string {
+  const { shell = true, value, arguments: args = [] } = command ?? {};
   if (value === undefined) return shell ? "NO COMMAND" : "NO EXECUTABLE";
-  const text = shell ? value : `${value}, ${words.join(", ")}`;
+  const text = shell ? value : `${value}, ${args.join(", ")}`;
   const short = text.length > 15 ? `${text.slice(0, 12)}...` : text;
   return shell ? `sh -c '${short}'` : `[${short}]`;
 }

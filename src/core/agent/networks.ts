@@ -1,4 +1,4 @@
-/** The networks that a container asks for, and how its status tells of those that it joined. */
+/** The networks that a container requests, and how its status reports the networks that it joined. */
 import { dockerNetworkingOf } from "../../model/docker-networking.ts";
 import { BRIDGE } from "../../model/networks.ts";
 import type { JoinedNetworks, WantedNetwork, WantedPort } from "../../ports/networks.ts";
@@ -8,7 +8,7 @@ import { ContainerInfo_DockerInfo_Network as DockerNetwork, NetworkInfo_Protocol
 
 const LOOPBACK = "127.0.0.1";
 
-/** Undefined: that of the host. None: nothing but a loopback. */
+/** Returns undefined for the host's network, and an empty list for loopback only. */
 export function networksOf(container: ContainerInfo): readonly WantedNetwork[] | undefined {
   const named = container.networkInfos.flatMap((info) => (info.name ? [networkOf(info.name, info)] : []));
   const docker = dockerNetworkingOf(container);
@@ -21,7 +21,7 @@ export function networksOf(container: ContainerInfo): readonly WantedNetwork[] |
   return [{ ...described, name, ports, ...(addresses.length > 0 && { addresses }), ...(mac !== undefined && { mac }) }];
 }
 
-/** Whether what is launched has any of its own. A task of a group may have those of its executor instead. */
+/** Whether the launch has its own networks. A task of a group may use those of its executor instead. */
 export function hasNetworks({ task }: TaskAccepted): boolean {
   const container = task?.taskId === undefined ? task?.executor?.container : task.container;
   return container !== undefined && networksOf(container) !== undefined;
@@ -41,7 +41,7 @@ function portOf({ hostPort = 0, containerPort = 0, protocol, hostIp }: PortMappi
   return { host: hostPort, container: containerPort, protocol: protocol?.toLowerCase() === "udp" ? "udp" : "tcp", ...(hostIp && { hostIp }) };
 }
 
-/** For its `ContainerStatus`. Some frameworks take the first address without looking, so there is always one. */
+/** Builds the networks of a `ContainerStatus`. There is always an address, because some frameworks read the first one without checking. */
 export function networkInfosOf({ networks }: JoinedNetworks, wanted: readonly WantedNetwork[]): NetworkInfo[] {
   if (networks.length === 0) return [{ ipAddresses: [addressOf(LOOPBACK)], groups: [], portMappings: [] }];
   return networks.map(({ name, addresses }, at) => {
@@ -56,7 +56,7 @@ export function networkInfosOf({ networks }: JoinedNetworks, wanted: readonly Wa
   });
 }
 
-/** Where a run is reached: in the first of its own networks, or at its host. */
+/** Returns a run's address in its first network, or the host's address if it has none. */
 export function reachedAt(networks: readonly NetworkInfo[] | undefined, hostIp: string): string {
   return networks?.flatMap(({ ipAddresses }) => ipAddresses)[0]?.ipAddress ?? hostIp;
 }

@@ -1,4 +1,4 @@
-/** What a framework can use and wants in one of its roles, and which agents it is therefore never offered. */
+/** A framework's requirements for offers in one of its roles, and the agents that these exclude. */
 import { sameContent } from "../../base/same-content.ts";
 import type { RoleConstraints } from "../../model/offer-constraints.ts";
 import type { Minimum } from "../../model/offer-filters.ts";
@@ -9,9 +9,9 @@ import type { AllocatorSettings } from "./settings.ts";
 export interface Wishes {
   readonly gpu: boolean;
   readonly regionAware: boolean;
-  /** Absent: it takes any agent. */
+  /** If undefined, any agent matches. */
   readonly constraints: RoleConstraints | undefined;
-  /** Absent: that of the settings. */
+  /** If undefined, the allocator's default minimum applies. */
   readonly minimum: Minimum | undefined;
 }
 
@@ -22,14 +22,14 @@ export function sameWishes(a: Wishes, b: Wishes): boolean {
   return same && sameContent(a.minimum, b.minimum);
 }
 
-/** Why an agent is not for these wishes, whatever is free on it. */
+/** Returns the reason why an agent does not meet the requirements, regardless of its free resources. */
 export function misfit(
   { hasGpus, facts }: AgentLedger,
   { gpu, regionAware, constraints }: Wishes,
   { filterGpuResources, region }: AllocatorSettings,
 ): "gpus" | "remoteRegion" | "constraints" | undefined {
   if (filterGpuResources && hasGpus && !gpu) return "gpus";
-  // Who names no region is near.
+  // If the master or the agent has no region, the agent counts as local.
   const isRemote = region !== undefined && facts.region !== undefined && facts.region !== region;
   if (isRemote && !regionAware) return "remoteRegion";
   return (constraints?.admits(facts) ?? true) ? undefined : "constraints";
@@ -39,10 +39,10 @@ export function suffices(resources: Resources, minimum: Minimum): boolean {
   return !resources.isEmpty && (minimum.length === 0 || minimum.some((all) => all.every(([name, amount]) => resources.quantity(name) >= amount)));
 }
 
-/** Whether an offer may have what `usual` finds too little. */
-export function isModest(minimum: Minimum | undefined, usual: Minimum): boolean {
+/** Whether `minimum` accepts an offer that the default minimum would reject as too small. */
+export function isModest(minimum: Minimum | undefined, defaultMinimum: Minimum): boolean {
   if (minimum === undefined) return false;
-  const asks = (all: Minimum[number], least: Minimum[number]): boolean =>
-    least.every(([name, amount]) => all.some(([other, asked]) => other === name && asked >= amount));
-  return minimum.length === 0 || minimum.some((all) => !usual.some((least) => asks(all, least)));
+  const isAtLeast = (all: Minimum[number], least: Minimum[number]): boolean =>
+    least.every(([name, amount]) => all.some(([other, required]) => other === name && required >= amount));
+  return minimum.length === 0 || minimum.some((all) => !defaultMinimum.some((least) => isAtLeast(all, least)));
 }

@@ -1,8 +1,8 @@
-/** The ACL file of Mesos: what it says, and what follows (Mesos 20.2). */
+/** The structure and evaluation of a Mesos ACL file (Mesos 20.2). */
 import { isWithin } from "../../model/roles.ts";
 import type { About } from "./policy.ts";
 
-/** Whom or what an entry is about. */
+/** The principals or objects that an entry applies to. */
 export type Entity = { readonly type: "any" } | { readonly type: "none" } | { readonly type: "some"; readonly values: readonly string[] };
 
 export interface Acl {
@@ -11,8 +11,8 @@ export interface Acl {
 }
 
 /**
- * Which members the file may have, by what their objects are called there and what these are compared with. Undefined: Mesos
- * does not tell them apart, so that an entry is about all or none.
+ * For each ACL: the name of its object field in the file, and the property of the action's target that the objects are compared with.
+ * The property is undefined if Mesos does not distinguish the objects, so that an entry applies to all or none.
  */
 export const aclObjects = {
   register_frameworks: ["roles", "roles"],
@@ -74,12 +74,12 @@ export const aclObjects = {
 export type AclName = keyof typeof aclObjects;
 
 export interface Acls {
-  /** What holds where no entry decides. */
+  /** The decision if no entry matches. */
   readonly permissive: boolean;
   readonly entries: { readonly [N in AclName]?: readonly Acl[] };
 }
 
-/** Those on which `get_endpoints` decides. */
+/** The endpoints that `get_endpoints` controls. */
 export const ENDPOINTS: readonly string[] = [
   "/containerizer/debug",
   "/containers",
@@ -89,13 +89,13 @@ export const ENDPOINTS: readonly string[] = [
   "/monitor/statistics",
 ];
 
-/** The first entry that is about both decides; of several objects each has to be allowed. `principal`: empty if nobody said. */
+/** The first entry that matches both principal and object decides. Every object must be allowed. `principal` is empty for an anonymous caller. */
 export function isAllowed({ permissive, entries }: Acls, name: AclName, principal: string, about: About): boolean {
   const subject = principal || undefined;
   const objects = objectsOf(name, about);
   const isRole = aclObjects[name][1] === "roles";
   const isPermitted = (object: string | undefined): boolean => {
-    const deciding = entries[name]?.find((acl) => concerns(acl.principals, subject) && concerns(acl.objects, object, isRole));
+    const deciding = entries[name]?.find((acl) => matches(acl.principals, subject) && matches(acl.objects, object, isRole));
     return deciding === undefined ? permissive : deciding.principals.type !== "none" && deciding.objects.type !== "none";
   };
   return objects.length === 0 ? permissive : objects.every(isPermitted);
@@ -108,17 +108,17 @@ function objectsOf(name: AclName, about: About): readonly (string | undefined)[]
   return [which === "user" && about.user !== undefined ? accountOf(about.user) : about[which]];
 }
 
-/** Who names no user runs as the agent itself, which may be root, and so may be whom a number means. */
+/** Treats an empty or numeric user as root: the first means the agent's own user, and either may be root. */
 export function accountOf(user: string): string {
   return /^\s*[-+]?\d*$/.test(user) ? "root" : user;
 }
 
-/** Undefined: none in particular, which only an entity for all or none is about. */
-function concerns(entity: Entity, value: string | undefined, isRole = false): boolean {
+/** An undefined value stands for no specific principal or object, and matches only ANY and NONE. */
+function matches(entity: Entity, value: string | undefined, isRole = false): boolean {
   return entity.type !== "some" || (value !== undefined && entity.values.some((listed) => listed === value || (isRole && isBelow(value, listed))));
 }
 
-/** `ads/%` is all below `ads`. */
+/** `ads/%` matches every role below `ads`. */
 function isBelow(role: string, listed: string): boolean {
   return listed.endsWith("/%") && isWithin(role, listed.slice(0, -2));
 }

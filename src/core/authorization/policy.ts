@@ -7,70 +7,70 @@ import { type Action, type Rule, rules, type Scope } from "./rules.ts";
 import type { TaskPrivileges } from "./task-privileges.ts";
 
 export interface Policy {
-  /** Of Mesos' file, as it is now; undefined: the table decides on everything. */
+  /** The current Mesos ACLs. If undefined, the table in `rules.ts` decides every action. */
   readonly acls?: Acls | undefined;
-  /** Whether anything may run as root, whoever asks. Default true. */
+  /** If false, no caller may run anything as root. Default true. */
   readonly rootSubmissions?: boolean;
   /** What frameworks that may not run as root are allowed to request from hosts. Default: nothing. */
   readonly taskPrivileges?: TaskPrivileges | undefined;
   /** The tasks of those frameworks must have a memory limit. */
   readonly requiresMemoryLimit?: boolean | undefined;
-  /** Who leads is told to everybody. */
+  /** Any caller may find out which master is the leader. */
   readonly isLeaderPublic?: boolean | undefined;
 }
 
-/** What an action is about, as far as a rule or an ACL asks. */
+/** The properties of an action's target that rules and ACLs examine. */
 export interface About {
-  /** The principal that it belongs to. */
+  /** The principal that owns the target. */
   readonly owner?: string | undefined;
   readonly roles?: readonly string[] | undefined;
-  /** As whom it runs; empty: as the agent itself, which may be root. */
+  /** The user that the target runs as. Empty means the agent's own user, which may be root. */
   readonly user?: string | undefined;
   /** Any other name that an ACL may list: a path, a level, an image. */
   readonly named?: string | undefined;
 }
 
-const NOTHING: About = Object.freeze({});
-/** Listed for those frameworks for which nothing is. */
+const NO_TARGET: About = Object.freeze({});
+/** The role and the user that a framework may use if its credential lists none. */
 const COMMON = { role: "*", user: "nobody" } as const;
 
-/** Why the caller may not do this, for people; undefined if it may. */
-export function denial(policy: Policy, caller: Caller, action: Action, about: About = NOTHING): string | undefined {
+/** Returns a human-readable reason if the caller may not perform the action, and otherwise undefined. */
+export function denial(policy: Policy, caller: Caller, action: Action, about: About = NO_TARGET): string | undefined {
   if (caller.kind === "itself") return undefined;
   const { what, acl, may, orBy }: Rule = rules[action];
   const { acls } = policy;
   if (orBy !== undefined && policy[orBy] === true) return undefined;
-  if (acls !== undefined && acl !== undefined && !goesByTable(caller, may)) {
+  if (acls !== undefined && acl !== undefined && !ignoresAcls(caller, may)) {
     return isAllowed(acls, acl, caller.principal, about)
       ? undefined
       : `${nameOf(caller)} may not ${what}${subject(what, about)}: the ACLs forbid it (${acl})`;
   }
   if (caller.kind === undefined) return undefined;
   const scope = caller.kind === "anybody" ? undefined : may[caller.kind];
-  if (scope !== undefined && reaches[scope](caller, about)) return undefined;
+  if (scope !== undefined && isInScope[scope](caller, about)) return undefined;
   return `${nameOf(caller)} may not ${what}${subject(what, about)}`;
 }
 
 /**
- * Whoever proves to be a part of the cluster does its part, and nothing else that an ACL may leave to everybody. As in Mesos,
- * what an executor may do follows from its token alone.
+ * Whether the rule table overrides the ACLs. An agent or a master may perform only its own actions, even if an ACL allows more to
+ * everyone. As in Mesos, an executor's permissions follow from its token alone.
  */
-function goesByTable({ kind }: Caller, may: Rule["may"]): boolean {
+function ignoresAcls({ kind }: Caller, may: Rule["may"]): boolean {
   return kind === "executor" || ((kind === "agent" || kind === "master") && may[kind] === undefined);
 }
 
-/** Why nothing may run as this user, whoever asks; undefined if it may. */
+/** Returns the reason if no caller may run anything as this user, and otherwise undefined. */
 export function rootDenial({ rootSubmissions = true }: Policy, user: string): string | undefined {
   if (rootSubmissions || accountOf(user) !== "root") return undefined;
   return `nothing runs as root here (--no-root-submissions)${user === "root" ? "" : "; name another user"}`;
 }
 
-/** Where nobody is asked, a framework is who it says, as in Mesos. */
+/** Without authentication, a framework has the principal that it claims, as in Mesos. */
 export function asFramework(caller: Caller, owner: string): Caller {
   return caller.kind === undefined && caller.principal === "" ? { ...caller, principal: owner } : caller;
 }
 
-const reaches: { readonly [S in Scope]: (caller: Caller, about: About) => boolean } = {
+const isInScope: { readonly [S in Scope]: (caller: Caller, about: About) => boolean } = {
   any: () => true,
   own: ({ principal }, { owner = "" }) => owner !== "" && owner === principal,
   roles: (caller, { roles = [] }) => roles.length > 0 && roles.every((role) => rolesOf(caller).some((listed) => covers(listed, role))),
@@ -79,7 +79,7 @@ const reaches: { readonly [S in Scope]: (caller: Caller, about: About) => boolea
 
 function rolesOf({ kind, principal, roles }: Caller): readonly string[] {
   if (roles !== undefined || kind !== "framework") return roles ?? [];
-  // Names may come from others: one that looks like a pattern is none.
+  // Principals may come from an external source, so a name that contains `%` must not act as a pattern.
   return principal.includes("%") ? [COMMON.role] : [COMMON.role, principal, `${principal}/%`];
 }
 
@@ -88,7 +88,7 @@ export function usersOf({ principal, users }: Caller): readonly string[] {
   return users ?? (accountOf(principal) === "root" || principal.includes(":") ? [COMMON.user] : [COMMON.user, principal]);
 }
 
-/** `ads/%` is all below `ads`, as in Mesos; `%` is all there are. */
+/** `ads/%` matches every role below `ads`, as in Mesos. `%` matches all roles. */
 function covers(listed: string, role: string): boolean {
   return listed === role || listed === "%" || (listed.endsWith("/%") && isWithin(role, listed.slice(0, -2)));
 }
@@ -98,7 +98,7 @@ export function nameOf({ principal, kind }: Caller): string {
   return `${kind ?? "principal"} '${printable(principal)}'`;
 }
 
-/** What the words of a rule speak of: of what belongs to others nothing more is told. */
+/** Formats the roles, user or name that the rule's description refers to. It reveals nothing else about another principal's objects. */
 function subject(what: string, { roles = [], user = "", named = "" }: About): string {
   const names = (/\broles?$/.test(what) ? roles : [/\buser$/.test(what) ? user : named]).filter((name) => name !== "");
   return names.length === 0 ? "" : ` (${names.map(printable).join(", ").slice(0, 200)})`;

@@ -1,11 +1,11 @@
-/** Reads Mesos' file of ACLs, of which an unknown member is no comment: whoever misspells one would let in everybody. */
+/** Parses a Mesos ACL file. Unknown fields are errors, because ignoring a misspelled ACL would allow everyone. */
 import { printable } from "../../base/printable.ts";
 import type { Checked } from "../../model/checked.ts";
 import { readWritten, type Written } from "../../model/written.ts";
 import { type Acl, type AclName, aclObjects, type Acls, ENDPOINTS, type Entity } from "./acls.ts";
 
 const NAMES = Object.keys(aclObjects) as AclName[];
-/** By their numbers, too, as protobuf has them. */
+/** The protobuf enum numbers are accepted as well as the names. */
 const TYPES: Readonly<Record<string, Entity["type"]>> = { SOME: "some", ANY: "any", NONE: "none", 0: "some", 1: "any", 2: "none" };
 
 export function readAcls(value: unknown): Checked<Acls> {
@@ -34,7 +34,7 @@ function aclOf(name: AclName, entry: Written): Acl {
 
 function entityOf(written: Written): Entity {
   const { type: given, values } = written.members(["type", "values"]);
-  const word = given?.text() ?? "SOME";
-  const type = Object.hasOwn(TYPES, word) ? TYPES[word]! : given!.wrong(`"${printable(word)}" must be SOME, ANY or NONE; names belong into "values"`);
+  const name = given?.text() ?? "SOME";
+  const type = Object.hasOwn(TYPES, name) ? TYPES[name]! : given!.wrong(`"${printable(name)}" must be SOME, ANY or NONE; put names in "values"`);
   return type === "some" ? { type, values: values?.items().map((each) => each.text()) ?? [] } : { type };
 }

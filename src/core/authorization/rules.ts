@@ -1,36 +1,36 @@
 /**
- * Who may do what, as data: `docs/security.md` shows this table, and the tests try every cell of it. Where an ACL file of
- * Mesos is given, that decides alone on the actions for which it has a name (see `acls.ts`).
+ * The permission table. `docs/security.md` shows it, and the tests check every cell. If a Mesos ACL file is configured, the file alone
+ * decides the actions that have an ACL name (see `acls.ts`).
  */
 import type { Kind } from "../../model/caller.ts";
 import type { AclName } from "./acls.ts";
 
 /**
- * How far a permission goes.
+ * The objects that a permission covers.
  *
- * - `any`: whatever it is about;
- * - `own`: what belongs to the caller's principal;
- * - `roles`: in the roles that are listed for the caller;
- * - `users`: as the users that are listed for the caller.
+ * - `any`: all objects;
+ * - `own`: objects that belong to the caller's principal;
+ * - `roles`: objects in the roles that are listed for the caller;
+ * - `users`: objects that run as the users that are listed for the caller.
  */
 export type Scope = "any" | "own" | "roles" | "users";
 
 export interface Rule {
-  /** What is done, after "may not". */
+  /** Describes the action. It follows "may not" in error messages. */
   readonly what: string;
   readonly acl?: AclName;
   readonly may: { readonly [K in Kind]?: Scope };
-  /** Anybody may where the policy says so. */
+  /** A policy setting that allows the action for every caller. */
   readonly orBy?: "isLeaderPublic";
 }
 
-const everybodyWhoReads = { framework: "own", viewer: "any", operator: "any", admin: "any" } as const;
+const readers = { framework: "own", viewer: "any", operator: "any", admin: "any" } as const;
 const operators = { operator: "any", admin: "any" } as const;
 const byRole = { framework: "roles", operator: "roles", admin: "any" } as const;
 /** A framework must not be able to raise its own share of the cluster. */
 const operatorsByRole = { operator: "roles", admin: "any" } as const;
 const inSandboxes = { framework: "own", viewer: "roles", operator: "any", admin: "any" } as const;
-/** An executor's own container is that which its token names. */
+/** An executor owns the container that its token names. */
 const inContainers = { ...inSandboxes, executor: "own" } as const;
 const asOthers = { framework: "users", viewer: "users", operator: "any", admin: "any" } as const;
 
@@ -52,9 +52,9 @@ export const rules = {
   updateMaintenance: { what: "change the maintenance schedule", acl: "update_maintenance_schedules", may: operatorsByRole },
   drainAgent: { what: "drain agents", acl: "drain_agents", may: operatorsByRole },
 
-  viewFramework: { what: "see this framework", acl: "view_frameworks", may: everybodyWhoReads },
-  viewTask: { what: "see this task", acl: "view_tasks", may: everybodyWhoReads },
-  viewExecutor: { what: "see this executor", acl: "view_executors", may: everybodyWhoReads },
+  viewFramework: { what: "see this framework", acl: "view_frameworks", may: readers },
+  viewTask: { what: "see this task", acl: "view_tasks", may: readers },
+  viewExecutor: { what: "see this executor", acl: "view_executors", may: readers },
   viewRole: { what: "see this role", acl: "view_roles", may: { framework: "roles", viewer: "any", operator: "any", admin: "any" } },
   viewCluster: { what: "see the state of the cluster", may: { framework: "any", viewer: "any", operator: "any", admin: "any" } },
   viewFlags: { what: "see the flags", acl: "view_flags", may: { viewer: "any", ...operators } },
@@ -76,7 +76,7 @@ export const rules = {
 
   registerAgent: { what: "register as this agent", acl: "register_agents", may: { agent: "own" } },
   accessSandbox: { what: "read this sandbox", acl: "access_sandboxes", may: inSandboxes },
-  viewContainer: { what: "see this container", acl: "view_containers", may: everybodyWhoReads },
+  viewContainer: { what: "see this container", acl: "view_containers", may: readers },
   startSession: { what: "run commands beside this task", acl: "launch_nested_container_sessions_under_parent_with_user", may: inContainers },
   startSessionAs: { what: "run commands as this user", acl: "launch_nested_container_sessions_as_user", may: asOthers },
   launchContainer: { what: "launch containers beside this task", acl: "launch_nested_containers_under_parent_with_user", may: inContainers },

@@ -1,4 +1,4 @@
-/** Shape of calls to the operator API of a Mesos agent (Mesos 13.2). Those that are refused anyway may have any. */
+/** Validates the shape of calls to the agent's Mesos operator API (Mesos 13.2). Unsupported calls are not checked. */
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/agent/agent.ts";
 import { INVALID, type Needed, shapeError } from "./call-shape.ts";
 import { containerCallError } from "./container-call.ts";
@@ -23,10 +23,10 @@ const needed: ReadonlyMap<number, Needed<Call>> = new Map<number, Needed<Call>>(
 
 const types: ReadonlySet<number | undefined> = new Set(Object.values(CallType).filter((type) => type >= 0));
 
-/** Why a call is malformed, if so. */
+/** Returns the reason if the call is malformed. */
 export function agentCallError(call: Call): string | undefined {
   const shape = shapeError("agent", types, needed, call);
   if (shape !== undefined) return shape;
-  const wrong = containerCallError(call);
-  return wrong && `${INVALID} agent::Call: ${wrong}`;
+  const error = containerCallError(call);
+  return error && `${INVALID} agent::Call: ${error}`;
 }

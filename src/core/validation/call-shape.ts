@@ -1,20 +1,20 @@
-/** Whether a call to an operator API of Mesos has what its type needs. */
+/** Checks that a call to a Mesos operator API has the fields that its type requires. */
 export const INVALID = "Failed to validate";
 
-/** The part that goes with a type of call, and what it cannot do without. Other types need none. */
+/** The submessage that a call type requires, and the required fields of that submessage. Types without an entry require none. */
 export interface Needed<C> {
   readonly part: Exclude<keyof C, "type" | "_unknownFields"> & string;
   readonly fields: readonly string[];
 }
 
-/** Why it is malformed, if so. `types`: those that there are. */
+/** Returns the reason if the call is malformed. `types` has all valid call types. */
 export function shapeError<C extends { readonly type?: number | undefined }>(
-  whose: "master" | "agent",
+  api: "master" | "agent",
   types: ReadonlySet<number | undefined>,
   needed: ReadonlyMap<number, Needed<C>>,
   call: C,
 ): string | undefined {
-  const expecting = (field: string): string => `${INVALID} ${whose}::Call: Expecting '${field}' to be present`;
+  const expecting = (field: string): string => `${INVALID} ${api}::Call: Expecting '${field}' to be present`;
   if (!types.has(call.type)) return expecting("type");
   const needs = needed.get(call.type!);
   if (needs === undefined) return undefined;
@@ -24,7 +24,7 @@ export function shapeError<C extends { readonly type?: number | undefined }>(
   return missing === undefined ? undefined : expecting(`${protoName(needs.part)}.${protoName(missing)}`);
 }
 
-/** As in the definitions of Mesos, and in its JSON. */
+/** Converts to snake case, as used in the Mesos protos and their JSON form. */
 function protoName(field: string): string {
   return field.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

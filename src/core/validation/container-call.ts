@@ -1,4 +1,4 @@
-/** Calls about containers to an agent (Mesos 13.2): how these are named, and what they may ask for. */
+/** Validates the container calls of the agent API (Mesos 13.2): the container ids, and what a launch may request. */
 import { containerIdError, containerName } from "../../model/container-ids.ts";
 import { limits as bounds } from "../../model/limits.ts";
 import { measure, sizeError } from "../../model/message-size.ts";
@@ -7,12 +7,12 @@ import type { CommandInfo, ContainerID, ContainerInfo, Resource, Value_Scalar } 
 import { unsupportedLaunchField } from "./launched-container.ts";
 import { commandError, containerError } from "./task.ts";
 
-/** What such a call says, whichever of its names it goes by. */
+/** The common form of all container calls, nested or not. */
 export interface ContainerCall {
-  /** As in the definitions of Mesos. */
+  /** The name of the call's submessage in the Mesos protos. */
   readonly part: string;
   readonly containerId?: ContainerID | undefined;
-  /** Only one that lies in another is meant. */
+  /** The call applies only to nested containers. */
   readonly isNested?: boolean;
   readonly launch?: {
     readonly command?: CommandInfo | undefined;
@@ -22,7 +22,7 @@ export interface ContainerCall {
   };
 }
 
-/** Undefined for other calls. */
+/** Returns undefined if the call is not a container call. */
 export function containerCall(call: Call): ContainerCall | undefined {
   switch (call.type) {
     case CallType.LAUNCH_CONTAINER:
@@ -59,22 +59,22 @@ export function containerCall(call: Call): ContainerCall | undefined {
   }
 }
 
-/** Why it cannot be carried out, if so: of a call that has what its type needs. */
+/** Returns the reason if the call is invalid. The call must have passed the shape check. */
 export function containerCallError(call: Call): string | undefined {
-  const said = containerCall(call);
-  if (said === undefined) return undefined;
-  const { part, containerId = {}, isNested = false, launch } = said;
-  const wrongId = containerIdError(containerId);
-  if (wrongId !== undefined) return `'${part}.container_id' is invalid: ${wrongId}`;
+  const parsed = containerCall(call);
+  if (parsed === undefined) return undefined;
+  const { part, containerId = {}, isNested = false, launch } = parsed;
+  const idProblem = containerIdError(containerId);
+  if (idProblem !== undefined) return `'${part}.container_id' is invalid: ${idProblem}`;
   if (isNested && containerId.parent === undefined) return `Expecting '${part}.container_id.parent' to be present`;
   if (launch === undefined) return undefined;
   const { command, container, resources = [], limits = {} } = launch;
   const tooLarge = sizeError(`'${part}'`, measure(launch), bounds.batchBytes);
   if (tooLarge !== undefined) return tooLarge;
-  const unfit = command === undefined ? "there is no command, and no image to provide one" : commandError(command, "Container");
-  if (unfit !== undefined) return `'${part}.command' is invalid: ${unfit}`;
+  const commandProblem = command === undefined ? "there is no command, and no image to provide one" : commandError(command, "Container");
+  if (commandProblem !== undefined) return `'${part}.command' is invalid: ${commandProblem}`;
   const depth = containerName(containerId).split(".").length;
-  // Of one right in a task's container Mesos allows it.
+  // Mesos allows `linuxInfo` for a direct child of a task's container.
   const { linuxInfo, ...rest } = container ?? { volumes: [], networkInfos: [] };
   const unsupported = container && containerError({ ...rest, ...(depth !== 2 && linuxInfo && { linuxInfo }) });
   if (unsupported !== undefined) return `'${part}.container' is invalid: ${unsupported}`;
@@ -87,7 +87,7 @@ export function containerCallError(call: Call): string | undefined {
   return depth === 1 ? resourcesError(resources, part) : undefined;
 }
 
-/** Nobody offered what a container of its own uses. */
+/** A standalone container's resources do not come from an offer, so they cannot be reserved, revocable or persistent. */
 function resourcesError(resources: readonly Resource[], part: string): string | undefined {
   for (const { name, reservations, reservation, role = "*", revocable, disk } of resources) {
     const wrong =

@@ -1,4 +1,4 @@
-/** Shape of the calls of executors (Mesos 11.1): refused with 400 before anybody looks who calls. */
+/** Validates the shape of executor calls (Mesos 11.1). A malformed call is rejected with 400 before the executor is looked up. */
 import { elementsError, measure } from "../../model/message-size.ts";
 import { isTerminal } from "../../model/task-state.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/executor/executor.ts";
@@ -6,8 +6,8 @@ import { type TaskStatus, TaskState, TaskStatus_Source as Source } from "../../w
 import { checkStatusError } from "./checks.ts";
 
 const UUID_BYTES = 16;
-/** What an executor may say of a task; ends are others. */
-const LIVING: readonly (TaskState | undefined)[] = [TaskState.TASK_STARTING, TaskState.TASK_RUNNING, TaskState.TASK_KILLING];
+/** The non-terminal states that an executor may report. */
+const ACTIVE_STATES: readonly (TaskState | undefined)[] = [TaskState.TASK_STARTING, TaskState.TASK_RUNNING, TaskState.TASK_KILLING];
 
 export function executorCallError(call: Call): string | undefined {
   const error = whyMalformed(call);
@@ -15,8 +15,8 @@ export function executorCallError(call: Call): string | undefined {
 }
 
 /**
- * What a SUBSCRIBE says again, without what is malformed: an executor may keep an update that was refused, and would not come back
- * to a restarted agent for it. Who says it is known.
+ * Returns the valid statuses among those that a SUBSCRIBE repeats. An executor may keep an update that was rejected, and rejecting its
+ * SUBSCRIBE for that would keep it from reconnecting to a restarted agent. The source is not checked, because the sender is known.
  */
 export function validRepeatedStatuses(statuses: readonly TaskStatus[], executorId: string | undefined): TaskStatus[] {
   return statuses.filter((status) => statusError({ ...status, source: Source.SOURCE_EXECUTOR }, executorId) === undefined);
@@ -45,6 +45,6 @@ function statusError(status: TaskStatus | undefined, executorId: string | undefi
   if (status.uuid.length !== UUID_BYTES) return "Not a valid UUID";
   if (status.source !== Source.SOURCE_EXECUTOR) return "Received Call from executor with invalid source; expecting 'SOURCE_EXECUTOR'";
   if (status.executorId !== undefined && status.executorId.value !== executorId) return "ExecutorID in Call does not match ExecutorID in TaskStatus";
-  if (!isTerminal(status.state) && !LIVING.includes(status.state)) return "Received a task state that an executor is not allowed to report";
+  if (!isTerminal(status.state) && !ACTIVE_STATES.includes(status.state)) return "Received a task state that an executor is not allowed to report";
   return elementsError("The status", measure(status)) ?? (status.checkStatus && checkStatusError(status.checkStatus));
 }

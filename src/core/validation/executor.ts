@@ -1,12 +1,12 @@
-/** Executors that tasks bring (Mesos 7.1, item 13; 7.2). */
+/** Validates the executors that tasks specify (Mesos 7.1, item 13; 7.2). */
 import { isNegative } from "../../model/duration.ts";
 import { idError } from "../../model/ids.ts";
 import { taskResources } from "../../model/resources/task-resources.ts";
 import { type ExecutorInfo, ExecutorInfo_Type as Type } from "../../wire/gen/mesos/v1/mesos.ts";
 import { commandError, containerError } from "./task.ts";
 
-/** Thousandths that an executor of a group has to have at least, as in Mesos. */
-const LEAST_OF_GROUP = { cpus: 10, mem: 32_000, disk: 1 } as const;
+/** The minimum resources of a task group's executor, in thousandths, as in Mesos. */
+const GROUP_EXECUTOR_MINIMUM = { cpus: 10, mem: 32_000, disk: 1 } as const;
 
 export function executorError(executor: ExecutorInfo, frameworkId: string): string | undefined {
   const id = idError(executor.executorId?.value ?? "");
@@ -19,13 +19,13 @@ export function executorError(executor: ExecutorInfo, frameworkId: string): stri
   return executor.type === Type.DEFAULT ? defaultError(executor) : customError(executor);
 }
 
-/** Of an executor that a task group names. */
+/** Additional checks for the executor of a task group. */
 export function groupExecutorError(executor: ExecutorInfo): string | undefined {
   if (executor.type === undefined || executor.type === Type.UNKNOWN) return "'ExecutorInfo.type' must be set for a task group";
-  for (const [name, least] of Object.entries(LEAST_OF_GROUP)) {
+  for (const [name, minimum] of Object.entries(GROUP_EXECUTOR_MINIMUM)) {
     const amount = executor.resources.reduce((sum, each) => sum + (each.name === name ? Math.round(1000 * (each.scalar?.value ?? 0)) : 0), 0);
-    if (amount < least)
-      return `Executor '${executor.executorId?.value ?? ""}' uses less ${name} than the minimum of ${least / 1000} for the executor of a task group`;
+    if (amount < minimum)
+      return `Executor '${executor.executorId?.value ?? ""}' uses less ${name} than the minimum of ${minimum / 1000} for the executor of a task group`;
   }
   return undefined;
 }

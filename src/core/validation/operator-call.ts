@@ -1,4 +1,4 @@
-/** Shape of calls to Mesos' operator API: what is answered with 400 before anything is looked at (Mesos 12). */
+/** Validates the shape of calls to the Mesos operator API. A malformed call is rejected with 400 before any state is read (Mesos 12). */
 import { limits } from "../../model/limits.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/master/master.ts";
 import { INVALID, type Needed, shapeError } from "./call-shape.ts";
@@ -30,7 +30,7 @@ const needed: ReadonlyMap<number, Needed<Call>> = new Map<number, Needed<Call>>(
 
 const types: ReadonlySet<number | undefined> = new Set(Object.values(CallType).filter((type) => type >= 0));
 
-/** Why a call is malformed, if so. */
+/** Returns the reason if the call is malformed. */
 export function operatorCallError(call: Call): string | undefined {
   const weights = call.updateWeights?.weightInfos.length ?? 0;
   if (types.has(call.type) && weights > limits.rolesPerFramework)

@@ -6,7 +6,7 @@ import type { ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 const PROTOCOLS = ["tcp", "udp"];
 const MAX_PORT = 65_535;
 
-/** A port of the host is mapped by nobody but who holds it, as otherwise a task could take what is meant for another, or for the host. */
+/** A task may map only host ports that are allocated to it. Otherwise it could capture traffic for another task or for the host. */
 export function portMappingError(container: ContainerInfo, resources: Resources): string | undefined {
   const docker = dockerNetworkingOf(container);
   const mappings =

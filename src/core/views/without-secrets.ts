@@ -1,42 +1,42 @@
-/** What is given to tasks may be secret, whatever it should be given in: variables, files, URIs, and credentials for their images. */
+/** Redacts task fields that may contain secrets, even if they are not meant to: variables, files, URIs, and image credentials. */
 import { dockerParameterName } from "../../model/docker-parameter-name.ts";
 import { uriWithoutSecrets } from "../../base/uri-secrets.ts";
 import { withFields } from "../../model/with-fields.ts";
 import type { CommandInfo_URI, Environment, Parameter } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /**
- * By field name. Keys of maps, which callers choose, are looked up here as well: each entry must cope with any value, because
- * an error while an answer is made ends the leadership.
+ * Redaction functions by field name. Map keys, which callers choose, are looked up here too. Each function must therefore accept any
+ * value, because an error while building a response ends the leadership.
  */
-const without: Readonly<Record<string, (value: unknown) => unknown>> = {
+const redactors: Readonly<Record<string, (value: unknown) => unknown>> = {
   environment: (value) => {
     const { variables } = value as Environment;
     return Array.isArray(variables) ? { variables: variables.map(({ name }) => ({ name })) } : value;
   },
   uris: each((uri: CommandInfo_URI) => ({ ...uri, value: uri.value && uriWithoutSecrets(uri.value) })),
-  // Of a volume.
+  // A volume's secret.
   secret: () => undefined,
   // The credentials of a CSI volume.
   nodeStageSecrets: () => ({}),
   nodePublishSecrets: () => ({}),
-  // Of an image.
+  // An image's registry credentials.
   config: () => undefined,
-  // The same in Mesos' first form, with a password in it.
+  // The deprecated Mesos form of image credentials, which contains a password.
   credential: () => undefined,
-  // Of `docker run`: `env` has a name and a value.
+  // `docker run` parameters. The value of `env` has the form `name=value`.
   parameters: each(({ key, value }: Parameter) => ({ key, value: dockerParameterName(key) === "env" ? value?.replace(/=.*/s, "") : value })),
 };
 
-function each<T>(shown: (item: T) => unknown): (value: unknown) => unknown {
-  return (value) => (Array.isArray(value) && value.length > 0 ? (value as T[]).map(shown) : value);
+function each<T>(redact: (item: T) => unknown): (value: unknown) => unknown {
+  return (value) => (Array.isArray(value) && value.length > 0 ? (value as T[]).map(redact) : value);
 }
 
-/** What may be told of a field, wherever in a message it is. */
+/** Returns the redacted value of a field, at any depth of a message. */
 export function shownOf(field: string, value: unknown): unknown {
-  return value !== undefined && Object.hasOwn(without, field) ? without[field]!(value) : value;
+  return value !== undefined && Object.hasOwn(redactors, field) ? redactors[field]!(value) : value;
 }
 
-/** The same message, or a copy where there was something. */
+/** Returns a redacted copy, or the message itself if it has nothing to redact. */
 export function withoutSecrets<T>(message: T): T {
   return withFields(message, shownOf);
 }

@@ -133,7 +133,7 @@ test("7.7 so many failures in a row end the task, with its own grace, and KILLED
   );
   t.is(
     updates.at(-1)!.status!.message,
-    "Killed, because its health check failed 2 times in a row: the answer has HTTP status 503. Command exited with status 143 (signal 15)",
+    "Killed, because its health check failed 2 times in a row: the response has HTTP status 503. Command exited with status 143 (signal 15)",
   );
 });
 

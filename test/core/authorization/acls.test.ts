@@ -301,7 +301,7 @@ test("Mesos 20.2: what is wrong with a file is said with its place", (t) => {
     ],
     [
       { run_tasks: [{ principals: { type: "admin" }, users: ANY }] },
-      'run_tasks[0].principals.type: "admin" must be SOME, ANY or NONE; names belong into "values"',
+      'run_tasks[0].principals.type: "admin" must be SOME, ANY or NONE; put names in "values"',
     ],
     [{ run_tasks: [{ principals: { values: [{}] }, users: ANY }] }, "run_tasks[0].principals.values[0]: must be a text"],
     [{ view_flags: [{ principals: ANY, flags: some("zk") }] }, "view_flags[0].flags: must have the type ANY or NONE: Mesos does not tell them apart"],

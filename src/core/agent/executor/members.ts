@@ -1,4 +1,4 @@
-/** Executors and their tasks: when each may begin, and what the end of one means for the others (6.8, 6.9). */
+/** Executors and their tasks: when each may start, and how the end of one affects the others (6.8, 6.9). */
 import { type TaskInfo, TaskState, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { actOnKill, start } from "../run-control.ts";
 import { type AgentState, type AgentTask, hasProcess, isExecutor, isMember, latestUpdate, livingIn, phaseOf, type Run } from "../state.ts";
@@ -7,16 +7,16 @@ import { dropped, HOST_RESTARTED, RUNNING, type Verdict } from "../statuses.ts";
 import type { Step } from "../step.ts";
 import { awaitExecutor, give, groupOf, isMissed, isNew, isUnused } from "./session.ts";
 
-/** No timer is as late as this on a host that only has much to do. */
-const STOOD_STILL_MS = 5_000;
+/** A timer that fires this late indicates that the process or the host was paused, not merely busy. */
+const PAUSE_THRESHOLD_MS = 5_000;
 
-/** A launch was taken. */
+/** Adds an accepted launch to its executor, if it has one, and starts or delivers it when it is ready. */
 export function join(state: AgentState, step: Step, task: AgentTask, killTask: (task: AgentTask) => void): void {
   const { accepted, host, run } = task;
-  if (accepted.runId !== undefined && !isOpen(host)) return makeUpdate(state, step, task, whyNot(host));
+  if (accepted.runId !== undefined && !acceptsTasks(host)) return makeUpdate(state, step, task, rejectionStatus(host));
   if (host !== undefined && (host.connection !== undefined || !hasProcess(host))) state.deadlines.clear(`executor/${host.id}`);
   if (isMember(task)) {
-    // Of this process: nobody else can have it.
+    // This agent process accepted the task, so the executor cannot have it yet.
     task.given = false;
     resize(step, run);
     return give(state, step, run, [task]);
@@ -28,20 +28,20 @@ export function join(state: AgentState, step: Step, task: AgentTask, killTask: (
   clear(state, step, task, killTask);
 }
 
-/** The leader says that it may start: it does, once the others of its group may, too. What executors are given is no matter of this. */
+/** Records the leader's permission to start a task, and starts its group once all members have it. Ignores tasks of custom executors. */
 export function clear(state: AgentState, step: Step, task: AgentTask, killTask: (task: AgentTask) => void): void {
   task.cleared = true;
   const { run, accepted } = task;
   if (isMember(task)) return;
   const all = groupOf(task);
-  // Before this one was taken, or before the agent was restarted.
+  // A member failed before this task was accepted, or before the agent restarted.
   if (all.some(hasFailed)) return killTask(task);
   if (all.length < (accepted.group?.size ?? 1) || all.some((each) => !each.cleared && phaseOf(each) === "unstarted")) return;
   if (all.length === 1) return run.phase === "unstarted" ? start(step, run) : undefined;
   for (const each of all) if (phaseOf(each) === "unstarted") start(step, each.run);
 }
 
-/** Kills all tasks of the default executor, which is over with the last of them; another one is asked, then made, to end. */
+/** The default executor's tasks are killed, and it ends with the last one. A custom executor is asked to shut down, and is then killed. */
 export function shutDown(state: AgentState, step: Step, run: Run, killTask: (task: AgentTask) => void): void {
   if (hasProcess(run)) return actOnKill(state, step, run);
   const living = [...run.livingMembers];
@@ -49,14 +49,14 @@ export function shutDown(state: AgentState, step: Step, run: Run, killTask: (tas
   if (living.length === 0) makeUpdate(state, step, run.executor!, OVER);
 }
 
-/** What follows from the ends of this step, and from those that these bring about. */
+/** Propagates the terminations of this step to groups and executors, including the terminations that this causes in turn. */
 export function endOthers(state: AgentState, step: Step, killTask: (task: AgentTask) => void): void {
-  for (const { task, state: how } of step.ended) {
+  for (const { task, state: finalState } of step.ended) {
     const { host } = task;
     const executor = host?.executor;
     if (host === undefined || executor === undefined || executor.ended) continue;
-    // A group whose task fails or is killed ends as one. What its executor makes of those that it was given is its own matter.
-    const others = how === TaskState.TASK_FINISHED ? [] : groupOf(task);
+    // If a task fails or is killed, its whole group is killed. A custom executor is responsible for the tasks that it has received.
+    const others = finalState === TaskState.TASK_FINISHED ? [] : groupOf(task);
     for (const other of others) if (!other.ended && (!isMember(task) || other.given === false)) killTask(other);
     if (isMember(task) && host.phase === "running") resize(step, host);
     const isUseless = hasProcess(host) ? host.phase !== "running" && host.connection === undefined : true;
@@ -66,7 +66,7 @@ export function endOthers(state: AgentState, step: Step, killTask: (task: AgentT
   }
 }
 
-/** An executor and its tasks share what they take. A run is resized once in a step, however many of its tasks start or end. */
+/** An executor and its tasks share their resources. A run is resized once per step, however many of its tasks start or end. */
 function resize(step: Step, run: Run): void {
   if (step.resizes.has(run)) return;
   const launches: TaskInfo[] = [];
@@ -79,7 +79,7 @@ export function completeResizes({ resizes }: Step): void {
   for (const [run, launches] of resizes) for (const { accepted } of livingIn(run)) if (accepted.task !== undefined) launches.push(accepted.task);
 }
 
-/** The default executor after a restart of the agent. */
+/** Recovers the default executor after an agent restart. */
 export function recoverDefault(state: AgentState, step: Step, run: Run): void {
   const executor = run.executor!;
   if (executor.ended || run.livingMembers.size > 0) return;
@@ -88,14 +88,14 @@ export function recoverDefault(state: AgentState, step: Step, run: Run): void {
   else awaitExecutor(state, step, run);
 }
 
-/** The deadline `executor/<run id>`: it does not listen, or never got a task. */
+/** Handles the deadline `executor/<run id>`: the executor is not subscribed, or has never received a task. */
 export function executorDue(state: AgentState, step: Step, runId: string, killTask: (task: AgentTask) => void): void {
   const run = state.runs.get(runId);
   const executor = run?.executor;
   if (run === undefined || executor === undefined || executor.ended || executor.killGraceMs !== undefined) return;
-  // This process stood still, or its host: whoever wanted to be heard meanwhile waits at the door.
+  // The process or the host was paused, so the executor's SUBSCRIBE may be waiting to be read.
   const { until, isSecondHalf } = run.awaited;
-  if (step.now > until + STOOD_STILL_MS) return awaitExecutor(state, step, run);
+  if (step.now > until + PAUSE_THRESHOLD_MS) return awaitExecutor(state, step, run);
   if (!isSecondHalf) return awaitExecutor(state, step, run, true);
   if (!hasProcess(run) || !isMissed(state, run)) {
     if (isUnused(run)) killTask(executor);
@@ -105,8 +105,8 @@ export function executorDue(state: AgentState, step: Step, runId: string, killTa
   step.output({ kind: "kill", runId, graceMs: 0 });
 }
 
-/** Of a task whose executor takes none: why, where that was refused itself. */
-function whyNot(host: Run | undefined): Verdict {
+/** The status for a task whose executor accepts no tasks. If the executor itself was rejected, the task gets the same reason. */
+function rejectionStatus(host: Run | undefined): Verdict {
   const { executor } = host ?? {};
   const refusal = executor?.accepted.refused === true ? latestUpdate(executor)?.status : undefined;
   if (refusal === undefined) return dropped(Reason.REASON_EXECUTOR_TERMINATED, "Its executor has ended, or is about to");
@@ -125,7 +125,7 @@ const NOT_REREGISTERED: Verdict = {
 };
 const OVER = { state: TaskState.TASK_FINISHED, message: "All tasks of this executor have ended" } as const;
 
-function isOpen(host: Run | undefined): boolean {
+function acceptsTasks(host: Run | undefined): boolean {
   const executor = host?.executor;
   return executor !== undefined && !executor.ended && executor.killGraceMs === undefined && host!.phase !== "over";
 }

@@ -1,6 +1,6 @@
 /**
- * What a custom executor says to its agent, and is told (8.11, Mesos 11). Its process goes on without us: with each new
- * stream it says what it has, and is given what it lacks.
+ * The protocol between a custom executor and its agent (8.11, Mesos 11). The executor's process outlives the agent's. On each new
+ * stream the executor lists the tasks that it has, and the agent sends the missing ones.
  */
 import { sameBytes } from "../../../base/same-content.ts";
 import { fromMilliseconds } from "../../../model/duration.ts";
@@ -19,25 +19,25 @@ import { CHUNK_ITEMS, chunkOf, scheduleReplay } from "./replay.ts";
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
 const UNKNOWN = "Executor cannot be found";
-const UNHEARD = "Executor is not subscribed";
+const NOT_SUBSCRIBED = "Executor is not subscribed";
 const RECOVERING = "Agent has not finished recovery";
 const REPLAYING = "The agent is still storing the updates of this executor's previous SUBSCRIBE; try again";
 
-/** SUBSCRIBE: answered by SUBSCRIBED, or by the end of the stream. */
+/** Handles SUBSCRIBE. The agent either sends SUBSCRIBED or closes the stream. */
 export function subscribed(state: AgentState, step: Step, { connection, call }: Of<"executorSubscribed">): void {
   const run = runOf(state, call);
   if (run === undefined) return step.output({ kind: "closeExecutor", connection, code: 400, message: UNKNOWN });
   if (state.replays.has(run.id)) return step.output({ kind: "closeExecutor", connection, code: 503, message: REPLAYING });
   const executor = run.executor!;
-  // Of two streams the newer one counts: its process may not have noticed yet that the other is dead.
-  if (run.connection !== undefined) leave(state, step, run);
+  // The newer stream replaces the older one, whose failure may not have been detected yet.
+  if (run.connection !== undefined) closeStream(state, step, run);
   const statuses = call.subscribe?.unacknowledgedUpdates.map(({ status }) => status).filter((status) => status !== undefined) ?? [];
   const first = chunkOf(statuses, 0);
   const [updates, rest] = [validRepeatedStatuses(first, call.executorId?.value), statuses.slice(first.length)];
   if (isEnding(run)) {
-    // It will not say again how its tasks ended.
-    takeRepeated(state, step, run, updates, rest);
-    tellOn(step, connection, { type: EventType.SHUTDOWN });
+    // The executor will not repeat the final states of its tasks, so store them now.
+    storeRepeated(state, step, run, updates, rest);
+    sendOn(step, connection, { type: EventType.SHUTDOWN });
     return step.output({ kind: "closeExecutor", connection });
   }
   run.connection = connection;
@@ -48,7 +48,7 @@ export function subscribed(state: AgentState, step: Step, { connection, call }: 
   for (const status of updates.concat(rest)) if (isOfEarlierTask(run, status)) has.delete(status.taskId?.value);
   for (const [taskId, task] of run.members) task.given = has.has(taskId) || latestUpdate(task) !== undefined;
   const { framework, task } = executor.accepted;
-  tell(step, run, {
+  send(step, run, {
     type: EventType.SUBSCRIBED,
     subscribed: {
       executorInfo: task?.executor,
@@ -57,19 +57,19 @@ export function subscribed(state: AgentState, step: Step, { connection, call }: 
       containerId: { value: run.id },
     },
   });
-  // Before it is given anything, as its tasks may have ended meanwhile.
-  takeRepeated(state, step, run, updates, rest);
+  // Store the updates before sending any task, because tasks may have ended in the meantime.
+  storeRepeated(state, step, run, updates, rest);
   state.deadlines.clear(`executor/${run.id}`);
   if (isUnused(run)) awaitExecutor(state, step, run);
   for (const member of run.members.values())
-    if (!member.ended && member.given === true && member.killGraceMs !== undefined) tellKill(step, run, member);
+    if (!member.ended && member.given === true && member.killGraceMs !== undefined) sendKill(step, run, member);
   give(state, step, run);
 }
 
-/** Stores the first updates of a SUBSCRIBE, and leaves the rest to later steps. */
-function takeRepeated(state: AgentState, step: Step, run: Run, first: readonly TaskStatus[], rest: readonly TaskStatus[]): void {
+/** Stores the first updates of a SUBSCRIBE, and defers the rest to later steps. */
+function storeRepeated(state: AgentState, step: Step, run: Run, first: readonly TaskStatus[], rest: readonly TaskStatus[]): void {
   const outdated = new Set(rest.filter((status) => isOfEarlierTask(run, status)));
-  for (const status of first) take(state, step, run, status);
+  for (const status of first) storeUpdate(state, step, run, status);
   // The executor has these tasks, so they must not be sent to it again meanwhile.
   for (const status of rest) {
     const task = run.members.get(status.taskId?.value ?? "");
@@ -78,7 +78,7 @@ function takeRepeated(state: AgentState, step: Step, run: Run, first: readonly T
   if (rest.length > 0) scheduleReplay(state, step, { run, statuses: rest, next: 0, outdated, deferred: [] });
 }
 
-/** The deadline `replay/<run id>`: stores the next repeated updates, or else returns the next deferred inputs. */
+/** Handles the deadline `replay/<run id>`: stores the next repeated updates, or else returns the next deferred inputs. */
 export function replayDue(state: AgentState, step: Step, runId: string): Input[] {
   const replay: Replay = state.replays.get(runId)!;
   const { run, statuses, outdated, deferred } = replay;
@@ -86,8 +86,8 @@ export function replayDue(state: AgentState, step: Step, runId: string): Input[]
   const chunk = chunkOf(statuses, replay.next);
   replay.next += chunk.length;
   for (const status of validRepeatedStatuses(chunk, run.executor?.accepted.task?.executor?.executorId?.value)) {
-    if (outdated.has(status)) tell(step, run, { type: EventType.ACKNOWLEDGED, acknowledged: { taskId: status.taskId, uuid: status.uuid } });
-    else take(state, step, run, status);
+    if (outdated.has(status)) send(step, run, { type: EventType.ACKNOWLEDGED, acknowledged: { taskId: status.taskId, uuid: status.uuid } });
+    else storeUpdate(state, step, run, status);
   }
   const inputs = chunk.length > 0 ? [] : deferred.splice(0, CHUNK_ITEMS);
   if (replay.next < statuses.length || deferred.length > 0) scheduleReplay(state, step, replay);
@@ -95,14 +95,14 @@ export function replayDue(state: AgentState, step: Step, runId: string): Input[]
   return inputs;
 }
 
-/** No task has ever reached it. One that has none now may wait for more, whatever becomes of its agent. */
+/** Whether the executor has never had a task. An executor whose tasks have all ended may wait for more, even across agent restarts. */
 export function isUnused({ members, executor }: Run): boolean {
   return members.size === 0 && executor?.heard.length === 0;
 }
 
 /**
- * It has a while to listen, or to get its first task. That is two halves, as a timer may be in time although this process
- * stood still until just before: then nobody could listen in one half, but in the other.
+ * Starts the timeout for the executor to subscribe or to get its first task. It runs in two halves, because a timer can fire on time
+ * although the agent was paused until just before. Such a pause blocks subscriptions in only one half.
  */
 export function awaitExecutor(state: AgentState, step: Step, run: Run, isSecondHalf = false): void {
   const { executorRegistrationMs, executorReregistrationMs } = state.settings;
@@ -112,8 +112,8 @@ export function awaitExecutor(state: AgentState, step: Step, run: Run, isSecondH
 }
 
 /**
- * It has to listen, and does not. Whoever has listened may go on without a stream, as with Mesos, and so may one that looks for
- * its agent where that was before; until it has to hear that one of its tasks is to end.
+ * Whether the executor must be subscribed but is not. As in Mesos, an executor that has subscribed once may run without a stream. So may
+ * one that was given an address that the agent no longer has. Both must subscribe when one of their tasks is to be killed.
  */
 export function isMissed({ settings }: AgentState, { phase, connection, listenedOnce, executor, livingMembers }: Run): boolean {
   if (phase !== "running" || connection !== undefined) return false;
@@ -122,30 +122,30 @@ export function isMissed({ settings }: AgentState, { phase, connection, listened
   return isExpected || livingMembers.values().some(({ killGraceMs }) => killGraceMs !== undefined);
 }
 
-/** It has ended, or was told to. */
+/** Whether the executor has ended or is being shut down. */
 function isEnding({ executor }: Run): boolean {
   return executor?.ended === true || executor?.killGraceMs !== undefined;
 }
 
-/** It has never listened, as far as this process can know. */
+/** Whether this agent process launched the executor, and the executor has not subscribed yet. */
 export function isNew({ settings }: AgentState, { executor, listenedOnce }: Run): boolean {
   return !listenedOnce && executor?.accepted.starts === settings.incarnation.starts;
 }
 
-/** UPDATE and MESSAGE. Answered once what they say is stored. */
+/** Handles UPDATE and MESSAGE. The reply is sent once the update is stored. */
 export function called(state: AgentState, step: Step, { token, call }: Of<"executorCall">): void {
   const run = runOf(state, call);
   const reply = (code: number, message = ""): void => step.output({ kind: "executorReply", token, code, message });
   if (run === undefined) return reply(400, UNKNOWN);
-  // Once it has subscribed, it may speak without a stream, too. A restarted agent does not know yet what it has.
-  if (!run.listenedOnce && !isEnding(run)) return isNew(state, run) ? reply(403, UNHEARD) : reply(503, RECOVERING);
+  // After its first SUBSCRIBE an executor may send calls without a stream. A restarted agent does not know its tasks until it subscribes again.
+  if (!run.listenedOnce && !isEnding(run)) return isNew(state, run) ? reply(403, NOT_SUBSCRIBED) : reply(503, RECOVERING);
   if (state.storage === "stalled" && call.update !== undefined) return reply(503, "The agent cannot write to its disk at the moment; try again");
-  if (call.update?.status !== undefined) take(state, step, run, call.update.status);
+  if (call.update?.status !== undefined) storeUpdate(state, step, run, call.update.status);
   else if (call.message !== undefined) forward(state, step, run, call.message.data);
   reply(202);
 }
 
-/** To its framework, if a master is there to pass it on. */
+/** Forwards a message to the executor's framework, if the agent is connected to a leader. */
 function forward(state: AgentState, step: Step, { executor }: Run, data: Uint8Array = new Uint8Array()): void {
   countMessage(state, state.leader !== undefined);
   if (state.leader === undefined) return;
@@ -154,7 +154,7 @@ function forward(state: AgentState, step: Step, { executor }: Run, data: Uint8Ar
   step.say(state.leader.link, state.leader.session, { $case: "frameworkMessage", value: { frameworkId, executorId, data } });
 }
 
-/** Its stream ended, which says nothing about its process. */
+/** Handles the end of an executor's stream. Its process may still be running. */
 export function closed(state: AgentState, step: Step, { connection }: Of<"executorClosed">): void {
   const run = state.connections.get(connection);
   state.connections.delete(connection);
@@ -163,13 +163,13 @@ export function closed(state: AgentState, step: Step, { connection }: Of<"execut
   awaitMissed(state, step, run);
 }
 
-/** Unless it is to end itself: that has a time of its own. */
+/** Starts the subscription timeout if needed. An executor that is shutting down has its own deadline. */
 export function awaitMissed(state: AgentState, step: Step, run: Run): void {
   const isEnding = run.executor?.killGraceMs !== undefined;
   if (!isEnding && !state.deadlines.has(`executor/${run.id}`) && isMissed(state, run)) awaitExecutor(state, step, run);
 }
 
-/** From its framework. Best effort: who does not listen does not hear it. */
+/** Delivers a framework's message to its executor. Best effort: the message is dropped if the executor is not subscribed. */
 export function messageFor(
   state: AgentState,
   step: Step,
@@ -180,11 +180,11 @@ export function messageFor(
   const pieces = part === undefined ? [piece] : [...(messages.get(part.number) ?? []), piece];
   if (part?.goesOn === true) return void messages.set(part.number, pieces);
   if (part !== undefined) messages.delete(part.number);
-  countMessage(state, run !== undefined && tell(step, run, { type: EventType.MESSAGE, message: { data: joined(pieces) } }));
+  countMessage(state, run !== undefined && send(step, run, { type: EventType.MESSAGE, message: { data: joined(pieces) } }));
 }
 
-function countMessage({ messages }: AgentState, isPassedOn: boolean): void {
-  messages[isPassedOn ? "valid" : "invalid"] += 1;
+function countMessage({ messages }: AgentState, isForwarded: boolean): void {
+  messages[isForwarded ? "valid" : "invalid"] += 1;
 }
 
 function joined(pieces: readonly Uint8Array[]): Uint8Array {
@@ -199,13 +199,13 @@ function joined(pieces: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Gives an executor that listens what it lacks: groups only as a whole. It may be late: what was launched before the agent was
- * given up, or before a restore, never starts (6.2). Until the agent is confirmed nobody knows whether that was so.
+ * Sends a subscribed executor the tasks that it lacks, and groups only when they are complete. A task that was launched before the agent
+ * became unreachable, or before a restore, never starts (6.2). The agent cannot know this until it is confirmed, so it sends nothing before.
  */
-export function give(state: AgentState, step: Step, run: Run, news: Iterable<AgentTask> = [...run.members.values()]): void {
+export function give(state: AgentState, step: Step, run: Run, candidates: Iterable<AgentTask> = [...run.members.values()]): void {
   const term = state.leader?.term;
   if (run.connection === undefined || term === undefined) return;
-  for (const task of news) {
+  for (const task of candidates) {
     if (task.ended || task.given !== false) continue;
     const { agentTerm, generation, group } = task.accepted;
     const all = groupOf(task);
@@ -214,35 +214,35 @@ export function give(state: AgentState, step: Step, run: Run, news: Iterable<Age
     else if (all.length === (group?.size ?? 1)) {
       for (const each of all) each.given = true;
       const tasks = all.flatMap(({ accepted }) => accepted.task ?? []);
-      if (group === undefined) tell(step, run, { type: EventType.LAUNCH, launch: { task: tasks[0] } });
-      else tell(step, run, { type: EventType.LAUNCH_GROUP, launchGroup: { taskGroup: { tasks } } });
+      if (group === undefined) send(step, run, { type: EventType.LAUNCH, launch: { task: tasks[0] } });
+      else send(step, run, { type: EventType.LAUNCH_GROUP, launchGroup: { taskGroup: { tasks } } });
     }
   }
 }
 
-const TOO_LATE = dropped(Reason.REASON_AGENT_RESTARTED, "Its agent was away before the executor got the task");
+const TOO_LATE = dropped(Reason.REASON_AGENT_RESTARTED, "Its agent was disconnected before the executor received the task");
 
-/** Those that start together with a task, and itself. */
+/** Returns the tasks that start together with this one, including itself. */
 export function groupOf(task: AgentTask): AgentTask[] {
   const { host, accepted } = task;
   const { group } = accepted;
   return group === undefined ? [task] : [...(host!.groups.get(group.id) ?? [])];
 }
 
-/** A kill was ordered: what an executor has it ends itself, and tells so. What it never got is over. */
+/** Forwards a kill to the executor, which ends the task and reports it. A task that was never sent to the executor ends immediately. */
 export function killMember(state: AgentState, step: Step, task: AgentTask): void {
   if (task.given === false) return makeUpdate(state, step, task, KILLED_DURING_LAUNCH);
-  tellKill(step, task.run, task);
+  sendKill(step, task.run, task);
   awaitMissed(state, step, task.run);
 }
 
-/** Asks an executor to end, and says whether it heard that. */
+/** Sends SHUTDOWN. Returns false if the executor is not subscribed. */
 export function askToShutDown(step: Step, run: Run): boolean {
-  return tell(step, run, { type: EventType.SHUTDOWN });
+  return send(step, run, { type: EventType.SHUTDOWN });
 }
 
-/** An update is stored before it is acknowledged. Heard before, or of a task that has ended, it is only acknowledged. */
-function take(state: AgentState, step: Step, run: Run, status: TaskStatus): void {
+/** Stores an update and then acknowledges it. A duplicate, or an update of an ended task, is only acknowledged. */
+function storeUpdate(state: AgentState, step: Step, run: Run, status: TaskStatus): void {
   const task = run.members.get(status.taskId?.value ?? "");
   const uuid = status.uuid ?? new Uint8Array();
   const isKnown = task?.heard.some((known) => sameBytes(known, uuid)) === true || isOfEarlierTask(run, status);
@@ -250,38 +250,38 @@ function take(state: AgentState, step: Step, run: Run, status: TaskStatus): void
     task.given = true;
     addUpdate(state, step, task, filledIn(state, task, status, step.wall));
   }
-  tell(step, run, { type: EventType.ACKNOWLEDGED, acknowledged: { taskId: status.taskId, uuid } });
+  send(step, run, { type: EventType.ACKNOWLEDGED, acknowledged: { taskId: status.taskId, uuid } });
 }
 
-/** Stored already, though the present task of that id was never given: an id may be used again (10.3) before the executor hears that. */
+/** Whether this is a stored update of an earlier task with the same id. An id may be reused (10.3) before the executor gets the acknowledgement. */
 function isOfEarlierTask({ members, executor }: Run, { taskId, uuid }: TaskStatus): boolean {
   return members.get(taskId?.value ?? "")?.given === false && executor!.heard.some((known) => sameBytes(uuid, known));
 }
 
-function tellKill(step: Step, run: Run, task: AgentTask): void {
+function sendKill(step: Step, run: Run, task: AgentTask): void {
   const { killGraceMs, ownGrace, accepted } = task;
-  // As in Mesos it is told only if it was named: an executor knows what its task asks for.
+  // As in Mesos, the grace period is sent only if the kill specified one. The executor already knows the task's own kill policy.
   const isNamed = killGraceMs !== undefined && ownGrace !== true;
   const gracePeriod = isNamed ? fromMilliseconds(killGraceMs) : undefined;
-  tell(step, run, { type: EventType.KILL, kill: { taskId: accepted.task?.taskId, killPolicy: gracePeriod && { gracePeriod } } });
+  send(step, run, { type: EventType.KILL, kill: { taskId: accepted.task?.taskId, killPolicy: gracePeriod && { gracePeriod } } });
 }
 
-function leave(state: AgentState, step: Step, run: Run): void {
+function closeStream(state: AgentState, step: Step, run: Run): void {
   step.output({ kind: "closeExecutor", connection: run.connection! });
   state.connections.delete(run.connection!);
   run.connection = undefined;
 }
 
-function tell(step: Step, { connection }: Run, event: Event): boolean {
-  if (connection !== undefined) tellOn(step, connection, event);
+function send(step: Step, { connection }: Run, event: Event): boolean {
+  if (connection !== undefined) sendOn(step, connection, event);
   return connection !== undefined;
 }
 
-function tellOn(step: Step, connection: number, event: Event): void {
+function sendOn(step: Step, connection: number, event: Event): void {
   step.output({ kind: "toExecutor", connection, event });
 }
 
-/** Of an executor that has not been forgotten. Nobody speaks for the default one, which has no process. */
+/** Finds the run of a known custom executor. The default executor has no process, so it makes no calls. */
 function runOf({ executors }: AgentState, { frameworkId, executorId }: Call): Run | undefined {
   const run = executors.get(executorKey(frameworkId?.value, executorId?.value));
   return run && hasProcess(run) ? run : undefined;

@@ -1,4 +1,4 @@
-/** How an executor ends, for its framework and for those of its tasks that its agent never heard of. */
+/** Handles the end of an executor: notifies its framework, and rechecks the tasks that its agent never received. */
 import { exitStatusOf, waitStatusOf } from "../../../model/exit-status.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { type TaskStatus, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
@@ -7,7 +7,7 @@ import { sendExecutorFailure } from "../outbound/to-framework.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 
-/** FAILURE, with the status as wait(2) gives it. `status`: absent where the agent did not say how it ended. */
+/** Sends FAILURE with an exit status in the format of wait(2). `status` is undefined if the agent did not report how the executor ended. */
 export function tellEnd(state: MasterState, tx: Tx, record: TaskRecord, status?: TaskStatus): void {
   const { frameworkId, agentId } = record;
   const exit = exitStatusOf(status);
@@ -19,7 +19,7 @@ export function tellEnd(state: MasterState, tx: Tx, record: TaskRecord, status?:
   sendExecutorFailure(state, tx, frameworkId, failure);
 }
 
-/** Its row is deleted. What was launched on it and not taken yet is looked at now, and not when its order would be repeated. */
+/** Call when an executor's row is deleted. Its staging tasks are checked immediately, instead of at their next launch retry. */
 export function lookAtItsTasks({ tables, deadlines }: MasterState, tx: Tx, { agentId, launchId: runId }: TaskRecord): void {
   for (const { launchId, latestState } of tables.tasksOf(agentId, runId)) {
     if (latestState === TaskState.TASK_STAGING) deadlines.setEarlier(`launch/${launchId}`, tx.now);

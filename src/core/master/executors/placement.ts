@@ -1,4 +1,4 @@
-/** The executor that a task belongs to: one that its agent runs already, or a new one, which is launched with it (6.8). */
+/** Finds the executor for a task: one that already runs on the agent, or a new one that is launched with the task (6.8). */
 import { sameContent } from "../../../base/same-content.ts";
 import { limits } from "../../../model/limits.ts";
 import { Resources } from "../../../model/resources/resources.ts";
@@ -9,21 +9,21 @@ import { executorError } from "../../validation/executor.ts";
 import { portMappingError } from "../../validation/port-mappings.ts";
 import { type MasterState, confirmedStream } from "../state/state.ts";
 
-/** Version of the session's messages from which on agents run executors. */
+/** The first version of the agent session protocol that supports executors. */
 const RUNS_EXECUTORS = 4;
 
 export type Placement =
   | { readonly kind: "placed"; readonly record: TaskRecord; readonly isNew: boolean; readonly resources: Resources }
-  /** `isTerminating`: the task itself is in order, and may be launched again. */
+  /** If `isTerminating` is set, the task itself is valid and may be launched again. */
   | { readonly kind: "refused"; readonly why: string; readonly isTerminating: boolean };
 
-/** @param staging the row of a launch on this grant. @param brought what the tasks take that come with it. */
+/** @param staging creates the row for a launch on this grant. @param taskResources the resources of the tasks launched with the executor. */
 export function place(
   state: MasterState,
   { frameworkId, agentId }: { readonly frameworkId: string; readonly agentId: string },
   executor: ExecutorInfo,
   staging: (info: TaskInfo) => TaskRecord,
-  brought: readonly Resources[],
+  taskResources: readonly Resources[],
 ): Placement {
   const { tables } = state;
   const id = executor.executorId?.value ?? "";
@@ -50,8 +50,8 @@ export function place(
     };
     const resources = Resources.fromMesos(executor.resources);
     if (!resources.ok) return refused(resources.error);
-    const unfit = executor.container && portMappingError(executor.container, Resources.sum([resources.value, ...brought]));
-    return unfit === undefined ? { kind: "placed", record: staging(info), isNew: true, resources: resources.value } : refused(unfit);
+    const mappingError = executor.container && portMappingError(executor.container, Resources.sum([resources.value, ...taskResources]));
+    return mappingError === undefined ? { kind: "placed", record: staging(info), isNew: true, resources: resources.value } : refused(mappingError);
   }
   if (!sameContent(known.info?.executor, executor)) {
     return refused(`ExecutorInfo is not compatible with that of the executor '${id}', which runs on this agent already`);

@@ -1,14 +1,14 @@
-/** Which agents a framework is offered, and what keeps the others from it: only the leader's allocator knows. */
+/** Explains which agents are offered to a framework, and why the others are not. Only the leader's allocator has this information. */
 import { rolesOf } from "../../../model/framework-info.ts";
 import type { ExplainOffers, OfferExplanation } from "../../../wire/gen/mesarch/v1/operator.ts";
 import { findKey } from "../../registry/lookup.ts";
 import type { OperatorAnswer } from "../../views/queries.ts";
 import type { MasterState } from "../state/state.ts";
 
-/** In one answer: some milliseconds' worth (13.9), and one agent at least. */
+/** Explanations per response: a few milliseconds of work (13.9). A page always covers at least one agent. */
 const PAGE = 250;
 
-/** Undefined: there is no such framework. */
+/** Returns undefined if the framework does not exist. */
 export function explainOffers(state: MasterState, now: number, { frameworkId: named, after = "" }: ExplainOffers): OperatorAnswer | undefined {
   const { agents, frameworks } = state.tables;
   const frameworkId = findKey(frameworks, named);

@@ -1,4 +1,4 @@
-/** What operators order by Mesos' API: with its status codes and texts, and answered once it is durable (Mesos 12). */
+/** Executes commands of the Mesos operator API, with Mesos' status codes and messages. The response waits until they are durable (Mesos 12). */
 import { type Call, Call_Type as CallType } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { WeightInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import * as agents from "../agents/sessions.ts";
@@ -13,32 +13,32 @@ import { isWeight, setWeights, weightedRoleError } from "./weights.ts";
 
 const DONE: Answer = { code: 200, message: "" };
 
-export function call(state: MasterState, tx: Tx, { token, caller, call: asked }: Extract<Input, { kind: "mesosOrder" }>): void {
-  const denied = mesosOrderDenial(state.tables, asked, { policy: state.policy, caller });
+export function call(state: MasterState, tx: Tx, { token, caller, call: command }: Extract<Input, { kind: "mesosOrder" }>): void {
+  const denied = mesosOrderDenial(state.tables, command, { policy: state.policy, caller });
   const { code, message } =
     denied !== undefined
       ? { code: 403, message: denied }
       : state.readOnly === ""
-        ? carryOut(state, tx, asked)
+        ? execute(state, tx, command)
         : { code: 503, message: state.readOnly };
-  // Behind what is left of a long one.
+  // Respond after the remaining steps of a long command.
   afterwards(state, tx, (last) => last.say({ kind: "mesosAnswer", token, code, message }));
 }
 
-function carryOut(state: MasterState, tx: Tx, asked: Call): Answer {
-  switch (asked.type) {
+function execute(state: MasterState, tx: Tx, command: Call): Answer {
+  switch (command.type) {
     case CallType.TEARDOWN:
-      return teardown(state, tx, asked.teardown?.frameworkId?.value ?? "");
+      return teardown(state, tx, command.teardown?.frameworkId?.value ?? "");
     case CallType.MARK_AGENT_GONE: {
-      const id = asked.markAgentGone?.agentId?.value ?? "";
+      const id = command.markAgentGone?.agentId?.value ?? "";
       return agents.markGone(state, tx, id) ? DONE : { code: 404, message: `Agent '${id}' not found` };
     }
     case CallType.DEACTIVATE_AGENT:
-      return setActive(state, tx, asked.deactivateAgent?.agentId?.value ?? "", false);
+      return setActive(state, tx, command.deactivateAgent?.agentId?.value ?? "", false);
     case CallType.REACTIVATE_AGENT:
-      return setActive(state, tx, asked.reactivateAgent?.agentId?.value ?? "", true);
+      return setActive(state, tx, command.reactivateAgent?.agentId?.value ?? "", true);
     case CallType.UPDATE_WEIGHTS:
-      return updateWeights(state, tx, asked.updateWeights?.weightInfos ?? []);
+      return updateWeights(state, tx, command.updateWeights?.weightInfos ?? []);
     default:
       return { code: 501, message: "" };
   }
@@ -55,14 +55,14 @@ function teardown(state: MasterState, tx: Tx, id: string): Answer {
 
 function setActive(state: MasterState, tx: Tx, id: string, active: boolean): Answer {
   const row = state.tables.agents.get(id);
-  const isThere = row !== undefined && row.standing?.$case !== "goneAt";
-  if (active && (!isThere || !row.deactivated)) return { code: 400, message: "Agent is not deactivated" };
-  if (!isThere) return { code: 400, message: "Unknown agent" };
+  const exists = row !== undefined && row.standing?.$case !== "goneAt";
+  if (active && (!exists || !row.deactivated)) return { code: 400, message: "Agent is not deactivated" };
+  if (!exists) return { code: 400, message: "Unknown agent" };
   agents.setActive(state, tx, id, active);
   return DONE;
 }
 
-/** All of them, or none. */
+/** Updates all weights, or none if one is invalid. */
 function updateWeights(state: MasterState, tx: Tx, infos: readonly WeightInfo[]): Answer {
   const weights = infos.map(({ role = "", weight = 0 }) => ({ role: role.trim(), weight }));
   const problem = "Failed to validate update weights request JSON";

@@ -1,4 +1,4 @@
-/** Why an order is not for this caller to give, if so: what it is about is looked up in the tables. */
+/** Authorizes operator commands. The target of a command is looked up in the tables. */
 import { type About, denial } from "../../authorization/policy.ts";
 import type { Action } from "../../authorization/rules.ts";
 import { findKey, findTask } from "../../registry/lookup.ts";
@@ -8,17 +8,19 @@ import { frameworkAbout } from "../../views/sight.ts";
 import { type Call as MesosCall, Call_Type as MesosType } from "../../../wire/gen/mesos/v1/master/master.ts";
 import { type CredentialCall, credentialCallDenial, isCredentialCall } from "./credentials.ts";
 
-type Asked = readonly [Action, About?];
+type RequiredPermission = readonly [Action, About?];
 
 type Command = OperatorCall["$case"];
 type ValueOf<C extends Command> = Extract<OperatorCall, { readonly $case: C }>["value"];
 
 const NO_PERMISSION = "no permission is defined for this command";
 
-const viewCluster = (): Asked => ["viewCluster"];
+const viewCluster = (): RequiredPermission => ["viewCluster"];
 
 /** A command without an entry does not compile. */
-const permissions: { readonly [C in Exclude<Command, "setAuthorities" | CredentialCall["$case"]>]: (tables: Tables, value: ValueOf<C>) => Asked } = {
+const permissions: {
+  readonly [C in Exclude<Command, "setAuthorities" | CredentialCall["$case"]>]: (tables: Tables, value: ValueOf<C>) => RequiredPermission;
+} = {
   getStatus: viewCluster,
   listMasters: viewCluster,
   listAgents: viewCluster,
@@ -44,7 +46,7 @@ const permissions: { readonly [C in Exclude<Command, "setAuthorities" | Credenti
 type MesosCommand = Extract<keyof typeof MesosType, "TEARDOWN" | "MARK_AGENT_GONE" | "DEACTIVATE_AGENT" | "REACTIVATE_AGENT" | "UPDATE_WEIGHTS">;
 
 /** The Mesos calls that the leader executes. Any other call is denied here. */
-const mesosPermissions: { readonly [C in MesosCommand as (typeof MesosType)[C]]: (tables: Tables, call: MesosCall) => Asked } = {
+const mesosPermissions: { readonly [C in MesosCommand as (typeof MesosType)[C]]: (tables: Tables, call: MesosCall) => RequiredPermission } = {
   [MesosType.TEARDOWN]: (tables, { teardown }) => ["teardownFramework", frameworkAbout(tables, teardown?.frameworkId?.value)],
   [MesosType.MARK_AGENT_GONE]: () => ["markAgentGone"],
   [MesosType.DEACTIVATE_AGENT]: () => ["deactivateAgent"],
@@ -56,7 +58,7 @@ const mesosPermissions: { readonly [C in MesosCommand as (typeof MesosType)[C]]:
 };
 
 export function orderDenial(tables: Tables, call: OperatorCall, { policy, caller }: Asker): string | undefined {
-  // Also where nobody is asked: whoever is the authority once stays it.
+  // This applies even without authentication, because a certificate authority stays trusted once it is stored.
   if (call.$case === "setAuthorities") return caller.kind === "itself" ? undefined : "only masters write the authority of the cluster";
   if (isCredentialCall(call)) return credentialCallDenial(policy, caller, call);
   if (!Object.hasOwn(permissions, call.$case)) return NO_PERMISSION;
@@ -64,6 +66,8 @@ export function orderDenial(tables: Tables, call: OperatorCall, { policy, caller
 }
 
 export function mesosOrderDenial(tables: Tables, call: MesosCall, { policy, caller }: Asker): string | undefined {
-  const permission = mesosPermissions[call.type as keyof typeof mesosPermissions] as ((tables: Tables, call: MesosCall) => Asked) | undefined;
+  const permission = mesosPermissions[call.type as keyof typeof mesosPermissions] as
+    | ((tables: Tables, call: MesosCall) => RequiredPermission)
+    | undefined;
   return permission === undefined ? NO_PERMISSION : denial(policy, caller, ...permission(tables, call));
 }

@@ -1,4 +1,4 @@
-/** Weights of roles, as operators set them. */
+/** Validates and stores the role weights that operators set. */
 import { idError, newNameError } from "../../../model/ids.ts";
 import { roleError, topLevelOf } from "../../../model/roles.ts";
 import * as allocation from "../offers/allocation.ts";
@@ -7,10 +7,10 @@ import { afterwards, inSteps } from "../state/in-steps.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 
-/** What writing a weight costs, in items of a step. */
+/** The cost of writing one weight, in items of a step's budget. */
 const WEIGHT_COST = 10;
 
-/** Why no weight can be set for that role, if so. */
+/** Returns the reason if no weight can be set for the role. */
 export function weightedRoleError(state: MasterState, role: string): string | undefined {
   const isKnown = state.tables.weights.has(role);
   return roleError(role) ?? (role.includes("/") ? undefined : idError(role)) ?? (isKnown ? undefined : newNameError("role", role));
@@ -26,14 +26,14 @@ export function setWeights(state: MasterState, tx: Tx, weights: readonly { reado
     tx,
     weights,
     (next, { role, weight }) => {
-      // Also the weight that others have: without a row the next leader would take that of its configuration.
+      // Store even the default weight. Without a row, the next leader would use the weight from its configuration.
       next.put({ table: "weights", id: role, record: { role, weight } });
       state.allocator.setWeight(role, weight);
     },
     WEIGHT_COST,
   );
   afterwards(state, tx, (next) => {
-    // Offers made under the old weights would keep them alive (Mesos 6.5).
+    // Outstanding offers reflect the old weights, so rescind them (Mesos 6.5).
     offers.rescindBelow(state, next, new Set(weights.map(({ role }) => topLevelOf(role))));
     allocation.request(state, next.now);
   });

@@ -1,7 +1,7 @@
 /**
- * Tells subscribers of Mesos' operator API what changed. It follows from the rows that a step wrote, whoever wrote them: so
- * what was told, on top of a snapshot, is what the next snapshot has (13.15). What follows for many tasks from one row, and
- * what no row says, is told by who decides it.
+ * Sends events to subscribers of the Mesos operator API. Events are derived from the rows that a step wrote, so a snapshot plus the
+ * later events equals the next snapshot (13.15). If one row affects many tasks, or a change has no row, the code that makes the
+ * change sends the events itself.
  */
 import type { AgentRecord, FrameworkRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { type Event, Event_Type as EventType } from "../../../wire/gen/mesos/v1/master/master.ts";
@@ -15,7 +15,7 @@ import { type AgentRows, isSettled, mayRun, shownState } from "../../registry/ta
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 
-/** At the end of a step. */
+/** Called at the end of each step. */
 export function tellChanges(state: MasterState, tx: Tx): void {
   if (!state.watched.mesos) return;
   const rowsBefore = agentsBefore(state, tx);
@@ -26,35 +26,35 @@ export function tellChanges(state: MasterState, tx: Tx): void {
   }
 }
 
-/** Known again, as its agent is back. */
+/** Sends TASK_ADDED. Also called for a task whose agent has returned. */
 export function taskAdded(state: MasterState, tx: Tx, record: TaskRecord): void {
   if (state.watched.mesos)
-    say(
+    emit(
       tx,
       { type: EventType.TASK_ADDED, taskAdded: { task: liveTask(state.tables, record, state).task } },
       seenTask(state.tables, record.frameworkId, record.info),
     );
 }
 
-/** Also where only its agent's row changed. */
+/** Sends TASK_UPDATED. Also called when only the row of the task's agent changed. */
 export function taskUpdated(state: MasterState, tx: Tx, record: TaskRecord): void {
   if (!state.watched.mesos) return;
   const { frameworkId, agentId, info } = record;
   const { state: latest } = liveTask(state.tables, record, state).task;
-  const told = statusNow(state.tables, record, state);
-  const status = told ?? { taskId: info?.taskId, state: record.state as TaskState, agentId: { value: agentId } };
-  say(
+  const current = statusNow(state.tables, record, state);
+  const status = current ?? { taskId: info?.taskId, state: record.state as TaskState, agentId: { value: agentId } };
+  emit(
     tx,
     { type: EventType.TASK_UPDATED, taskUpdated: { frameworkId: { value: frameworkId }, status, state: latest } },
     seenTask(state.tables, frameworkId, info),
   );
 }
 
-/** It has subscribed again, or says something else of itself. */
+/** Called when a framework resubscribes or changes its FrameworkInfo. */
 export function frameworkUpdated(state: MasterState, tx: Tx, id: string): void {
   const record = state.tables.frameworks.get(id);
   if (record === undefined || !state.watched.mesos) return;
-  say(
+  emit(
     tx,
     { type: EventType.FRAMEWORK_UPDATED, frameworkUpdated: { framework: frameworkMessage(state.tables, id, record, state) } },
     seenFramework(state.tables, id),
@@ -71,38 +71,38 @@ function agentsBefore({ tables }: MasterState, tx: Tx): AgentRows {
 function task(state: MasterState, tx: Tx, rowsBefore: AgentRows, before: TaskRecord | undefined, record: TaskRecord | undefined): void {
   if (record === undefined || isExecutor(record)) return;
   if (before === undefined) return taskAdded(state, tx, record);
-  // It was over for everybody before, and in no list that an update is expected of.
+  // Subscribers already saw this task as completed, and expect no further update.
   if (!mayRun(record) && isSettled(shownState(rowsBefore, before))) return;
-  const isNews = record.latestState !== before.latestState || record.status?.state !== before.status?.state || isCheck(record, before);
-  if (isNews) taskUpdated(state, tx, record);
+  const hasChanged = record.latestState !== before.latestState || record.status?.state !== before.status?.state || isCheck(record, before);
+  if (hasChanged) taskUpdated(state, tx, record);
 }
 
-/** Of the same state, but another health. */
+/** Whether the status carries a health change or a check result. */
 function isCheck({ status }: TaskRecord, before: TaskRecord): boolean {
   return status !== before.status && (status?.healthy !== before.status?.healthy || status?.checkStatus !== undefined);
 }
 
 function agent(state: MasterState, tx: Tx, id: string, before: AgentRecord | undefined, record: AgentRecord | undefined): void {
   const [was, is] = [before?.standing?.$case === "in", record?.standing?.$case === "in"];
-  if (was && !is) say(tx, { type: EventType.AGENT_REMOVED, agentRemoved: { agentId: { value: id } } });
-  if (!was && is) say(tx, { type: EventType.AGENT_ADDED, agentAdded: { agent: agentMessage(state.tables, id, record!, state) } });
+  if (was && !is) emit(tx, { type: EventType.AGENT_REMOVED, agentRemoved: { agentId: { value: id } } });
+  if (!was && is) emit(tx, { type: EventType.AGENT_ADDED, agentAdded: { agent: agentMessage(state.tables, id, record!, state) } });
 }
 
 function framework(state: MasterState, tx: Tx, id: string, before: FrameworkRecord | undefined, record: FrameworkRecord | undefined): void {
-  const [was, is] = [isThere(before), isThere(record)];
-  if (was && !is) say(tx, { type: EventType.FRAMEWORK_REMOVED, frameworkRemoved: { frameworkInfo: before!.info } }, seenFramework(state.tables, id));
+  const [was, is] = [isPresent(before), isPresent(record)];
+  if (was && !is) emit(tx, { type: EventType.FRAMEWORK_REMOVED, frameworkRemoved: { frameworkInfo: before!.info } }, seenFramework(state.tables, id));
   if (!was && is)
-    say(
+    emit(
       tx,
       { type: EventType.FRAMEWORK_ADDED, frameworkAdded: { framework: frameworkMessage(state.tables, id, record!, state) } },
       seenFramework(state.tables, id),
     );
 }
 
-function isThere(record: FrameworkRecord | undefined): boolean {
+function isPresent(record: FrameworkRecord | undefined): boolean {
   return record !== undefined && record.standing?.$case !== "removedAt";
 }
 
-function say(tx: Tx, event: Event, seen?: Seen): void {
-  tx.say({ kind: "mesosEvent", event, seen });
+function emit(tx: Tx, event: Event, target?: Seen): void {
+  tx.say({ kind: "mesosEvent", event, seen: target });
 }

@@ -15,7 +15,7 @@ export class EndingsTold {
     return this.#waiting;
   }
 
-  /** Only the first report on a stream counts, or a framework that asks often would keep the row forever. */
+  /** Only the first report on a stream counts. Otherwise a framework that reconciles often would keep the row forever. */
   note(launchId: string, subscription: SubscriptionId, at: number): void {
     if (this.#waiting.get(launchId)?.subscription === subscription) return;
     // Deleting first moves it to the end.

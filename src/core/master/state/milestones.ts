@@ -1,4 +1,4 @@
-/** Moments of a takeover that are reported once: the first new task runs, and all agents are confirmed. */
+/** Milestones of a takeover, each reported once: the first new task runs, and all agents are confirmed. */
 import { isTerminal } from "../../../model/task-state.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
@@ -15,7 +15,7 @@ export class Milestones {
     if (this.#firstLaunches !== undefined && this.#firstLaunches.size < FIRST_LAUNCHES) this.#firstLaunches.add(launchId);
   }
 
-  /** Takes note of a status update. True if this is the first new launch to run. */
+  /** Records a status update. Returns true if this is the first new launch to run. */
   reachFirstLaunch({ launchId, state, latestState }: TaskRecord): boolean {
     if (this.#firstLaunches?.has(launchId) !== true) return false;
     const isRunning = state === TaskState.TASK_RUNNING;

@@ -2,7 +2,7 @@
 import type { AgentStream } from "./agent-streams.ts";
 import type { SessionId } from "../step/input.ts";
 
-/** Turns per ping interval, so that the answers do not all come at once. */
+/** Turns per ping interval, so that the replies do not all arrive together. */
 export const PING_TURNS = 15;
 
 export class Pings {
@@ -12,7 +12,7 @@ export class Pings {
   /** The open streams still to be pinged in this round. */
   #left: MapIterator<AgentStream> | undefined;
 
-  /** Pings and probes share one sequence, so the answer to a later ping also answers a probe (8.6). */
+  /** Pings and probes share one sequence, so the reply to a later ping also satisfies a probe (8.6). */
   nextSequence(): number {
     return (this.#sequence += 1);
   }

@@ -1,4 +1,4 @@
-/** Counts what became of tasks and agents since this leadership began, for metrics: like events it follows from the rows written. */
+/** Counters for the metrics of this leadership. Like events, changes of tasks and agents are derived from the rows that a step wrote. */
 import { isTerminal } from "../../../model/task-state.ts";
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState, type TaskStatus, TaskStatus_Reason as Reason, TaskStatus_Source as Source } from "../../../wire/gen/mesos/v1/mesos.ts";
@@ -23,9 +23,9 @@ export interface Tallies {
   readonly received: Map<ReceivedName, number>;
   /** By framework id. An entry is deleted when its framework is removed. */
   readonly frameworks: Map<string, FrameworkTraffic>;
-  /** Agents that became members, came back, or were given up: by themselves, or by an operator. */
+  /** Agents that registered, returned, became unreachable, or were marked gone. */
   readonly agents: Map<"registered" | "returned" | "unreachable" | "gone", number>;
-  /** What frameworks, agents and executors said to each other, by its name in Mesos. */
+  /** Messages between frameworks, agents and executors, by their Mesos metric name. */
   readonly messages: Map<`${"valid" | "invalid"}_${MessageName}`, number>;
 }
 
@@ -123,14 +123,14 @@ function trafficOf({ frameworks }: Tallies, frameworkId: string): FrameworkTraff
   return traffic;
 }
 
-/** `words`: what was said on this input. A message for nobody who is here is not valid. */
-function countMessage({ tables, tallies }: MasterState, input: Input, words: readonly Output[]): void {
+/** `outputs` are the results of this input. A message counts as invalid if its task is unknown or it could not be forwarded. */
+function countMessage({ tables, tallies }: MasterState, input: Input, outputs: readonly Output[]): void {
   const name = nameOf(input);
   if (name === undefined) return;
   const isValid =
     input.kind === "agentUpdate"
       ? tables.tasks.get(input.update.launchId) !== undefined
-      : words.some(({ kind }) => kind === "agent" || kind === "event");
+      : outputs.some(({ kind }) => kind === "agent" || kind === "event");
   count(tallies.messages, `${isValid ? "valid" : "invalid"}_${name}`, 1);
 }
 

@@ -1,4 +1,4 @@
-/** LAUNCH_GROUP (Mesos 7.2, 6.8): tasks that start together or not at all, below one executor. */
+/** LAUNCH_GROUP (Mesos 7.2, 6.8): tasks that start together or not at all, under one executor. */
 import { sameContent } from "../../../base/same-content.ts";
 import {
   ExecutorInfo_Type as ExecutorType,
@@ -27,24 +27,24 @@ import {
   terminating,
 } from "./launch.ts";
 
-/** Each is authorized in the step that launches the group. */
+/** Bounded because every volume is authorized in the step that launches the group. */
 const MAX_INHERITED_VOLUMES = 4_096;
 
-/** Launches all tasks of a group, or tells each of them why not. */
-export function launchGroup(state: MasterState, tx: Tx, subscription: Subscription, asked: LaunchGroup, grant: Grant, trace: LaunchTrace): void {
+/** Launches all tasks of a group, or rejects each of them with the reason. */
+export function launchGroup(state: MasterState, tx: Tx, subscription: Subscription, operation: LaunchGroup, grant: Grant, trace: LaunchTrace): void {
   const { frameworkId } = subscription;
-  const executor = normalisedExecutor(asked.executor ?? { executorId: undefined, resources: [] }, frameworkId);
-  const tasks = (asked.taskGroup?.tasks ?? []).map((task) => ({ ...normalised(task, frameworkId), executor }));
+  const executor = normalisedExecutor(operation.executor ?? { executorId: undefined, resources: [] }, frameworkId);
+  const tasks = (operation.taskGroup?.tasks ?? []).map((task) => ({ ...normalised(task, frameworkId), executor }));
   const refused = (why: string, reason: Reason = Reason.REASON_TASK_GROUP_INVALID): void => {
     for (const task of tasks) refuse(state, tx, subscription, { ...task, agentId: task.agentId ?? { value: grant.agentId } }, why, reason);
   };
-  // An ACCEPT that is repeated: each is answered as it stands.
+  // For a repeated ACCEPT, report the current state of each task.
   const known = tasks.map((task) => state.tables.taskById(frameworkId, task.taskId?.value ?? ""));
   if (known.length > 0 && known.every((row, i) => row !== undefined && sameContent(row.info, tasks[i]))) {
     for (const [i, row] of known.entries()) answerTaken(state, tx, subscription, tasks[i]!, row!);
     return;
   }
-  const checked = check(state, asked, tasks, grant);
+  const checked = check(state, operation, tasks, grant);
   if (typeof checked === "string") return refused(checked);
   const inherited = executor.type === ExecutorType.DEFAULT ? executor : undefined;
   if (inherited !== undefined && (executor.container?.volumes.length ?? 0) * tasks.length > MAX_INHERITED_VOLUMES) {
@@ -72,12 +72,12 @@ export function launchGroup(state: MasterState, tx: Tx, subscription: Subscripti
   book(state, tx, all, host, grant, refused);
 }
 
-/** What each of them takes, or what is wrong with the first that is not in order. */
-function check(state: MasterState, asked: LaunchGroup, tasks: readonly TaskInfo[], grant: Grant): NewTask["resources"][] | string {
+/** Returns the resources of each task, or the error of the first invalid task. */
+function check(state: MasterState, operation: LaunchGroup, tasks: readonly TaskInfo[], grant: Grant): NewTask["resources"][] | string {
   const ids = new Set<string>();
-  const taken: NewTask["resources"][] = [];
+  const allResources: NewTask["resources"][] = [];
   for (const [i, task] of tasks.entries()) {
-    const given = asked.taskGroup!.tasks[i]!;
+    const given = operation.taskGroup!.tasks[i]!;
     const id = task.taskId?.value ?? "";
     const malformed = taskIdError(task);
     if (malformed !== undefined) return malformed;
@@ -92,7 +92,7 @@ function check(state: MasterState, asked: LaunchGroup, tasks: readonly TaskInfo[
     if (!resources.ok) return named(resources.error);
     const error = groupTaskError({ ...task, resources: given.resources }, resources.value, grant);
     if (error !== undefined) return named(error);
-    taken.push(resources.value);
+    allResources.push(resources.value);
   }
-  return taken;
+  return allResources;
 }

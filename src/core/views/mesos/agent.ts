@@ -1,4 +1,4 @@
-/** An agent as Mesos' master tells it. */
+/** An agent as the Mesos master API reports it. */
 import { agentCapabilities, agentPid } from "../../../model/agent-info.ts";
 import { hostOf } from "../../../model/host-port.ts";
 import { MESOS_VERSION } from "../../../model/master-info.ts";
@@ -15,16 +15,16 @@ export function agentMessage(tables: Tables, id: string, record: AgentRecord, li
   const { info, deactivated, registeredMs } = record;
   const total = totalOf(record);
   const confirmedMs = wallOf(live, live.agents.confirmed.get(id)?.confirmedAt ?? NaN);
-  const isBack = registeredMs !== undefined && Math.floor(confirmedMs) > registeredMs;
+  const hasReregistered = registeredMs !== undefined && Math.floor(confirmedMs) > registeredMs;
   return {
     agentInfo: info,
-    // After a failover one that was not heard yet counts as before: its stream is on its way (5.1).
+    // After a failover, an agent that has not reconnected yet still counts as active (5.1).
     active: !deactivated && !live.agents.isLost(id),
     deactivated,
     version: MESOS_VERSION,
     pid: agentPid(hostOf(record.address) || (info?.hostname ?? ""), info?.port),
     registeredTime: timeInfo(registeredMs),
-    reregisteredTime: isBack ? timeInfo(confirmedMs) : undefined,
+    reregisteredTime: hasReregistered ? timeInfo(confirmedMs) : undefined,
     totalResources: reported(total.ok ? total.value.resources : Resources.none),
     allocatedResources: allocated(usedOn(tables, id)),
     offeredResources: allocated([...(live.offersByAgent.get(id) ?? [])].flatMap((offer) => live.offers.get(offer) ?? [])),

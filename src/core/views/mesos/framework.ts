@@ -1,4 +1,4 @@
-/** A framework as Mesos' master tells it. */
+/** A framework as the Mesos master API reports it. */
 import { compareEpochs } from "../../../base/epoch.ts";
 import type { FrameworkRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Response_GetFrameworks_Framework as Framework } from "../../../wire/gen/mesos/v1/master/master.ts";
@@ -8,7 +8,7 @@ import type { LiveFacts } from "../live-facts.ts";
 import { allocated, scalars } from "./resources.ts";
 import { timeInfo, wallOf } from "./times.ts";
 
-/** @param offers there may be ten thousand: they are made before, some at a time. */
+/** @param offers built by the caller over several steps, because there may be ten thousand. */
 export function frameworkMessage(tables: Tables, id: string, record: FrameworkRecord, live: LiveFacts, offers: Offer[] = []): Framework {
   const { info, standing, registeredMs, unregisteredMs } = record;
   const stream = live.subscriptions.byFramework.get(id);
@@ -19,7 +19,7 @@ export function frameworkMessage(tables: Tables, id: string, record: FrameworkRe
     frameworkInfo: info,
     active: isConnected,
     connected: isConnected,
-    // Known from before the last failover, and not back yet.
+    // The framework subscribed before the last failover, and has not resubscribed yet.
     recovered: !isConnected && standing?.$case === "subscribed" && compareEpochs(standing.value, live.epoch) < 0,
     registeredTime: timeInfo(registeredMs),
     reregisteredTime: isConnected ? timeInfo(wallOf(live, stream.since)) : undefined,

@@ -1,4 +1,4 @@
-/** An offer as a message, for the framework that has it and for operators. */
+/** Builds the Mesos message for an offer, for its framework and for operators. */
 import { AGENT_HTTP_PORT } from "../../../model/agent-info.ts";
 import { hostOf } from "../../../model/host-port.ts";
 import type { MesosForm } from "../../../model/resources/resources.ts";
@@ -6,7 +6,7 @@ import type { ExecutorID, Offer } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { executorIdOf, type Tables } from "../../registry/tables.ts";
 import type { LiveOffer } from "../live-facts.ts";
 
-/** `form.allocationRole`: also said of the whole offer. */
+/** `form.allocationRole` is set on the offer as well as on its resources. */
 export function offerMessage(tables: Tables, { id, frameworkId, agentId, resources }: LiveOffer, form: MesosForm): Offer {
   const agent = tables.agents.get(agentId);
   const { hostname = "", port = AGENT_HTTP_PORT, attributes = [], domain } = agent?.info ?? {};
@@ -25,7 +25,7 @@ export function offerMessage(tables: Tables, { id, frameworkId, agentId, resourc
   };
 }
 
-/** Those that a framework could give its next tasks to. */
+/** Returns the framework's executors on the agent, which its next tasks can reuse. */
 function executorsOn(tables: Tables, agentId: string, frameworkId: string): ExecutorID[] {
   const rows = [...tables.agentIndex(agentId).executors].flatMap((launchId) => tables.tasks.get(launchId) ?? []);
   return rows.filter((row) => row.frameworkId === frameworkId).map((row) => ({ value: executorIdOf(row) }));

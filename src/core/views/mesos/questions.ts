@@ -1,6 +1,6 @@
 /**
- * Questions about the whole cluster, answered row by row: whoever asks takes some at a time, each true when it is taken, and
- * what is there all the time comes once (13.9). Rows come in the order in which Mesos lists them.
+ * Queries about the whole cluster, evaluated row by row. The caller reads a few rows at a time. Each row is correct when it is read, and
+ * an object that exists throughout appears exactly once (13.9). Rows come in the order in which Mesos lists them.
  */
 import { limits } from "../../../model/limits.ts";
 import { ancestorsOf } from "../../../model/roles.ts";
@@ -30,7 +30,7 @@ import { scalars } from "./resources.ts";
 import { executorMessage, finishedTask, listOf, liveTask, type TaskList } from "./task.ts";
 import { addShown, type AgentRows, isFrameworkRemoved, shownState } from "../../registry/task-view.ts";
 
-/** What is in each of Mesos' lists. */
+/** The element type of each Mesos list. */
 export interface ListOf {
   readonly tasks: Task;
   readonly unreachableTasks: Task;
@@ -45,7 +45,7 @@ export interface ListOf {
   readonly taskCounts: TaskCounts;
 }
 
-/** A role with what is used, offered and reserved in it and below. */
+/** A role with the resources that are allocated, offered and reserved in it and its descendants. */
 export interface RoleRow {
   readonly role: Role;
   readonly allocated: readonly Resource[];
@@ -53,7 +53,7 @@ export interface RoleRow {
   readonly reserved: readonly Resource[];
 }
 
-/** How many tasks of a framework are or were on an agent, by their states. */
+/** The number of a framework's tasks on an agent, by state. */
 export interface TaskCounts {
   readonly frameworkId: string;
   readonly agentId: string;
@@ -62,12 +62,12 @@ export interface TaskCounts {
 
 export type Row = { [L in keyof ListOf]: { readonly list: L; readonly value: ListOf[L] } }[keyof ListOf];
 
-/** `state`: tasks, frameworks and agents, all as of one moment. `snapshot`: the same, for subscribers of what changes after it. */
+/** `state` returns tasks, frameworks and agents from one snapshot. `snapshot` is the same, for subscribers to the events that follow it. */
 export type Question =
   | { readonly about: "state" | "snapshot" | "tasks" | "executors" | "frameworks" | "agents" | "roles" | "weights" | "taskCounts" }
-  /** Nothing: the answer shows that this master leads. */
+  /** Returns no rows. The response proves that this master is the leader. */
   | { readonly about: "leadership" }
-  /** The newest launches first, or the oldest, of all or of one framework, in all states; `limit` of them behind `offset`. */
+  /** A page of launches in any state, newest or oldest first, of one framework or of all: up to `limit` launches after `offset`. */
   | {
       readonly about: "launches";
       readonly frameworkId?: string | undefined;
@@ -76,20 +76,20 @@ export type Question =
       readonly offset: number;
       readonly limit: number;
     }
-  /** All outstanding offers of a framework: with the framework only the first are shown. */
+  /** All outstanding offers of a framework. A framework's own row includes only the first ones. */
   | { readonly about: "offers"; readonly frameworkId: string }
   /**
-   * Each framework, or the one of this id, followed by its tasks. `withAgents`: before them all agents, as which the tasks are
-   * told then; of an agent that came since nothing is.
+   * Each framework, or only the given one, followed by its tasks. With `withAgents`, all agents come first. Task states are then
+   * consistent with that list, and tasks on agents that registered later are omitted.
    */
   | { readonly about: "tasksByFramework"; readonly frameworkId?: string | undefined; readonly withAgents?: boolean };
 
 /** Yields once for each row that it examines, so that the caller can end its step: undefined if the row is skipped or deferred. */
 export type Answer = Generator<Row | undefined, void>;
 
-/** `sight`: of launches, only those count that are seen; the rest of what is not is left to `visible`. */
-export function answerTo(tables: Tables, live: LiveFacts, question: Question, sight = WHOLE): Answer {
-  switch (question.about) {
+/** `filter` is applied here only to `launches`, so that paging counts visible rows. The caller filters all other results. */
+export function answerTo(tables: Tables, live: LiveFacts, query: Question, filter = WHOLE): Answer {
+  switch (query.about) {
     case "state":
     case "snapshot":
       return state(tables, live);
@@ -110,35 +110,35 @@ export function answerTo(tables: Tables, live: LiveFacts, question: Question, si
     case "leadership":
       return nothing();
     case "launches":
-      return launches(tables, live, question, sight);
+      return launches(tables, live, query, filter);
     case "offers":
-      return offersOf(tables, live, question.frameworkId);
+      return offersOf(tables, live, query.frameworkId);
     case "tasksByFramework":
-      return tasksByFramework(tables, live, question);
+      return tasksByFramework(tables, live, query);
   }
 }
 
 function* state(tables: Tables, live: LiveFacts): Answer {
-  const moment = new Moment(tables);
-  yield* tasks(moment, live);
-  yield* executors(moment.launches);
-  yield* frameworks(tables, moment, live);
-  yield* agents(tables, moment, live);
+  const snapshot = new Moment(tables);
+  yield* tasks(snapshot, live);
+  yield* executors(snapshot.launches);
+  yield* frameworks(tables, snapshot, live);
+  yield* agents(tables, snapshot, live);
 }
 
-/** Those on lost agents wait until the others are listed. */
-function* tasks(moment: Moment, live: LiveFacts): Answer {
+/** Unreachable and completed tasks are deferred until the active ones are listed. */
+function* tasks(snapshot: Moment, live: LiveFacts): Answer {
   const deferred: Record<Exclude<TaskList, "tasks">, TaskRecord[]> = { unreachableTasks: [], completedTasks: [] };
-  const toRow = (record: TaskRecord): Row => rowOf(liveTask(moment, record, live));
-  for (const record of moment.launches) {
-    const list = isExecutor(record) ? undefined : listOf(shownState(moment, record));
+  const toRow = (record: TaskRecord): Row => rowOf(liveTask(snapshot, record, live));
+  for (const record of snapshot.launches) {
+    const list = isExecutor(record) ? undefined : listOf(shownState(snapshot, record));
     if (list !== undefined && list !== "tasks") deferred[list].push(record);
     yield list === "tasks" ? toRow(record) : undefined;
   }
   for (const record of deferred.unreachableTasks) yield toRow(record);
-  for (const framework of [...moment.frameworks, ...moment.removed]) {
+  for (const framework of [...snapshot.frameworks, ...snapshot.removed]) {
     yield undefined;
-    for (const row of moment.finished(framework)) yield { list: "completedTasks", value: finishedTask(row, live) };
+    for (const row of snapshot.finished(framework)) yield { list: "completedTasks", value: finishedTask(row, live) };
   }
   for (const record of deferred.completedTasks) yield toRow(record);
 }
@@ -147,9 +147,9 @@ function* executors(rows: Iterable<TaskRecord>): Answer {
   for (const record of rows) yield isExecutor(record) ? { list: "executors", value: executorMessage(record) } : undefined;
 }
 
-function* frameworks(tables: Tables, moment: Moment, live: LiveFacts): Answer {
-  for (const framework of moment.frameworks) yield* frameworkRow(tables, "frameworks", framework, live);
-  for (const framework of moment.removed) yield* frameworkRow(tables, "completedFrameworks", framework, live);
+function* frameworks(tables: Tables, snapshot: Moment, live: LiveFacts): Answer {
+  for (const framework of snapshot.frameworks) yield* frameworkRow(tables, "frameworks", framework, live);
+  for (const framework of snapshot.removed) yield* frameworkRow(tables, "completedFrameworks", framework, live);
 }
 
 function* frameworkRow(tables: Tables, list: "frameworks" | "completedFrameworks", { id, record }: FrameworkThen, live: LiveFacts): Answer {
@@ -161,8 +161,8 @@ function* frameworkRow(tables: Tables, list: "frameworks" | "completedFrameworks
   yield { list, value: frameworkMessage(tables, id, record, live, offers) };
 }
 
-function* offersOf(tables: Tables, live: LiveFacts, frameworkId: string, most = Infinity): Answer {
-  for (const id of [...(live.subscriptions.byFramework.get(frameworkId)?.offers ?? [])].slice(0, most)) {
+function* offersOf(tables: Tables, live: LiveFacts, frameworkId: string, maxOffers = Infinity): Answer {
+  for (const id of [...(live.subscriptions.byFramework.get(frameworkId)?.offers ?? [])].slice(0, maxOffers)) {
     const offer = live.offers.get(id);
     if (offer === undefined) continue;
     const form = { reservations: "refined", allocationRole: offer.role } as const;
@@ -170,104 +170,104 @@ function* offersOf(tables: Tables, live: LiveFacts, frameworkId: string, most = 
   }
 }
 
-function* agents(tables: Tables, moment: Moment, live: LiveFacts): Answer {
-  for (const [id, record] of moment.agents) {
+function* agents(tables: Tables, snapshot: Moment, live: LiveFacts): Answer {
+  for (const [id, record] of snapshot.agents) {
     yield record.standing?.$case === "in" ? { list: "agents", value: agentMessage(tables, id, record, live) } : undefined;
   }
 }
 
-function* tasksByFramework(tables: Tables, live: LiveFacts, question: Extract<Question, { about: "tasksByFramework" }>): Answer {
-  const { frameworkId: only, withAgents = false } = question;
-  const moment = new Moment(tables, false);
-  if (withAgents) yield* agents(tables, moment, live);
+function* tasksByFramework(tables: Tables, live: LiveFacts, query: Extract<Question, { about: "tasksByFramework" }>): Answer {
+  const { frameworkId: only, withAgents = false } = query;
+  const snapshot = new Moment(tables, false);
+  if (withAgents) yield* agents(tables, snapshot, live);
   for (const [list, all] of [
-    ["frameworks", moment.frameworks],
-    ["completedFrameworks", moment.removed],
+    ["frameworks", snapshot.frameworks],
+    ["completedFrameworks", snapshot.removed],
   ] as const) {
     for (const framework of all) {
       yield undefined;
       if (only !== undefined && framework.id !== only) continue;
       yield* frameworkRow(tables, list, framework, live);
-      yield* tasksOf(tables, moment, withAgents ? moment : tables, framework, live);
+      yield* tasksOf(tables, snapshot, withAgents ? snapshot : tables, framework, live);
     }
   }
 }
 
-function* launches(tables: Tables, live: LiveFacts, question: Extract<Question, { about: "launches" }>, sight: Sight): Answer {
-  const { taskId, offset, limit } = question;
+function* launches(tables: Tables, live: LiveFacts, query: Extract<Question, { about: "launches" }>, filter: Sight): Answer {
+  const { taskId, offset, limit } = query;
   let passed = 0;
   for (const launchId of taskId === undefined
-    ? launchesInOrder(tables, question.frameworkId, question.isOldestFirst)
-    : named(tables, taskId, question.frameworkId)) {
+    ? launchesInOrder(tables, query.frameworkId, query.isOldestFirst)
+    : launchesByTaskId(tables, taskId, query.frameworkId)) {
     if (passed === offset + limit) return;
     const record = tables.tasks.get(launchId);
     const past = record === undefined ? tables.history.ofLaunch(launchId) : undefined;
     const { frameworkId, info } = record ?? past?.task ?? {};
     if (frameworkId === undefined) continue;
-    const isSeen = sight.task(frameworkId, userOf(info));
-    if (isSeen) passed += 1;
-    if (!isSeen || passed <= offset) yield undefined;
+    const isVisible = filter.task(frameworkId, userOf(info));
+    if (isVisible) passed += 1;
+    if (!isVisible || passed <= offset) yield undefined;
     else if (past !== undefined) yield { list: "completedTasks", value: finishedTask(past, live) };
     else yield rowOf(liveTask(tables, record!, live));
   }
 }
 
-/** Each framework's task of that id, and the last one that has ended. */
-function* named(tables: Tables, taskId: string, frameworkId: string | undefined): Generator<string> {
+/** Yields, for each framework, the launch of the current task with this id and of the last finished one. */
+function* launchesByTaskId(tables: Tables, taskId: string, frameworkId: string | undefined): Generator<string> {
   for (const id of frameworkId === undefined ? [...tables.frameworks.keys()] : [frameworkId]) {
     for (const record of [tables.taskById(id, taskId), tables.finishedById(id, taskId)?.task]) if (record !== undefined) yield record.launchId;
   }
 }
 
-/** Each by its launch: what has ended since the first was looked at is found in history. `shown`: the agents as they are told. */
-function* tasksOf(tables: Tables, moment: Moment, shown: AgentRows, framework: FrameworkThen, live: LiveFacts): Answer {
-  const isNews = ({ agentId }: TaskRecord): boolean => shown.agents.get(agentId) === undefined && tables.agents.has(agentId);
+/** Iterates over launch ids, so a task that ends meanwhile is found in the history. `shown` has the agent rows that the response reports. */
+function* tasksOf(tables: Tables, snapshot: Moment, shown: AgentRows, framework: FrameworkThen, live: LiveFacts): Answer {
+  const isOnNewAgent = ({ agentId }: TaskRecord): boolean => shown.agents.get(agentId) === undefined && tables.agents.has(agentId);
   const others: Row[] = [];
   const ended: Row[] = [];
   for (const launchId of [...tables.frameworkIndex(framework.id).live.values()]) {
     const record = tables.tasks.get(launchId);
     const past = record === undefined ? tables.history.ofLaunch(launchId) : undefined;
     if (past !== undefined) ended.push({ list: "completedTasks", value: finishedTask(past, live) });
-    const row = record === undefined || isNews(record) ? undefined : rowOf(liveTask(shown, record, live));
+    const row = record === undefined || isOnNewAgent(record) ? undefined : rowOf(liveTask(shown, record, live));
     if (row !== undefined && row.list !== "tasks") (row.list === "unreachableTasks" ? others : ended).push(row);
     yield row?.list === "tasks" ? row : undefined;
   }
   yield* others;
   for (const launchId of [...tables.frameworkIndex(framework.id).executors.values()]) {
     const record = tables.tasks.get(launchId);
-    yield record === undefined || isNews(record) ? undefined : { list: "executors", value: executorMessage(record) };
+    yield record === undefined || isOnNewAgent(record) ? undefined : { list: "executors", value: executorMessage(record) };
   }
-  for (const row of moment.finished(framework)) yield { list: "completedTasks", value: finishedTask(row, live) };
+  for (const row of snapshot.finished(framework)) yield { list: "completedTasks", value: finishedTask(row, live) };
   yield* ended;
 }
 
-/** Known by a framework, a weight or a reservation; with what is used and offered in them and below. */
+/** Lists the roles that have a framework, a weight or a reservation. The amounts include descendant roles. */
 function* roles(tables: Tables, live: LiveFacts): Answer {
   const frameworks = new Map<string, Set<string>>();
-  const held = { allocated: new Map(), offered: new Map(), reserved: new Map() } satisfies Record<string, Amounts>;
-  const know = (role: string): void => {
+  const totals = { allocated: new Map(), offered: new Map(), reserved: new Map() } satisfies Record<string, Amounts>;
+  const addRole = (role: string): void => {
     for (const each of [role, ...ancestorsOf(role)]) if (!frameworks.has(each)) frameworks.set(each, new Set());
   };
   for (const id of [...tables.frameworks.present]) {
     yield undefined;
     const { usedIn } = tables.frameworkIndex(id);
     for (const role of new Set([...rolesOf(tables.frameworks.get(id)?.info), ...usedIn.keys()])) {
-      know(role);
+      addRole(role);
       frameworks.get(role)!.add(id);
     }
-    for (const [role, amounts] of usedIn) add(held.allocated, role, amounts);
-    for (const { role, offered } of live.allocator.talliesOf(id)) add(held.offered, role, offered);
+    for (const [role, amounts] of usedIn) add(totals.allocated, role, amounts);
+    for (const { role, offered } of live.allocator.talliesOf(id)) add(totals.offered, role, offered);
   }
-  for (const role of tables.weights.keys()) know(role);
+  for (const role of tables.weights.keys()) addRole(role);
   for (const record of [...tables.agents.values()]) {
     yield undefined;
     for (const { role, name, value } of reservedOn(record)) {
-      know(role);
-      add(held.reserved, role, new Map([[name, value]]));
+      addRole(role);
+      add(totals.reserved, role, new Map([[name, value]]));
     }
   }
   for (const name of [...frameworks.keys()].sort()) {
-    const [allocated, offered, reserved] = [held.allocated, held.offered, held.reserved].map((amounts) => scalars(amounts.get(name) ?? []));
+    const [allocated, offered, reserved] = [totals.allocated, totals.offered, totals.reserved].map((amounts) => scalars(amounts.get(name) ?? []));
     const resources = Resources.sum([allocated!, offered!]).toMesos({ reservations: "refined" });
     const ids = [...frameworks.get(name)!].map((value) => ({ value }));
     const role = { name, weight: tables.weights.get(name) ?? 1, frameworks: ids, resources };
@@ -275,10 +275,10 @@ function* roles(tables: Tables, live: LiveFacts): Answer {
   }
 }
 
-/** Thousandths by name, by role. */
+/** Amounts in thousandths, by role and then by resource name. */
 type Amounts = Map<string, Map<string, number>>;
 
-/** To the role, and to those above it. */
+/** Adds the amounts to the role and to its ancestors. */
 function add(amounts: Amounts, role: string, more: ReadonlyMap<string, number>): void {
   for (const each of [role, ...ancestorsOf(role)]) {
     let sums = amounts.get(each);
@@ -287,7 +287,7 @@ function add(amounts: Amounts, role: string, more: ReadonlyMap<string, number>):
   }
 }
 
-/** From what the tables count. Of a removed framework, tasks that are to be killed. */
+/** Reads the counters of the tables. For a removed framework, only the tasks that remain to be killed are counted. */
 function* taskCounts(tables: Tables): Answer {
   for (const frameworkId of [...tables.frameworksWithTasks]) {
     const isRemoved = isFrameworkRemoved(tables, frameworkId);
@@ -310,7 +310,7 @@ function rowOf({ list, task }: ReturnType<typeof liveTask>): Row {
   return { list, value: task };
 }
 
-/** Only these are added up over agents. */
+/** Only these resources are summed across agents. */
 const COUNTED = ["cpus", "disk", "gpus", "mem"];
 
 function reservedOn(record: AgentRecord): { readonly role: string; readonly name: string; readonly value: number }[] {

@@ -1,4 +1,4 @@
-/** Resources as operators of Mesos are told them: with the role each is allocated to, and reservations in both formats. */
+/** Resources as the Mesos operator API reports them: with their allocation role, and with reservations in both formats. */
 import { UNRESERVED } from "../../../model/resources/resource-entries.ts";
 import { Resources } from "../../../model/resources/resources.ts";
 import type { Resource } from "../../../wire/gen/mesos/v1/mesos.ts";
@@ -7,7 +7,7 @@ export function reported(resources: Resources): Resource[] {
   return resources.toMesos({ reservations: "both" });
 }
 
-/** What is allocated or offered in several roles. */
+/** Sums allocated or offered resources by role. */
 export function allocated(parts: Iterable<{ readonly role: string; readonly resources: Resources }>): Resource[] {
   const byRole = new Map<string, Resources[]>();
   for (const { role, resources } of parts) {
@@ -18,7 +18,7 @@ export function allocated(parts: Iterable<{ readonly role: string; readonly reso
   return [...byRole].flatMap(([role, own]) => Resources.sum(own).toMesos({ reservations: "both", allocationRole: role }));
 }
 
-/** Over several agents only scalars can be added up. `amounts`: thousandths by name. */
+/** Only scalars can be summed across agents. `amounts` has thousandths by resource name. */
 export function scalars(amounts: Iterable<readonly [string, number]>): Resources {
   return Resources.of([...amounts].map(([name, value]) => ({ kind: "scalar", name, role: UNRESERVED, value })));
 }

@@ -1,4 +1,4 @@
-/** A task as Mesos' master tells it: what was launched, where, and the states it went through. */
+/** A task as the Mesos master API reports it: its definition, its agent, and the states that it went through. */
 import { taskResources } from "../../../model/resources/task-resources.ts";
 import type { HistoryRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Response_GetExecutors_Executor as Executor } from "../../../wire/gen/mesos/v1/master/master.ts";
@@ -7,10 +7,10 @@ import { type AgentRows, isSettled, shownState, type Standing } from "../../regi
 import type { LiveFacts } from "../live-facts.ts";
 import { timeInfo, wallOfClock } from "./times.ts";
 
-/** Mesos has a list of each: what may run, what is on agents that are unreachable, and what is over. */
+/** The Mesos list that a task appears in: tasks that may be running, tasks on unreachable agents, or completed tasks. */
 export type TaskList = "tasks" | "unreachableTasks" | "completedTasks";
 
-/** A task of which there is a row. One that ended stays among the others until its framework has acknowledged that. */
+/** Converts a task that still has a row. An ended task stays in `tasks` until its framework acknowledges the terminal update. */
 export function liveTask(rows: AgentRows, record: TaskRecord, live: LiveFacts): { readonly list: TaskList; readonly task: Task } {
   const standing = shownState(rows, record);
   return { list: listOf(standing), task: message(record, standing, statusNow(rows, record, live)) };
@@ -26,14 +26,14 @@ export function finishedTask({ task, at }: HistoryRecord, live: LiveFacts): Task
   return message(record, standing, statusOf(record, standing, wallOfClock(live, at)));
 }
 
-/** Its last status; absent before the first. Of a lost agent's task it is what the master concludes from that. */
+/** Returns the task's latest status, or undefined before the first. If its agent is lost, the master derives the status from that. */
 export function statusNow(rows: AgentRows, record: TaskRecord, live: LiveFacts): TaskStatus | undefined {
   const { standing, unreachableTimeMs } = rows.agents.get(record.agentId) ?? {};
   const at = standing?.$case === "goneAt" ? wallOfClock(live, standing.value) : unreachableTimeMs;
   return statusOf(record, shownState(rows, record), at || live.leadership.electedAtMs);
 }
 
-/** @param ms when the master concluded the state, where it is its conclusion. */
+/** @param ms the timestamp to use if the master derived the state. */
 function statusOf({ status, info, agentId }: TaskRecord, standing: Standing, ms: number): TaskStatus | undefined {
   const { state, derived, reason, message: text = "", unreachableTimeMs } = standing;
   if (!derived || status?.state === state) return status;
@@ -51,12 +51,12 @@ function statusOf({ status, info, agentId }: TaskRecord, standing: Standing, ms:
   };
 }
 
-/** The row of an executor. */
+/** Converts the row of an executor. */
 export function executorMessage(record: TaskRecord): Executor {
   return { executorInfo: { ...record.info!.executor!, resources: allocated(record) }, agentId: { value: record.agentId } };
 }
 
-/** With the role that they are allocated to. */
+/** Returns the task's resources with their allocation role. */
 function allocated({ info, role }: TaskRecord): Resource[] {
   const resources = info === undefined ? undefined : taskResources(info);
   return resources?.ok === true ? resources.value.toMesos({ allocationRole: role, reservations: "refined" }) : [];
@@ -85,7 +85,7 @@ function message(record: TaskRecord, { state }: Standing, last: TaskStatus | und
   };
 }
 
-/** One for each state, oldest first. Each has its container, by which readers find the sandbox and the addresses. */
+/** Returns one status per state, oldest first. Each includes the container status, which clients use to find the sandbox and the addresses. */
 function statuses({ status, past, info, agentId }: TaskRecord, last: TaskStatus | undefined): TaskStatus[] {
   const { containerStatus, executorId, source } = status ?? {};
   const all: TaskStatus[] = (past?.states ?? []).map(({ state, timestamp, healthy }) => ({
