@@ -13,7 +13,7 @@ import {
 } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, type FakeLink, exited, launchId, RUNNING } from "./agent-world.ts";
 
-/** Reasons of updates, in short. */
+/** Short labels for update reasons. */
 const [HEALTH, STATUS] = ["for its health", "for its check"];
 const NAMES = new Map([
   [Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, HEALTH],
@@ -28,7 +28,7 @@ const healthCheck = (times: Partial<HealthCheck> = {}): HealthCheck =>
 const httpCheck = (times: Partial<CheckInfo> = {}): CheckInfo =>
   CheckInfo.fromPartial({ type: CheckType.HTTP, http: { port: 80 }, delaySeconds: 0, ...times } as object);
 
-/** Task 1 runs, and that was acknowledged. */
+/** Starts task 1 and acknowledges its TASK_RUNNING. */
 function running(task: Partial<TaskInfo>, framework = {}): { world: AgentWorld; link: FakeLink } {
   const world = AgentWorld.started();
   const link = world.confirmed();
@@ -39,20 +39,20 @@ function running(task: Partial<TaskInfo>, framework = {}): { world: AgentWorld; 
   return { world, link };
 }
 
-/** Answers the check that is asked for, and those who wait for an update acknowledge it. Returns what was told. */
-function found(world: AgentWorld, link: FakeLink, which: "check" | "health", finding: Finding): string {
+/** Delivers a check result, acknowledges the resulting updates, and returns a summary of them. */
+function deliverResult(world: AgentWorld, link: FakeLink, which: "check" | "health", finding: Finding): string {
   world.outputs = [];
   world.step({ kind: "checked", launchId: launchId(1), which, finding });
-  const told = world.said("update").map((update) => {
+  const summaries = world.said("update").map((update) => {
     const { state, healthy, checkStatus, reason } = update.status!;
     const status = checkStatus?.http?.statusCode ?? checkStatus?.command?.exitCode;
     return [stateName(state), healthy, status, reason === undefined ? undefined : NAMES.get(reason)].filter((part) => part !== undefined).join(" ");
   });
   for (const update of world.said("update")) link.acknowledge(update);
-  return told.join(", ");
+  return summaries.join(", ");
 }
 
-test("7.7 a check begins after its delay, and again an interval after it has ended; the defaults are those of Mesos", (t) => {
+test("7.7 a check first runs after its delay, then one interval after each result, with the Mesos defaults", (t) => {
   const { world, link } = running({ healthCheck: HealthCheck.fromPartial({ type: HealthType.COMMAND, command: { value: "true" } }) });
   world.pass(14_999);
   t.deepEqual(world.take(), []);
@@ -60,8 +60,8 @@ test("7.7 a check begins after its delay, and again an interval after it has end
   const [check] = world.outputs;
   t.is(check?.kind === "check" && check.timeoutMs, 20_000);
   world.pass(50_000);
-  t.deepEqual(world.take(), ["health 1"], "one at a time");
-  found(world, link, "health", PASSED);
+  t.deepEqual(world.take(), ["health 1"], "checks do not overlap");
+  deliverResult(world, link, "health", PASSED);
   world.take();
   world.pass(9_999);
   t.deepEqual(world.take(), []);
@@ -69,17 +69,17 @@ test("7.7 a check begins after its delay, and again an interval after it has end
   t.deepEqual(world.take(), ["health 1"]);
 });
 
-test("7.7 the first success is told, then each failure, then the first success again", (t) => {
+test("7.7 the first success, every failure, and the first success after a failure are reported", (t) => {
   const { world, link } = running({ healthCheck: healthCheck({ consecutiveFailures: 9 }) });
-  t.is(found(world, link, "health", PASSED), `TASK_RUNNING true ${HEALTH}`);
-  t.is(found(world, link, "health", PASSED), "");
-  t.is(found(world, link, "health", FAILED), `TASK_RUNNING false ${HEALTH}`);
-  t.is(found(world, link, "health", { kind: "failed", reason: "no end within 20 s" }), `TASK_RUNNING false ${HEALTH}`);
-  t.is(found(world, link, "health", { kind: "undone", reason: "no process left" }), "", "that is no fault of the task");
-  t.is(found(world, link, "health", PASSED), `TASK_RUNNING true ${HEALTH}`);
+  t.is(deliverResult(world, link, "health", PASSED), `TASK_RUNNING true ${HEALTH}`);
+  t.is(deliverResult(world, link, "health", PASSED), "");
+  t.is(deliverResult(world, link, "health", FAILED), `TASK_RUNNING false ${HEALTH}`);
+  t.is(deliverResult(world, link, "health", { kind: "failed", reason: "no end within 20 s" }), `TASK_RUNNING false ${HEALTH}`);
+  t.is(deliverResult(world, link, "health", { kind: "undone", reason: "no process left" }), "", "a check that could not run is not a failure");
+  t.is(deliverResult(world, link, "health", PASSED), `TASK_RUNNING true ${HEALTH}`);
 });
 
-test("7.7 what makes a task healthy: status 0, 200 to 399, a connection", (t) => {
+test("7.7 exit status 0, HTTP status 200 to 399, and a successful connection count as healthy", (t) => {
   const healthy: Finding[] = [PASSED, { kind: "answered", code: 200 }, { kind: "answered", code: 399 }, { kind: "connected" }];
   const unhealthy: Finding[] = [
     FAILED,
@@ -94,30 +94,30 @@ test("7.7 what makes a task healthy: status 0, 200 to 399, a connection", (t) =>
   ] as const) {
     for (const finding of findings) {
       const { world, link } = running({ healthCheck: healthCheck() });
-      t.is(found(world, link, "health", finding), `TASK_RUNNING ${is} ${HEALTH}`);
+      t.is(deliverResult(world, link, "health", finding), `TASK_RUNNING ${is} ${HEALTH}`);
     }
   }
 });
 
-test("7.7 so many failures in a row end the task, with its own grace, and KILLED says why", (t) => {
+test("7.7 consecutive failures kill the task with its own grace period, and TASK_KILLED gives the reason", (t) => {
   const killPolicy = { gracePeriod: { nanoseconds: 7_000_000_000n } };
   const { world, link } = running(
     { healthCheck: healthCheck({ consecutiveFailures: 2 }), killPolicy },
     { capabilities: [{ type: Capability.TASK_KILLING_STATE }] },
   );
-  found(world, link, "health", FAILED);
-  found(world, link, "health", PASSED);
-  found(world, link, "health", FAILED);
+  deliverResult(world, link, "health", FAILED);
+  deliverResult(world, link, "health", PASSED);
+  deliverResult(world, link, "health", FAILED);
   t.false(
-    world.take().some((word) => word.startsWith("kill")),
-    "they were not in a row",
+    world.take().some((output) => output.startsWith("kill")),
+    "the failures were not consecutive",
   );
   world.step({ kind: "checked", launchId: launchId(1), which: "health", finding: { kind: "answered", code: 503 } });
   t.deepEqual(world.take(), ["update 1.5 TASK_RUNNING", "kill 1 7000"]);
   world.pass(60_000);
   t.false(
-    world.take().some((word) => word.startsWith("health")),
-    "it is checked no more",
+    world.take().some((output) => output.startsWith("health")),
+    "checks have stopped",
   );
   world.restart({ 1: RUNNING });
   world.confirmed(6);
@@ -139,47 +139,47 @@ test("7.7 so many failures in a row end the task, with its own grace, and KILLED
 
 test("7.7 in the grace period failures do not count, until the task was healthy once", (t) => {
   const { world, link } = running({ healthCheck: healthCheck({ gracePeriodSeconds: 30, consecutiveFailures: 1 }) });
-  t.is(found(world, link, "health", FAILED), "");
+  t.is(deliverResult(world, link, "health", FAILED), "");
   world.pass(10_000);
-  t.is(found(world, link, "health", PASSED), `TASK_RUNNING true ${HEALTH}`);
-  t.is(found(world, link, "health", FAILED), `TASK_RUNNING false ${HEALTH}`);
+  t.is(deliverResult(world, link, "health", PASSED), `TASK_RUNNING true ${HEALTH}`);
+  t.is(deliverResult(world, link, "health", FAILED), `TASK_RUNNING false ${HEALTH}`);
   t.true(world.machine.state.tasks.get(launchId(1))!.killGraceMs !== undefined);
 });
 
-test("7.7 an agent that was away neither kills nor forgets: health stands, and failures count after a grace", (t) => {
+test("7.7 after an agent restart a task keeps its health, and failures count only after a new grace period", (t) => {
   const times = { delaySeconds: 5, intervalSeconds: 10, gracePeriodSeconds: 15, consecutiveFailures: 2 };
   const { world, link } = running({ healthCheck: healthCheck(times), check: httpCheck() });
-  found(world, link, "health", PASSED);
-  found(world, link, "check", { kind: "answered", code: 200 });
-  found(world, link, "health", FAILED);
+  deliverResult(world, link, "health", PASSED);
+  deliverResult(world, link, "check", { kind: "answered", code: 200 });
+  deliverResult(world, link, "health", FAILED);
   world.now = 1_000_000;
   world.restart({ 1: { ...RUNNING, startedAt: 0 } as typeof RUNNING });
   const again = world.confirmed(6);
-  t.is(world.machine.state.tasks.get(launchId(1))!.updates.length, 0, "there is no news");
+  t.is(world.machine.state.tasks.get(launchId(1))!.updates.length, 0, "the restart causes no update");
   world.pass(4_999);
   t.deepEqual(world.take(), ["check 1"]);
   world.pass(1);
-  t.deepEqual(world.take(), ["health 1"], "in the rhythm of before");
-  t.is(found(world, again, "health", FAILED), "");
+  t.deepEqual(world.take(), ["health 1"], "the original schedule is kept");
+  t.is(deliverResult(world, again, "health", FAILED), "");
   world.pass(10_000);
-  t.is(found(world, again, "health", FAILED), `TASK_RUNNING false 200 ${HEALTH}`);
-  t.is(found(world, again, "health", PASSED), `TASK_RUNNING true 200 ${HEALTH}`);
+  t.is(deliverResult(world, again, "health", FAILED), `TASK_RUNNING false 200 ${HEALTH}`);
+  t.is(deliverResult(world, again, "health", PASSED), `TASK_RUNNING true 200 ${HEALTH}`);
 });
 
-test("7.7 a check tells what it finds where that is new, beside the health, and every update has both", (t) => {
+test("7.7 a check result is reported when it changes, and every update carries both the result and the health", (t) => {
   const { world, link } = running({ check: httpCheck(), healthCheck: healthCheck() });
-  t.is(found(world, link, "check", { kind: "answered", code: 500 }), `TASK_RUNNING 500 ${STATUS}`);
-  t.is(found(world, link, "check", { kind: "answered", code: 500 }), "");
-  t.is(found(world, link, "health", PASSED), `TASK_RUNNING true 500 ${HEALTH}`);
-  t.is(found(world, link, "check", { kind: "answered", code: 200 }), `TASK_RUNNING true 200 ${STATUS}`);
-  t.is(found(world, link, "check", { kind: "failed", reason: "no answer" }), `TASK_RUNNING true ${STATUS}`, "the last answer is out of date");
+  t.is(deliverResult(world, link, "check", { kind: "answered", code: 500 }), `TASK_RUNNING 500 ${STATUS}`);
+  t.is(deliverResult(world, link, "check", { kind: "answered", code: 500 }), "");
+  t.is(deliverResult(world, link, "health", PASSED), `TASK_RUNNING true 500 ${HEALTH}`);
+  t.is(deliverResult(world, link, "check", { kind: "answered", code: 200 }), `TASK_RUNNING true 200 ${STATUS}`);
+  t.is(deliverResult(world, link, "check", { kind: "failed", reason: "no answer" }), `TASK_RUNNING true ${STATUS}`, "the previous result is cleared");
   world.run(1, exited(0));
   const { status } = world.update();
   t.is(status!.healthy, true);
   t.deepEqual({ ...status!.checkStatus, _unknownFields: undefined }.type, CheckType.HTTP);
 });
 
-test("7.7 a task with a check has a check status from its first update on, and no health before it is known", (t) => {
+test("7.7 a task's first update has an empty check status and no health", (t) => {
   const world = AgentWorld.started();
   world.confirmed().launch(1, { task: { check: httpCheck(), healthCheck: healthCheck() } });
   world.run(1, RUNNING);
@@ -190,7 +190,7 @@ test("7.7 a task with a check has a check status from its first update on, and n
   t.is(checkStatus?.http?.statusCode, undefined);
 });
 
-test("7.7, 13.4 whatever a flapping task's checks find while nobody listens, few updates wait", (t) => {
+test("7.7, 13.4 a flapping task queues only a few unacknowledged updates", (t) => {
   const { world } = running({ check: httpCheck(), healthCheck: healthCheck({ consecutiveFailures: 1_000 }) });
   for (let round = 0; round < 100; round += 1) {
     world.step({ kind: "checked", launchId: launchId(1), which: "health", finding: round % 2 === 0 ? PASSED : FAILED });
@@ -210,20 +210,20 @@ test("7.7, 13.4 whatever a flapping task's checks find while nobody listens, few
   );
 });
 
-test("7.7 a check that is under way when its task ends, or is to end, is heard no more", (t) => {
+test("7.7 a check result is ignored if the task has ended or is being killed", (t) => {
   const { world, link } = running({ healthCheck: healthCheck({ consecutiveFailures: 1 }), maxCompletionTime: { nanoseconds: 5_000_000_000n } });
   world.pass(5_000);
-  t.true(world.take().includes("kill 1 3000"), "its time is over");
-  t.is(found(world, link, "health", FAILED), "");
+  t.true(world.take().includes("kill 1 3000"), "the maximum completion time has passed");
+  t.is(deliverResult(world, link, "health", FAILED), "");
   world.run(1, exited(143, true));
   t.is(world.update().status!.reason, Reason.REASON_MAX_COMPLETION_TIME_REACHED);
-  t.is(found(world, link, "health", FAILED), "");
+  t.is(deliverResult(world, link, "health", FAILED), "");
   world.take();
   world.pass(30_000);
-  t.false(world.take().some((word) => word.startsWith("health")));
+  t.false(world.take().some((output) => output.startsWith("health")));
 });
 
-test("7.7 a task of a group is checked like any other, and one that is killed for its health takes its group along", (t) => {
+test("7.7 a task of a group is checked, and killing it as unhealthy kills its group", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   const executor = { executorId: { value: "e" }, type: ExecutorType.DEFAULT, resources: [] };

@@ -13,7 +13,7 @@ import { AgentWorld, exited, type FakeLink, launchId, RUNNING } from "./agent-wo
 const CUSTOM = { executorId: { value: "e" }, type: ExecutorType.CUSTOM, command: { value: "run", uris: [], arguments: [] }, resources: [] };
 const DEFAULT = { executorId: { value: "e" }, type: ExecutorType.DEFAULT, resources: [] };
 
-/** Launch 9 is the executor, which listens on connection 1. */
+/** A fake custom executor, which is launch 9. Each subscription uses the next connection number, from 1. */
 class Executor {
   readonly world: AgentWorld;
   connection = 0;
@@ -52,11 +52,11 @@ function withExecutor(): { world: AgentWorld; link: FakeLink; executor: Executor
   return { world, link, executor: new Executor(world) };
 }
 
-test("an executor is started once, and gets its tasks when it listens", (t) => {
+test("an executor is started once, and receives its tasks when it subscribes", (t) => {
   const { world, link, executor } = withExecutor();
   t.deepEqual(world.take(), ["start 9"]);
   world.run(9, RUNNING);
-  t.deepEqual(world.take(), ["update 9.1 TASK_RUNNING"], "nobody but itself says that its task runs");
+  t.deepEqual(world.take(), ["update 9.1 TASK_RUNNING"], "only the executor reports that its task is running");
   executor.subscribe();
   t.deepEqual(world.take(), ["SUBSCRIBED", "LAUNCH task-1"]);
   link.launch(2, { run: 9, task: { command: undefined, executor: CUSTOM } });
@@ -68,7 +68,7 @@ test("an executor is started once, and gets its tasks when it listens", (t) => {
   t.is(status.executorId!.value, "e");
 });
 
-test("it may speak without a stream once it had one; a restarted agent has to hear first what it has", (t) => {
+test("an executor may send updates without a stream once it has subscribed, but must resubscribe after an agent restart", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);
   world.take();
@@ -82,32 +82,32 @@ test("it may speak without a stream once it had one; a restarted agent has to he
   world.restart({ 9: RUNNING });
   world.take();
   executor.update(1, TaskState.TASK_FINISHED);
-  t.deepEqual(world.take(), ["reply 503"], "to be said again");
+  t.deepEqual(world.take(), ["reply 503"], "the executor must retry");
   world.confirmed().kill(9);
   world.take();
   executor.update(1, TaskState.TASK_FINISHED);
-  t.deepEqual(world.take(), ["reply 202"], "it is ended without a stream");
+  t.deepEqual(world.take(), ["reply 202"], "an executor that is shutting down need not resubscribe");
   t.true(world.machine.state.tasks.get(launchId(1))!.ended);
 });
 
-test("what it says of the container of a task is kept, as far as that lies in its own, and the agent adds the rest", (t) => {
+test("the agent keeps a reported container id only if it is nested in the executor's, and fills in missing fields", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
-  const told = (said: object): ContainerStatus => {
-    executor.update(1, TaskState.TASK_RUNNING, undefined, { containerStatus: ContainerStatus.fromPartial(said) });
+  const storedStatus = (sent: object): ContainerStatus => {
+    executor.update(1, TaskState.TASK_RUNNING, undefined, { containerStatus: ContainerStatus.fromPartial(sent) });
     return world.machine.state.tasks.get(launchId(1))!.updates.at(-1)!.status!.containerStatus!;
   };
   const own = { value: launchId(9) };
   const addresses = ({ networkInfos }: ContainerStatus): unknown => networkInfos.map(({ ipAddresses }) => ipAddresses[0]!.ipAddress);
-  const inside = told({ containerId: { value: "a", parent: own }, executorPid: 7 });
+  const inside = storedStatus({ containerId: { value: "a", parent: own }, executorPid: 7 });
   t.like(inside, { containerId: { value: "a", parent: own }, executorPid: 7 });
-  t.deepEqual(addresses(inside), ["10.0.0.1"], "some frameworks take the first one without looking");
-  t.deepEqual(addresses(told({ networkInfos: [{ ipAddresses: [{ ipAddress: "10.1.0.2" }] }] })), ["10.1.0.2"]);
-  t.like(told({ containerId: { value: "a", parent: { value: launchId(8) } } }), { containerId: own });
+  t.deepEqual(addresses(inside), ["10.0.0.1"], "some frameworks read the first address without checking");
+  t.deepEqual(addresses(storedStatus({ networkInfos: [{ ipAddresses: [{ ipAddress: "10.1.0.2" }] }] })), ["10.1.0.2"]);
+  t.like(storedStatus({ containerId: { value: "a", parent: { value: launchId(8) } } }), { containerId: own });
 });
 
-test("its container has what it and its living tasks take", (t) => {
+test("an executor's container is sized for the executor and its active tasks", (t) => {
   const { world, link, executor } = withExecutor();
   const cpus = (): (number | undefined)[] =>
     world.outputs.flatMap((output) =>
@@ -122,7 +122,7 @@ test("its container has what it and its living tasks take", (t) => {
   t.deepEqual(cpus(), [3, 2]);
 });
 
-test("an update that comes twice counts once, and of two ends the first", (t) => {
+test("a duplicate update is stored once, and the first terminal state wins", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -146,7 +146,7 @@ test("8.11 once a restarted agent is confirmed, it sends the executor its missin
   world.restart({ 9: RUNNING });
   world.take();
   executor.subscribe([1]);
-  t.deepEqual(world.take(), ["SUBSCRIBED"], "task 2 may have been given up meanwhile");
+  t.deepEqual(world.take(), ["SUBSCRIBED"], "the leader may have declared task 2 lost in the meantime");
   const link = world.confirmed();
   t.true(world.machine.state.tasks.get(launchId(2))!.given);
   link.launch(3, late);
@@ -157,7 +157,7 @@ test("8.11 once a restarted agent is confirmed, it sends the executor its missin
   t.is(world.machine.state.tasks.get(launchId(3))!.updates[0]!.status!.state, TaskState.TASK_DROPPED);
 });
 
-test("what a task returned is dropped with its last acknowledgement, however long it is looked at", (t) => {
+test("the data of a task's updates is released with the last acknowledgement, even if the task is still referenced", (t) => {
   const { world, link, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -175,7 +175,7 @@ test("what a task returned is dropped with its last acknowledgement, however lon
   ]);
 });
 
-test("an update is known again after many others, and after a restart", (t) => {
+test("a duplicate update is recognized after many others, and after a restart", (t) => {
   const { world, link, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -192,7 +192,7 @@ test("an update is known again after many others, and after a restart", (t) => {
   t.is(world.machine.state.tasks.get(launchId(1))!.updates.length, before);
 });
 
-test("updates that were not acknowledged come with the next subscription", (t) => {
+test("unacknowledged updates are delivered with the next SUBSCRIBE", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -208,7 +208,7 @@ test("updates that were not acknowledged come with the next subscription", (t) =
   );
 });
 
-test("what an executor has yet to hear of a task that ended says nothing of the next one with the same id", (t) => {
+test("a repeated terminal update does not affect a new task with the same id", (t) => {
   const { world, link, executor } = withExecutor();
   world.run(9, RUNNING);
   link.acknowledge(world.update());
@@ -223,7 +223,7 @@ test("what an executor has yet to hear of a task that ended says nothing of the 
   t.false(world.machine.state.tasks.get(launchId(2))!.ended);
 });
 
-test("one that comes back to be shut down is heard on how its tasks ended", (t) => {
+test("the terminal updates in a SUBSCRIBE are stored even if the executor is being shut down", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -235,7 +235,7 @@ test("one that comes back to be shut down is heard on how its tasks ended", (t) 
   t.deepEqual(world.take(), ["update 1.1 TASK_FINISHED", "SHUTDOWN", "close executor 2"]);
 });
 
-test("a kill is the executor's business, unless it never got the task", (t) => {
+test("a kill is forwarded to the executor, unless the executor never received the task", (t) => {
   const { world, link, executor } = withExecutor();
   world.run(9, RUNNING);
   world.take();
@@ -255,26 +255,26 @@ test("a kill is the executor's business, unless it never got the task", (t) => {
   t.deepEqual(world.take(), ["SUBSCRIBED", "KILL task-1", "KILL task-2"]);
 });
 
-test("an executor is told a grace only if whoever asks for the kill named one, and again after a restart", (t) => {
+test("KILL carries a grace period only if the request specified one, also after an agent restart", (t) => {
   const { world, link, executor } = withExecutor();
-  const gracesTold = (): unknown[] =>
+  const sentGracePeriods = (): unknown[] =>
     world.outputs.flatMap((output) =>
       output.kind === "toExecutor" && output.event.kill !== undefined ? [output.event.kill.killPolicy?.gracePeriod?.nanoseconds] : [],
     );
   world.run(9, RUNNING);
   executor.subscribe();
   link.say({ $case: "kill", value: { launchId: launchId(1), graceMs: 3_000, ownGrace: true } });
-  t.deepEqual(gracesTold(), [undefined]);
+  t.deepEqual(sentGracePeriods(), [undefined]);
   world.restart({ 9: RUNNING });
   const next = world.confirmed();
   executor.subscribe([1]);
-  t.deepEqual(gracesTold(), [undefined]);
-  // As every order of an older master.
+  t.deepEqual(sentGracePeriods(), [undefined]);
+  // An older master always specifies the grace period.
   next.kill(1, 1_000);
-  t.deepEqual(gracesTold(), [undefined, 1_000_000_000n]);
+  t.deepEqual(sentGracePeriods(), [undefined, 1_000_000_000n]);
 });
 
-test("one whose only task is killed before it started never starts", (t) => {
+test("an executor never starts if its only task is killed first", (t) => {
   const { world, link } = withExecutor();
   world.take();
   link.kill(1);
@@ -297,7 +297,7 @@ test("1.6 the end of an executor ends its tasks, and their updates are sent firs
   t.deepEqual(world.take(), ["update 2.1 TASK_DROPPED"]);
 });
 
-test("it is asked to shut down, and ended when its grace is over", (t) => {
+test("an executor receives SHUTDOWN, and is killed after its grace period", (t) => {
   const { world, link, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -310,7 +310,7 @@ test("it is asked to shut down, and ended when its grace is over", (t) => {
   t.deepEqual(world.take(), ["kill 9 0"]);
 });
 
-test("one that does not listen in time is ended, and its tasks with it", (t) => {
+test("an executor that does not subscribe in time is killed, and its tasks end", (t) => {
   const { world } = withExecutor();
   world.run(9, RUNNING);
   world.pass(59_999);
@@ -321,7 +321,7 @@ test("one that does not listen in time is ended, and its tasks with it", (t) => 
   t.regex(world.machine.state.tasks.get(launchId(1))!.updates[0]!.status!.message!, /did not subscribe in time/);
 });
 
-test("one whose stream ends may go on without, until a task of it is to end", (t) => {
+test("an executor may run without a stream until one of its tasks is to be killed", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -334,17 +334,17 @@ test("one whose stream ends may go on without, until a task of it is to end", (t
   executor.subscribe([1]);
   t.deepEqual(world.take().slice(-2), ["SUBSCRIBED", "KILL task-1"]);
   world.pass(120_000);
-  t.false(world.take().includes("kill 9 0"), "it was told, and is at it");
+  t.false(world.take().includes("kill 9 0"), "the executor is subscribed and has received the kill");
   world.step({ kind: "executorClosed", connection: 2 });
   world.pass(59_999);
   t.false(world.take().includes("kill 9 0"));
   world.pass(1);
-  t.true(world.take().includes("kill 9 0"), "its task would never end");
+  t.true(world.take().includes("kill 9 0"), "otherwise its task would never end");
   world.run(9, exited(137, true));
   t.regex(world.machine.state.tasks.get(launchId(1))!.updates.at(-1)!.status!.message!, /did not subscribe again in time/);
 });
 
-test("one that waits for more tasks is left alone when its agent comes back", (t) => {
+test("an idle executor that has had tasks survives an agent restart", (t) => {
   const { world, link, executor } = withExecutor();
   world.run(9, RUNNING);
   link.acknowledge(world.update());
@@ -361,7 +361,7 @@ test("one that waits for more tasks is left alone when its agent comes back", (t
   t.deepEqual(world.take(), []);
 });
 
-test("one that left its stream before its first task came is not ended for that", (t) => {
+test("an executor that closed its stream before its first task arrived is not killed", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   const executor = new Executor(world);
@@ -377,7 +377,7 @@ test("one that left its stream before its first task came is not ended for that"
   t.deepEqual(world.take(), ["SUBSCRIBED", "LAUNCH task-1"]);
 });
 
-test("one that looks for its agent where that was before is left alone, until a task of it is to end", (t) => {
+test("an executor that has the agent's old address keeps running until one of its tasks is to be killed", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -393,7 +393,7 @@ test("one that looks for its agent where that was before is left alone, until a 
   t.true(world.take().includes("kill 9 0"));
 });
 
-test("one that is asked to end has its whole grace for it, also if it does not listen", (t) => {
+test("an executor that is not subscribed still gets its whole shutdown grace period", (t) => {
   const { world, link } = withExecutor();
   world.run(9, RUNNING);
   link.kill(9, 300_000);
@@ -402,7 +402,7 @@ test("one that is asked to end has its whole grace for it, also if it does not l
   t.false(world.take().includes("kill 9 0"));
 });
 
-test("an agent that stood still until just before the time is over waits on", (t) => {
+test("an agent that was paused until just before the subscription timeout keeps waiting", (t) => {
   const { world, executor } = withExecutor();
   world.run(9, RUNNING);
   executor.subscribe();
@@ -411,10 +411,10 @@ test("an agent that stood still until just before the time is over waits on", (t
   world.take();
   world.now += 60_000;
   world.pass(0);
-  t.deepEqual(world.take(), [], "it may be waiting at the door");
+  t.deepEqual(world.take(), [], "the executor's SUBSCRIBE may be waiting to be read");
 });
 
-test("an agent that stood still itself waits for it anew", (t) => {
+test("an agent that was paused beyond the subscription timeout restarts it", (t) => {
   const { world } = withExecutor();
   world.run(9, RUNNING);
   world.restart({ 9: RUNNING });
@@ -431,20 +431,20 @@ function group(world: AgentWorld, link: FakeLink, tasks: readonly number[], size
   for (const n of tasks) link.launch(n, { run: 9, group: { id: launchId(1), size }, task: { executor: DEFAULT } });
 }
 
-test("a group starts as a whole, each task with a process of its own", (t) => {
+test("a group starts as a whole, with one process per task", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   group(world, link, [1, 2], 3);
-  t.deepEqual(world.take(), ["update 9.1 TASK_RUNNING"], "one is missing");
+  t.deepEqual(world.take(), ["update 9.1 TASK_RUNNING"], "one task is still missing");
   group(world, link, [3]);
   t.deepEqual(
     world.take(),
     ["start 1", "start 2", "start 3"].map((each) => each),
-    "all at once",
+    "all tasks start together",
   );
 });
 
-test("nobody speaks for the executor of a group, which has no process", (t) => {
+test("executor calls in the name of the default executor are rejected", (t) => {
   const world = AgentWorld.started();
   group(world, world.confirmed(), [1, 2]);
   const executor = new Executor(world);
@@ -454,7 +454,7 @@ test("nobody speaks for the executor of a group, which has no process", (t) => {
   t.deepEqual(world.take(), ["close executor 1 400", "reply 400"]);
 });
 
-test("the container of a task in a group lies in that of its executor", (t) => {
+test("the container of a task in a group is nested in its executor's container", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   group(world, link, [1, 2]);
@@ -464,7 +464,7 @@ test("the container of a task in a group lies in that of its executor", (t) => {
   t.deepEqual(executorId, { value: "e" });
 });
 
-test("a group whose task fails ends, and its executor after it", (t) => {
+test("a failed task ends its group, and then the default executor", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   group(world, link, [1, 2, 3]);
@@ -478,7 +478,7 @@ test("a group whose task fails ends, and its executor after it", (t) => {
   t.deepEqual(ends, [TaskState.TASK_FINISHED, TaskState.TASK_FAILED, TaskState.TASK_KILLED, TaskState.TASK_FINISHED]);
 });
 
-test("a group of which one is refused never starts", (t) => {
+test("a group never starts if one of its tasks is rejected", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   link.launch(9, { task: { taskId: undefined, command: undefined, executor: DEFAULT } });
@@ -489,7 +489,7 @@ test("a group of which one is refused never starts", (t) => {
   t.true([1, 2, 9].every((n) => world.machine.state.tasks.get(launchId(n))!.ended));
 });
 
-test("a group whose first task is refused never starts either", (t) => {
+test("a group never starts if its first task is rejected", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   link.launch(9, { task: { taskId: undefined, command: undefined, executor: DEFAULT } });
@@ -501,7 +501,7 @@ test("a group whose first task is refused never starts either", (t) => {
   t.deepEqual(world.take(), ["cancel 2"]);
 });
 
-test("a group that a custom executor was not given ends with the first of its tasks", (t) => {
+test("a group that its custom executor has not received ends when one of its tasks ends", (t) => {
   const { world, link, executor } = withExecutor();
   const launchGroup = (tasks: readonly number[], id: number): void => {
     for (const n of tasks) link.launch(n, { run: 9, group: { id: launchId(id), size: 2 }, task: { command: undefined, executor: CUSTOM } });
@@ -515,10 +515,10 @@ test("a group that a custom executor was not given ends with the first of its ta
   launchGroup([4, 5], 4);
   world.take();
   executor.update(4, TaskState.TASK_FAILED);
-  t.false(world.machine.state.tasks.get(launchId(5))!.ended, "what it has is its own matter");
+  t.false(world.machine.state.tasks.get(launchId(5))!.ended, "the executor is responsible for a group that it has received");
 });
 
-test("a restarted agent goes on with a group that it had begun to start", (t) => {
+test("a restarted agent starts the rest of a partly started group", (t) => {
   const world = AgentWorld.started();
   group(world, world.confirmed(), [1, 2]);
   world.restart({ 1: RUNNING });
@@ -528,7 +528,7 @@ test("a restarted agent goes on with a group that it had begun to start", (t) =>
   t.deepEqual(world.take(), ["start 2"]);
 });
 
-test("nor does it wait for one of them that has ended and is forgotten", (t) => {
+test("a restarted agent does not wait for a group member that has ended and was forgotten", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   group(world, link, [1, 2]);
@@ -542,7 +542,7 @@ test("nor does it wait for one of them that has ended and is forgotten", (t) => 
   t.deepEqual(world.take(), ["start 2"]);
 });
 
-test("a group that is not to start any more ends as a whole, and its executor after it", (t) => {
+test("a cancelled group ends as a whole, and then its executor ends", (t) => {
   const world = AgentWorld.started();
   group(world, world.confirmed(), [1, 2, 3]);
   world.restart({ 3: RUNNING });
@@ -557,7 +557,7 @@ test("a group that is not to start any more ends as a whole, and its executor af
   t.true(world.machine.state.tasks.get(launchId(9))!.ended);
 });
 
-test("messages go both ways, and are lost where nobody listens", (t) => {
+test("messages are forwarded in both directions, and dropped if the executor is not subscribed", (t) => {
   const { world, link, executor } = withExecutor();
   world.run(9, RUNNING);
   const data = new Uint8Array([1, 2]);
@@ -578,7 +578,7 @@ test("messages go both ways, and are lost where nobody listens", (t) => {
   ] as const) {
     link.say({ $case: "executorMessage", value: { ...message, data: new Uint8Array([piece]), part: { number, goesOn } } });
   }
-  const said = world.outputs.flatMap((output) => (output.kind === "toExecutor" ? [output.event.message!.data!] : []));
-  t.deepEqual(said, [data], "in parts, with others in between");
+  const sent = world.outputs.flatMap((output) => (output.kind === "toExecutor" ? [output.event.message!.data!] : []));
+  t.deepEqual(sent, [data], "the parts are reassembled although another message is interleaved");
   t.deepEqual(world.machine.state.messages, { valid: 3, invalid: 1 });
 });

@@ -20,7 +20,7 @@ const ports = [
 const docker = (network?: DockerNetwork, networkInfos: readonly { readonly name: string }[] = []): ContainerInfo =>
   ContainerInfo.fromPartial({ type: ContainerType.DOCKER, docker: { image: "web", network, portMappings }, networkInfos: [...networkInfos] });
 
-test("a container joins the networks that it names, and else has that of the host", (t) => {
+test("a container joins the networks that it names, and otherwise uses the host's network", (t) => {
   t.is(networksOf(ContainerInfo.fromPartial(MESOS)), undefined);
   t.is(networksOf(ContainerInfo.fromPartial({ ...MESOS, networkInfos: [{ portMappings }] })), undefined);
   const labels = { labels: [{ key: "tier", value: "web" }] };
@@ -31,7 +31,7 @@ test("a container joins the networks that it names, and else has that of the hos
   ]);
 });
 
-test("networks of Docker are the same", (t) => {
+test("Docker network modes map to the same networks", (t) => {
   t.is(networksOf(docker()), undefined);
   t.is(networksOf(docker(DockerNetwork.HOST)), undefined);
   t.deepEqual(networksOf(docker(DockerNetwork.NONE)), []);
@@ -39,7 +39,7 @@ test("networks of Docker are the same", (t) => {
   t.deepEqual(networksOf(docker(DockerNetwork.USER, [{ name: "web" }])), [{ name: "web", ports }]);
 });
 
-test("a status has the addresses in each network, and one at least", (t) => {
+test("a status lists the addresses in each network, and always has at least one", (t) => {
   const joined = { namespace: "/n", nameServers: [], networks: [{ name: "web", addresses: ["10.0.0.7", "fd00::7"] }] };
   t.deepEqual(networkInfosOf(joined, [{ name: "web", ports }]), [
     {
@@ -58,7 +58,7 @@ test("a status has the addresses in each network, and one at least", (t) => {
   t.is(networkInfosOf({ ...joined, networks: [] }, [])[0]?.ipAddresses[0]?.ipAddress, "127.0.0.1");
 });
 
-test("ports and addresses of a run are free before anybody hears of its end", (t) => {
+test("a run's ports and addresses are released before its end is reported", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   const container = ContainerInfo.fromPartial({ ...MESOS, networkInfos: [{ name: "web" }] });

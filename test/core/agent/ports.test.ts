@@ -3,7 +3,7 @@ import { portsNotHeld } from "../../../src/core/agent/ports.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, exited, launchId, RUNNING } from "./agent-world.ts";
 
-test("a task that listens on a port that it does not hold ends for that, also if the agent dies meanwhile", (t) => {
+test("a task that listens on an unallocated port fails with that reason, even across an agent restart", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   link.launch(1, { resources: "cpus:1;ports:[1000-1001]" });
@@ -12,7 +12,7 @@ test("a task that listens on a port that it does not hold ends for that, also if
   world.take();
   world.step({ kind: "portsTaken", runId: launchId(1), ports: [22, 1002] });
   t.deepEqual(world.take(), ["kill 1 3000"]);
-  // It is seen again until it has ended.
+  // The violation is detected repeatedly until the task has ended.
   world.step({ kind: "portsTaken", runId: launchId(1), ports: [22] });
   t.deepEqual(world.take(), []);
   world.restart({ 1: RUNNING });
@@ -29,7 +29,7 @@ test("a task that listens on a port that it does not hold ends for that, also if
   );
 });
 
-test("a kill that was asked for before stays one", (t) => {
+test("a port violation after a kill request still results in TASK_KILLED", (t) => {
   const world = AgentWorld.started();
   const link = world.confirmed();
   link.launch(1);

@@ -1,4 +1,4 @@
-/** Mesos' ACLs: the situations that its page on authorization describes, with the answers that it gives (Mesos 20.2). */
+/** The examples from the Mesos authorization documentation, with the results that it gives (Mesos 20.2). */
 import test from "ava";
 import { type AclName, aclObjects, isAllowed } from "../../../src/core/authorization/acls.ts";
 import { readAcls } from "../../../src/core/authorization/read-acls.ts";
@@ -14,7 +14,7 @@ function read(value: object) {
   return acls.value;
 }
 
-/** `yes` and `no`: principals, empty for nobody in particular, with what they ask for. */
+/** `yes` and `no` list the allowed and the denied requests as principal and target. An empty principal is anonymous. */
 interface Example {
   readonly says: string;
   readonly acls: object;
@@ -29,7 +29,7 @@ const owner = (name: string): About => ({ owner: name });
 
 const examples: readonly Example[] = [
   {
-    says: "one principal has a role to itself, and everybody has the others",
+    says: "one role is restricted to one principal, and the other roles are open to all",
     acls: {
       register_frameworks: [
         { principals: some("foo"), roles: some("analytics") },
@@ -50,7 +50,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "one principal has two roles and no others, and the rest is free",
+    says: "one principal is limited to two roles, and other principals are unrestricted",
     acls: {
       register_frameworks: [
         { principals: some("foo"), roles: some("analytics", "ads") },
@@ -70,7 +70,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "without permission for the rest only what is listed is allowed",
+    says: "with permissive set to false, only listed requests are allowed",
     acls: { permissive: false, register_frameworks: [{ principals: some("foo"), roles: some("analytics") }] },
     name: "register_frameworks",
     yes: [["foo", role("analytics")]],
@@ -83,7 +83,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "all below a role, but not the role itself",
+    says: "a wildcard matches the descendants of a role, but not the role itself",
     acls: { permissive: false, register_frameworks: [{ principals: some("foo"), roles: some("ads/%", "web") }] },
     name: "register_frameworks",
     yes: [
@@ -97,7 +97,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "everybody runs tasks as two users, and as no others",
+    says: "all principals may run tasks as two users only",
     acls: { permissive: false, run_tasks: [{ principals: ANY, users: some("guest", "bar") }] },
     name: "run_tasks",
     yes: [
@@ -110,7 +110,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "two principals run tasks as one user, and nobody else runs any",
+    says: "only two principals may run tasks, and only as one user",
     acls: { permissive: false, run_tasks: [{ principals: some("foo", "bar"), users: some("alice") }] },
     name: "run_tasks",
     yes: [
@@ -124,7 +124,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "one principal runs tasks as one user only, and others as anybody",
+    says: "one principal is limited to one user, and other principals are unrestricted",
     acls: {
       run_tasks: [
         { principals: some("foo"), users: some("guest") },
@@ -140,7 +140,7 @@ const examples: readonly Example[] = [
     no: [["foo", user("root")]],
   },
   {
-    says: "nobody runs tasks as root, by whatever name",
+    says: "no principal may run tasks as root, including as an empty or numeric user",
     acls: { run_tasks: [{ principals: NONE, users: some("root") }] },
     name: "run_tasks",
     yes: [
@@ -156,7 +156,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "an entry that forbids all hides those after it",
+    says: "an entry that denies all principals shadows later entries",
     acls: {
       teardown_frameworks: [
         { principals: NONE, framework_principals: ANY },
@@ -171,7 +171,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "in the other order one principal may, and nobody else",
+    says: "an entry before a deny-all entry allows its principal only",
     acls: {
       teardown_frameworks: [
         { principals: some("admin"), framework_principals: ANY },
@@ -186,7 +186,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "one principal reserves for every role, and nobody else for any",
+    says: "only one principal may reserve, for any role",
     acls: { permissive: false, reserve_resources: [{ principals: some("foo"), roles: ANY }] },
     name: "reserve_resources",
     yes: [["foo", role("prod")]],
@@ -196,7 +196,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "one principal reserves nothing, and everybody else for any role",
+    says: "one principal may not reserve, and all others may reserve for any role",
     acls: { reserve_resources: [{ principals: some("foo"), roles: NONE }] },
     name: "reserve_resources",
     yes: [
@@ -206,7 +206,7 @@ const examples: readonly Example[] = [
     no: [["foo", role("prod")]],
   },
   {
-    says: "one principal frees what two reserved, the other only its own",
+    says: "one principal may unreserve for two principals, and the other only for itself",
     acls: {
       permissive: false,
       unreserve_resources: [
@@ -226,7 +226,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "one principal sees every quota, another that of its own role",
+    says: "one principal may view every quota, and another only that of its own role",
     acls: {
       permissive: false,
       get_quotas: [
@@ -245,7 +245,7 @@ const examples: readonly Example[] = [
     ],
   },
   {
-    says: "one principal reads every endpoint, another two of them",
+    says: "one principal may read every endpoint, and another only two",
     acls: {
       permissive: false,
       get_endpoints: [
@@ -272,7 +272,7 @@ for (const { says, acls, name, yes, no } of examples) {
   });
 }
 
-test("Mesos 20.2: every member is read, in either spelling of its entities", (t) => {
+test("Mesos 20.2: every ACL is parsed, with entity types as names or numbers", (t) => {
   for (const [name, [member]] of Object.entries(aclObjects)) {
     const acls = read({ permissive: "false", [name]: [{ principals: { type: 0, values: ["foo"] }, [member]: { type: 1 } }] });
     t.true(isAllowed(acls, name as AclName, "foo", { named: "/files/debug" }), name);
@@ -283,8 +283,8 @@ test("Mesos 20.2: every member is read, in either spelling of its entities", (t)
   ]);
 });
 
-test("Mesos 20.2: what is wrong with a file is said with its place", (t) => {
-  const wrong: readonly (readonly [unknown, string])[] = [
+test("Mesos 20.2: an error in an ACL file is reported with its location", (t) => {
+  const invalid: readonly (readonly [unknown, string])[] = [
     [[], "must be an object, as {…}"],
     [{ run_task: [] }, 'there is no member "run_task" (did you mean run_tasks?)'],
     [{ permissive: "maybe" }, "permissive: must be true or false"],
@@ -307,10 +307,10 @@ test("Mesos 20.2: what is wrong with a file is said with its place", (t) => {
     [{ view_flags: [{ principals: ANY, flags: some("zk") }] }, "view_flags[0].flags: must have the type ANY or NONE: Mesos does not tell them apart"],
     [{ get_endpoints: [{ principals: ANY, paths: some("/state") }] }, /get_endpoints\[0\]\.paths: "\/state" must be one of \/containerizer/] as never,
   ];
-  for (const [value, error] of wrong) {
+  for (const [value, error] of invalid) {
     const acls = readAcls(value);
-    const said = acls.ok ? "" : acls.error;
-    if (typeof error === "string") t.is(said, error);
-    else t.regex(said, error);
+    const message = acls.ok ? "" : acls.error;
+    if (typeof error === "string") t.is(message, error);
+    else t.regex(message, error);
   }
 });

@@ -1,4 +1,4 @@
-/** Who may do what: the table, and Mesos' ACLs in its place. */
+/** Authorization by the rule table, and by the Mesos ACLs that replace it. */
 import test from "ava";
 import { isAllowed } from "../../../src/core/authorization/acls.ts";
 import { denial } from "../../../src/core/authorization/policy.ts";
@@ -9,7 +9,7 @@ import { ANONYMOUS, grantText, ITSELF, type Kind, KINDS, readGrant, STRANGER } f
 const may = (caller: object, action: keyof typeof rules, about = {}) =>
   denial({}, { principal: "ads", ...caller } as never, action, about) === undefined;
 
-test("where nobody is asked all may do everything; who was asked and did not say may do nothing", (t) => {
+test("without authentication every action is allowed; with it, an unauthenticated caller is denied every action", (t) => {
   for (const action of Object.keys(rules) as (keyof typeof rules)[]) {
     t.is(denial({}, ANONYMOUS, action), undefined, action);
     t.is(denial({}, ITSELF, action), undefined, action);
@@ -17,13 +17,13 @@ test("where nobody is asked all may do everything; who was asked and did not say
   }
 });
 
-test("who leads is told to everybody where the policy says so, and nothing else is", (t) => {
+test("isLeaderPublic lets any caller watch the leader, but not view the cluster", (t) => {
   const policy = { isLeaderPublic: true };
   t.is(denial(policy, STRANGER, "watchLeader"), undefined);
   t.truthy(denial(policy, STRANGER, "viewCluster"));
 });
 
-test("a framework may do what concerns its own principal, its roles and its users", (t) => {
+test("a framework is limited to its own principal, roles and users", (t) => {
   const ads = { kind: "framework" };
   t.true(may(ads, "killTask", { owner: "ads" }));
   t.false(may(ads, "killTask", { owner: "web" }));
@@ -34,11 +34,11 @@ test("a framework may do what concerns its own principal, its roles and its user
   t.true(may({ ...ads, roles: ["web/%"] }, "registerFramework", { roles: ["web/a/b"] }));
   t.true(may(ads, "runTask", { user: "ads" }));
   t.false(may(ads, "runTask", { user: "root" }));
-  t.false(may(ads, "runTask", { user: "" }), "as the agent itself, which may be root");
+  t.false(may(ads, "runTask", { user: "" }), "an empty user means the agent's user, which may be root");
   t.true(may({ ...ads, users: ["root"] }, "runTask", { user: "root" }));
 });
 
-test("a name makes nobody root, and opens no roles but its own", (t) => {
+test("a principal's name never grants root, and never acts as a role pattern", (t) => {
   for (const principal of ["root", "0", " 0", "+0"]) {
     t.false(may({ kind: "framework", principal }, "runTask", { user: principal }), principal);
     t.true(may({ kind: "framework", principal, users: [principal] }, "runTask", { user: principal }), principal);
@@ -46,14 +46,14 @@ test("a name makes nobody root, and opens no roles but its own", (t) => {
   for (const principal of ["%", "web/%"]) t.false(may({ kind: "framework", principal }, "registerFramework", { roles: ["web/a"] }), principal);
 });
 
-test("operators are bound to roles where they are listed, and admins are not", (t) => {
+test("operators are limited to their listed roles, and admins are not", (t) => {
   t.false(may({ kind: "operator" }, "updateWeight", { roles: ["web"] }));
   t.true(may({ kind: "operator", roles: ["%"] }, "updateWeight", { roles: ["web"] }));
   t.true(may({ kind: "admin" }, "updateWeight", { roles: ["web"] }));
   t.is(denial({}, { principal: "o\n", kind: "operator" }, "stepDown"), "operator 'o?' may not hand leadership over");
 });
 
-test("the first ACL that is about both decides, and without one `permissive` does", (t) => {
+test("the first ACL entry that matches principal and object decides, and `permissive` decides if none matches", (t) => {
   const some = (...values: string[]) => ({ type: "some", values }) as const;
   const entries = {
     run_tasks: [
@@ -67,11 +67,14 @@ test("the first ACL that is about both decides, and without one `permissive` doe
   t.false(isAllowed(acls, "run_tasks", "", { user: "web" }));
   t.true(isAllowed(acls, "view_tasks", "ads", { user: "web" }));
   t.false(isAllowed({ ...acls, permissive: false }, "view_tasks", "ads", { user: "web" }));
-  t.is(denial({ acls }, { principal: "ads", kind: "framework" }, "viewTask", { owner: "web" }), undefined, "the table is silent then");
-  t.truthy(denial({ acls }, { principal: "ads", kind: "framework" }, "killTask", { owner: "web" }), "but not on what Mesos has no name for");
+  t.is(denial({ acls }, { principal: "ads", kind: "framework" }, "viewTask", { owner: "web" }), undefined, "ACLs replace the table");
+  t.truthy(
+    denial({ acls }, { principal: "ads", kind: "framework" }, "killTask", { owner: "web" }),
+    "the table still decides actions that have no ACL",
+  );
 });
 
-test("an ACL that leaves something to everybody does not leave it to agents and masters", (t) => {
+test("a permissive ACL does not give agents and masters the actions of other callers", (t) => {
   const policy = { acls: { permissive: true, entries: {} } };
   const mayBy = (kind: Kind, action: keyof typeof rules): boolean =>
     denial(policy, { kind, principal: "h1" }, action, { roles: ["ads"], user: "web" }) === undefined;
@@ -85,7 +88,7 @@ test("an ACL that leaves something to everybody does not leave it to agents and 
   t.true(mayBy("agent", "registerAgent"));
 });
 
-test("grants survive the way through a certificate", (t) => {
+test("grants round-trip through their certificate encoding", (t) => {
   for (const kind of KINDS) {
     const grant = { kind, principal: 'ä, b/?&="c', roles: ["a/b", "%"], users: ["x y"] };
     t.deepEqual(readGrant(grantText(grant)), grant);

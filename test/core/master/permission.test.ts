@@ -1,4 +1,4 @@
-/** Who may subscribe and run tasks by the options of the masters, where nobody is asked who it is (Mesos 20). */
+/** Authorization by the masters' options in a cluster without authentication (Mesos 20). */
 import test from "ava";
 import { readAcls } from "../../../src/core/authorization/read-acls.ts";
 import type { Question } from "../../../src/core/views/mesos/questions.ts";
@@ -10,7 +10,7 @@ import { Scenario } from "./kit/scenario.ts";
 
 const errorOf = ({ events }: FrameworkDouble): string => events[0]?.error?.message ?? "";
 
-test("Mesos 20.2: a framework is who it says, in its roles and as its users", (t) => {
+test("Mesos 20.2: ACLs for roles and users apply to the principal that a framework claims", (t) => {
   const acls = readAcls({
     register_frameworks: [
       { principals: { values: ["ads"] }, roles: { values: ["ads"] } },
@@ -35,7 +35,7 @@ test("Mesos 20.2: a framework is who it says, in its roles and as its users", (t
   t.is(status?.reason, Reason.REASON_TASK_UNAUTHORIZED);
 });
 
-test("Mesos 20.2: operators order and see what the ACLs grant their principal", (t) => {
+test("Mesos 20.2: operators can run and see only what the ACLs grant their principal", (t) => {
   const some = (...values: string[]) => ({ values });
   const acls = readAcls({
     permissive: false,
@@ -53,26 +53,26 @@ test("Mesos 20.2: operators order and see what the ACLs grant their principal", 
   const ads = s.subscribe({ principal: "ads", user: "web" });
   ads.accept([task("shown", agent.id), task("hidden", agent.id, { command: { ...command, user: "ads" } })]);
   const web = s.subscribe({ principal: "web" });
-  const [ops, nobody] = ["ops", ""].map((principal) => ({ principal }));
+  const [ops, anonymous] = ["ops", ""].map((principal) => ({ principal }));
 
   t.deepEqual(
     list(ask(s, { about: "tasks" }, undefined, ops), "tasks").map(({ taskId }) => taskId?.value),
     ["shown"],
   );
-  t.deepEqual(ask(s, { about: "tasks" }, undefined, nobody), []);
+  t.deepEqual(ask(s, { about: "tasks" }, undefined, anonymous), []);
   t.is(list(ask(s, { about: "frameworks" }, undefined, ops), "frameworks").length, 2);
-  const order = (caller = nobody!, call: object): number | undefined => {
-    const said = s.step({ kind: "mesosOrder", token: s.token(), caller, call: call as never }).find((word) => word.kind === "mesosAnswer");
-    return said?.code;
+  const order = (caller = anonymous!, call: object): number | undefined => {
+    const response = s.step({ kind: "mesosOrder", token: s.token(), caller, call: call as never }).find((output) => output.kind === "mesosAnswer");
+    return response?.code;
   };
   const weight = (role: string) => ({ type: OrderType.UPDATE_WEIGHTS, updateWeights: { weightInfos: [{ role, weight: 2 }] } });
   const teardown = ({ id }: FrameworkDouble) => ({ type: OrderType.TEARDOWN, teardown: { frameworkId: { value: id } } });
-  t.deepEqual([order(ops, weight("ads/a")), order(ops, weight("ads")), order(nobody, weight("ads/a"))], [200, 403, 403]);
-  t.deepEqual([order(nobody, teardown(ads)), order(ops, teardown(web)), order(ops, teardown(ads))], [403, 403, 200]);
+  t.deepEqual([order(ops, weight("ads/a")), order(ops, weight("ads")), order(anonymous, weight("ads/a"))], [200, 403, 403]);
+  t.deepEqual([order(anonymous, teardown(ads)), order(ops, teardown(web)), order(ops, teardown(ads))], [403, 403, 200]);
   t.is(order(ops, { type: OrderType.MARK_AGENT_GONE, markAgentGone: { agentId: { value: agent.id } } }), 403);
 });
 
-test("Mesos 20.2: whoever does not see a framework sees nothing of it, and what is not seen does not count", (t) => {
+test("Mesos 20.2: a hidden framework's tasks are hidden too, and do not count for paging", (t) => {
   const acls = readAcls({
     view_frameworks: [
       { principals: { values: ["web"] }, users: { values: ["web"] } },
@@ -94,7 +94,7 @@ test("Mesos 20.2: whoever does not see a framework sees nothing of it, and what 
   t.deepEqual(names({ about: "launches", isOldestFirst: false, offset: 1, limit: 5 }).length, 1);
 });
 
-test("Mesos 20.4: without root submissions nothing runs as root, whoever does not say so", (t) => {
+test("Mesos 20.4: --no-root-submissions rejects root, including an empty or numeric user", (t) => {
   const s = new Scenario({ settings: { policy: { rootSubmissions: false } } });
   const agent = s.agent();
   t.regex(errorOf(s.subscribe({ user: "root" })), /--no-root-submissions/);

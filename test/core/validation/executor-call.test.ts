@@ -3,7 +3,7 @@ import { executorCallError } from "../../../src/core/validation/executor-call.ts
 import { Call_Type as CallType } from "../../../src/wire/gen/mesos/v1/executor/executor.ts";
 import { CheckInfo_Type as CheckType, TaskState, TaskStatus_Source as Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
-test("Mesos 11.1: what a check has found has a type, and the part for it", (t) => {
+test("Mesos 11.1: a check status must have a type and the field for that type", (t) => {
   const errorOf = (checkStatus) => {
     const status = { taskId: { value: "t" }, uuid: new Uint8Array(16), source: Source.SOURCE_EXECUTOR, state: TaskState.TASK_RUNNING, checkStatus };
     return executorCallError({ type: CallType.UPDATE, executorId: { value: "e" }, frameworkId: { value: "f" }, update: { status } });

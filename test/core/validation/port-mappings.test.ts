@@ -7,8 +7,8 @@ import {
   ContainerInfo_Type as ContainerType,
 } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
-const held = Resources.parse("cpus:1;ports:[31000-31001];ports(web):[31005-31005]");
-const resources = held.ok ? held.value : Resources.none;
+const parsed = Resources.parse("cpus:1;ports:[31000-31001];ports(web):[31005-31005]");
+const resources = parsed.ok ? parsed.value : Resources.none;
 
 type Mapping = readonly [hostPort: number, containerPort: number, protocol?: string];
 const asMessages = (mappings: readonly Mapping[]) => mappings.map(([hostPort, containerPort, protocol]) => ({ hostPort, containerPort, protocol }));
@@ -23,7 +23,7 @@ const docker = (network: DockerNetwork | undefined, ...mappings: readonly Mappin
     resources,
   );
 
-test("a task maps ports of the host that it holds, each once", (t) => {
+test("a task may map only its allocated host ports, each once", (t) => {
   t.is(joined([31000, 80], [31000, 80, "UDP"], [31001, 80, "tcp"], [31005, 443]), undefined);
   t.is(joined([22, 80]), "Port 22/tcp is mapped, but is not among the allocated resources");
   t.is(joined([0, 80]), "Port 0/tcp is mapped, but is not among the allocated resources");
@@ -32,7 +32,7 @@ test("a task maps ports of the host that it holds, each once", (t) => {
   t.is(joined([31000, 80, "sctp"]), "Port mapping 31000 must have protocol tcp or udp");
 });
 
-test("containers of Docker map ports where they have addresses of their own", (t) => {
+test("Docker containers may map ports only in the network modes BRIDGE and USER", (t) => {
   t.is(docker(DockerNetwork.BRIDGE, [31000, 80]), undefined);
   t.is(docker(DockerNetwork.USER, [31000, 80]), undefined);
   t.is(docker(DockerNetwork.BRIDGE, [31002, 80]), "Port 31002/tcp is mapped, but is not among the allocated resources");

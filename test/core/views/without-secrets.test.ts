@@ -4,7 +4,7 @@ import { withoutSecrets } from "../../../src/core/views/without-secrets.ts";
 import { uriWithoutSecrets } from "../../../src/base/uri-secrets.ts";
 import { FrameworkInfo, TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
-test("what a task is given as a secret is not told, in whatever form", (t) => {
+test("a task's secrets are redacted in variables, volumes and image credentials", (t) => {
   const secret = { type: 2, value: { data: Buffer.from("hunter2") } };
   const task = TaskInfo.fromPartial({
     name: "web",
@@ -14,13 +14,13 @@ test("what a task is given as a secret is not told, in whatever form", (t) => {
       mesos: { image: { type: 2, docker: { name: "web", credential: { principal: "web", secret: "hunter2" } } } },
     },
   });
-  const told = withoutSecrets(task);
-  t.like(told, {
+  const redacted = withoutSecrets(task);
+  t.like(redacted, {
     name: "web",
     command: { environment: { variables: [{ name: "PASSWORD" }] } },
     container: { volumes: [{ containerPath: "token" }] },
   });
-  t.false(Buffer.from(TaskInfo.encode(told).finish()).includes("hunter2"));
+  t.false(Buffer.from(TaskInfo.encode(redacted).finish()).includes("hunter2"));
   t.true(Buffer.from(TaskInfo.encode(task).finish()).includes("hunter2"));
 });
 
@@ -41,7 +41,7 @@ test("the environments of executors and checks, and the secrets of CSI volumes, 
   }
 });
 
-test("passwords and keys in URIs are not shown, in an answer or in a dump", (t) => {
+test("passwords and keys in URIs are redacted in responses and in dumps", (t) => {
   const uris = ["https://ann:hunter2@files.example/a.tgz", "https://files.example/b?signature=hunter2", "/srv/c?d@e"].map((value) => ({ value }));
   const task = TaskInfo.fromPartial({ command: { uris }, executor: { command: { uris } } });
   const shown = ["https://files.example/a.tgz", "https://files.example/b?…", "/srv/c?d@e"];
@@ -55,7 +55,7 @@ test("passwords and keys in URIs are not shown, in an answer or in a dump", (t) 
   t.true(jsonOf(task).includes("hunter2"));
 });
 
-test("secrets in URIs are found in the forms that people write", (t) => {
+test("secrets are redacted in all common forms of URIs", (t) => {
   for (const [uri, shown] of [
     ["https://files.example?user=a@b&signature=hunter2", "https://files.example?…"],
     ["s3a://key:hunter/2@bucket/a", "s3a://bucket/a"],
@@ -68,7 +68,7 @@ test("secrets in URIs are found in the forms that people write", (t) => {
   }
 });
 
-test("a key of a map that is named like a field with secrets breaks neither answers nor dumps", (t) => {
+test("a map key with the name of a redacted field breaks neither responses nor dumps", (t) => {
   for (const key of ["environment", "uris", "parameters", "secret", "config", "credential"]) {
     const filters = { minAllocatableResources: { quantities: [{ quantities: { [key]: { value: 1 } } }] } };
     const framework = FrameworkInfo.fromPartial({ name: "web", offerFilters: { [key]: filters, other: filters } });

@@ -1,4 +1,4 @@
-/** Executors of frameworks, and task groups, as a master keeps them. */
+/** How the master manages executors and task groups. */
 import type { TaskRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import test from "ava";
 import {
@@ -40,15 +40,15 @@ function started(): { s: Scenario; agent: AgentDouble; framework: FrameworkDoubl
   return { s, agent, framework: s.subscribe() };
 }
 
-/** Launch orders as task ids; an executor is called by its own. */
-function ordered(agent: AgentDouble): (string | undefined)[] {
+/** Returns the task id, or the executor id, of each launch that the agent received. */
+function launchedIds(agent: AgentDouble): (string | undefined)[] {
   return agent.of("launch").map(({ task: info }) => info?.taskId?.value ?? info?.executor?.executorId?.value);
 }
 
-test("6.8 a new executor is ordered before its task, and takes its own resources until it ends", (t) => {
+test("6.8 a new executor is launched before its task, and holds its own resources until it ends", (t) => {
   const { s, agent, framework } = started();
   framework.accept([executorTask("a", agent.id), executorTask("b", agent.id)], undefined, 0);
-  t.deepEqual(ordered(agent), ["e", "a", "b"]);
+  t.deepEqual(launchedIds(agent), ["e", "a", "b"]);
   const [executor, a, b] = agent.of("launch");
   t.deepEqual([a!.runId, b!.runId], [executor!.launchId, executor!.launchId]);
   t.is(s.tables.taskCount, 2);
@@ -60,15 +60,15 @@ test("6.8 a new executor is ordered before its task, and takes its own resources
     agent.update(id, TaskState.TASK_FINISHED);
     framework.acknowledge();
   }
-  t.is(s.tables.tasks.size, 1, "it waits for more");
+  t.is(s.tables.tasks.size, 1, "the idle executor remains");
   framework.decline(0);
   s.advance(1_000);
   t.is(cpus(), 7);
   framework.accept([executorTask("c", agent.id)], undefined, 0);
-  t.deepEqual(ordered(agent).slice(3), ["c"]);
+  t.deepEqual(launchedIds(agent).slice(3), ["c"]);
 });
 
-test("operators are told what an executor has, and in which role", (t) => {
+test("the operator API reports an executor's resources and their role", (t) => {
   const s = new Scenario();
   const agent = s.agent({ protocol: 4, resources: RESOURCES });
   s.subscribe({ role: "web" }).accept([executorTask("a", agent.id)]);
@@ -83,7 +83,7 @@ test("operators are told what an executor has, and in which role", (t) => {
   );
 });
 
-test("6.8 its end is told as FAILURE, and leaves no row", (t) => {
+test("6.8 an executor's end is reported as FAILURE, and its row is deleted", (t) => {
   const { s, agent, framework } = started();
   framework.accept([executorTask("a", agent.id)]);
   agent.update("a", TaskState.TASK_FAILED);
@@ -96,7 +96,7 @@ test("6.8 its end is told as FAILURE, and leaves no row", (t) => {
   t.is(s.tables.tasks.size, 0);
 });
 
-test("an executor of the same id and another content is refused, as is one that an older agent would not know", (t) => {
+test("an executor is rejected if it differs from a running one with its id, or if the agent is too old", (t) => {
   const { s, agent, framework } = started();
   framework.accept([executorTask("a", agent.id)], undefined, 0);
   s.advance(1_000);
@@ -110,7 +110,7 @@ test("an executor of the same id and another content is refused, as is one that 
   t.regex(other.update().message!, /older version/);
 });
 
-test("the networks of an executor lead only to ports that it holds, or a task that comes with it", (t) => {
+test("an executor may map only its own ports and those of the tasks launched with it", (t) => {
   const s = new Scenario();
   const agent = s.agent({ protocol: 4, resources: `${RESOURCES};ports:[31000-31001]` });
   const framework = s.subscribe();
@@ -123,10 +123,10 @@ test("the networks of an executor lead only to ports that it holds, or a task th
   const b = task("b", agent.id);
   s.advance(1_000);
   framework.operate([groupOf([{ ...b, resources: [...b.resources, port(31001)] }], pod)], [framework.offer().id!.value!]);
-  t.deepEqual(ordered(agent), ["pod", "b"]);
+  t.deepEqual(launchedIds(agent), ["pod", "b"]);
 });
 
-test("SHUTDOWN ends an executor, and a task that meets its end is dropped", (t) => {
+test("SHUTDOWN kills an executor, and a task launched on it meanwhile is dropped", (t) => {
   const { s, agent, framework } = started();
   framework.accept([executorTask("a", agent.id)], undefined, 0);
   const shutdown = { executorId: { value: "e" }, agentId: { value: agent.id } };
@@ -137,7 +137,7 @@ test("SHUTDOWN ends an executor, and a task that meets its end is dropped", (t) 
   t.like(framework.update(), { taskId: { value: "b" }, state: TaskState.TASK_LOST, reason: Reason.REASON_EXECUTOR_TERMINATED });
 });
 
-test("a new leader knows executors, and orders what an agent lacks in its order", (t) => {
+test("a new leader recovers executors, and resends missing launches in their original order", (t) => {
   const { s, agent, framework } = started();
   framework.accept([executorTask("a", agent.id)], undefined, 0);
   const [executor] = agent.of("launch");
@@ -146,12 +146,12 @@ test("a new leader knows executors, and orders what an agent lacks in its order"
   s.failover();
   agent.connect();
   s.settle();
-  t.deepEqual(ordered(agent).slice(2), ["e", "a"]);
+  t.deepEqual(launchedIds(agent).slice(2), ["e", "a"]);
   t.is(agent.of("launch")[2]!.launchId, executor!.launchId);
   t.is(s.tables.executorOn(agent.id, framework.id, "e")?.launchId, executor!.launchId);
 });
 
-/** The registry has these tasks again, and nothing that came after them; then everybody comes back. */
+/** Resets the tasks in the registry to `backup`, then reconnects the framework and the agent. */
 function restore({ s, agent, framework }: ReturnType<typeof started>, backup: readonly TaskRecord[]): void {
   for (const table of ["tasks", "history"] as const) for (const id of [...s.tables[table].keys()]) s.tables.apply({ table, id, record: undefined });
   for (const record of backup) s.tables.apply({ table: "tasks", id: record.launchId, record });
@@ -161,7 +161,7 @@ function restore({ s, agent, framework }: ReturnType<typeof started>, backup: re
   s.settle();
 }
 
-test("13.2 an executor and a task whose ids others had at the time of the backup are taken over in their place", (t) => {
+test("13.2 after a restore, a running executor and task replace the backup's rows that have the same ids", (t) => {
   const all = started();
   const { s, agent, framework } = all;
   const begin = (): void => {
@@ -183,32 +183,32 @@ test("13.2 an executor and a task whose ids others had at the time of the backup
   t.is(framework.states.at(-1), "a RUNNING");
 });
 
-test("6.9 a group is written and ordered as a whole", (t) => {
+test("6.9 a group is stored and launched as a whole", (t) => {
   const { agent, framework } = started();
   framework.operate([groupOf([task("a", agent.id), task("b", agent.id)])], [framework.offer().id!.value!]);
-  t.deepEqual(ordered(agent), ["pod", "a", "b"]);
+  t.deepEqual(launchedIds(agent), ["pod", "a", "b"]);
   const [, a, b] = agent.of("launch");
   t.deepEqual([a!.group, b!.group], [{ id: a!.launchId, size: 2 }, { id: a!.launchId, size: 2 }]);
   t.is(a!.task!.executor!.type, ExecutorType.DEFAULT);
 });
 
-test("6.9 one task that is not in order refuses the whole group", (t) => {
+test("6.9 one invalid task causes the whole group to be rejected", (t) => {
   const { agent, framework } = started();
-  const wrong = { ...task("b", agent.id), command: undefined };
-  framework.operate([groupOf([task("a", agent.id), wrong])], [framework.offer().id!.value!]);
+  const invalid = { ...task("b", agent.id), command: undefined };
+  framework.operate([groupOf([task("a", agent.id), invalid])], [framework.offer().id!.value!]);
   t.deepEqual(framework.states, ["a ERROR", "b ERROR"]);
   t.true(framework.updates.every(({ reason }) => reason === Reason.REASON_TASK_GROUP_INVALID));
-  t.deepEqual(ordered(agent), []);
+  t.deepEqual(launchedIds(agent), []);
 });
 
-test("6.9 if one never starts, what its agent has not taken of the group does not either", (t) => {
+test("6.9 if a task of a group is dropped, the members that the agent has not accepted are killed", (t) => {
   const { agent, framework } = started();
   framework.operate([groupOf([task("a", agent.id), task("b", agent.id)])], [framework.offer().id!.value!]);
   agent.update("a", TaskState.TASK_DROPPED, { source: Source.SOURCE_AGENT });
   t.deepEqual(agent.of("kill").map(({ launchId }) => launchId), [agent.of("launch")[2]!.launchId]);
 });
 
-test("6.9 a group of which one task is killed before its agent has taken any never starts", (t) => {
+test("6.9 a group never starts if one task is killed before the agent has accepted any", (t) => {
   const killed = (): ReturnType<typeof started> => {
     const all = started();
     const { agent, framework } = all;
@@ -217,7 +217,7 @@ test("6.9 a group of which one task is killed before its agent has taken any nev
     framework.call({ type: Call_Type.KILL, kill: { taskId: { value: "a" } } });
     return all;
   };
-  // It answers the kill of `a`, or comes back and shows that it has neither.
+  // The agent either responds to the kill of `a`, or reconnects and reports neither task.
   const answers = ({ s, agent }: ReturnType<typeof started>): void => s.step({ kind: "agentForgot", session: agent.session, launchIds: [agent.of("launch")[1]!.launchId] });
   const returns = ({ s, agent }: ReturnType<typeof started>): void => {
     agent.disconnect();
@@ -237,7 +237,7 @@ test("6.9 a group of which one task is killed before its agent has taken any nev
   }
 });
 
-test("6.8 an executor all of whose tasks are killed before its agent has taken any never starts", (t) => {
+test("6.8 an executor never starts if all its tasks are killed before the agent has accepted any", (t) => {
   const inGroup = (id: string): Offer_Operation => groupOf([task("a", id), task("b", id)]);
   const oneByOne = (id: string): Offer_Operation => ({ type: OperationType.LAUNCH, launch: { taskInfos: [executorTask("a", id), executorTask("b", id)] } });
   for (const operation of [inGroup, oneByOne]) {
@@ -258,7 +258,7 @@ test("6.8 an executor all of whose tasks are killed before its agent has taken a
   }
 });
 
-test("6.8 nor is the default executor kept that its agent has taken without any of its tasks", (t) => {
+test("6.8 the default executor is killed if the agent accepted it but none of its tasks", (t) => {
   const kill = (framework: FrameworkDouble): void => void framework.call({ type: Call_Type.KILL, kill: { taskId: { value: "a" } } });
   const ways: ((all: ReturnType<typeof started>, tasks: string[]) => void)[] = [
     ({ s, agent, framework }, tasks) => {
@@ -293,7 +293,7 @@ test("6.8 nor is the default executor kept that its agent has taken without any 
   }
 });
 
-test("13.2 an executor whose tasks of the backup are over is left to those that it has had since", (t) => {
+test("13.2 after a restore, an executor whose backed-up tasks have ended keeps running its newer tasks", (t) => {
   const all = started();
   const { s, agent, framework } = all;
   framework.accept([executorTask("a", agent.id)], undefined, 0);
@@ -306,13 +306,13 @@ test("13.2 an executor whose tasks of the backup are over is left to those that 
   s.step({ kind: "agentForgot", session: agent.session, launchIds: [a] });
   for (const id of [undefined, "b"]) agent.update(id, TaskState.TASK_RUNNING);
   framework.acknowledge();
-  const orders = agent.of("kill").length;
+  const killCount = agent.of("kill").length;
   restore(all, backup);
   t.is(framework.states.at(-1), "b RUNNING");
-  t.is(agent.of("kill").length, orders);
+  t.is(agent.of("kill").length, killCount);
 });
 
-test("13.2 nor does the default executor end with those of the backup while it has others that cannot be adopted", (t) => {
+test("13.2 after a restore, the default executor is not killed while it has tasks that cannot be adopted", (t) => {
   const all = started();
   const { s, agent, framework } = all;
   const launch = (id: string): void => framework.operate([groupOf([task(id, agent.id)])], [framework.offer().id!.value!], 0);
@@ -326,9 +326,9 @@ test("13.2 nor does the default executor end with those of the backup while it h
   const b = agent.byTask("b");
   b.launch = { ...b.launch, role: "no/../role" };
   restore(all, backup);
-  t.true(s.words.some((word) => word.kind === "alarm" && /task b .*cannot be adopted/.test(word.message)));
+  t.true(s.words.some((output) => output.kind === "alarm" && /task b .*cannot be adopted/.test(output.message)));
   t.false(agent.of("kill").some(({ launchId }) => launchId === executor));
-  // Nor with a later one that never starts.
+  // A later task that never starts does not end the executor either.
   launch("c");
   const c = agent.of("launch").at(-1)!.launchId;
   agent.held.delete(c);
@@ -337,12 +337,12 @@ test("13.2 nor does the default executor end with those of the backup while it h
   t.false(agent.of("kill").some(({ launchId }) => launchId === executor));
 });
 
-for (const whose of ["agent", "executor"]) {
-  test(`13.8 the end of a task that never started costs no look at the others of its ${whose}`, (t) => {
+for (const owner of ["agent", "executor"]) {
+  test(`13.8 ending a task that never started does not scan the other tasks of its ${owner}`, (t) => {
     const { s, agent, framework } = started();
     framework.accept([executorTask("a", agent.id), executorTask("b", agent.id)]);
     const row = s.tables.taskById(framework.id, "a")!;
-    const runId = whose === "executor" ? row.runId : undefined;
+    const runId = owner === "executor" ? row.runId : undefined;
     const costs = [0, 1_000].map((others) => {
       for (let i = 0; i < others; i += 1) {
         const info = { ...task(`other-${i}`, agent.id), resources: [] };
@@ -358,7 +358,7 @@ for (const whose of ["agent", "executor"]) {
   });
 }
 
-test("6.9, 13.8 a group that never starts costs no look at the others of its executor", (t) => {
+test("6.9, 13.8 ending a group that never started does not scan the other tasks of its executor", (t) => {
   const { s, agent, framework } = started();
   const groups = ["a", "b", "c"].map((name) => groupOf([task(`${name}1`, agent.id), task(`${name}2`, agent.id)]));
   framework.operate(groups, [framework.offer().id!.value!]);
@@ -379,7 +379,7 @@ test("6.9, 13.8 a group that never starts costs no look at the others of its exe
   t.true(costs[1]! < costs[0]! + 500, costs.join(" "));
 });
 
-test("6.9, 13.2 who is left of a group of the backup goes on, and who waits for another that never came does not", (t) => {
+test("6.9, 13.2 after a restore, a group's remaining task continues, unless it waits for a member that never arrived", (t) => {
   for (const hasHadBoth of [true, false]) {
     const all = started();
     const { s, agent, framework } = all;
@@ -398,25 +398,25 @@ test("6.9, 13.2 who is left of a group of the backup goes on, and who waits for 
   }
 });
 
-test("4.1 a group of a removed framework ends without a mark in its rows, and is told so once", (t) => {
-  for (const isAway of [false, true]) {
+test("4.1 a removed framework's group is killed once, without a kill recorded in its rows", (t) => {
+  for (const isDisconnected of [false, true]) {
     const { s, agent, framework } = started();
     framework.operate([groupOf(["a", "b", "c"].map((id) => task(id, agent.id)))], [framework.offer().id!.value!]);
     const [, ...group] = agent.of("launch").map(({ launchId }) => launchId);
     agent.held.clear();
-    if (isAway) agent.disconnect();
+    if (isDisconnected) agent.disconnect();
     framework.call({ type: Call_Type.TEARDOWN });
-    const orders = agent.of("kill").length;
-    if (isAway) agent.connect();
+    const killCount = agent.of("kill").length;
+    if (isDisconnected) agent.connect();
     else s.step({ kind: "agentForgot", session: agent.session, launchIds: group.slice(0, 2) });
     s.settle();
     t.is(s.tables.tasks.get(group[0]!)?.state, TaskState.TASK_KILLED);
     t.deepEqual(group.filter((launchId) => s.tables.tasks.get(launchId)?.kill !== undefined), []);
-    t.is(agent.of("kill").length, orders);
+    t.is(agent.of("kill").length, killCount);
   }
 });
 
-test("6.9 so does a group that is larger than its offer, or whose executor has too little", (t) => {
+test("6.9 a group is rejected if it exceeds its offer, or if its executor has too few resources", (t) => {
   const { s, agent, framework } = started();
   framework.operate([groupOf([task("a", agent.id, { cpus: 5 }), task("b", agent.id, { cpus: 5 })])], [framework.offer().id!.value!], 0);
   t.regex(framework.update().message!, /more resources/);
@@ -425,7 +425,7 @@ test("6.9 so does a group that is larger than its offer, or whose executor has t
   t.regex(framework.update().message!, /less mem/);
 });
 
-test("operators and frameworks see executors, and no list of tasks has them", (t) => {
+test("operators and frameworks see executors, and task lists exclude them", (t) => {
   const { s, agent, framework } = started();
   framework.accept([executorTask("a", agent.id)], undefined, 0);
   agent.update(undefined, TaskState.TASK_RUNNING);
@@ -436,7 +436,7 @@ test("operators and frameworks see executors, and no list of tasks has them", (t
   t.deepEqual(list(rows, "tasks").map(({ taskId }) => taskId!.value), ["a"]);
 });
 
-test("13.1 executors wait until all masters know them, and from the first one on no older master may lead", (t) => {
+test("13.1 executors are rejected until all masters support them, and the first one raises the registry format", (t) => {
   const { s, agent, framework } = started();
   s.step({ kind: "compatibility", compatibility: { format: 1, canSeal: false } });
   framework.accept([executorTask("a", agent.id)], undefined, 0);
@@ -449,7 +449,7 @@ test("13.1 executors wait until all masters know them, and from the first one on
   t.truthy(s.tables.executorOn(agent.id, framework.id, "e"));
 });
 
-test("13.8 a long message for an executor goes in parts, a step for each", (t) => {
+test("13.8 a long message for an executor is sent in parts, one per step", (t) => {
   const { s, agent, framework } = started();
   framework.accept([executorTask("a", agent.id)]);
   const data = new Uint8Array(1_300_000).map((_, i) => i % 251);

@@ -1,4 +1,4 @@
-/** To whom agents and frameworks belong, while a cluster moves to certificates and afterwards. */
+/** Which principal owns an agent or a framework, during and after a cluster's migration to certificates. */
 import test from "ava";
 import type { Caller } from "../../../../src/model/caller.ts";
 import { limits } from "../../../../src/model/limits.ts";
@@ -9,8 +9,8 @@ import { Scenario } from "../kit/scenario.ts";
 const host = (principal: string): Caller => ({ kind: "agent", principal });
 const framework = (principal: string, ...roles: string[]): Caller => ({ kind: "framework", principal, ...(roles.length > 0 && { roles }) });
 
-/** The same agent on a new stream. */
-function returns(s: Scenario, agent: AgentDouble, caller: Caller): boolean {
+/** Reconnects the agent as `caller`, and returns whether it was confirmed. */
+function reconnect(s: Scenario, agent: AgentDouble, caller: Caller): boolean {
   agent.disconnect();
   agent.caller = caller;
   agent.connect();
@@ -18,32 +18,32 @@ function returns(s: Scenario, agent: AgentDouble, caller: Caller): boolean {
   return agent.confirmed;
 }
 
-test("8.13 an agent takes the principal of the first certificate that it comes with, and nobody else speaks for it", (t) => {
+test("8.13 an agent is bound to the principal of its first certificate, and other callers cannot use its id", (t) => {
   const s = new Scenario();
   const agent = s.agent();
   t.is(s.tables.agents.get(agent.id)?.principal, undefined);
-  t.true(returns(s, agent, host("h1")));
+  t.true(reconnect(s, agent, host("h1")));
   t.is(s.tables.agents.get(agent.id)?.principal, "h1");
-  t.false(returns(s, agent, host("h2")));
-  t.false(returns(s, agent, framework("h1")));
-  t.true(returns(s, agent, host("h1")));
+  t.false(reconnect(s, agent, host("h2")));
+  t.false(reconnect(s, agent, framework("h1")));
+  t.true(reconnect(s, agent, host("h1")));
 });
 
-test("5.5, 8.13 an agent that is gone is not kept alive by another one that says to be it", (t) => {
+test("5.5, 8.13 an impostor cannot keep a lost agent from becoming unreachable", (t) => {
   const s = new Scenario();
-  const [lost, liar] = [s.agent(), s.agent()];
-  t.true(returns(s, lost, host("h1")));
+  const [lost, impostor] = [s.agent(), s.agent()];
+  t.true(reconnect(s, lost, host("h1")));
   lost.disconnect();
-  Object.assign(liar, { id: lost.id });
+  Object.assign(impostor, { id: lost.id });
   for (let i = 0; i < 8; i += 1) {
     s.advance(10_000);
-    t.false(returns(s, liar, host("h2")));
-    liar.report();
+    t.false(reconnect(s, impostor, host("h2")));
+    impostor.report();
   }
   t.is(s.tables.agents.get(lost.id)?.standing?.$case, "unreachableAt");
 });
 
-test("5.3 one that opens streams without end, and reports on none, keeps no other agent waiting for long", (t) => {
+test("5.3 a caller that opens many streams and never reports does not delay other agents for long", (t) => {
   const s = new Scenario();
   for (let i = 0; i < 3 * limits.unconfirmedAgents; i += 1)
     Object.assign(new AgentDouble(s, { automatic: false }), { caller: host("liar") }).connect();
@@ -53,16 +53,16 @@ test("5.3 one that opens streams without end, and reports on none, keeps no othe
   t.true(honest.confirmed);
 });
 
-function comesBack(s: Scenario, { info }: FrameworkDouble, caller: Caller): string {
+function resubscribeError(s: Scenario, { info }: FrameworkDouble, caller: Caller): string {
   return s.subscribe(info, { caller }).events[0]?.error?.message ?? "";
 }
 
-test("10.1 a framework without a principal goes to the first that may act in its roles, and stays with that", (t) => {
+test("10.1 a framework without a principal is bound to the first principal that subscribes with permission for its roles", (t) => {
   const s = new Scenario();
   const ads = s.subscribe({ id: { value: "f1" }, role: "ads" });
-  t.regex(comesBack(s, ads, framework("web")), /may not subscribe in these roles/);
-  t.is(comesBack(s, ads, framework("sales", "ads")), "");
+  t.regex(resubscribeError(s, ads, framework("web")), /may not subscribe in these roles/);
+  t.is(resubscribeError(s, ads, framework("sales", "ads")), "");
   t.is(s.tables.frameworks.get("f1")?.principal, "sales");
-  t.regex(comesBack(s, ads, framework("ads")), /Changing framework's principal/);
-  t.regex(comesBack(s, ads, { principal: "" }), /Changing framework's principal/);
+  t.regex(resubscribeError(s, ads, framework("ads")), /Changing framework's principal/);
+  t.regex(resubscribeError(s, ads, { principal: "" }), /Changing framework's principal/);
 });

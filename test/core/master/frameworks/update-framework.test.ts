@@ -10,12 +10,12 @@ import { Scenario } from "../kit/scenario.ts";
 
 const inRole = (...roles: string[]): Partial<FrameworkInfo> => ({ capabilities: [{ type: Capability.MULTI_ROLE }], roles });
 
-/** In this role only agents whose attribute `ssd` is so. */
+/** Constrains the role to agents whose attribute `ssd` satisfies the predicate. */
 const ssd = (role: string, predicate: Predicate): OfferConstraints => ({
   roleConstraints: { [role]: { groups: [{ attributeConstraints: [{ selector: { attributeName: "ssd" }, predicate }] }] } },
 });
 
-test("UPDATE_FRAMEWORK: roles that go lose their offers, roles that come get some", (t) => {
+test("UPDATE_FRAMEWORK: offers of removed roles are rescinded, and added roles receive offers", (t) => {
   const s = new Scenario();
   s.agent();
   const framework = s.subscribe(inRole("a"));
@@ -43,18 +43,18 @@ for (const [what, info, message] of [
   ],
   ["another id", { id: { value: "other" } }, /differs from 'framework_id'/],
 ] as const) {
-  test(`UPDATE_FRAMEWORK: with ${what} it is 400, and nothing changes`, (t) => {
+  test(`UPDATE_FRAMEWORK: ${what} is rejected with 400, and nothing changes`, (t) => {
     const s = new Scenario();
     const framework = s.subscribe({ ...inRole("a"), principal: "p" });
     const before = s.tables.frameworks.get(framework.id);
-    const { code, message: said } = framework.updateInfo({ name: "renamed", ...info } as Partial<FrameworkInfo>);
+    const { code, message: actual } = framework.updateInfo({ name: "renamed", ...info } as Partial<FrameworkInfo>);
     t.is(code, 400);
-    t.regex(said, message);
+    t.regex(actual, message);
     t.is(s.tables.frameworks.get(framework.id), before);
   });
 }
 
-test("UPDATE_FRAMEWORK: all else is replaced, and operators hear of it, once", (t) => {
+test("UPDATE_FRAMEWORK: all other fields are replaced, and operators get one event", (t) => {
   const s = new Scenario();
   const framework = s.subscribe(inRole("a"));
   const info: Partial<FrameworkInfo> = {
@@ -67,16 +67,16 @@ test("UPDATE_FRAMEWORK: all else is replaced, and operators hear of it, once", (
     capabilities: [{ type: Capability.MULTI_ROLE }, { type: Capability.PARTITION_AWARE }],
     offerFilters: { b: { minAllocatableResources: { quantities: [{ quantities: { cpus: { value: 2 } } }] } } },
   };
-  const notices = () => s.said("notice").filter(({ event }) => event.event?.$case === "framework").length;
-  const before = notices();
+  const eventCount = () => s.said("notice").filter(({ event }) => event.event?.$case === "framework").length;
+  const before = eventCount();
   t.is(framework.updateInfo(info).code, 200);
   t.like(s.tables.frameworks.get(framework.id)?.info, info);
-  t.is(notices(), before + 1);
+  t.is(eventCount(), before + 1);
   t.is(framework.updateInfo(info).code, 200);
-  t.is(notices(), before + 1);
+  t.is(eventCount(), before + 1);
 });
 
-test("UPDATE_FRAMEWORK: suppressed roles are those of this call", (t) => {
+test("UPDATE_FRAMEWORK: each call replaces the set of suppressed roles", (t) => {
   const s = new Scenario();
   s.agent();
   const framework = s.subscribe({ ...inRole("a"), roles: [] });
@@ -88,9 +88,9 @@ test("UPDATE_FRAMEWORK: suppressed roles are those of this call", (t) => {
   framework.decline(3_600);
   framework.updateInfo({ roles: ["a"] }, { suppressedRoles: ["a"] });
   framework.updateInfo({ roles: ["a"] });
-  t.is(framework.offers.size, 1, "what is no longer suppressed has no refusals");
+  t.is(framework.offers.size, 1, "unsuppressing a role clears its filters");
   framework.updateInfo({ roles: ["a"] }, { suppressedRoles: ["a"] });
-  t.is(framework.updateInfo({ roles: [] }).code, 200, "a role may go together with its suppression");
+  t.is(framework.updateInfo({ roles: [] }).code, 200, "a suppressed role can be removed");
   s.advance(10_000);
   t.is(framework.offers.size, 0);
 });
@@ -111,13 +111,13 @@ test("offer constraints come with SUBSCRIBE and change with UPDATE_FRAMEWORK", (
   t.is(refused.code, 400);
   t.regex(refused.message, /Offer constraints .*role 'a'/);
   t.deepEqual(s.tables.frameworks.get(framework.id)?.info?.roles, ["a"]);
-  t.is(framework.updateInfo({}).code, 200, "none any more");
+  t.is(framework.updateInfo({}).code, 200, "omitting the constraints removes them");
   t.is(framework.offers.size, 1);
   framework.call({ type: 5 });
   t.is(framework.offers.size, 2);
 });
 
-test("S12 texts that a framework leaves empty are none, in SUBSCRIBE and in UPDATE_FRAMEWORK", (t) => {
+test("S12 empty strings count as unset, in SUBSCRIBE and in UPDATE_FRAMEWORK", (t) => {
   const s = new Scenario();
   const empty = { user: "", hostname: "", webuiUrl: "", principal: "" };
   const framework = s.subscribe({ ...inRole("a"), ...empty, failoverTimeout: 60 });
@@ -137,7 +137,7 @@ test("Mesos 4.2: invalid offer constraints are refused by an ERROR event", (t) =
   t.false(framework.open);
 });
 
-test("10.2 offer constraints end with the leader, and come again with the framework", (t) => {
+test("10.2 offer constraints do not survive a failover, and are set again by SUBSCRIBE", (t) => {
   const s = new Scenario();
   const framework = s.subscribe(inRole("a"), { offerConstraints: ssd("a", { exists: {} }) });
   s.failover();

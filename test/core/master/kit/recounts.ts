@@ -1,8 +1,8 @@
-/** The invariants after each step. A recount takes longer the more rows there are, so with many it comes after some steps only. */
+/** Checks the invariants after steps. A check takes longer with more rows, so with many tasks it runs only after some steps. */
 import { type Violation, violations } from "../../../../src/core/master/invariants.ts";
 import type { MasterState } from "../../../../src/core/master/state/state.ts";
 
-/** So many more tasks leave out one more step. */
+/** The interval between checks grows by one step for every this many tasks. */
 const TASKS = 32;
 
 export class Recounts {

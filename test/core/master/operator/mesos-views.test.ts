@@ -1,4 +1,4 @@
-/** What operators are told by Mesos' API, at the leader's machine. */
+/** The responses and events of the Mesos operator API, tested on the leader's state machine. */
 import test from "ava";
 import { responseOf } from "../../../../src/api/mesos-responses.ts";
 import { answerTo, type Question, type Row } from "../../../../src/core/views/mesos/questions.ts";
@@ -29,7 +29,7 @@ function end(framework: FrameworkDouble, agent: AgentDouble, name: string): void
 
 const partitionAware = { capabilities: [{ type: Capability.PARTITION_AWARE }], failoverTimeout: 60 };
 
-test("13.15 tasks are in the list that Mesos has for them, with the states they went through", (t) => {
+test("13.15 each task appears in the right Mesos list, with the states that it went through", (t) => {
   const s = new Scenario();
   const [near, far] = [s.agent(), s.agent()];
   const framework = s.subscribe({
@@ -63,7 +63,7 @@ test("13.15 tasks are in the list that Mesos has for them, with the states they 
   t.is(gone!.state, TaskState.TASK_GONE_BY_OPERATOR);
 });
 
-test("13.15 a snapshot that is taken in parts is that of its first moment; what changes meanwhile is told after it", (t) => {
+test("13.15 a snapshot read in parts shows the state at its start, and later changes follow as events", (t) => {
   const s = new Scenario();
   const agents = Array.from({ length: 4 }, () => s.agent());
   const framework = s.subscribe(partitionAware);
@@ -74,7 +74,7 @@ test("13.15 a snapshot that is taken in parts is that of its first moment; what 
   const before = newcomer(s).known;
   const subscriber = new MesosSubscriber();
   let parts = 0;
-  const heard = s.words.length;
+  const start = s.words.length;
   const rows = ask(s, { about: "snapshot" }, () => {
     parts += 1;
     end(framework, agents[0]!, `0-${parts}`);
@@ -93,11 +93,11 @@ test("13.15 a snapshot that is taken in parts is that of its first moment; what 
   t.true(parts >= 3);
   subscriber.snapshot(responseOf("state", rows).getState!);
   t.deepEqual(subscriber.known, before);
-  for (const word of s.words.slice(heard)) if (word.kind === "mesosEvent") subscriber.hear(word.event);
+  for (const output of s.words.slice(start)) if (output.kind === "mesosEvent") subscriber.hear(output.event);
   t.deepEqual(subscriber.known, newcomer(s).known);
 });
 
-test("13.15 after a failover all agents are there at once, and a framework is recovered until it is back", (t) => {
+test("13.15 after a failover all agents are listed immediately, and a framework is recovered until it resubscribes", (t) => {
   const s = new Scenario();
   const agent = s.agent();
   const framework = s.subscribe(partitionAware);
@@ -132,7 +132,7 @@ test("labels and discovery of a task, and labels of its statuses, are shown as t
   t.deepEqual([shown!.labels, shown!.discovery, shown!.statuses.at(-1)!.labels], [labels, discovery, labels]);
 });
 
-test("13.15 what a framework that was torn down still runs is listed as it is, until it ended", (t) => {
+test("13.15 a task of a torn-down framework is listed in its actual state until it ends", (t) => {
   const s = new Scenario();
   const agent = s.agent();
   const framework = s.subscribe(partitionAware);
@@ -149,7 +149,7 @@ test("13.15 what a framework that was torn down still runs is listed as it is, u
   );
 });
 
-test("13.15 a change of health is told, though the state stays", (t) => {
+test("13.15 a health change causes an event although the state is unchanged", (t) => {
   const s = new Scenario();
   const agent = s.agent();
   const framework = s.subscribe(partitionAware);
@@ -157,16 +157,16 @@ test("13.15 a change of health is told, though the state stays", (t) => {
   agent.update("t1", TaskState.TASK_RUNNING);
   framework.acknowledge();
   newcomer(s);
-  const heard = s.words.length;
+  const start = s.words.length;
   agent.update("t1", TaskState.TASK_RUNNING, { healthy: false });
-  const told = s.words.slice(heard).flatMap((word) => (word.kind === "mesosEvent" ? word.event.taskUpdated : []));
+  const updates = s.words.slice(start).flatMap((output) => (output.kind === "mesosEvent" ? output.event.taskUpdated : []));
   t.deepEqual(
-    told.map((update) => [update?.state, update?.status?.healthy]),
+    updates.map((update) => [update?.state, update?.status?.healthy]),
     [[TaskState.TASK_RUNNING, false]],
   );
 });
 
-test("13.15 nothing is told of a task that was over already when its agent came back without it", (t) => {
+test("13.15 no event is sent for an already completed task when its agent returns without it", (t) => {
   const s = new Scenario();
   const agent = s.agent();
   const framework = s.subscribe(partitionAware);
@@ -175,15 +175,15 @@ test("13.15 nothing is told of a task that was over already when its agent came 
   agent.disconnect();
   s.advance(80_000);
   const subscriber = newcomer(s);
-  const heard = s.words.length;
+  const start = s.words.length;
   agent.held.clear();
   agent.connect();
-  for (const word of s.words.slice(heard)) if (word.kind === "mesosEvent") subscriber.hear(word.event);
+  for (const output of s.words.slice(start)) if (output.kind === "mesosEvent") subscriber.hear(output.event);
   t.deepEqual(subscriber.known, newcomer(s).known);
   t.is(list(ask(s, { about: "tasks" }), "completedTasks")[0]!.state, TaskState.TASK_FINISHED);
 });
 
-test("roles are those of frameworks, weights and reservations, each with what is held below it", (t) => {
+test("roles come from frameworks, weights and reservations, and include the resources of their descendants", (t) => {
   const s = new Scenario();
   const agent = s.agent({ resources: "cpus:4;mem:1024;cpus(ads):1" });
   const framework = s.subscribe({ capabilities: [{ type: Capability.MULTI_ROLE }], roles: ["eng/web"] });
@@ -207,7 +207,7 @@ test("roles are those of frameworks, weights and reservations, each with what is
 const shown = (rows: readonly Row[]): string[] =>
   namesOf(rows.flatMap((row) => (row.list.endsWith("asks") ? [row.value as { taskId?: { value?: string } }] : [])));
 
-test("launches are listed in their order, whatever state they are in, from any offset on", (t) => {
+test("launches in any state are listed in launch order, from any offset", (t) => {
   const s = new Scenario();
   const agent = s.agent();
   const one = s.subscribe({ ...partitionAware, name: "one" });
@@ -223,18 +223,18 @@ test("launches are listed in their order, whatever state they are in, from any o
   one.disconnect();
   const two = s.subscribe({ ...partitionAware, name: "two" });
   run(two, launches.slice(8));
-  const look = (more: Partial<Extract<Question, { about: "launches" }>>, between?: () => void) =>
+  const page = (more: Partial<Extract<Question, { about: "launches" }>>, between?: () => void) =>
     shown(ask(s, { about: "launches", isOldestFirst: false, offset: 0, limit: Infinity, ...more }, between));
-  t.deepEqual(look({}), launches.toReversed());
-  t.deepEqual(look({ isOldestFirst: true }), launches);
-  t.deepEqual(look({ offset: 3, limit: 4 }), launches.toReversed().slice(3, 7));
-  t.deepEqual(look({ isOldestFirst: true, offset: 10, limit: 5 }), launches.slice(10));
-  t.deepEqual(look({ frameworkId: two.id, isOldestFirst: true }), launches.slice(8));
-  t.deepEqual(look({ taskId: "t4" }), ["t4"]);
-  t.deepEqual(look({ taskId: "t4", frameworkId: two.id }), []);
+  t.deepEqual(page({}), launches.toReversed());
+  t.deepEqual(page({ isOldestFirst: true }), launches);
+  t.deepEqual(page({ offset: 3, limit: 4 }), launches.toReversed().slice(3, 7));
+  t.deepEqual(page({ isOldestFirst: true, offset: 10, limit: 5 }), launches.slice(10));
+  t.deepEqual(page({ frameworkId: two.id, isOldestFirst: true }), launches.slice(8));
+  t.deepEqual(page({ taskId: "t4" }), ["t4"]);
+  t.deepEqual(page({ taskId: "t4", frameworkId: two.id }), []);
 });
 
-test("each framework is followed by its tasks, and one is found by its id", (t) => {
+test("each framework is followed by its tasks, and can be selected by id", (t) => {
   const s = new Scenario();
   const agent = s.agent();
   const one = s.subscribe({ ...partitionAware, name: "one" });
@@ -250,7 +250,7 @@ test("each framework is followed by its tasks, and one is found by its id", (t) 
   t.is(offered, s.state.offers.size);
 });
 
-test("Mesos 14.4: tasks that are told with the agents are on these, whatever agents come meanwhile", (t) => {
+test("Mesos 14.4: tasks are consistent with the agents in the same response, even if agents register meanwhile", (t) => {
   const s = new Scenario();
   const near = s.agent();
   const one = s.subscribe({ ...partitionAware, name: "one" });
@@ -278,7 +278,7 @@ test("Mesos 14.4: tasks that are told with the agents are on these, whatever age
   t.deepEqual(namesOf(list(ask(s, { about: "tasksByFramework", frameworkId: two.id }), "tasks")), ["lost", "new"]);
 });
 
-test("Mesos 14.3: how many tasks a framework has on an agent is told without a look at them", (t) => {
+test("Mesos 14.3: task counts per framework and agent are computed without scanning the tasks", (t) => {
   const s = new Scenario();
   const [near, far] = [s.agent(), s.agent()];
   const framework = s.subscribe(partitionAware);

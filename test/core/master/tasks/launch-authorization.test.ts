@@ -106,7 +106,7 @@ test("6.10: --require-memory-limit refuses a restricted task without a finite li
   t.is(start({ policy }).launch()[0].task.taskId.value, "t1");
 });
 
-test("--task-privileges names the place of each mistake", (t) => {
+test("--task-privileges reports the location of each error", (t) => {
   const error = (entry) => readTaskPrivileges({ grants: [{ principals: ["ads"], ...entry }] }).error;
   t.regex(error({ allow: ["root"] }), /^grants\[0\]\.allow\[0\]: "root" must be one of privileged, /);
   t.regex(error({ capabilities: ["NET_ADMN"] }), /must be ALL or a Linux capability/);

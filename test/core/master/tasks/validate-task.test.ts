@@ -22,7 +22,7 @@ test("a command task is valid; so are a container without image (S7), a limit an
   t.is(errorOf({}), undefined);
   t.is(errorOf({ container: { type: ContainerInfo_Type.MESOS, volumes: [], networkInfos: [] } }), undefined);
   t.is(errorOf({ container: hostVolume(1) }), undefined);
-  t.is(errorOf({ container: driverVolume("/srv") }), undefined, "the host's, whatever the driver");
+  t.is(errorOf({ container: driverVolume("/srv") }), undefined, "an absolute path is a host path, regardless of the driver");
   t.is(errorOf({ limits: { cpus: { value: Infinity }, mem: { value: 128 } } }), undefined);
   t.is(errorOf({ killPolicy: { gracePeriod: { nanoseconds: 10n ** 15n } } }), undefined);
   t.is(errorOf({ command: { value: "/bin/true", shell: false, uris: [], arguments: [] } }), undefined);
@@ -42,16 +42,16 @@ const driverVolume = (hostPath: string): ContainerInfo => ({
 });
 
 const command = { value: "x", uris: [], arguments: [] };
-const secretly = (more: Partial<Environment_Variable>): Partial<TaskInfo> => ({
+const secretVariable = (more: Partial<Environment_Variable>): Partial<TaskInfo> => ({
   command: { ...command, environment: { variables: [{ name: "A", type: 2, ...more }] } },
 });
 const secretVolume = (secret: Secret): Partial<TaskInfo> => ({
   container: { type: ContainerInfo_Type.MESOS, volumes: [{ containerPath: "key", mode: 2, source: { type: 3, secret } }], networkInfos: [] },
 });
 
-test("secrets that a task brings are valid", (t) => {
+test("secrets given by value are valid", (t) => {
   const secret = { type: 2, value: { data: Buffer.from("geheim ✓") } } as const;
-  t.is(errorOf(secretly({ secret })), undefined);
+  t.is(errorOf(secretVariable({ secret })), undefined);
   t.is(errorOf(secretVolume(secret)), undefined);
 });
 
@@ -64,16 +64,16 @@ const invalid: readonly (readonly [string, Partial<TaskInfo>, RegExp])[] = [
   ["4: a negative grace", { killPolicy: { gracePeriod: { nanoseconds: -1n } } }, /non-negative/],
   ["5: a negative completion time", { maxCompletionTime: { nanoseconds: -1n } }, /non-negative/],
   ["6: a check without type", { check: {} }, /must specify 'type'/],
-  ["6: a check without its part", { check: { type: CheckInfo_Type.TCP } }, /expecting 'tcp'/],
+  ["6: a check without the field for its type", { check: { type: CheckInfo_Type.TCP } }, /expecting 'tcp'/],
   ["6: a check with negative times", { check: { type: CheckInfo_Type.TCP, tcp: { port: 1 }, delaySeconds: -1 } }, /negative/],
-  ["7: a health check of a strange scheme", { healthCheck: { http: { port: 1, scheme: "ftp", statuses: [] } } }, /scheme/],
+  ["7: a health check with an unsupported scheme", { healthCheck: { http: { port: 1, scheme: "ftp", statuses: [] } } }, /scheme/],
   ["7: a health check with a relative path", { healthCheck: { http: { port: 1, path: "x", statuses: [] } } }, /begin with/],
-  ["7: a health check of nothing", { healthCheck: {} }, /must specify 'type'/],
+  ["7: an empty health check", { healthCheck: {} }, /must specify 'type'/],
   ["8: no resources", { resources: [] }, /no resources/],
   ["8: resources of another allocation role", { resources: [{ ...scalar("cpus", 1), allocationInfo: { role: "db" } }] }, /allocated to role 'db'/],
   ["9: a variable without value", { command: { ...command, environment: { variables: [{ name: "A" }] } } }, /must have a value/],
   [
-    "9: more secrets than can be",
+    "9: too many secrets in variables",
     {
       command: {
         value: "true",
@@ -83,7 +83,7 @@ const invalid: readonly (readonly [string, Partial<TaskInfo>, RegExp])[] = [
     /No more than 256 secrets/,
   ],
   [
-    "10: the same in volumes",
+    "10: too many secrets in volumes",
     {
       container: {
         type: 2,
@@ -94,7 +94,7 @@ const invalid: readonly (readonly [string, Partial<TaskInfo>, RegExp])[] = [
     /No more than 256 secrets/,
   ],
   [
-    "10: the same in images, in Mesos' first form",
+    "10: too many image credentials in the deprecated form",
     {
       container: {
         type: 2,
@@ -108,20 +108,20 @@ const invalid: readonly (readonly [string, Partial<TaskInfo>, RegExp])[] = [
     } as never,
     /No more than 256 secrets/,
   ],
-  ["9: a secret variable without a secret", secretly({}), /must have a secret set/],
-  ["9: a secret that is only named", secretly({ secret: { type: 1, reference: { name: "A" } } }), /only secrets of type VALUE/],
-  ["9: a secret that no variable can hold", secretly({ secret: { type: 2, value: { data: Uint8Array.of(65, 0) } } }), /NUL/],
-  ["10: a volume from a secret that is only named", secretVolume({ type: 1, reference: { name: "A" } }), /only secrets of type VALUE/],
-  ["9: a shell command of nothing", { command: { uris: [], arguments: [] } }, /no value/],
+  ["9: a secret variable without a secret", secretVariable({}), /must have a secret set/],
+  ["9: a secret given by reference", secretVariable({ secret: { type: 1, reference: { name: "A" } } }), /only secrets of type VALUE/],
+  ["9: a secret variable that contains NUL", secretVariable({ secret: { type: 2, value: { data: Uint8Array.of(65, 0) } } }), /NUL/],
+  ["10: a volume from a secret given by reference", secretVolume({ type: 1, reference: { name: "A" } }), /only secrets of type VALUE/],
+  ["9: a shell command without a value", { command: { uris: [], arguments: [] } }, /no value/],
   ["10: a Docker container", { container: { type: ContainerInfo_Type.DOCKER, volumes: [], networkInfos: [] } }, /Docker/],
-  ["10: mounts that its host is to see", { container: hostVolume(2) }, /BIDIRECTIONAL is not supported/],
-  ["10: a filter of system calls by its name", { container: { ...hostVolume(1), linuxInfo: { seccomp: { profileName: "strict" } } } }, /Seccomp/],
+  ["10: bidirectional mount propagation", { container: hostVolume(2) }, /BIDIRECTIONAL is not supported/],
+  ["10: a named seccomp profile", { container: { ...hostVolume(1), linuxInfo: { seccomp: { profileName: "strict" } } } }, /Seccomp/],
   ["10: a volume that a driver provides", { container: driverVolume("data") }, /'volume_driver' are not supported/],
   ["11: a limit for disk", { limits: { disk: { value: 1 } } }, /'cpus' and 'mem' only/],
   ["11: a limit below the request", { limits: { mem: { value: 64 } } }, /below its request/],
-  ["11: a limit of what is not requested", { limits: { mem: { value: 64 } }, resources: [scalar("cpus", 1)] }, /does not request/],
+  ["11: a limit for a resource that is not requested", { limits: { mem: { value: 64 } }, resources: [scalar("cpus", 1)] }, /does not request/],
   ["12: neither command nor executor", { command: undefined }, /exactly one/],
-  ["12: both", { executor: { executorId: { value: "e" }, resources: [] } }, /exactly one/],
+  ["12: both command and executor", { executor: { executorId: { value: "e" }, resources: [] } }, /exactly one/],
   [
     "13: the default executor, without a group",
     { command: undefined, executor: { executorId: { value: "e" }, type: 1, resources: [] } },
@@ -132,7 +132,7 @@ for (const [what, more, message] of invalid) {
   test(`Mesos 7.1 ${what}`, (t) => t.regex(errorOf(more) ?? "", message));
 }
 
-test("Mesos 7.1, 8: what resources cannot be is found before", (t) => {
+test("Mesos 7.1, 8: malformed resources are rejected when they are parsed", (t) => {
   t.false(Resources.fromMesos([scalar("cpus", -1)]).ok);
   t.false(Resources.fromMesos([scalar("gpus", 0.5)]).ok);
   t.false(Resources.fromMesos([{ name: "cpus", type: Value_Type.RANGES, scalar: { value: 1 }, reservations: [] }]).ok);
