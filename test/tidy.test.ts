@@ -7,7 +7,7 @@ import { rooms } from "../scripts/check/layers.ts";
 import { anchorsIn, deadEnds, linksIn, pathsIn, unlinkedIn } from "../scripts/check/pages.ts";
 import { citedIn, readCitations, readRules, ruleIndex, ruleText, rulesIn } from "../scripts/check/rules-cited.ts";
 import { cruiseTree, filesIn, read } from "../scripts/check/source.ts";
-import { codecImports, disabledTests, enumsIn, impurities, testTitles } from "../scripts/check/tidy.ts";
+import { codecImports, disabledTests, enumsIn, impurities, testTitles, unseededProperties } from "../scripts/check/tidy.ts";
 import { root } from "../scripts/install/tools.ts";
 
 test("layers: each room comes after those it imports", (t) => {
@@ -173,6 +173,15 @@ test("switched-off tests are found", (t) => {
   t.deepEqual(disabledTests("a.ts", text), ["1: test.only", "2: test.skip", "3: test.skip"]);
   const conditions = 'test.runIf(false)("a", f); test.serial.runIf(Disk.possible)("b", f); test.runIf(!Disk.possible)("c", f); test.skipIf(x)("d", f);';
   t.deepEqual(disabledTests("a.ts", conditions), ["1: test.runIf", "1: test.runIf", "1: test.skipIf"]);
+});
+
+test("property tests without a seed are found", (t) => {
+  const found = (text: string) => unseededProperties("a.ts", `import fc from "fast-check"; ${text}`);
+  t.deepEqual(found("fc.assert(p, runs(5)); fc.assert(p, { ...runs(5), verbose: true }); fc.sample(a, { numRuns: 5, seed: 1 });"), []);
+  t.deepEqual(found("fc.assert(fc.property(a, f));"), ["1: fc.assert has no seed; pass runs(n)"]);
+  t.deepEqual(found("fc.check(p, { numRuns: 5 });"), ["1: fc.check has no seed; pass runs(n)"]);
+  t.deepEqual(found("fc.sample(a, 5);"), ["1: fc.sample has no seed; pass runs(n)"]);
+  t.deepEqual(unseededProperties("a.ts", 'import { assert } from "fast-check"; assert(p);'), ["1: import fast-check as fc"]);
 });
 
 test("rules and what cites them are told from other numbers", (t) => {

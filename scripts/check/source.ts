@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";
 import { lintConfiguration, pureRooms, roomOf, rooms } from "./layers.ts";
-import { codecImports, disabledTests, enumsIn, impurities } from "./tidy.ts";
+import { codecImports, disabledTests, enumsIn, impurities, unseededProperties } from "./tidy.ts";
 import { root } from "../install/tools.ts";
 
 /** Far fewer than there are: with a TypeScript it does not know, dependency-cruiser reads nothing and finds nothing wrong. */
@@ -32,6 +32,7 @@ export async function sourceFindings(): Promise<string[]> {
     ...findings(pure, impurities),
     ...findings(pure, (file, text) => codecImports(file, text, enumsOf)),
     ...findings(filesIn("test"), disabledTests),
+    ...findings(filesIn("test"), unseededProperties),
   ];
 }
 

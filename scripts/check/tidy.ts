@@ -109,6 +109,32 @@ export function disabledTests(file: string, text: string): Finding[] {
   return found;
 }
 
+/** Calls of fast-check that would draw other values in every run. Their last argument must be `runs(n)` or an object with a `seed`. */
+export function unseededProperties(file: string, text: string): Finding[] {
+  if (!text.includes('"fast-check"')) return [];
+  const source = parse(file, text);
+  const found: Finding[] = [];
+  walk(source, (node) => {
+    // Calls are recognized by the name `fc`, so any other form of import would hide them.
+    if (ts.isImportDeclaration(node) && node.moduleSpecifier.getText(source) === '"fast-check"') {
+      const clause = node.importClause;
+      if (clause?.phaseModifier !== ts.SyntaxKind.TypeKeyword && clause?.getText(source) !== "fc") {
+        found.push(`${lineOf(source, node)}: import fast-check as fc`);
+      }
+    }
+    if (!ts.isCallExpression(node) || !/^fc\.(assert|check|sample|statistics)$/.test(node.expression.getText(source))) return;
+    if (!setsSeed(node.arguments.at(-1))) found.push(`${lineOf(source, node)}: ${node.expression.getText(source)} has no seed; pass runs(n)`);
+  });
+  return found;
+}
+
+function setsSeed(parameters: ts.Expression | undefined): boolean {
+  if (parameters === undefined) return false;
+  if (ts.isCallExpression(parameters)) return parameters.expression.getText() === "runs";
+  if (!ts.isObjectLiteralExpression(parameters)) return false;
+  return parameters.properties.some((each) => (ts.isSpreadAssignment(each) ? setsSeed(each.expression) : each.name.getText() === "seed"));
+}
+
 /** Titles of the tests in a file; what is filled in when they run is shown as `…`. */
 export function testTitles(file: string, text: string): string[] {
   const titles: string[] = [];

@@ -5,6 +5,7 @@ import { Fifo } from "../../src/async/fifo.ts";
 import { ManualClock } from "../../src/async/manual-clock.ts";
 import { Mailbox } from "../../src/async/mailbox.ts";
 import { Outbox } from "../../src/async/outbox.ts";
+import { runs } from "../support/property-runs.ts";
 
 /** Runs what was put off to the end of the turn, by hand. */
 class Turn {
@@ -44,6 +45,7 @@ test("a fifo behaves like an array", (t) => {
         t.is(fifo.peek(), model[0]);
       }
     }),
+    runs(100),
   );
 });
 

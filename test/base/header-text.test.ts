@@ -3,6 +3,7 @@ import test from "ava";
 import fc from "fast-check";
 import { encodableText, fromHeaderText, toHeaderText } from "../../src/base/header-text.ts";
 import { anyString } from "../support/any-string.ts";
+import { runs } from "../support/property-runs.ts";
 
 const anyText = fc.oneof(anyString(), fc.array(fc.nat(0xffff)).map((units) => String.fromCharCode(...units)));
 
@@ -13,6 +14,7 @@ test("2.18 any text goes into a header, and comes out of it", (t) => {
       encodeURI(encodableText(text));
       t.is(fromHeaderText(toHeaderText(text)), text.toWellFormed());
     }),
+    runs(100),
   );
 });
 

@@ -1,6 +1,7 @@
 import test from "ava";
 import fc from "fast-check";
 import { Pipeline } from "../../src/core/pipeline.ts";
+import { runs } from "../support/property-runs.ts";
 
 interface Row {
   readonly key: string;
@@ -86,6 +87,7 @@ test("D2 property: words come out once, in order, and never before the rows of t
       t.deepEqual(said, pushed.map(({ word }) => word));
       t.is(atomsDurable, atomsPushed);
     }),
+    runs(100),
   );
   t.pass();
 });

@@ -9,6 +9,7 @@ import { encodeJson } from "../../src/wire/json/index.ts";
 import { ask, RawClient } from "../http/raw-client.ts";
 import { subscribe, subscription } from "../support/api-framework.ts";
 import { overHttp } from "../support/scheduler-ways.ts";
+import { runs } from "../support/property-runs.ts";
 import { Rig, until } from "./rig.ts";
 
 const FORMS = ["application/json", "application/x-protobuf"] as const;
@@ -34,7 +35,7 @@ test("bodies that are no call, or not quite one, are refused", async (t) => {
     // Of a framework that there is not, or no call at all.
     await fc.assert(
       fc.asyncProperty(fc.oneof(changes, cut, garbage), async (body) => (await send(rig, form, body)) === 400),
-      { numRuns: 100 },
+      runs(100),
     );
   }
   t.is(await rig.trouble(), undefined);

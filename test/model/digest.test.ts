@@ -1,6 +1,7 @@
 import test from "ava";
 import fc from "fast-check";
 import { Digest } from "../../src/model/digest.ts";
+import { runs } from "../support/property-runs.ts";
 
 const launchId = fc.bigInt({ min: 0n, max: (1n << 128n) - 1n }).map((n) => n.toString(16).padStart(32, "0"));
 const ids = fc.uniqueArray(launchId, { maxLength: 20 });
@@ -22,6 +23,7 @@ test("property: the sum is that of big numbers modulo 2^128", (t) => {
       const sum = all.reduce((total, id) => BigInt.asUintN(128, total + BigInt(`0x${id}`)), 0n);
       t.is(Digest.of(all).sumText, sum.toString(16).padStart(32, "0"));
     }),
+    runs(100),
   );
 });
 
@@ -40,6 +42,7 @@ test("property: order of adding and removing does not matter", (t) => {
       const read = Digest.parse(String(digest));
       t.true(read.ok && read.value.equals(digest));
     }),
+    runs(100),
   );
 });
 

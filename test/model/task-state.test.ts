@@ -10,6 +10,7 @@ import {
   stateNamed,
 } from "../../src/model/task-state.ts";
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
+import { runs } from "../support/property-runs.ts";
 
 const states = Object.values(TaskState).filter((state) => state !== TaskState.UNRECOGNIZED);
 const anyState = fc.constantFrom(...states);
@@ -78,6 +79,7 @@ test("property: nothing but an echo follows an end, save a master's LOST", (t) =
         t.is(mayFollow(previous, next, source), next === previous);
       }
     }),
+    runs(100),
   );
 });
 

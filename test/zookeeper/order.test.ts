@@ -3,6 +3,7 @@ import test from "ava";
 import fc from "fast-check";
 import { compareEpochs, type Epoch, NO_EPOCH } from "../../src/base/epoch.ts";
 import { epochOf, type Leader, type Member, memberId, numbered, review } from "../../src/zookeeper/order.ts";
+import { runs } from "../support/property-runs.ts";
 
 const epoch = (revision: number): Epoch => ({ generation: 1, revision });
 const leads = (revision: number, isSelf: boolean): Leader => ({ epoch: epoch(revision), isSelf });
@@ -141,5 +142,5 @@ test("whatever happens in which order, the newest leader is first in the end, an
     const { master: owner, epoch: newest } = world.leaders[0]!;
     assert.partialDeepStrictEqual(world.nodes[0], { epoch: newest, owner });
   });
-  t.notThrows(() => fc.assert(property, { seed: 42, numRuns: 500 }));
+  t.notThrows(() => fc.assert(property, runs(500)));
 });

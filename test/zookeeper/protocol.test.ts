@@ -2,6 +2,7 @@ import test from "ava";
 import fc from "fast-check";
 import { framed, Frames, JuteReader, JuteWriter, Malformed, MAX_FRAME_BYTES } from "../../src/zookeeper/jute.ts";
 import { type Call, create, getChildren, getNode, readAnswer, readWelcome, remove, ZooKeeperRefusal } from "../../src/zookeeper/protocol.ts";
+import { runs } from "../support/property-runs.ts";
 
 const bytes = (maxLength: number) => fc.uint8Array({ maxLength, size: "max" }).map((array) => Buffer.from(array));
 
@@ -21,7 +22,7 @@ test("messages are found in a stream however it is cut", (t) => {
       return Buffer.concat(found.map(framed)).equals(stream);
     },
   );
-  t.notThrows(() => fc.assert(property));
+  t.notThrows(() => fc.assert(property, runs(100)));
 });
 
 test("lengths that no message has are refused before anything is kept", (t) => {
@@ -40,7 +41,7 @@ test("what was written is read", (t) => {
     const reader = new JuteReader(new JuteWriter().int(int).long(long).text(text).bool(bool).end());
     return reader.int() === int && reader.long() === long && reader.text() === text && reader.bool() === bool && reader.left === 0;
   });
-  t.notThrows(() => fc.assert(property));
+  t.notThrows(() => fc.assert(property, runs(100)));
 });
 
 const calls: readonly Call<unknown>[] = [getChildren("/a"), getNode("/a"), create("member", "/a/b_", "{}", "open"), remove(["/a", "/b"])];
@@ -68,7 +69,7 @@ test("any answer is read, or refused as malformed, within its length", (t) => {
       }
     }
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 3_000 }));
+  t.notThrows(() => fc.assert(property, runs(3_000)));
 });
 
 test("a list of no items that claims to be long ends at once", (t) => {

@@ -2,6 +2,7 @@
 import test from "ava";
 import fc from "fast-check";
 import { linearizable, type Model, type Operation } from "../../../chaos/checkers/linearizable.ts";
+import { runs } from "../../support/property-runs.ts";
 
 type Step = { readonly put: number } | { readonly got: number };
 
@@ -62,7 +63,7 @@ test("the search agrees with trying all orders", (t) => {
     fc.property(fc.array(operation, { maxLength: 6 }), (operations) => {
       t.is(linearizable(register, operations).verdict === "yes", someOrder(0, operations));
     }),
-    { numRuns: 1_000 },
+    runs(1_000),
   );
 });
 

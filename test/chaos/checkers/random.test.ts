@@ -5,6 +5,7 @@ import { seededRandom } from "../../../src/base/random.ts";
 import { check, combined } from "../../../chaos/checkers/index.ts";
 import { mutated, type Mutation, randomHistory } from "../random-history.ts";
 import { OPTIONS, violated } from "../verdicts.ts";
+import { runs } from "../../support/property-runs.ts";
 
 const options = { ...OPTIONS, recoveryBoundsMs: {} };
 const seeds = fc.integer({ min: 0, max: 2 ** 31 - 1 });
@@ -38,13 +39,13 @@ test("a correct history is accepted", (t) => {
     fc.property(seeds, fc.integer({ min: 1, max: 80 }), (seed, steps) => {
       t.deepEqual(violated(randomHistory(seededRandom(seed), steps), options), []);
     }),
-    { numRuns: 60 },
+    runs(60),
   );
 });
 
 test("correct histories put most invariants to the test", (t) => {
-  const runs = Array.from({ length: 20 }, (_, seed) => check(randomHistory(seededRandom(seed), 60), options));
-  const idle = combined(runs).filter(({ outcome }) => outcome === "untested");
+  const results = Array.from({ length: 20 }, (_, seed) => check(randomHistory(seededRandom(seed), 60), options));
+  const idle = combined(results).filter(({ outcome }) => outcome === "untested");
   t.deepEqual(idle.map(({ invariant }) => invariant), ["I33", "I34", "I20", "I21", "I25", "I32", "I36", "I27", "I28", "I30"]);
 });
 

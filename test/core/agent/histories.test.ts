@@ -5,6 +5,7 @@ import { stateName } from "../../../src/model/task-state.ts";
 import type { RunState } from "../../../src/ports/containers.ts";
 import type { TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { CheckInfo, HealthCheck } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { runs } from "../../support/property-runs.ts";
 import { AgentWorld, type FakeLink, type LaunchOptions, RUNNING, exited, launchId } from "./agent-world.ts";
 
 const LAUNCHES = 4;
@@ -187,7 +188,7 @@ test("whatever happens: at most one process a launch, each update told one way, 
     if (tasks.size > 0) throw new Error(`still held: ${[...tasks.keys()].join(", ")}`);
     if (digest.count !== 0 || !used.isEmpty) throw new Error("something is left in the books");
   });
-  t.notThrows(() => fc.assert(property, { seed: 42, numRuns: 400 }));
+  t.notThrows(() => fc.assert(property, runs(400)));
 });
 
 /** Every process ends, and everything said is acknowledged. */

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { Allocator } from "../../../src/core/allocator/allocator.ts";
 import type { Allocation, AllocatorFramework } from "../../../src/core/allocator/settings.ts";
 import { Resources } from "../../../src/model/resources/resources.ts";
+import { runs } from "../../support/property-runs.ts";
 import { framework, inRegion, place, resources, shown } from "./scenario.ts";
 
 const agentIds = ["a1", "a2", "a3"];
@@ -188,7 +189,7 @@ test("property I14, I16: the books agree after every step, and no agent is ever 
         t.true(master.allocator.available(agentId).add(sum).equals(total));
       }
     }),
-    { numRuns: 300 },
+    runs(300),
   );
 });
 
@@ -207,7 +208,7 @@ test("property: a pass leaves nothing that it could have offered", (t) => {
       }
       t.false(master.allocator.pending);
     }),
-    { numRuns: 300 },
+    runs(300),
   );
 });
 
@@ -223,6 +224,7 @@ test("property: the same calls give the same offers", (t) => {
       }
       t.deepEqual(one.log, two.log);
     }),
+    runs(100),
   );
 });
 
@@ -240,5 +242,6 @@ test("property: when all has ended nothing is left in the books", (t) => {
       t.is(master.allocator.nextDeadline(), undefined);
       for (const [id, total] of master.agents) t.true(master.allocator.available(id).equals(total));
     }),
+    runs(100),
   );
 });

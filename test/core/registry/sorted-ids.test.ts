@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { seededRandom } from "../../../src/base/random.ts";
 import { SortedIds } from "../../../src/core/registry/sorted-ids.ts";
 import { operationsOf } from "../../support/operations.ts";
+import { runs } from "../../support/property-runs.ts";
 
 const change = fc.tuple(fc.boolean(), fc.nat(3_000));
 const changes = fc.array(change, { maxLength: 4_000, size: "max" });
@@ -29,7 +30,7 @@ test("property: pages are those of all ids sorted by rank, whatever was added an
       t.deepEqual(ids.after(place, 700), after.slice(0, 700));
       t.deepEqual(ids.before(place, 700), sorted.filter(isBefore).reverse().slice(0, 700));
     }),
-    { numRuns: 20 },
+    runs(20),
   );
 });
 

@@ -1,6 +1,7 @@
 import test from "ava";
 import fc from "fast-check";
 import { readPattern } from "../../../src/model/patterns/pattern.ts";
+import { runs } from "../../support/property-runs.ts";
 
 function matches(pattern: string, text: string): boolean | string {
   const read = readPattern(pattern);
@@ -78,5 +79,5 @@ const { shared } = fc.letrec<{ shared: string }>((tie) => ({
 test("what a pattern matches is what JavaScript says where both read it alike", (t) => {
   const texts = fc.stringMatching(/^[ab1\n-]{0,6}$/);
   const same = fc.property(shared, texts, (pattern, text) => matches(pattern, text) === new RegExp(`^(?:${pattern})$`).test(text));
-  t.notThrows(() => fc.assert(same, { numRuns: 2_000, seed: 1 }));
+  t.notThrows(() => fc.assert(same, runs(2_000)));
 });

@@ -1,6 +1,7 @@
 import test from "ava";
 import fc from "fast-check";
 import { type Ranges, coalesce, countOf, differenceOf, includesRanges, pairsOf, rangesMeet, unionOf } from "../../../src/model/resources/ranges.ts";
+import { runs } from "../../support/property-runs.ts";
 
 /** A few that overlap, or so many that they lie in several pieces. */
 const someRanges = fc
@@ -32,6 +33,7 @@ test("property: operations agree with sets of numbers", (t) => {
       t.is(rangesMeet(a, b), [...inA].some((n) => inB.has(n)));
       t.is(countOf(a), inA.size);
     }),
+    runs(100),
   );
 });
 
@@ -40,5 +42,6 @@ test("property: results are coalesced, so equal sets are equal lists", (t) => {
     fc.property(someRanges, someRanges, (a, b) => {
       for (const result of [unionOf(a, b), differenceOf(a, b)]) t.deepEqual(pairsOf(result), pairsOf(coalesce(pairsOf(result))));
     }),
+    runs(100),
   );
 });

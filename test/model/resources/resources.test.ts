@@ -4,6 +4,7 @@ import { Resources } from "../../../src/model/resources/resources.ts";
 import { allocationRoleOf } from "../../../src/model/resources/mesos-resources.ts";
 import { type Resource, Resource_ReservationInfo_Type, Value_Type } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { someResources } from "../arbitraries.ts";
+import { runs } from "../../support/property-runs.ts";
 
 function parsed(text: string): Resources {
   const resources = Resources.parse(text);
@@ -154,6 +155,7 @@ test("property: adding is commutative, and associative", (t) => {
       t.true(a.add(b).equals(b.add(a)));
       t.true(a.add(b).add(c).equals(a.add(b.add(c))));
     }),
+    runs(100),
   );
   t.pass();
 });
@@ -164,6 +166,7 @@ test("property: what was added can be taken away again, unless a range or set ha
       t.true(a.add(b).contains(b));
       if (!a.meets(b)) t.is(a.add(b).subtract(b)?.toString(), a.toString());
     }),
+    runs(100),
   );
 });
 
@@ -177,6 +180,7 @@ test("property: subtract succeeds exactly when contained, and the rest makes it 
         t.false(rest.meets(b));
       }
     }),
+    runs(100),
   );
 });
 
@@ -189,5 +193,6 @@ test("property: text and Mesos forms read back as the same value", (t) => {
         t.true(read.ok && read.value.equals(a));
       }
     }),
+    runs(100),
   );
 });

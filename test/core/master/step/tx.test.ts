@@ -6,6 +6,7 @@ import { type Change, rowKey } from "../../../../src/core/registry/change.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";
 import { limits } from "../../../../src/model/limits.ts";
 import { TaskRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
+import { runs } from "../../../support/property-runs.ts";
 
 const weight = (role: string, value: number | undefined): Change => ({
   table: "weights",
@@ -75,5 +76,6 @@ test("3.10 property: a batch has exactly the rows that the store sees changing",
       const stored = [...store].map(([id, record]): [string, number] => [id, (record as { weight: number }).weight]);
       t.deepEqual(Object.fromEntries(stored), Object.fromEntries(tables.weights));
     }),
+    runs(100),
   );
 });
