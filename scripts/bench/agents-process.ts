@@ -1,6 +1,6 @@
 /** Real agents, several to a process, over work directories of their own. Arguments: a directory, masters, count, the HTTP port if one has it, and the file of an identity for TLS only. */
 import { join } from "node:path";
-import { startAgent } from "../../src/cli/daemons/start-agent.ts";
+import { startAgent } from "../../src/agent/assembly/start-agent.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";
 import { securedBy } from "./identities.ts";

@@ -1,7 +1,7 @@
 /** Who is who in a cluster under measurement where everybody has to prove it. */
 import { userInfo } from "node:os";
 import { join } from "node:path";
-import type { MasterSecurity } from "../../src/cli/security/master-security.ts";
+import type { MasterSecurity } from "../../src/master/assembly/security.ts";
 import { authentication } from "../../src/identity/authentication.ts";
 import { Authority } from "../../src/identity/authority.ts";
 import { makeRequest } from "../../src/identity/certificates.ts";

@@ -90,7 +90,11 @@ export const rooms: readonly Room[] = [
   { path: "egress", imports: ["base", "model"] },
   { path: "telemetry", imports: ["base", "async", "egress"] },
   // Certificates and tokens: who is who.
-  { path: "identity", imports: ["base", "model", "async", "files", "egress", "core/authorization", "wire/gen", "wire/channel"], types: ["ports"] },
+  {
+    path: "identity",
+    imports: ["base", "model", "async", "files", "egress", "telemetry", "core/authorization", "wire/gen", "wire/channel"],
+    types: ["ports"],
+  },
   { path: "etcd", imports: [...ADAPTER, "wire/channel"] },
   { path: "checkpoint", imports: [...ADAPTER, "wire/encoded"] },
   { path: "containers", imports: ADAPTER },
@@ -120,6 +124,7 @@ export const rooms: readonly Room[] = [
     ],
     types: ["core/master/step", "core/agent"],
   },
+  { path: "api/own-process", imports: ADAPTER },
   // Also an adapter: of the api to the network, and of the network to the ports.
   {
     path: "grpc",
@@ -153,6 +158,31 @@ export const rooms: readonly Room[] = [
   },
   { path: "master", imports: [...SHELL, "core/registry", "core/election", "core/views", ...MASTER_SEEN, "api"] },
   { path: "agent", imports: [...SHELL, "config/units", "core/agent", "core/validation", "api"] },
+  {
+    path: "master/assembly",
+    imports: [...ADAPTER, "wire", "egress", "identity", "api", "api/own-process", "grpc", "http", "etcd", "zookeeper", "master"],
+  },
+  {
+    path: "agent/assembly",
+    imports: [
+      ...ADAPTER,
+      "egress",
+      "identity",
+      "api",
+      "api/own-process",
+      "grpc",
+      "http",
+      "core/agent",
+      "core/authorization",
+      "agent",
+      "checkpoint",
+      "containers",
+      "fetcher",
+      "images",
+      "networks",
+      "checks",
+    ],
+  },
   {
     path: "sdk",
     imports: [
@@ -192,6 +222,8 @@ export const rooms: readonly Room[] = [
         "grpc",
         "http",
         "zookeeper",
+        "master/assembly",
+        "agent/assembly",
         "master",
         "agent",
         "sdk",
@@ -235,7 +267,11 @@ export const fences: readonly Fence[] = [
     rooms: ["files", "identity", "checkpoint", "containers", "checks", "fetcher", "images", "networks", "telemetry", "config", "dev", "cli"],
   },
   // Tasks (containers) and what they need (fetcher, images, networks, checks), etcd of a dev cluster (dev), and what node lacks: flock(1) (checkpoint), rm(1) (files).
-  { name: "processes", modules: ["child_process"], rooms: ["files", "containers", "fetcher", "images", "networks", "checks", "checkpoint", "dev"] },
+  {
+    name: "processes",
+    modules: ["child_process"],
+    rooms: ["files", "containers", "fetcher", "images", "networks", "checks", "checkpoint", "api/own-process", "dev"],
+  },
   // Sockets beside gRPC: a lock (checkpoint), a probe (wire/channel), free ports (dev), etcd's metrics page (etcd), ZooKeeper,
   // tasks (checks), and pipes of runs (containers), which node reads without a thread only as sockets.
   {

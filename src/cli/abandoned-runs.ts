@@ -9,7 +9,7 @@ import { bootId, isRunning, signalGroup } from "../containers/host/process-ident
 import { TaskScope } from "../containers/systemd/task-scope.ts";
 import { endOwnContainerd } from "../images/end-own-containerd.ts";
 import { openNetworks } from "../networks/networks.ts";
-import { DEFAULT_PLUGINS } from "../config/agent-options.ts";
+import { DEFAULT_PLUGINS } from "../model/networks.ts";
 
 /** As agents make their control groups when nothing else is said. */
 const CONTROL_GROUP = "mesarch";

@@ -1,4 +1,5 @@
 /** What `mesarch agent` can be told. */
+import { DEFAULT_PLUGINS } from "../model/networks.ts";
 import { relative, resolve } from "node:path";
 import { accept } from "../model/checked.ts";
 import { parseDnsDefaults } from "../model/container-dns.ts";
@@ -11,8 +12,6 @@ import { agentSecurityOptions, checkSecurity } from "./security-options.ts";
 import { composeEntries, readAttributes, readDeviceNumber, readResources } from "./resources.ts";
 import { formatBytes, formatDuration } from "./units.ts";
 
-/** Of CNI, where distributions and its own releases have them. */
-export const DEFAULT_PLUGINS = "/usr/lib/cni:/opt/cni/bin:/usr/libexec/cni";
 
 const identity = "Identity and network";
 const offers = "Resources";

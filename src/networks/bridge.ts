@@ -5,7 +5,7 @@ import { MesarchError } from "../base/errors.ts";
 import { BRIDGE } from "../model/networks.ts";
 import type { NetworkConfiguration } from "./configurations.ts";
 import type { Attachment } from "./plugins.ts";
-import { runAlone, type Surroundings } from "./run-alone.ts";
+import { runAlone, type Surroundings } from "../files/run-alone.ts";
 
 const DEVICE = "mesarch0";
 /** Each with 65,534 addresses. */

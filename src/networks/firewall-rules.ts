@@ -10,7 +10,7 @@ import { printable } from "../base/printable.ts";
 import { publishesOnBridge } from "./bridge.ts";
 import type { PluginConfiguration } from "./configurations.ts";
 import { type Attachment, factsOf } from "./plugins.ts";
-import { PATH, runAlone, type Surroundings } from "./run-alone.ts";
+import { PATH, runAlone, type Surroundings } from "../files/run-alone.ts";
 
 const MAX_CHAIN_NAME = 28;
 const LIST_TIMEOUT_MS = 30_000;

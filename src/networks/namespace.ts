@@ -2,7 +2,7 @@
 import { statfs, writeFile } from "node:fs/promises";
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
-import { runAlone, type Surroundings } from "./run-alone.ts";
+import { runAlone, type Surroundings } from "../files/run-alone.ts";
 
 /** Of the file system that namespaces are in, as statfs(2) tells it. */
 const NSFS = 0x6e736673;

@@ -7,7 +7,7 @@ import type { DnsSettings } from "../model/container-dns.ts";
 import type { WantedNetwork } from "../ports/networks.ts";
 import type { NetworkConfiguration, PluginConfiguration } from "./configurations.ts";
 import { isThere } from "./is-there.ts";
-import { runAlone } from "./run-alone.ts";
+import { runAlone } from "../files/run-alone.ts";
 
 /** What is kept of a run's interface, so that whoever comes later can give it up. */
 export interface Attachment {

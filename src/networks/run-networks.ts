@@ -8,7 +8,7 @@ import { isThere } from "./is-there.ts";
 import { keep, readKept } from "./kept.ts";
 import { isNamespace, makeNamespace, releaseNamespace } from "./namespace.ts";
 import { add, addRulesAgain, type Attachment, factsOf, type Place, type PluginsOptions, remove } from "./plugins.ts";
-import type { Surroundings } from "./run-alone.ts";
+import type { Surroundings } from "../files/run-alone.ts";
 import type { PluginVersions } from "./versions.ts";
 
 export function namespaceIn(directory: string): string {

@@ -1,6 +1,6 @@
 /** An agent in a process of its own, for tests that kill it: options as JSON in the first argument. */
 import { flushCompileCache } from "node:module";
-import { startAgent } from "../../src/cli/daemons/start-agent.ts";
+import { startAgent } from "../../src/agent/assembly/start-agent.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";
 

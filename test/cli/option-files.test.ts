@@ -4,7 +4,7 @@ import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { givenDockerConfig } from "../../src/cli/daemons/given-docker-config.ts";
 import { runCli } from "../../src/cli/program.ts";
-import { openAuditLog } from "../../src/cli/security/audit-log.ts";
+import { openAuditLog } from "../../src/identity/audit-log.ts";
 import { givenPolicy } from "../../src/cli/security/given-policy.ts";
 import { readCredentialLines } from "../../src/identity/guests.ts";
 import { Collector } from "../support/collector.ts";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type RunningAgent, startAgent } from "../../src/cli/daemons/start-agent.ts";
+import { type RunningAgent, startAgent } from "../../src/agent/assembly/start-agent.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";
 import type { TaskUpdate } from "../../src/wire/gen/mesarch/v1/agents.ts";

@@ -1,5 +1,5 @@
 /** An agent as a process: from its configuration until it is told to stop, is sent away, or cannot go on. */
-import { startAgent } from "./start-agent.ts";
+import { startAgent } from "../../agent/assembly/start-agent.ts";
 import type { AgentConfig } from "../../config/agent-options.ts";
 import { mesosAgentFlags } from "../../config/mesos-flags.ts";
 import { agentSecurity } from "../security/agent-security.ts";
@@ -9,11 +9,11 @@ import { createLogger } from "../../telemetry/logs/logger.ts";
 import { startTelemetry } from "../../telemetry/start.ts";
 import { domainOf } from "../../model/domains.ts";
 import type { DaemonSignals } from "../io.ts";
-import { openAuditLog, tellRefusals } from "../security/audit-log.ts";
+import { openAuditLog, tellRefusals } from "../../identity/audit-log.ts";
 import { jwtWarning } from "../security/jwt-verifier.ts";
 import { tellOpenness } from "../security/openness.ts";
 import { givenDockerConfig } from "./given-docker-config.ts";
-import { advertisedHost, advertisedIp } from "./own-address.ts";
+import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
 import { buildInfo, version } from "../version.ts";
 
 /** Resolves after a clean stop, or when the agent was marked gone; rejects with what a person must know otherwise. */

@@ -20,13 +20,13 @@ import { masterSecurity } from "../security/master-security.ts";
 import { etcdAccess } from "./etcd-access.ts";
 import { givenJson } from "./given-json.ts";
 import { givenPolicy } from "../security/given-policy.ts";
-import { openAuditLog, tellRefusals } from "../security/audit-log.ts";
+import { openAuditLog, tellRefusals } from "../../identity/audit-log.ts";
 import type { DaemonSignals } from "../io.ts";
 import { jwtWarning } from "../security/jwt-verifier.ts";
 import { tellOpenness } from "../security/openness.ts";
-import { advertisedHost, advertisedIp } from "./own-address.ts";
+import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
 import { readAgain, type Reader } from "./read-again.ts";
-import { type MasterProcessOptions, startMaster } from "./start-master.ts";
+import { type MasterProcessOptions, startMaster } from "../../master/assembly/start-master.ts";
 import { buildInfo, version } from "../version.ts";
 import { zooKeeperAccess } from "./zookeeper-access.ts";
 

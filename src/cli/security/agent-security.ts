@@ -8,23 +8,14 @@ import { authentication, type ReadToken } from "../../identity/authentication.ts
 import { certificatesOf, TokenReader } from "../../identity/authority.ts";
 import { KeptIdentity, loadEnrolment } from "../../identity/kept-identity.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
-import type { DoorSecurity, TlsMaterial } from "../../ports/door-security.ts";
+import type { AgentSecurity } from "../../agent/assembly/agent-start-options.ts";
+import type { TlsMaterial } from "../../ports/door-security.ts";
 import { givenGuests } from "./given-guests.ts";
 import { doubtsOf, givenTls } from "./given-tls.ts";
 import { readToken } from "./join-token.ts";
 import type { Reader } from "../daemons/read-again.ts";
 import { RevocationsFile } from "../../checkpoint/revocations-file.ts";
 import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
-
-export interface AgentSecurity extends Disposable {
-  readonly door: DoorSecurity;
-  /** Absent: connections are plain. */
-  readonly material: (() => TlsMaterial | undefined) | undefined;
-  /** Undefined if the daemon accepts neither certificates nor cluster tokens. */
-  readonly revocations?: RevocationsFile;
-  /** What operators are to be told of its certificate. */
-  readonly doubts?: () => readonly string[];
-}
 
 /** Undefined: connections are plain, and nobody is asked who it is. Rejects with `ConfigError` for files that cannot be used. */
 export async function agentSecurity(config: AgentConfig, reader: Reader): Promise<AgentSecurity | undefined> {

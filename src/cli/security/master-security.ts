@@ -9,29 +9,13 @@ import type { Policy } from "../../core/authorization/policy.ts";
 import { authentication } from "../../identity/authentication.ts";
 import { ClusterAuthority } from "../../identity/cluster-authority.ts";
 import { KeyFileSeal } from "../../identity/key-file-seal.ts";
-import type { DoorSecurity, TlsMaterial } from "../../ports/door-security.ts";
-import type { TaskSeal } from "../../ports/task-seal.ts";
+import type { MasterSecurity } from "../../master/assembly/security.ts";
 import { givenGuests } from "./given-guests.ts";
 import { doubtsOf, givenTls } from "./given-tls.ts";
-import { advertisedHost, advertisedIp } from "../daemons/own-address.ts";
+import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
 import type { Reader } from "../daemons/read-again.ts";
 import type { Revocations } from "../../model/revocations.ts";
 import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
-
-export interface MasterSecurity extends Disposable {
-  readonly door: DoorSecurity;
-  /** What it shows to other masters; absent: connections are plain. */
-  readonly material: (() => TlsMaterial | undefined) | undefined;
-  readonly isRequired: boolean;
-  /** Undefined: it gives out nothing. */
-  readonly authority: ClusterAuthority | undefined;
-  /** Absent: secrets of tasks are stored as they are. */
-  readonly seal?: TaskSeal;
-  /** Sets the source of revocations for authentication. Undefined if the daemon accepts neither certificates nor cluster tokens. */
-  readonly useRevocations?: (current: () => Revocations | undefined) => void;
-  /** What operators are to be told of its certificates. */
-  readonly doubts?: () => readonly string[];
-}
 
 const SHORTEST_KEY = 32;
 

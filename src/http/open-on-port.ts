@@ -1,6 +1,6 @@
-import type { HttpServer } from "../../http/server.ts";
-import type { HostPort } from "../../model/host-port.ts";
-import type { Logger } from "../../telemetry/logs/logger.ts";
+import type { HttpServer } from "./server.ts";
+import type { HostPort } from "../model/host-port.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
 
 export interface WantedPort {
   readonly listen: HostPort;

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import test from "ava";
 
-const module = new URL("../../../src/containers/host/own-process.ts", import.meta.url).href;
+const module = new URL("../../src/api/own-process.ts", import.meta.url).href;
 
 /** Runs a script that has `own`; its output, and how it ended. */
 async function run(script: string): Promise<{ readonly said: string; readonly end: unknown }> {
@@ -25,7 +25,7 @@ test("a process that crashes says nothing more", async (t) => {
 });
 
 test("what was logged before a crash is written", async (t) => {
-  const logFile = new URL("../../../src/telemetry/logs/log-file.ts", import.meta.url).href;
+  const logFile = new URL("../../src/telemetry/logs/log-file.ts", import.meta.url).href;
   const { said, end } = await run(`
     const { LogFile } = await import("${logFile}");
     new LogFile({ target: 1, onDropped() {} }).write("killing this process\\n");

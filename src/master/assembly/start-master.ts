@@ -1,7 +1,7 @@
 /** Composition root of a master process: store, doors, links, telemetry and the master itself. */
 import { systemClock } from "../../async/clock.ts";
 import { systemRandom } from "../../async/system-random.ts";
-import { OwnProcess } from "../../containers/host/own-process.ts";
+import { OwnProcess } from "../../api/own-process.ts";
 import { connectStore } from "../../etcd/store.ts";
 import type { EtcdOptions, EtcdTls } from "../../etcd/options.ts";
 import { openMasterDoors } from "../../grpc/master-doors.ts";
@@ -14,15 +14,15 @@ import type { MasterOptions } from "../../master/options.ts";
 import { hostPort, splitListenAddress } from "../../model/host-port.ts";
 import type { DoorSecurity } from "../../ports/door-security.ts";
 import { identityCredentials, toMaster } from "../../identity/channel-credentials.ts";
-import type { MasterSecurity } from "../security/master-security.ts";
+import type { MasterSecurity } from "./security.ts";
 import type { ZooKeeperAccess } from "../../model/zookeeper-url.ts";
 import type { StoreUnavailable } from "../../ports/store-errors.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { EtcdTroubles } from "./etcd-troubles.ts";
-import { audited } from "../security/audit-log.ts";
-import { openOnPort, type WantedPort } from "./open-on-port.ts";
+import { audited } from "../../identity/audit-log.ts";
+import { openOnPort, type WantedPort } from "../../http/open-on-port.ts";
 import { publishLeader } from "./publish-leader.ts";
-import { useAuthority } from "../security/use-authority.ts";
+import { useAuthority } from "./use-authority.ts";
 
 export interface MasterProcessOptions {
   readonly master: Omit<MasterOptions, "address"> & {

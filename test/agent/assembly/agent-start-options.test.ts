@@ -1,6 +1,6 @@
 import test from "ava";
 import { tmpdir } from "node:os";
-import { compileAgentOptions } from "../../../src/cli/daemons/agent-start-options.ts";
+import { compileAgentOptions } from "../../../src/agent/assembly/agent-start-options.ts";
 
 const compile = (more) => compileAgentOptions({ masters: ["127.0.0.1:6050"], workDirectory: tmpdir(), ...more }, async () => {});
 

@@ -1,11 +1,11 @@
 import { hostname } from "node:os";
-import type { DoorSecurity } from "../../ports/door-security.ts";
-import type { AgentSecurity } from "../security/agent-security.ts";
+import type { DoorSecurity, TlsMaterial } from "../../ports/door-security.ts";
+import type { RevocationsFile } from "../../checkpoint/revocations-file.ts";
 import { resolve } from "node:path";
 import { MesarchError } from "../../base/errors.ts";
 import type { PortBounds } from "../../agent/port-watch.ts";
 import type { Isolation } from "../../agent/run-container.ts";
-import { DEFAULT_PLUGINS } from "../../config/agent-options.ts";
+import { DEFAULT_PLUGINS } from "../../model/networks.ts";
 import { detectResources, processesPerTask } from "../../containers/host/detect-resources.ts";
 import { createGpuDevices, type Device, findGpus, Gpus, type HostGpus, numberOf } from "../../containers/host/gpus.ts";
 import { type DiskBounds, defaultDiskBounds } from "../../containers/disk/disk-use.ts";
@@ -25,8 +25,8 @@ import { hostOf } from "../../model/host-port.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import type { NetworksOptions } from "../../networks/networks.ts";
 import type { AgentInfo, DomainInfo, Flag, VersionInfo } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { WantedPort } from "./open-on-port.ts";
-import { firstAddress } from "./own-address.ts";
+import type { WantedPort } from "../../http/open-on-port.ts";
+import { firstAddress } from "../../egress/own-address.ts";
 
 interface FetcherSettings extends Pick<SandboxFetcherOptions, "stallMs" | "frameworksHome" | "hadoopHome"> {
   readonly cacheBytes: number;
@@ -36,6 +36,16 @@ type ImageSettings = Pick<
   ImagesOptions,
   "registry" | "credentials" | "plainRegistries" | "insecureRegistries" | "mirrors" | "configDirectories" | "stallMs" | "containerd" | "kept"
 >;
+
+export interface AgentSecurity extends Disposable {
+  readonly door: DoorSecurity;
+  /** Undefined if connections do not use TLS. */
+  readonly material: (() => TlsMaterial | undefined) | undefined;
+  /** Undefined if the daemon accepts neither certificates nor cluster tokens. */
+  readonly revocations?: RevocationsFile;
+  /** Returns warnings about the agent's certificate, for operators. */
+  readonly doubts?: () => readonly string[];
+}
 
 /** What an agent can be told when it is started; the command line has the same in its own words. */
 export interface AgentOptions {

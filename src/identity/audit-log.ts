@@ -1,16 +1,15 @@
 /** Who changed what, and who was refused: in a file of its own a line of JSON for each, and refusals in the log, too. */
-import { ANONYMOUS } from "../../model/caller.ts";
-import type { DoorSecurity } from "../../ports/door-security.ts";
-import { LogFile } from "../../telemetry/logs/log-file.ts";
-import type { Logger } from "../../telemetry/logs/logger.ts";
-import { Repeats } from "../../telemetry/logs/repeats.ts";
-import type { DaemonSignals } from "../io.ts";
+import { ANONYMOUS } from "../model/caller.ts";
+import type { DoorSecurity } from "../ports/door-security.ts";
+import { LogFile } from "../telemetry/logs/log-file.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
+import { Repeats } from "../telemetry/logs/repeats.ts";
 
 /** Of a text or an object that a caller gave. */
 const LONGEST = 2_000;
 
 /** Never keeps a call waiting: what cannot be written is counted, and said in the log. Throws if the file cannot be opened. */
-export function openAuditLog(path: string, log: Pick<Logger, "warn">, onRotation: DaemonSignals["onHangup"]): NonNullable<DoorSecurity["audit"]> {
+export function openAuditLog(path: string, log: Pick<Logger, "warn">, onRotation: (reopen: () => void) => void): NonNullable<DoorSecurity["audit"]> {
   const onDropped = (lines: number): void => log.warn("audit log lines were dropped: they could not be written", { lines });
   const file = new LogFile({ target: path, onDropped });
   onRotation(() => {

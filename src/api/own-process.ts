@@ -1,9 +1,9 @@
 /** The faults of a drill, done to this very process. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { MesarchError } from "../../base/errors.ts";
-import type { DrillFaults } from "../../ports/drill-faults.ts";
-import type { Logger } from "../../telemetry/logs/logger.ts";
+import { MesarchError } from "../base/errors.ts";
+import type { DrillFaults } from "../ports/drill-faults.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
 
 /** Longer than any silence that masters wait for, shorter than what operators take for an outage. */
 const HANG_SECONDS = 5;

@@ -1,6 +1,6 @@
 import test from "ava";
 import { ManualClock } from "../../../src/async/manual-clock.ts";
-import { EtcdTroubles } from "../../../src/cli/daemons/etcd-troubles.ts";
+import { EtcdTroubles } from "../../../src/master/assembly/etcd-troubles.ts";
 import { StoreUnavailable } from "../../../src/ports/store-errors.ts";
 
 test("a store without quorum is told apart from one that is not reached, member by member", (t) => {

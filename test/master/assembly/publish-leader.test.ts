@@ -1,7 +1,7 @@
 import test from "ava";
 import { LeaderViews } from "../../../src/api/leader-views.ts";
 import { ManualClock } from "../../../src/async/manual-clock.ts";
-import { publishLeader } from "../../../src/cli/daemons/publish-leader.ts";
+import { publishLeader } from "../../../src/master/assembly/publish-leader.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { eventually } from "../../support/eventually.ts";
 import { FakeZooKeeper } from "../../support/fake-zookeeper.ts";

@@ -1,7 +1,7 @@
 /** The cluster's authority while its leader dies or the store is away: there is one, and nobody has a certificate of another. */
 import test from "ava";
 import { setTimeout as delay } from "node:timers/promises";
-import { useAuthority } from "../../../src/cli/security/use-authority.ts";
+import { useAuthority } from "../../../src/master/assembly/use-authority.ts";
 import { systemClock } from "../../../src/async/clock.ts";
 import { makeRequest } from "../../../src/identity/certificates.ts";
 import { ClusterAuthority } from "../../../src/identity/cluster-authority.ts";

@@ -3,9 +3,9 @@ import { mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { openAuditLog, tellRefusals } from "../../../src/cli/security/audit-log.ts";
-import { STRANGER } from "../../../src/model/caller.ts";
-import { eventually } from "../../support/eventually.ts";
+import { openAuditLog, tellRefusals } from "../../src/identity/audit-log.ts";
+import { STRANGER } from "../../src/model/caller.ts";
+import { eventually } from "../support/eventually.ts";
 
 test("each line is JSON of bounded length, a refusal that is repeated is told once, and goes to the new file once the old one was moved away", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-audit-"));

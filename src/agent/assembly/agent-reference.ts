@@ -1,0 +1,28 @@
+/** Servers open before the agent exists, because it reports their ports to the masters. They reach it through this reference. */
+import type { Agent } from "../../agent/agent.ts";
+import type { NestedContainers } from "../../agent/nested/nested-containers.ts";
+import type { ExecutorSessions } from "../../api/executor-sessions.ts";
+import { hasProcess } from "../../core/agent/state.ts";
+import type { MesosReport } from "../mesos-report.ts";
+import type { TaskContainer } from "../nested/nested-containers.ts";
+
+/** Until the agent has recovered its state, every run counts as alive, so that nothing is removed or reported as complete. */
+export class AgentReference {
+  agent: Agent | undefined;
+  nested: NestedContainers | undefined;
+
+  readonly agentId = (): string => this.agent?.state.identity.agentId ?? "";
+  readonly clusterId = (): string => this.agent?.state.identity.clusterId ?? "";
+  readonly report = (): MesosReport | undefined => this.agent?.mesos;
+  readonly executors = (): ExecutorSessions | undefined => this.agent?.executors;
+  readonly runOf = (launchId: string): string => this.agent?.runOf(launchId) ?? launchId;
+  readonly mayStillWrite = (launchId: string): boolean => this.agent?.holdsLive(launchId) ?? true;
+  readonly needsSandbox = (runId: string): boolean => (this.agent?.holds(runId) ?? true) || this.nested?.holds(runId) === true;
+  readonly hasAddress = (address: string): boolean => this.agent?.hasAddress(address) === true;
+  readonly containerOf = (runId: string): TaskContainer | undefined => this.agent?.containerOf(runId);
+
+  /** Returns the run ids of the executor processes that are running. */
+  runningExecutors(): string[] {
+    return [...(this.agent?.state.executors.values() ?? [])].filter((run) => run.phase === "running" && hasProcess(run)).map(({ id }) => id);
+  }
+}

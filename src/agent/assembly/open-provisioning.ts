@@ -1,0 +1,71 @@
+/** Opens what containers need besides the runtime: images, networks and shared memory. */
+import type { HostActivity } from "../../agent/mesos-metrics.ts";
+import { Provisioner } from "../../agent/provisioner.ts";
+import { HostChecks } from "../../checks/checks.ts";
+import { findHostUser } from "../../containers/host/account.ts";
+import { MountedGroupIpc } from "../../containers/oci/group-ipc.ts";
+import { openImages } from "../../images/images.ts";
+import { type FirewallWatchOptions, watchFirewall } from "../../networks/firewall-repair.ts";
+import { openNameFiles } from "../../networks/name-files.ts";
+import { openNetworks } from "../../networks/networks.ts";
+import type { Images } from "../../ports/images.ts";
+import type { Assembly } from "./assembly.ts";
+import type { TaskHost } from "./open-task-host.ts";
+
+export interface Provisioning {
+  readonly provisioner: Provisioner;
+  /** Undefined if this host cannot run containers. */
+  readonly images: Images | undefined;
+  readonly checks: HostChecks;
+  /** Restores the firewall rules of running containers from now on. Call it once the agent has recovered. */
+  readonly startFirewallWatch: () => void;
+}
+
+export async function openProvisioning(
+  { options, paths, scope, clock, log }: Assembly,
+  { runtime, containers }: TaskHost,
+  activity: HostActivity,
+): Promise<Provisioning> {
+  const images =
+    runtime &&
+    (await scope.start(async () =>
+      openImages({
+        ...options.images,
+        directory: paths.images,
+        freeShare: options.diskFreeShare,
+        onProgress: (image, line) => log.info(`container image ${line}`, { image }),
+        onPulled: (durationMs) => activity.pullTimes.add(durationMs),
+        onProblem: (error) => log.warn("cannot remove unused images", { error }),
+      }),
+    ));
+  const networks = openNetworks({ ...options.networks, directory: paths.networks });
+  const nameFiles = openNameFiles({
+    defaults: options.dnsDefaults,
+    hostIp: options.ip,
+    onUnreachableServers: (substitutes) => log.warn("containers cannot reach this host's name servers; set --default-container-dns", { substitutes }),
+  });
+  const checks = new HostChecks({
+    commands: containers,
+    clock,
+    namespaceOf: (runId) => networks.namespaceOf(runId),
+    onTrouble: (error) => log.warn("cannot run a task's check", { error }),
+  });
+  const provisioner = new Provisioner({
+    isolation: options.isolation,
+    findUser: findHostUser,
+    groupIpc: runtime && new MountedGroupIpc(paths.ipc),
+    images,
+    networks: runtime && networks,
+    nameFiles,
+  });
+  const firewall: FirewallWatchOptions = {
+    repair: (signal) => networks.repairFirewall(signal),
+    clock,
+    onRestored: (containers) => log.info("restored the firewall rules of running containers", { containers }),
+    onError: (error) => log.warn("cannot restore the firewall rules of running containers; retrying", { error }),
+  };
+  const startFirewallWatch = (): void => {
+    if (runtime !== undefined) scope.run((signal) => watchFirewall(firewall, signal));
+  };
+  return { provisioner, images, checks, startFirewallWatch };
+}

@@ -1,0 +1,89 @@
+/** Opens the agent's servers, and its connections to the masters. */
+import { withRevocations } from "../../agent/revocation-links.ts";
+import type { AgentAccess } from "../../api/agent-access.ts";
+import { OwnProcess } from "../../api/own-process.ts";
+import { AgentAuthorities } from "../../checkpoint/agent-authorities.ts";
+import { keepPort, readKeptPort } from "../../checkpoint/kept-port.ts";
+import { SandboxLogs } from "../../checkpoint/sandbox-logs.ts";
+import { makeSocketPlace } from "../../checkpoint/socket-place.ts";
+import { GrpcMasterDialer } from "../../grpc/agent-link.ts";
+import { openAgentDoor } from "../../grpc/agent-operator-door.ts";
+import { openAgentHttp, openExecutorSocket } from "../../http/agent-door.ts";
+import { openOnPort } from "../../http/open-on-port.ts";
+import type { HttpServer } from "../../http/server.ts";
+import { audited } from "../../identity/audit-log.ts";
+import { identityCredentials } from "../../identity/channel-credentials.ts";
+import type { ExecutorTokens } from "../../identity/executor-tokens.ts";
+import { isKnownAsAgent } from "../../identity/known-as-agent.ts";
+import type { HostPort } from "../../model/host-port.ts";
+import type { Presented } from "../../ports/door-security.ts";
+import type { MasterDialer } from "../../ports/master-links.ts";
+import type { Assembly } from "./assembly.ts";
+
+/** Returns the port of the gRPC server. */
+export async function openGrpcServer({ options, paths, scope, clock, log, agent }: Assembly, access: AgentAccess): Promise<number> {
+  const logs = new SandboxLogs({ sandbox: (id) => paths.sandbox(agent.runOf(id)), mayStillWrite: agent.mayStillWrite, clock });
+  const drills = options.allowDrills ? new OwnProcess(log) : undefined;
+  const security = audited(options.security?.door, options.audit);
+  const server = await scope.start(() => openAgentDoor({ host: options.listen, port: options.port, logs, drills, access, security }));
+  return server.port;
+}
+
+/** Opens the HTTP API and the executors' Unix socket. Returns the port of the API, or undefined if it is switched off. */
+export async function openHttpServers(
+  { options, paths, scope, log, agent }: Assembly,
+  access: AgentAccess,
+  executorTokens: ExecutorTokens | undefined,
+): Promise<number | undefined> {
+  const { security } = options;
+  const httpSecurity = security && {
+    ...security.door,
+    isNeighbour: agent.hasAddress,
+    callerOf: (presented: Presented) => executorTokens?.grantOf(presented.authorization) ?? security.door.callerOf(presented),
+  };
+  const openHttp = (listen: HostPort): Promise<HttpServer> =>
+    openAgentHttp({
+      listen,
+      hostname: options.advertiseHost,
+      log,
+      security: audited(httpSecurity, options.audit),
+      facts: (caller, path) => access.factsFor(caller, path),
+      executors: agent.executors,
+    });
+  const http = options.http && (await openOnPort({ ...options.http, before: await readKeptPort(paths.httpPort) }, openHttp, log));
+  if (http !== undefined && options.http?.isPortFixed === false) {
+    await keepPort(paths.httpPort, http.port).catch((error: unknown) => log.warn("cannot save the HTTP API port for the next start", { error }));
+  }
+  if (http !== undefined) scope.defer(() => http.close());
+  const { executorSocket } = options;
+  if (executorSocket !== undefined) {
+    await makeSocketPlace(executorSocket);
+    const socket = await openExecutorSocket(executorSocket, { log, security: audited(httpSecurity, options.audit), executors: agent.executors });
+    scope.defer(() => socket.close());
+  }
+  return http?.port;
+}
+
+/** The caller disposes of a dialer that it has given. */
+export function openDialer({ options: { security }, scope, log, agent }: Assembly, given: MasterDialer | undefined): MasterDialer {
+  const open = (): MasterDialer => {
+    const dialer = new GrpcMasterDialer({
+      credentials: security?.material && identityCredentials({ log, material: security.material, server: "master" }),
+    });
+    scope.defer(() => dialer[Symbol.dispose]());
+    return dialer;
+  };
+  const dialer = given ?? open();
+  return security?.revocations === undefined ? dialer : withRevocations(dialer, security.revocations, agent.clusterId);
+}
+
+/** Gives executors the CA certificates with which they verify the agent's HTTP API. */
+export function executorAuthorities({ options, paths, clock, log, agent }: Assembly, httpPort: number | undefined): AgentAuthorities {
+  return new AgentAuthorities({
+    material: () => options.security?.material?.(),
+    isKnownBy: async (ca) => httpPort !== undefined && isKnownAsAgent({ host: options.ip, port: httpPort }, ca),
+    sandboxes: () => agent.runningExecutors().map((runId) => paths.sandbox(runId)),
+    clock,
+    onProblem: (sandbox, error) => log.warn("cannot write the agent's CA certificates to an executor's sandbox; retrying", { sandbox, error }),
+  });
+}

@@ -1,0 +1,97 @@
+/** Opens what runs processes on this host: control groups, the container runtime, disk limits and monitors. */
+import { NestedContainers } from "../../agent/nested/nested-containers.ts";
+import { makesContainers } from "../../agent/run-container.ts";
+import { MesarchError } from "../../base/errors.ts";
+import { LaunchedSandboxLinks } from "../../checkpoint/launched-sandboxes.ts";
+import type { SandboxCollector } from "../../checkpoint/sandbox-collector.ts";
+import { openDiskLimits } from "../../containers/disk/open-disk-limits.ts";
+import type { HostTools } from "../../containers/host/host-tools.ts";
+import { ContainerRuntime } from "../../containers/oci/runtime.ts";
+import { ProcessContainers } from "../../containers/process-containers.ts";
+import type { Containers, InnerCommands } from "../../ports/containers.ts";
+import type { Fetcher } from "../../ports/fetcher.ts";
+import type { Assembly } from "./assembly.ts";
+import { openControlGroups } from "./open-control-groups.ts";
+
+export interface TaskHost {
+  readonly containers: Containers & InnerCommands;
+  /** Undefined if a test has replaced the containers. */
+  readonly processes: ProcessContainers | undefined;
+  /** Undefined if this host cannot run containers. */
+  readonly runtime: ContainerRuntime | undefined;
+  readonly diskLimits: Awaited<ReturnType<typeof openDiskLimits>>;
+  readonly openRuns: (directory: string, tools?: HostTools) => Promise<ProcessContainers>;
+}
+
+export async function openTaskHost({ options, paths, scope, clock, log }: Assembly, given: TaskHost["containers"] | undefined): Promise<TaskHost> {
+  const { processes: maxProcesses, swaps } = options.commonLimits;
+  const openRuntime = (): Promise<ContainerRuntime | undefined> =>
+    ContainerRuntime.open(
+      {
+        runs: [paths.runs, paths.launched],
+        hidden: [paths.root],
+        maxProcesses,
+        swaps,
+        namedVolumes: paths.volumes,
+        seccompProfile: options.seccompProfile,
+      },
+      (error) => log.debug("containers cannot be run on this host", { error }),
+    );
+  const [controlGroups, found] = given === undefined ? await Promise.all([openControlGroups(options, scope, clock, log), openRuntime()]) : [];
+  const runtime = controlGroups && found;
+  if (runtime === undefined && makesContainers(options.isolation)) {
+    throw new MesarchError("refused", `this host cannot isolate tasks as requested (${[...options.isolation].join(", ")})`, {
+      remedy: "The agent needs root, control groups, and runc and unshare (packages runc and util-linux). Install them, or omit --isolation.",
+    });
+  }
+  const diskLimits = await openDiskLimits({
+    choice: options.diskLimits,
+    sandbox: paths.sandbox,
+    quotas: paths.quotas,
+    disks: paths.disks,
+    areTasksEnded: options.disk.isEnforced,
+    onQuotaProblem: (error) => log.warn("project quotas for tasks cannot be set", { error }),
+    onMountProblem: (error) => log.warn("the file system of a sandbox cannot be mounted", { error }),
+  });
+  const openRuns = (directory: string, tools?: HostTools): Promise<ProcessContainers> =>
+    scope.start(() =>
+      ProcessContainers.open({
+        directory,
+        clock,
+        logs: options.logs,
+        disk: options.disk,
+        diskLimiter: diskLimits.chosen,
+        controlGroups,
+        gpus: options.gpus,
+        runtime,
+        tools,
+        onProblem: (about, error) => log.warn(`${about}; trying again`, { error }),
+      }),
+    );
+  const processes = given === undefined ? await openRuns(paths.runs) : undefined;
+  const containers = given ?? processes!;
+  return { containers, processes, runtime, diskLimits, openRuns };
+}
+
+/** Opens the containers that are launched through the agent API. Their runs have a directory of their own. */
+export async function openNestedContainers(
+  { paths, scope, clock, random, log, agent }: Assembly,
+  { processes, openRuns }: TaskHost,
+  sandboxes: SandboxCollector,
+  fetcher: Fetcher,
+): Promise<NestedContainers | undefined> {
+  if (processes === undefined) return undefined;
+  const containers = await openRuns(paths.launched, processes.tools);
+  return NestedContainers.open({
+    containers,
+    streams: containers.streams,
+    taskStreams: processes.streams,
+    taskOf: agent.containerOf,
+    sandboxes: new LaunchedSandboxLinks(sandboxes),
+    fetcher,
+    clock,
+    signal: scope.signal,
+    random,
+    onProblem: (about, error) => log.warn(`${about}, launched by an operator`, { error }),
+  });
+}

@@ -1,0 +1,174 @@
+/** Assembles an agent process from its subsystems. The order matters: they stop in reverse. */
+import { Agent, type AgentLeft } from "../../agent/agent.ts";
+import type { HostActivity } from "../../agent/mesos-metrics.ts";
+import { AgentAccess } from "../../api/agent-access.ts";
+import { type Clock, systemClock } from "../../async/clock.ts";
+import { Scope } from "../../async/scope.ts";
+import { systemRandom } from "../../async/system-random.ts";
+import { MesarchError } from "../../base/errors.ts";
+import { fileTrouble } from "../../base/file-errors.ts";
+import type { Random } from "../../base/random.ts";
+import { DirectoryCheckpoint } from "../../checkpoint/checkpoint.ts";
+import { MastersFile } from "../../checkpoint/known-masters.ts";
+import { workPaths } from "../../checkpoint/paths.ts";
+import { bootId } from "../../containers/host/process-identity.ts";
+import type { AgentState } from "../../core/agent/state.ts";
+import { makeDirectory } from "../../files/make-directory.ts";
+import { ExecutorTokens } from "../../identity/executor-tokens.ts";
+import { hostPort } from "../../model/host-port.ts";
+import type { Checkpoint } from "../../ports/checkpoint.ts";
+import type { Containers, InnerCommands } from "../../ports/containers.ts";
+import type { MasterDialer } from "../../ports/master-links.ts";
+import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
+import type { Telemetry } from "../../telemetry/telemetry.ts";
+import type { AgentPorts } from "../agent.ts";
+import type { OwnFacts } from "../mesos-report.ts";
+import { AgentReference } from "./agent-reference.ts";
+import { type AgentOptions, compileAgentOptions, type CompiledAgentOptions } from "./agent-start-options.ts";
+import type { Assembly } from "./assembly.ts";
+import { openProvisioning } from "./open-provisioning.ts";
+import { openFetchers, openSandboxes } from "./open-sandboxes.ts";
+import { executorAuthorities, openDialer, openGrpcServer, openHttpServers } from "./open-servers.ts";
+import { openNestedContainers, openTaskHost } from "./open-task-host.ts";
+
+export interface AgentDeps {
+  readonly telemetry: Telemetry;
+  /** Tests can replace the following, and then dispose of them. */
+  readonly clock?: Clock;
+  readonly random?: Random;
+  readonly checkpoint?: Checkpoint;
+  readonly containers?: Containers & InnerCommands;
+  readonly dialer?: MasterDialer;
+}
+
+export interface RunningAgent extends AsyncDisposable {
+  /** The host:port of its gRPC server, as reported to the masters. */
+  readonly address: string;
+  /** Undefined if it does not serve HTTP. */
+  readonly httpPort: number | undefined;
+  /** Resolves when the agent has stopped, and rejects if it failed. Its tasks keep running unless it was marked gone. */
+  readonly done: Promise<void>;
+  /** Set before `done` settles if the leader made the agent leave. */
+  readonly left: AgentLeft | undefined;
+  /** For views and tests, which must not modify it. */
+  readonly state: Readonly<AgentState>;
+}
+
+/**
+ * Starts an agent over its work directory. Rejects, touching no task, when the directory is in use
+ * (`WorkDirectoryLocked`) or damaged (`CheckpointDamaged`), the port is taken, or an option is invalid.
+ */
+export async function startAgent(options: AgentOptions, deps: AgentDeps): Promise<RunningAgent> {
+  const compiled = await compileAgentOptions(options, makeWorkDirectory);
+  const scope = new Scope("agent");
+  try {
+    return await start(compiled, deps, scope);
+  } catch (error) {
+    await scope.stop();
+    throw error;
+  }
+}
+
+async function makeWorkDirectory(path: string): Promise<void> {
+  try {
+    await makeDirectory(path, 0o755);
+  } catch (error) {
+    throw new MesarchError("invalid", `the work directory ${path} cannot be created: ${fileTrouble(error)}`, {
+      remedy: "Choose another with --work-dir.",
+    });
+  }
+}
+
+async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scope): Promise<RunningAgent> {
+  const { telemetry, clock = systemClock, random = systemRandom } = deps;
+  const { log } = telemetry;
+  const { security } = options;
+  const paths = workPaths(options.workDirectory);
+  const reference = new AgentReference();
+  const assembly: Assembly = { options, paths, scope, clock, random, log, agent: reference };
+
+  const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random)));
+  const host = await openTaskHost(assembly, deps.containers);
+  const dialer = openDialer(assembly, deps.dialer);
+  const access = new AgentAccess({ policy: options.policy, facts: reference.report, runOf: reference.runOf });
+  const address = hostPort(options.advertiseHost, await openGrpcServer(assembly, access));
+  const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host);
+  const executorTokens = await ExecutorTokens.open(paths.executorKey, security !== undefined);
+  const httpPort = await openHttpServers(assembly, access, executorTokens);
+  const knownMasters = await MastersFile.open(paths.masters, (error) =>
+    log.warn("cannot save the addresses of masters for the next start", { error }),
+  );
+  const fetchers = await openFetchers(assembly, host);
+  const nested = await openNestedContainers(assembly, host, collector, fetchers.forRuns(paths.launched));
+  reference.nested = nested;
+  const activity: HostActivity = { sandboxes: collector, pullTimes: new DurationWindow(), recoverySeconds: undefined };
+  const { provisioner, images, checks, startFirewallWatch } = await openProvisioning(assembly, host, activity);
+  const authorities = executorAuthorities(assembly, httpPort);
+
+  const settings = {
+    ...options.timings,
+    info: httpPort === undefined ? options.info : { ...options.info, port: httpPort },
+    resources: options.resources,
+    address,
+    ip: options.ip,
+    executorSocket: options.executorSocket,
+    bootId: bootId(),
+    incarnation: { starts: checkpoint.starts, nonce: random.hex(8) },
+    givesTokens: executorTokens !== undefined,
+  };
+  const mesos: OwnFacts = {
+    activity,
+    images,
+    flags: httpPort === undefined ? options.flags : [...options.flags, { name: "port", value: String(httpPort) }],
+    files,
+    fetches: { counts: fetchers.counts, cache: fetchers.cache },
+    build: options.build,
+    logFile: options.logFile,
+    sandboxes: mesosPaths,
+    sandboxKeepMs: options.sandboxKeepMs,
+    ownerOfForgotten: owners && ((runId) => owners.find(runId)),
+    launched: options.allowExec ? nested : undefined,
+  };
+  const ports: AgentPorts = {
+    checkpoint,
+    containers: host.containers,
+    checks,
+    fetcher: fetchers.forRuns(paths.runs),
+    provisioner,
+    sandboxes: collector,
+    dialer,
+    knownMasters,
+    clock,
+    random,
+    telemetry,
+    mesos,
+    portBounds: options.ports,
+    acceptsAnyIssuer: options.acceptsAnyIssuer,
+    introduceTo: (sandbox) => authorities.give(sandbox),
+    onRun: (runId, state) => nested?.taskChanged(runId, state),
+    certificateDoubt: security?.doubts && (() => security.doubts!().join("; ")),
+    executorToken: executorTokens && ((executor) => executorTokens.tokenOf(executor)),
+  };
+  const agent = await scope.start(() => Agent.start(settings, options.masters, ports));
+  reference.agent = agent;
+  activity.recoverySeconds = process.uptime();
+  scope.run((signal) => authorities.keep(signal));
+  startFirewallWatch();
+  nested?.begin();
+  // When the agent stops by itself, its subsystems stop too. An agent that was marked gone first kills its nested containers.
+  const stopSubsystems = async (): Promise<void> => {
+    if (agent.left?.reason === "gone") await nested?.endAll().catch(() => {});
+    await scope.stop();
+  };
+  agent.done.then(stopSubsystems, () => {});
+  return {
+    address,
+    httpPort,
+    done: scope.done,
+    state: agent.state,
+    get left() {
+      return agent.left;
+    },
+    [Symbol.asyncDispose]: () => scope.stop(),
+  };
+}

@@ -1,0 +1,20 @@
+import type { ClusterAuthority } from "../../identity/cluster-authority.ts";
+import type { Revocations } from "../../model/revocations.ts";
+import type { DoorSecurity, TlsMaterial } from "../../ports/door-security.ts";
+import type { TaskSeal } from "../../ports/task-seal.ts";
+
+/** How a master authenticates itself and its callers. The command line builds it from the options. */
+export interface MasterSecurity extends Disposable {
+  readonly door: DoorSecurity;
+  /** The certificate that it presents to other masters. Undefined if connections do not use TLS. */
+  readonly material: (() => TlsMaterial | undefined) | undefined;
+  readonly isRequired: boolean;
+  /** Undefined if the master issues neither certificates nor tokens. */
+  readonly authority: ClusterAuthority | undefined;
+  /** Encrypts the secrets of tasks in the registry. Without it they are stored in plain text. */
+  readonly seal?: TaskSeal;
+  /** Sets the source of revocations for authentication. Undefined if the daemon accepts neither certificates nor cluster tokens. */
+  readonly useRevocations?: (current: () => Revocations | undefined) => void;
+  /** Returns warnings about the master's certificates, for operators. */
+  readonly doubts?: () => readonly string[];
+}
