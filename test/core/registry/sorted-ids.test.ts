@@ -8,7 +8,7 @@ import { runs } from "../../support/property-runs.ts";
 const change = fc.tuple(fc.boolean(), fc.nat(3_000));
 const changes = fc.array(change, { maxLength: 4_000, size: "max" });
 
-test("property: pages are those of all ids sorted by rank, whatever was added and deleted and however many have the same", (t) => {
+test("property: pages match a full sort by rank and id, after any additions and deletions and with equal ranks", (t) => {
   fc.assert(
     fc.property(changes, fc.constantFrom(1, 2, 50, 3_001), fc.nat(3_000), (all, ranks, from) => {
       const [ids, known] = [new SortedIds(), new Map<string, number>()];
@@ -24,17 +24,17 @@ test("property: pages are those of all ids sorted by rank, whatever was added an
       t.deepEqual([...ids.backwards()], sorted.map(([id]) => id).reverse());
       t.is(ids.isEmpty, sorted.length === 0);
 
-      const place = [`k${from}`, from % ranks] as const;
-      const isBefore = ([id, rank]: readonly [string, number]): boolean => rank < place[1] || (rank === place[1] && id < place[0]);
-      const after = sorted.filter((each) => !isBefore(each) && each[0] !== place[0]);
-      t.deepEqual(ids.after(place, 700), after.slice(0, 700));
-      t.deepEqual(ids.before(place, 700), sorted.filter(isBefore).reverse().slice(0, 700));
+      const key = [`k${from}`, from % ranks] as const;
+      const isBefore = ([id, rank]: readonly [string, number]): boolean => rank < key[1] || (rank === key[1] && id < key[0]);
+      const after = sorted.filter((each) => !isBefore(each) && each[0] !== key[0]);
+      t.deepEqual(ids.after(key, 700), after.slice(0, 700));
+      t.deepEqual(ids.before(key, 700), sorted.filter(isBefore).reverse().slice(0, 700));
     }),
     runs(20),
   );
 });
 
-test("an id comes and goes for a few operations, however many there are: each launch pays for them on every master", (t) => {
+test("adding or deleting an id takes only a few operations in a large index, since every master does it for each launch", (t) => {
   const random = seededRandom(1);
   const all = Array.from({ length: 50_000 }, () => random.hex(16));
   const ids = new SortedIds();
