@@ -12,30 +12,30 @@ export type TaskList = "tasks" | "unreachableTasks" | "completedTasks";
 
 /** Converts a task that still has a row. An ended task stays in `tasks` until its framework acknowledges the terminal update. */
 export function liveTask(rows: AgentRows, record: TaskRecord, live: LiveFacts): { readonly list: TaskList; readonly task: Task } {
-  const standing = shownState(rows, record);
-  return { list: listOf(standing), task: message(record, standing, statusNow(rows, record, live)) };
+  const effective = shownState(rows, record);
+  return { list: listOf(effective), task: message(record, effective, statusNow(rows, record, live)) };
 }
 
-export function listOf(standing: Standing): TaskList {
-  return standing.state === TaskState.TASK_UNREACHABLE ? "unreachableTasks" : isSettled(standing) ? "completedTasks" : "tasks";
+export function listOf(effective: Standing): TaskList {
+  return effective.state === TaskState.TASK_UNREACHABLE ? "unreachableTasks" : isSettled(effective) ? "completedTasks" : "tasks";
 }
 
 export function finishedTask({ task, at }: HistoryRecord, live: LiveFacts): Task {
   const record = task!;
-  const standing: Standing = { state: record.latestState as TaskState, derived: record.settled };
-  return message(record, standing, statusOf(record, standing, wallOfClock(live, at)));
+  const effective: Standing = { state: record.latestState as TaskState, derived: record.settled };
+  return message(record, effective, statusOf(record, effective, wallOfClock(live, at)));
 }
 
 /** Returns the task's latest status, or undefined before the first. If its agent is lost, the master derives the status from that. */
 export function statusNow(rows: AgentRows, record: TaskRecord, live: LiveFacts): TaskStatus | undefined {
-  const { standing, unreachableTimeMs } = rows.agents.get(record.agentId) ?? {};
-  const at = standing?.$case === "goneAt" ? wallOfClock(live, standing.value) : unreachableTimeMs;
+  const { standing: effective, unreachableTimeMs } = rows.agents.get(record.agentId) ?? {};
+  const at = effective?.$case === "goneAt" ? wallOfClock(live, effective.value) : unreachableTimeMs;
   return statusOf(record, shownState(rows, record), at || live.leadership.electedAtMs);
 }
 
 /** @param ms the timestamp to use if the master derived the state. */
-function statusOf({ status, info, agentId }: TaskRecord, standing: Standing, ms: number): TaskStatus | undefined {
-  const { state, derived, reason, message: text = "", unreachableTimeMs } = standing;
+function statusOf({ status, info, agentId }: TaskRecord, effective: Standing, ms: number): TaskStatus | undefined {
+  const { state, derived, reason, message: text = "", unreachableTimeMs } = effective;
   if (!derived || status?.state === state) return status;
   return {
     taskId: info?.taskId,
