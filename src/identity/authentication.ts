@@ -1,4 +1,4 @@
-/** From what a caller shows to who it is: a certificate, a password, or a token. */
+/** Identifies a caller from the credentials that it presents: a certificate, a password or a token. */
 import { type Clock, systemClock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
 import { ANONYMOUS, type EdgeCaller, STRANGER } from "../model/caller.ts";
@@ -11,13 +11,13 @@ import { type ReadToken, TokenCallers } from "./token-callers.ts";
 export type { Credential, ReadToken };
 
 export interface AuthenticationOptions {
-  /** Who does not say who it is may do nothing; otherwise it may do everything. */
+  /** If true, a caller without credentials may do nothing. If false, it may do everything. */
   readonly isRequired: boolean;
-  /** By principal. */
+  /** Returns the password credentials, keyed by principal. */
   readonly credentials?: () => ReadonlyMap<string, Credential>;
   readonly tokens?: readonly ReadToken[];
   readonly material?: CertificateChecks["material"];
-  /** As this process knows them now. Default: nothing is revoked. */
+  /** Returns the revocations that this process currently knows. Default: nothing is revoked. */
   readonly revocations?: () => Revocations | undefined;
   readonly clock?: Clock;
 }
@@ -35,8 +35,8 @@ export function authentication(options: AuthenticationOptions): DoorSecurity["ca
     const [, scheme = "", rest = ""] = /^(\w+) +(.*)$/s.exec(authorization?.trim() ?? "") ?? [];
     if (/^basic$/i.test(scheme)) return passwordCaller(credentials, rest);
     if (/^bearer$/i.test(scheme)) return byToken.callerOf(rest.trim(), peer).then(checked);
-    if (authorization !== undefined) throw unknown("the Authorization header is neither Basic nor Bearer");
-    if (distrust !== undefined) throw unknown(`the client certificate is not trusted: ${distrust}`);
+    if (authorization !== undefined) throw authenticationError("the Authorization header is neither Basic nor Bearer");
+    if (distrust !== undefined) throw authenticationError(`the client certificate is not trusted: ${distrust}`);
     if (certificate !== undefined) {
       const caller = byCertificate.direct(certificate, handshake);
       return checked(onBehalfOf === undefined || caller.kind !== "master" ? caller : byCertificate.relayed(onBehalfOf, caller));
@@ -53,6 +53,6 @@ function checked(caller: EdgeCaller): EdgeCaller {
   throw new MesarchError(error.code, error.message, { remedy });
 }
 
-function unknown(why: string): MesarchError {
+function authenticationError(why: string): MesarchError {
   return new MesarchError("unauthenticated", `authentication failed: ${why}`);
 }

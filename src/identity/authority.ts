@@ -1,6 +1,6 @@
 /**
- * The cluster as its own authority: what makes certificates and tokens for its masters, agents, operators and frameworks. The
- * registry keeps it, sealed with a key file that every master is given, so that each of them can issue.
+ * The cluster's built-in certificate authority (CA), which issues certificates and tokens for masters, agents, operators and
+ * frameworks. The registry stores the CA keys, encrypted with a key file that all masters share, so any master can issue.
  */
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { MesarchError } from "../base/errors.ts";
@@ -14,11 +14,11 @@ import type { CredentialInfo } from "../model/access.ts";
 import { derivedId, type Lineage, lineageUri, readLineage } from "./credential-info.ts";
 import { loadCertificates, loadJose } from "./lazy-modules.ts";
 
-/** Of certificates, which renew themselves. */
+/** The lifetime of issued certificates, which are renewed automatically. */
 export const CERTIFICATE_DAYS = 30;
 const ISSUER = "mesarch";
 const ALGORITHM = "ES256";
-const OTHER_KEY = {
+const WRONG_KEY_FILE = {
   remedy:
     "Give every master the same --authority-key file that the first master was started with. If it is lost, see docs/security.md to create a new authority.",
 };
@@ -37,15 +37,15 @@ export class Authority {
     this.#key = createPrivateKey({ key: Buffer.from(issuer.key), format: "der", type: "pkcs8" });
   }
 
-  /** Rejects with `refused` where the registry has one that was sealed with another file. */
+  /** Rejects with `refused` if the CA key in the registry was encrypted with a different key file. */
   static async open(record: Authorities, keyFile: string): Promise<Authority> {
     const { certificate, sealedKey } = record.issuers.at(-1)!;
     const key = await unseal(sealedKey, keyFile);
-    if (key === undefined) throw new MesarchError("refused", "the key file does not unlock the CA of this cluster", OTHER_KEY);
+    if (key === undefined) throw new MesarchError("refused", "the key file does not unlock the CA of this cluster", WRONG_KEY_FILE);
     return new Authority(record, { certificate, key }, keyFile);
   }
 
-  /** The record of one more: the first, or one that takes over from the last. */
+  /** Returns the record with one new CA appended: either the first CA, or a successor that the previous CA cross-signs. */
   static async next(before: Authorities | undefined, keyFile: string, now: number): Promise<Authorities> {
     const { makeIssuer } = await loadCertificates();
     const issuers = before?.issuers ?? [];
@@ -56,7 +56,7 @@ export class Authority {
     return { issuers: [...issuers, { certificate, signedByPrevious, sealedKey }], tokenGeneration: before?.tokenGeneration ?? 0 };
   }
 
-  /** Those whose certificates count, in PEM. */
+  /** The certificates of all trusted CAs, in PEM. */
   get trusted(): string {
     return this.#record.issuers.map(({ certificate }) => pem(certificate)).join("");
   }
@@ -71,7 +71,7 @@ export class Authority {
     return [...new Set([...strict, ...originals])].join("");
   }
 
-  /** A certificate with what leads to those who know only an earlier authority. `request`: of its owner, in DER. */
+  /** Issues a certificate for a signing request in DER. Appends the cross-signed CA certificates, for peers that trust only an earlier CA. */
   async issue(request: Uint8Array, grant: Grant, hosts: readonly string[], now: number, lineage?: Lineage): Promise<string> {
     const { issue } = await loadCertificates();
     const own = await issue(this.#issuer, request, { grant, hosts, days: CERTIFICATE_DAYS, uris: lineage ? [lineageUri(lineage)] : [] }, now);
@@ -79,7 +79,7 @@ export class Authority {
     return own + before.map(pem).join("");
   }
 
-  /** A token that says who its bearer is, and by which authority the cluster is known. */
+  /** Creates a JWT that contains the bearer's grant and the fingerprints of the cluster's CAs. */
   async token(grant: Grant, lifeMs: number, now: number, lineage?: Lineage): Promise<string> {
     const { SignJWT } = await loadJose();
     const claims = {
@@ -105,18 +105,18 @@ async function strictCertificate({ certificate, sealedKey }: Authorities["issuer
   return pem(await withKeyIdentifiers({ certificate, key }));
 }
 
-/** Reads tokens of the cluster's authorities; agents do, too, who cannot make them. */
+/** Verifies tokens issued by the cluster's CAs. It needs only public keys, so agents can use it too. */
 export class TokenReader {
   readonly #keys: ReadonlyMap<string, KeyObject>;
   readonly #generation: number;
 
-  /** `authorities`: in PEM. Tokens of an earlier generation are void. */
+  /** Tokens of a generation earlier than `generation` count as revoked. */
   constructor(authorities: readonly X509Certificate[], generation = 0) {
     this.#keys = new Map(authorities.map((each) => [fingerprint(each.raw), each.publicKey]));
     this.#generation = generation;
   }
 
-  /** Undefined for what is no token of this cluster. Rejects with `unauthenticated` for one that counts no longer. */
+  /** Returns undefined if this cluster did not issue the token. Rejects with `unauthenticated` if it is expired, revoked or invalid. */
   async read(token: string, now: number): Promise<Grant | undefined> {
     const claims = claimsOf(token);
     const key = claims && this.#keys.get(claims.ca[0] ?? "");
@@ -134,7 +134,7 @@ export class TokenReader {
   }
 }
 
-/** What a token says, unchecked; undefined if it is none of ours. `ca`: fingerprints of the authorities, first of the one that made it. */
+/** Parses a token without verifying it, or returns undefined if it is not a cluster token. `ca` has the CA fingerprints, the signer's first. */
 export function claimsOf(
   token: string,
 ): { readonly grant: string; readonly ca: readonly string[]; readonly gen: number; readonly until: number; readonly jti: string } | undefined {
@@ -156,12 +156,12 @@ export function tokenInfo(token: string): CredentialInfo | undefined {
   return { type: "token", ...lineage, expiresMs: claims.until, generation: claims.gen };
 }
 
-/** SHA-256 in hex digits. */
+/** Returns the SHA-256 digest in hexadecimal. */
 export function fingerprint(certificate: Uint8Array): string {
   return createHash("sha256").update(certificate).digest("hex");
 }
 
-/** Names an agent by its key, so that nobody else can get a certificate for that name. */
+/** Derives an agent's name from its public key, so that only the holder of that key can get a certificate for the name. */
 export function keyName(publicKey: Uint8Array): string {
   return fingerprint(publicKey).slice(0, 20);
 }

@@ -1,11 +1,11 @@
-/** Whom a certificate stands for. */
+/** Extracts a peer's identity from its certificate. */
 import { checkServerIdentity } from "node:tls";
 import type { PeerCertificate } from "../ports/door-security.ts";
 import { type Grant, type Kind, KINDS, readGrant, SCHEME } from "../model/caller.ts";
 
 /**
- * Ours have a grant as a URI among their names. Those of other authorities say it in their subject: `OU` is the kind, `CN`
- * the principal. Undefined for all others.
+ * Certificates of the built-in CA carry the grant as a URI in their subject alternative names. Those of an external CA use the
+ * subject: `OU` is the kind and `CN` is the principal. Returns undefined if the certificate has neither form.
  */
 export function grantOf({ subjectaltname = "", subject }: PeerCertificate): Grant | undefined {
   const uri = urisIn(subjectaltname).find((each) => each.startsWith(SCHEME));
@@ -16,13 +16,13 @@ export function grantOf({ subjectaltname = "", subject }: PeerCertificate): Gran
   return kind === undefined || names![0] === "" ? undefined : { kind, principal: names![0]! };
 }
 
-/** Node puts a name into quotes, as in JSON, where it could be taken for several: one with a comma, an apostrophe or a quote. */
+/** Extracts the URIs from a list of subject alternative names. Node JSON-quotes a name that contains a comma, an apostrophe or a quote. */
 export function urisIn(names: string): string[] {
   const all = names.matchAll(/(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,"]*)/gy);
   return [...all].flatMap(([, type, name = ""]) => (type !== "URI" ? [] : name.startsWith('"') ? String(JSON.parse(name)) : name));
 }
 
-/** For TLS: whether a server is what it is dialled for, whatever its address. Other authorities' certificates name their hosts. */
+/** Returns a TLS check that the server has the expected kind, whatever its address. A certificate without a grant is checked by host name. */
 export function expectServer(kind: Kind): typeof checkServerIdentity {
   return (host, certificate) => {
     const grant = grantOf(certificate);

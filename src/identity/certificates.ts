@@ -1,4 +1,4 @@
-/** Makes certificates. Whoever only reads them does without this file, and without the package that it loads. */
+/** Creates certificates. Code that only reads certificates does not load this module or its X.509 dependency. */
 import "reflect-metadata";
 import { createPrivateKey, createPublicKey, KeyObject, webcrypto } from "node:crypto";
 import {
@@ -24,18 +24,18 @@ import { isIp } from "../model/host-port.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const DAY_MS = 86_400_000;
-/** Of an authority; it is replaced by an order, not by itself. */
+/** The lifetime of a CA certificate. A CA is replaced only by an operator command, never automatically. */
 const AUTHORITY_DAYS = 3_650;
-/** A clock that is behind must not find a new certificate to be of the future. */
-const SLACK_MS = DAY_MS;
+/** Certificates are backdated, so that a host whose clock is behind accepts them. */
+const BACKDATE_MS = DAY_MS;
 
-/** With its private key. Both in DER. */
+/** A CA certificate and its private key, both in DER. */
 export interface Issuer {
   readonly certificate: Uint8Array;
   readonly key: Uint8Array;
 }
 
-/** A new authority. `previous`: what vouches for it to those who do not know it yet. */
+/** Creates a CA. `previous` cross-signs it, for peers that do not trust the new CA yet. */
 export async function makeIssuer(
   name: string,
   now: number,
@@ -69,23 +69,23 @@ function authorityExtensions(): Extension[] {
 
 export interface Issued {
   readonly grant: Grant;
-  /** By which others may reach it over protocols that ask for a name. */
+  /** The subject's host names and addresses, for clients that verify the host name. */
   readonly hosts: readonly string[];
   readonly days: number;
   /** Further subject alternative names. */
   readonly uris?: readonly string[];
 }
 
-/** A certificate for whoever made this request, in PEM. Rejects when it was not made by the holder of its key. */
+/** Issues a certificate in PEM for a signing request. Rejects if the request is not signed with its own key. */
 export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts, days, uris = [] }: Issued, now: number): Promise<string> {
-  const asked = parseRequest(request);
-  if (!(await asked.verify())) throw new Error("the certificate request is not signed with its own key");
+  const parsed = parseRequest(request);
+  if (!(await parsed.verify())) throw new Error("the certificate request is not signed with its own key");
   const names = hosts.map((host) => (isIp(host) ? ({ type: "ip", value: host } as const) : ({ type: "dns", value: host } as const)));
   const fields: Fields = {
     ...validity(now, days),
-    // For people only: it may be any text, and is cut to what a name takes.
+    // The subject is only informative. A principal may be any string, so it is truncated to the maximum length of a CN.
     subject: [{ CN: [grant.principal.slice(0, 64) || grant.kind] }, { OU: [grant.kind] }],
-    publicKey: asked.publicKey,
+    publicKey: parsed.publicKey,
     extensions: [
       new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.clientAuth, ExtendedKeyUsage.serverAuth]),
@@ -104,12 +104,12 @@ function parseRequest(request: Uint8Array): Pkcs10CertificateRequest {
   return new Pkcs10CertificateRequest(request);
 }
 
-/** Of a request: in SPKI. */
+/** Returns the public key of a signing request, in SPKI format. */
 export function publicKeyIn(request: Uint8Array): Uint8Array {
   return new Uint8Array(parseRequest(request).publicKey.rawData);
 }
 
-/** A request for a certificate, in DER; for the private key given, in PEM, or a new one. */
+/** Creates a signing request in DER, for the given PEM private key or else for a new key. */
 export async function makeRequest(key?: string): Promise<{ readonly key: string; readonly request: Uint8Array }> {
   const keys =
     key === undefined ? ((await webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"])) as webcrypto.CryptoKeyPair) : await pairOf(key);
@@ -133,7 +133,7 @@ interface Signer {
   readonly keyId: AuthorityKeyIdentifierExtension;
 }
 
-/** Read once for all certificates that it issues. */
+/** Imports a CA's key once, for all certificates that the CA issues. */
 const signerOf = memoized(async ({ certificate, key }: Issuer): Promise<Signer> => {
   const signingKey = await webcrypto.subtle.importKey("pkcs8", new Uint8Array(key), ALGORITHM, false, ["sign"]);
   const { subject, publicKey } = new X509Certificate(new Uint8Array(certificate));
@@ -149,5 +149,5 @@ async function sign(fields: Fields, { keyId, ...signer }: Signer): Promise<X509C
 }
 
 function validity(now: number, days: number): { readonly notBefore: Date; readonly notAfter: Date } {
-  return { notBefore: new Date(now - SLACK_MS), notAfter: new Date(now + days * DAY_MS) };
+  return { notBefore: new Date(now - BACKDATE_MS), notAfter: new Date(now + days * DAY_MS) };
 }

@@ -1,4 +1,4 @@
-/** How gRPC clients prove who they are: by a certificate that may be renewed while a channel lives. */
+/** Credentials for gRPC clients whose certificate may be renewed during the lifetime of a channel. */
 import type { Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import { ChannelCredentials } from "@grpc/grpc-js";
@@ -10,24 +10,24 @@ import type { TlsMaterial, ToMaster } from "../ports/door-security.ts";
 import { expectServer } from "./certificate-grants.ts";
 
 export interface IdentityCredentials {
-  /** As it is now; the same object until it changes. Undefined: there is none yet. */
+  /** Returns the current TLS material, as the same object until it changes. Returns undefined if there is no identity yet. */
   readonly material: () => TlsMaterial | undefined;
-  /** What has to be at the other end. */
+  /** The kind of certificate that the server must present. */
   readonly server: Kind;
-  /** Whether the server at this address will do without TLS, too, as long as a cluster moves there. Default: none will. */
+  /** Whether plaintext is allowed to this address, while a cluster migrates to TLS. Default: TLS is always required. */
   readonly isOptional?: (address: string) => boolean;
   /** Warns when the certificate of a server is rejected here, once for each cause until a handshake succeeds. */
   readonly log?: { warn(message: string): void };
 }
 
-/** What grpc-js asks before each connection; `connect` is handed each socket. */
+/** The grpc-js interface that secures connections. `connect` receives each new socket. */
 interface Connector {
   connect(socket: Socket): Promise<unknown>;
-  /** Of TLS. */
+  /** The TLS options. */
   readonly connectionOptions?: { servername?: string | undefined; host?: string | undefined };
 }
 
-type Of = Parameters<ChannelCredentials["_createSecureConnector"]>;
+type ConnectorArguments = Parameters<ChannelCredentials["_createSecureConnector"]>;
 
 export function identityCredentials({ material, server, isOptional = () => false, log }: IdentityCredentials): ChannelCredentials {
   const check = { checkServerIdentity: expectServer(server) };
@@ -43,52 +43,52 @@ export function identityCredentials({ material, server, isOptional = () => false
     // Without an identity no CA is trusted: those of the host do not vouch for members of the cluster.
     return (secure ??= ChannelCredentials.createSsl(Buffer.alloc(0), null, null, check));
   };
-  const create = (...of: Of): object => {
+  const create = (...args: ConnectorArguments): object => {
     let isPlainNext = false;
     let lastCause: string | undefined;
     const connect = async (socket: Socket): Promise<unknown> => {
-      const mayBePlain = isOptional(of[0].path);
+      const mayBePlain = isOptional(args[0].path);
       const isPlain = mayBePlain && (isPlainNext || material() === undefined);
       isPlainNext = false;
       try {
-        const connection = await addressed((isPlain ? plain : newest())._createSecureConnector(...of)).connect(socket);
+        const connection = await withoutIpServername((isPlain ? plain : newest())._createSecureConnector(...args)).connect(socket);
         if (!isPlain) lastCause = undefined;
         return connection;
       } catch (error) {
         const cause = certificateError(String(error));
         // Without an identity there is no CA to verify against, so the server is not at fault.
         if (cause !== undefined && material() === undefined) throw new Error("no identity yet", { cause: error });
-        if (cause !== undefined && cause !== lastCause) log?.warn(`TLS handshake failed: the ${server} at ${of[0].path} ${cause}`);
+        if (cause !== undefined && cause !== lastCause) log?.warn(`TLS handshake failed: the ${server} at ${args[0].path} ${cause}`);
         lastCause = cause ?? lastCause;
         isPlainNext = mayBePlain;
         throw error;
       }
     };
-    return Object.assign(newest()._createSecureConnector(...of), { connect });
+    return Object.assign(newest()._createSecureConnector(...args), { connect });
   };
-  // Nothing connects by these, so they trust nobody: the host's authorities would take long to read.
+  // This base object never connects, so it gets an empty CA list: loading the host's CAs would be slow.
   const base = ChannelCredentials.createSsl(Buffer.alloc(0), null, null, check);
   return Object.create(base, { _createSecureConnector: { value: create } }) as ChannelCredentials;
 }
 
-/** The same for connections that are no channels. */
+/** The equivalent of `identityCredentials` for TLS connections that are not gRPC channels. */
 export function toMaster(material: IdentityCredentials["material"]): ToMaster {
   const checkServerIdentity = expectServer("master");
-  return (isItself) => {
+  return (withClientCertificate) => {
     const now = material();
-    return now && { secureContext: (isItself ? knownContext : namelessContext)(now), checkServerIdentity };
+    return now && { secureContext: (withClientCertificate ? authenticatedContext : anonymousContext)(now), checkServerIdentity };
   };
 }
 
-/** Each takes longer to make than a connection. */
-const knownContext = memoized(({ ca, key, cert }: TlsMaterial) => createSecureContext({ ca, key, cert }));
-const namelessContext = memoized(({ ca }: TlsMaterial) => createSecureContext({ ca }));
+/** Secure contexts are cached, because creating one takes longer than opening a connection. */
+const authenticatedContext = memoized(({ ca, key, cert }: TlsMaterial) => createSecureContext({ ca, key, cert }));
+const anonymousContext = memoized(({ ca }: TlsMaterial) => createSecureContext({ ca }));
 
-/** Who has no certificate yet shows none. */
+/** A client that has no certificate yet presents none. */
 const bytesOf = (pem: string): Buffer | null => (pem === "" ? null : Buffer.from(pem));
 
-/** An address is no name of a server to TLS. */
-function addressed(connector: Connector): Connector {
+/** TLS does not allow an IP address as the server name (SNI). */
+function withoutIpServername(connector: Connector): Connector {
   const { connectionOptions: options } = connector;
   if (options?.servername !== undefined && isIp(options.servername)) Object.assign(options, { host: options.servername, servername: undefined });
   return connector;

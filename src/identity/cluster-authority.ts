@@ -1,6 +1,6 @@
 /**
- * A master's part in the cluster's authority: begins it where there is none, has a certificate of its own, and gives others
- * theirs. Any master with the key file can, whoever leads.
+ * The master's side of the built-in CA. It creates the CA if none exists, maintains the master's own certificate, and issues
+ * certificates to clients. Any master that has the key file can issue, whether or not it leads.
  */
 import { delay } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
@@ -21,12 +21,12 @@ import { Shares } from "../base/shares.ts";
 import { consumerOf } from "../model/consumer.ts";
 import { loadCertificates } from "./lazy-modules.ts";
 
-/** What the registry has of it. */
+/** Access to the CA's state in the registry. */
 export interface AuthorityRecords {
   current(): Authorities | undefined;
-  /** Whether this master leads, and may write it. */
+  /** Whether this master is the leader, and can therefore write. */
   readonly isLeading: boolean;
-  /** Rejects where this master does not lead, or the registry has others by now than those `before`, from which they were made. */
+  /** Compare-and-swap: rejects if this master is not the leader, or if the stored value is no longer `before`. */
   write(authorities: Authorities, before: Authorities | undefined): Promise<void>;
   revocations?(): Revocations | undefined;
   /** Asks the leader to list these credentials, and to remove what has expired. */
@@ -34,9 +34,9 @@ export interface AuthorityRecords {
 }
 
 export interface ClusterAuthorityOptions {
-  /** What the file contains. */
+  /** The contents of the key file. */
   readonly keyFile: string;
-  /** An authority that this file does not open gives way to a new one, and its certificates and tokens are void. */
+  /** If the key file does not unlock the stored CA, replace that CA. This invalidates all its certificates and tokens. */
   readonly mayReset?: boolean;
   readonly master: string;
   /** Names and addresses by which others may reach this master. */
@@ -46,14 +46,14 @@ export interface ClusterAuthorityOptions {
   readonly log: { info(message: string, fields?: object): void; warn(message: string, fields?: object): void };
 }
 
-/** Who may have a certificate. Masters make their own. */
+/** The kinds of caller that may request a certificate. Masters issue their own. */
 const ENROLLED: readonly (Kind | undefined)[] = ["framework", "viewer", "operator", "admin", "agent"];
-/** Requests that wait, and of these, of one principal. */
-const MOST_WAITING = 1_000;
-const MOST_OF_ONE = 20;
-/** After each: making one takes some milliseconds of a process that may lead. */
-const REST_MS = 25;
-const LOOK_MS = 60 * 60_000;
+/** Limits on pending requests: in total, and for each principal. */
+const MAX_PENDING = 1_000;
+const MAX_PENDING_PER_PRINCIPAL = 20;
+/** The pause after each request. Issuing takes several milliseconds of CPU, and this process may be the leader. */
+const PAUSE_MS = 25;
+const CHECK_INTERVAL_MS = 60 * 60_000;
 const RETRY_MS = 5_000;
 
 export class ClusterAuthority implements Identities, Disposable {
@@ -64,42 +64,42 @@ export class ClusterAuthority implements Identities, Disposable {
   #tokens: TokenReader | undefined;
   readonly #recorder: IssuedRecorder;
   #material: (TlsMaterial & { readonly since: number; readonly until: number }) | undefined;
-  /** One after the other: making certificates keeps the process busy. */
+  /** The tail of a serial queue. Requests run one at a time, because issuing is CPU-intensive. */
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
-  readonly #joining = new Shares(MOST_WAITING / 2);
-  readonly #renewing = new Shares(MOST_WAITING / 2, MOST_OF_ONE);
+  readonly #joining = new Shares(MAX_PENDING / 2);
+  readonly #renewing = new Shares(MAX_PENDING / 2, MAX_PENDING_PER_PRINCIPAL);
   readonly #ready = Promise.withResolvers<void>();
-  #cancelLook: () => void = () => {};
-  #said = "";
+  #cancelCheck: () => void = () => {};
+  #lastWarning = "";
 
   constructor(options: ClusterAuthorityOptions) {
     this.#options = options;
     this.#recorder = new IssuedRecorder(async (entries) => this.#records?.recordIssued?.(entries), options.clock);
   }
 
-  /** From then on `look` may be called. */
+  /** Must be called before `check`. */
   attach(records: AuthorityRecords): void {
     this.#records = records;
   }
 
-  /** To be called when the registry's authority may have changed, or this master leads. */
+  /** Reloads the CA and renews this master's certificate if needed. Call it when the stored CA may have changed, or on becoming leader. */
   look(): void {
-    this.#lookAgain(LOOK_MS);
-    this.#inTurn(() => this.#refresh()).then(
-      () => (this.#said = ""),
+    this.#scheduleCheck(CHECK_INTERVAL_MS);
+    this.#enqueue(() => this.#refresh()).then(
+      () => (this.#lastWarning = ""),
       (error: unknown) => {
-        this.#lookAgain(RETRY_MS);
+        this.#scheduleCheck(RETRY_MS);
         const { message, remedy } = toMesarchError(error);
-        if (message !== this.#said) this.#options.log.warn(`this master has no certificate: ${message}`, { remedy });
-        this.#said = message;
+        if (message !== this.#lastWarning) this.#options.log.warn(`this master has no certificate: ${message}`, { remedy });
+        this.#lastWarning = message;
       },
     );
   }
 
-  #lookAgain(ms: number): void {
-    this.#cancelLook();
-    this.#cancelLook = this.#options.clock.after(ms, () => this.look());
+  #scheduleCheck(ms: number): void {
+    this.#cancelCheck();
+    this.#cancelCheck = this.#options.clock.after(ms, () => this.look());
   }
 
   /** Resolves when this master has its first certificate. */
@@ -107,18 +107,18 @@ export class ClusterAuthority implements Identities, Disposable {
     return this.#ready.promise;
   }
 
-  /** What this master proves itself with; undefined until the registry was read. */
+  /** Returns this master's TLS material, or undefined until the registry has been read. */
   material(): TlsMaterial | undefined {
     return this.#material;
   }
 
-  /** Undefined for what is no token of this cluster. */
+  /** Returns undefined if this cluster did not issue the token. */
   async read(token: string): Promise<Grant | undefined> {
     if (this.#tokens === undefined) throw new MesarchError("unavailable", "this master has not read the registry yet");
     return this.#tokens.read(token, this.#options.clock.wall());
   }
 
-  /** `address`: from which it was asked. */
+  /** `address` is the source address of the request. */
   async enroll(caller: EdgeCaller, request: Uint8Array, address: string): Promise<EnrollResponse> {
     if (!ENROLLED.includes(caller.kind as Kind) || caller.isGuest === true)
       throw new MesarchError("refused", "requesting a certificate requires a token or a certificate issued by this cluster");
@@ -126,7 +126,7 @@ export class ClusterAuthority implements Identities, Disposable {
     const consumer = consumerOf({ ...caller, address });
     const shares = caller.principal === "" ? this.#joining : this.#renewing;
     if (!shares.tryAcquire(consumer)) throw tooMany();
-    const { response, entries } = await this.#inTurn(() => this.#certificateFor(caller, request, address)).finally(() => shares.release(consumer));
+    const { response, entries } = await this.#enqueue(() => this.#certificateFor(caller, request, address)).finally(() => shares.release(consumer));
     await this.#recorder.record(entries);
     return response;
   }
@@ -136,9 +136,9 @@ export class ClusterAuthority implements Identities, Disposable {
     request: Uint8Array,
     address: string,
   ): Promise<{ response: EnrollResponse; entries: IssuedCredential[] }> {
-    const authority = this.#need();
+    const authority = this.#requireAuthority();
     const { publicKeyIn } = await loadCertificates();
-    // Whoever joins by a token for all agents is named by its key, so that it stays itself, and nobody else can become it.
+    // An agent that joins with a shared token is named after its key. The name is stable, and no other agent can claim it.
     const principal = caller.principal || keyName(publicKeyIn(request));
     const grant = { ...caller, kind: caller.kind as Kind, principal };
     const hosts = caller.kind === "agent" && address !== "" ? [address] : [];
@@ -155,7 +155,7 @@ export class ClusterAuthority implements Identities, Disposable {
   }
 
   async createToken(caller: EdgeCaller, text: string, lifeMs: number): Promise<string> {
-    this.#mayManage(caller);
+    this.#requireManagePermission(caller);
     const grant = readGrant(text);
     if (grant === undefined || !ENROLLED.includes(grant.kind))
       throw new MesarchError("invalid", "tokens can only be created for frameworks, viewers, operators, admins and agents");
@@ -165,18 +165,18 @@ export class ClusterAuthority implements Identities, Disposable {
       throw new MesarchError("invalid", "a token's lifetime must be between 1 minute and 3650 days");
     const now = this.#options.clock.wall();
     const lineage = tokenLineage(caller, grant, lifeMs, this.#records?.revocations?.()?.version?.stamp ?? 0);
-    const token = await this.#need().token(grant, lifeMs, now, lineage);
+    const token = await this.#requireAuthority().token(grant, lifeMs, now, lineage);
     await this.#recorder.record(issuedToken(grant, tokenInfo(token)!, caller.principal, now));
     return token;
   }
 
   async change(caller: Caller, change: Change): Promise<void> {
-    this.#mayManage(caller);
-    const before = this.#need() && this.#record!;
+    this.#requireManagePermission(caller);
+    const before = this.#requireAuthority() && this.#record!;
     const after = await this.#changed(before, change);
     await this.#records!.write(after, before);
-    // Whoever is told that it is done may rely on it, here at least.
-    await this.#inTurn(() => this.#refresh());
+    // Apply the change locally before responding, so that the caller can rely on it, at least on this master.
+    await this.#enqueue(() => this.#refresh());
   }
 
   async #changed(before: Authorities, change: Change): Promise<Authorities> {
@@ -194,13 +194,13 @@ export class ClusterAuthority implements Identities, Disposable {
     }
   }
 
-  #mayManage(caller: Caller): void {
-    // Also while strangers may do all else: what they made would be good for ever.
+  #requireManagePermission(caller: Caller): void {
+    // This applies even if anonymous callers may do everything else: their tokens would stay valid after authentication is required.
     const denied = caller.kind === undefined ? "only an authenticated admin may do this" : denial(this.#options.policy, caller, "manageIdentities");
     if (denied !== undefined) throw new MesarchError("refused", denied, { remedy: "Log in with mesarch login, as an admin." });
   }
 
-  #need(): Authority {
+  #requireAuthority(): Authority {
     if (this.#authority === undefined) throw new MesarchError("unavailable", "this master has not read the cluster's authority yet");
     return this.#authority;
   }
@@ -229,7 +229,7 @@ export class ClusterAuthority implements Identities, Disposable {
       this.#authority = opened ?? (await Authority.open(record, keyFile));
       this.#tokens = new TokenReader(certificatesOf(this.#authority.trusted), record.tokenGeneration);
       this.#record = record;
-      // The present certificate serves until there is the next.
+      // The current certificate stays in use until the new one is ready.
       await this.#renew(this.#authority);
     } else if (this.#material === undefined || isDue(this.#material, clock.wall())) await this.#renew(this.#authority!);
   }
@@ -242,21 +242,21 @@ export class ClusterAuthority implements Identities, Disposable {
     const identity = readIdentity(identityText({ key, chain, authorities: authority.trusted }));
     if (!identity.ok) throw new Error(identity.error);
     const { since, until } = identity.value;
-    // With the authority itself, so that who knows only its fingerprint can find it.
+    // The chain includes the CA certificates, so that a client that knows only a CA's fingerprint can obtain that certificate.
     this.#material = { key, cert: chain + authority.trusted, ca: authority.trusted, since, until };
     this.#ready.resolve();
   }
 
-  async #inTurn<T>(act: () => Promise<T>): Promise<T> {
-    if (this.#waiting >= MOST_WAITING) throw tooMany();
+  async #enqueue<T>(act: () => Promise<T>): Promise<T> {
+    if (this.#waiting >= MAX_PENDING) throw tooMany();
     this.#waiting += 1;
     const done = this.#last.then(act).finally(() => (this.#waiting -= 1));
-    this.#last = done.catch(() => {}).then(() => delay(REST_MS, undefined, this.#options.clock));
+    this.#last = done.catch(() => {}).then(() => delay(PAUSE_MS, undefined, this.#options.clock));
     return done;
   }
 
   [Symbol.dispose](): void {
-    this.#cancelLook();
+    this.#cancelCheck();
     this.#recorder[Symbol.dispose]();
   }
 }

@@ -1,4 +1,4 @@
-/** Getting a certificate from the masters: the first by a token, each later one by the one before. */
+/** Obtains certificates from the masters. A token authenticates the first request, and the current certificate each renewal. */
 import { X509Certificate } from "node:crypto";
 import { connect, type DetailedPeerCertificate } from "node:tls";
 import { type Client, Metadata, type ServiceError } from "@grpc/grpc-js";
@@ -13,30 +13,30 @@ import { type Identity, identityText, readIdentity } from "./own-identity.ts";
 import { certificateInfo } from "./credential-info.ts";
 import { loadCertificates } from "./lazy-modules.ts";
 
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 const { enroll } = IdentityServiceService;
 
-/** A first identity. `key`: kept where there is one already, so that an agent stays who it is. Rejects with a `MesarchError`. */
+/** Obtains a first identity. Pass an existing `key` to reuse it, so that an agent keeps its name. Rejects with a `MesarchError`. */
 export async function enrolByToken(masters: readonly string[], token: string, key?: string): Promise<Identity> {
   const claims = claimsOf(token.trim());
   if (claims === undefined)
     throw new MesarchError("invalid", "this is not a mesarch cluster token", { remedy: "Create one with mesarch token create." });
-  return byFirst(masters, async (address) => {
-    // The token names the authority, so that it is shown to nobody else.
-    const ca = await authorityAt(address, claims.ca);
+  return tryEachMaster(masters, async (address) => {
+    // The token pins the CA, so the token is sent only to a master of the cluster that issued it.
+    const ca = await fetchPinnedCa(address, claims.ca);
     const material = { key: "", cert: "", ca };
     const channel = identityCredentials({ material: () => material, server: "master" });
     const metadata = new Metadata();
     metadata.set("authorization", `Bearer ${token.trim()}`);
-    return ask(openClient(address, { kind: "client", credentials: channel }), metadata, key);
+    return requestCertificate(openClient(address, { kind: "client", credentials: channel }), metadata, key);
   });
 }
 
-/** The next identity, for the same key. */
+/** Obtains a new certificate for the same key. */
 export async function renew(masters: readonly string[], { key, chain: cert, authorities: ca }: Identity): Promise<Identity> {
   const material = { key, cert, ca };
-  return byFirst(masters, (address) =>
-    ask(
+  return tryEachMaster(masters, (address) =>
+    requestCertificate(
       openClient(address, { kind: "client", credentials: identityCredentials({ material: () => material, server: "master" }) }),
       new Metadata(),
       key,
@@ -58,31 +58,31 @@ export async function replaceIfRevoked(masters: readonly string[], present: Iden
   });
 }
 
-/** One that refuses may only be behind, or have other options than the rest. */
-async function byFirst<T>(masters: readonly string[], act: (address: string) => Promise<T>): Promise<T> {
-  const said: MesarchError[] = [];
+/** Tries each master in turn, even after a rejection: a master may be lagging, or configured differently from the others. */
+async function tryEachMaster<T>(masters: readonly string[], act: (address: string) => Promise<T>): Promise<T> {
+  const errors: MesarchError[] = [];
   for (const address of masters) {
     try {
       return await act(address);
     } catch (error) {
-      said.push(toMesarchError(error));
+      errors.push(toMesarchError(error));
     }
   }
-  const refusal = said.find(({ code }) => code === "unauthenticated" || code === "refused");
+  const refusal = errors.find(({ code }) => code === "unauthenticated" || code === "refused");
   if (refusal !== undefined) throw refusal;
   throw new MesarchError(
     "unavailable",
-    `no master can issue a certificate right now: ${said.map(({ message }, i) => `${masters[i]}: ${message}`).join("; ")}`,
+    `no master can issue a certificate right now: ${errors.map(({ message }, i) => `${masters[i]}: ${message}`).join("; ")}`,
   );
 }
 
-async function ask(client: Client, metadata: Metadata, known: string | undefined): Promise<Identity> {
+async function requestCertificate(client: Client, metadata: Metadata, existingKey: string | undefined): Promise<Identity> {
   const { makeRequest } = await loadCertificates();
-  const { key, request } = await makeRequest(known);
+  const { key, request } = await makeRequest(existingKey);
   const { promise, resolve, reject } = Promise.withResolvers<EnrollResponse>();
-  const deadline = Date.now() + PATIENCE_MS;
-  client.makeUnaryRequest(enroll.path, enroll.requestSerialize, enroll.responseDeserialize, { request }, metadata, { deadline }, (error, answer) =>
-    error === null ? resolve(answer!) : reject(troubleOf(error)),
+  const deadline = Date.now() + TIMEOUT_MS;
+  client.makeUnaryRequest(enroll.path, enroll.requestSerialize, enroll.responseDeserialize, { request }, metadata, { deadline }, (error, response) =>
+    error === null ? resolve(response!) : reject(enrolmentError(error)),
   );
   try {
     const { certificates: chain, authorities } = await promise;
@@ -94,24 +94,24 @@ async function ask(client: Client, metadata: Metadata, known: string | undefined
   }
 }
 
-function troubleOf({ code, details }: ServiceError): MesarchError {
+function enrolmentError({ code, details }: ServiceError): MesarchError {
   const cause = code === 14 ? certificateError(details) : undefined;
   if (cause !== undefined) return new MesarchError("unavailable", `it ${cause}`);
   return new MesarchError(code === 16 ? "unauthenticated" : code === 7 ? "refused" : "unavailable", details);
 }
 
-/** Of the certificates that a master shows, that of an authority with one of these fingerprints, in PEM. */
-function authorityAt(address: string, wanted: readonly string[]): Promise<string> {
+/** Searches a master's certificate chain for a CA with one of the given fingerprints, and returns that certificate in PEM. */
+function fetchPinnedCa(address: string, wanted: readonly string[]): Promise<string> {
   const target = parseHostPort(address);
   if (target === undefined) return Promise.reject(new MesarchError("invalid", `${address} is not a valid address`));
   return new Promise((resolve, reject) => {
-    // Nothing is said or believed here: the certificate has to be the one that the token names.
+    // Verification can be off: nothing is sent on this connection, and the certificate must match a fingerprint in the token.
     const socket = connect({ ...target, ALPNProtocols: ["h2"], rejectUnauthorized: false });
     const fail = (why: string): void => {
       socket.destroy();
       reject(new MesarchError("unavailable", why));
     };
-    socket.setTimeout(PATIENCE_MS, () => fail("it does not answer"));
+    socket.setTimeout(TIMEOUT_MS, () => fail("it does not answer"));
     socket.once("error", ({ message }) => fail(`TLS is not available (${message}): was it started with --authority-key?`));
     socket.once("secureConnect", () => {
       const seen = new Set<string>();
@@ -129,7 +129,7 @@ function authorityAt(address: string, wanted: readonly string[]): Promise<string
   });
 }
 
-/** A token of an authority that the identity does not know. */
+/** Whether the token is unexpired and names only CAs that the identity does not trust. */
 export function isOfOther(token: string, { authorities }: Identity, now: number): boolean {
   const claims = claimsOf(token.trim());
   return claims !== undefined && claims.until > now && !certificatesOf(authorities).some(({ raw }) => claims.ca.includes(fingerprint(raw)));

@@ -1,6 +1,6 @@
 /**
- * Tokens by which the executors of an agent prove who they are: JWTs (HS256) that name framework, executor and container, as
- * those of Mesos. The agent's key for them is in its work directory, as executors outlive its process.
+ * Authentication tokens for executors. As in Mesos, they are JWTs (HS256) that name the framework, the executor and the container.
+ * The signing key is stored in the agent's work directory, because executors outlive the agent process.
  */
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -10,15 +10,15 @@ import { replaceFile } from "../files/replace-file.ts";
 import type { Grant } from "../model/caller.ts";
 
 export interface ExecutorClaims {
-  /** Of its framework. */
+  /** The framework id. */
   readonly fid: string;
   readonly eid: string;
-  /** Of its container, which no other executor ever has. */
+  /** The container id, which is unique to this executor. */
   readonly cid: string;
 }
 
 const KEY_BYTES = 32;
-const HEADER = inBase64({ alg: "HS256", typ: "JWT" });
+const HEADER = encodeSegment({ alg: "HS256", typ: "JWT" });
 
 export class ExecutorTokens {
   readonly #key: Buffer;
@@ -27,18 +27,18 @@ export class ExecutorTokens {
     this.#key = key;
   }
 
-  /** With the key in this file, which is made where there is none and one is needed. Rejects with `invalid` where it cannot be used. */
+  /** Loads the key from `path`, or creates it if it is missing and `isNeeded` is true. Rejects with `invalid` if the file is unusable. */
   static async open(path: string, isNeeded: boolean): Promise<ExecutorTokens | undefined> {
-    const key = (await keyIn(path)) ?? (isNeeded ? await newKey(path) : undefined);
+    const key = (await readKey(path)) ?? (isNeeded ? await newKey(path) : undefined);
     return key && new ExecutorTokens(key);
   }
 
   tokenOf({ fid, eid, cid }: ExecutorClaims): string {
-    const said = `${HEADER}.${inBase64({ fid, eid, cid })}`;
-    return `${said}.${createHmac("sha256", this.#key).update(said).digest("base64url")}`;
+    const payload = `${HEADER}.${encodeSegment({ fid, eid, cid })}`;
+    return `${payload}.${createHmac("sha256", this.#key).update(payload).digest("base64url")}`;
   }
 
-  /** Who shows this header; undefined for what is no token of ours. */
+  /** Authenticates an `Authorization` header. Returns undefined unless it contains a token that this agent signed. */
   grantOf(authorization: string | undefined): Grant | undefined {
     const [, token = ""] = /^bearer +(\S+)$/i.exec(authorization?.trim() ?? "") ?? [];
     const claims = claimsIn(token);
@@ -50,7 +50,7 @@ export class ExecutorTokens {
   }
 }
 
-/** Unchecked. */
+/** Parses the claims without verifying the signature. */
 function claimsIn(token: string): ExecutorClaims | undefined {
   try {
     const { fid, eid, cid } = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()) as Partial<Record<string, unknown>>;
@@ -60,11 +60,11 @@ function claimsIn(token: string): ExecutorClaims | undefined {
   }
 }
 
-function inBase64(value: object): string {
+function encodeSegment(value: object): string {
   return Buffer.from(JSON.stringify(value)).toString("base64url");
 }
 
-async function keyIn(path: string): Promise<Buffer | undefined> {
+async function readKey(path: string): Promise<Buffer | undefined> {
   const key = await readFile(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return undefined;
     throw new MesarchError("invalid", `the signing key for executor tokens in ${path} cannot be read: ${fileTrouble(error)}`);

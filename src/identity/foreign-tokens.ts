@@ -13,8 +13,8 @@ const DEFAULT_AUDIENCES: readonly string[] = ["mesarch"];
 /** A token without `kid` costs one signature check for each key of its type, before its sender is authenticated. */
 const MAX_KEYS_TRIED = 16;
 const REFRESH_MS = 5 * 60_000;
-/** A token with an unknown key may mean a new one, but not more often. */
-const PAUSE_MS = 10_000;
+/** A token with an unknown key triggers a reload, since the key may be new. This is the minimum interval between such reloads. */
+const MIN_RELOAD_INTERVAL_MS = 10_000;
 const SKEW_SECONDS = 60;
 
 export interface ForeignTokensOptions extends ClaimMapping {
@@ -22,9 +22,9 @@ export interface ForeignTokensOptions extends ClaimMapping {
   readonly issuers?: readonly string[] | undefined;
   /** `aud` must contain one of these. Default: `mesarch`. */
   readonly audiences?: readonly string[] | undefined;
-  /** The JWKS, as text. Ends within seconds, whoever has it. */
+  /** Returns the JWKS as text. It must settle within seconds, whatever the source. */
   readonly read: () => Promise<string>;
-  /** How long keys count without being read again. */
+  /** The interval between periodic reloads of the keys. */
   readonly refreshMs?: number;
   readonly clock: Clock;
   readonly log: { warn(message: string): void };
@@ -35,29 +35,29 @@ export class ForeignTokens implements Disposable {
   #keys: LocalJWKSet | undefined;
   #reading: Promise<void> | undefined;
   #readAt = -Infinity;
-  #said = "";
+  #lastWarning = "";
   #cancel: () => void = () => {};
 
   constructor(options: ForeignTokensOptions) {
     this.#options = options;
   }
 
-  /** Reads the keys now, and again from time to time. Rejects if they cannot be used now; they may be later. */
+  /** Loads the keys and schedules periodic reloads. Rejects if this load fails; the reloads still run. */
   async start(): Promise<void> {
     const { clock, refreshMs = REFRESH_MS } = this.#options;
     const again = (): void => void this.start().catch(this.warn);
     this.#cancel();
-    this.#cancel = clock.after(this.#keys === undefined ? PAUSE_MS : refreshMs, again);
+    this.#cancel = clock.after(this.#keys === undefined ? MIN_RELOAD_INTERVAL_MS : refreshMs, again);
     await this.#refresh();
-    this.#said = "";
+    this.#lastWarning = "";
   }
 
   readonly warn = ({ message }: Error): void => {
-    if (message !== this.#said) this.#options.log.warn(`cannot load the keys of --jwt-keys; previously loaded keys stay in use: ${message}`);
-    this.#said = message;
+    if (message !== this.#lastWarning) this.#options.log.warn(`cannot load the keys of --jwt-keys; previously loaded keys stay in use: ${message}`);
+    this.#lastWarning = message;
   };
 
-  /** Waits for nobody as long as the key is known. Rejects with `unauthenticated`. */
+  /** Verifies a token. Waits for a reload only if the signing key is unknown. Rejects with `unauthenticated`. */
   async read(token: string): Promise<Grant | undefined> {
     const known = this.#keys;
     try {
@@ -66,7 +66,7 @@ export class ForeignTokens implements Disposable {
       const { errors } = await loadJose();
       if (error instanceof errors.JWSInvalid) return undefined;
       if (!(error instanceof errors.JWKSNoMatchingKey)) throw refusal(error, errors);
-      if (this.#options.clock.now() - this.#readAt >= PAUSE_MS || this.#reading !== undefined) await this.#refresh().catch(() => {});
+      if (this.#options.clock.now() - this.#readAt >= MIN_RELOAD_INTERVAL_MS || this.#reading !== undefined) await this.#refresh().catch(() => {});
       if (this.#keys === known) throw refusal(error, errors);
       return this.#grantOf(token).catch((again: unknown) => {
         throw refusal(again, errors);
@@ -90,7 +90,7 @@ export class ForeignTokens implements Disposable {
     return grant.value;
   }
 
-  /** One at a time, for all who wait. */
+  /** Concurrent callers share one reload. */
   #refresh(): Promise<void> {
     return (this.#reading ??= this.#readKeys().finally(() => {
       this.#reading = undefined;
@@ -102,7 +102,7 @@ export class ForeignTokens implements Disposable {
     const { createLocalJWKSet } = await loadJose();
     const text = await this.#options.read();
     try {
-      // To JSON a byte order mark is no blank.
+      // `trim` removes a byte order mark, which JSON does not accept as white space.
       this.#keys = createLocalJWKSet(JSON.parse(text.trim()) as Parameters<typeof createLocalJWKSet>[0]);
     } catch {
       throw new MesarchError("invalid", 'this is not a JSON Web Key Set of the form {"keys": […]}');

@@ -1,32 +1,32 @@
-/** Those whom the cluster's own authority does not know: who has a password, or a token of others. */
+/** Guests are callers that the built-in CA does not know. They authenticate with a password or with a token of an external issuer. */
 import { valueLines } from "../base/value-lines.ts";
 import { type Checked, refuse } from "../model/checked.ts";
 import type { Grant, Kind } from "../model/caller.ts";
 import { readWritten, type Written } from "../model/written.ts";
 import type { Credential } from "./authentication.ts";
 
-/** Agents and masters prove who they are by certificates. */
+/** Agents and masters cannot be guests: they authenticate with certificates. */
 const KINDS: readonly Kind[] = ["framework", "viewer", "operator", "admin"];
 export const GUEST_MEMBERS = ["kind", "roles", "users"] as const;
-type Said = { readonly [M in (typeof GUEST_MEMBERS)[number]]?: Written };
+type GuestFields = { readonly [M in (typeof GUEST_MEMBERS)[number]]?: Written };
 
-/** Without a kind it is a framework. */
-export function guest(principal: string, { kind, roles, users }: Said): Grant {
-  const word = kind?.text() ?? "framework";
-  const known = KINDS.find((each) => each === word) ?? kind!.wrong(`must be one of ${KINDS.join(", ")}`);
+/** Builds a guest's grant. The kind defaults to `framework`. */
+export function guest(principal: string, { kind, roles, users }: GuestFields): Grant {
+  const kindName = kind?.text() ?? "framework";
+  const known = KINDS.find((each) => each === kindName) ?? kind!.wrong(`must be one of ${KINDS.join(", ")}`);
   const [inRoles, asUsers] = [roles, users].map((list) => list?.items().map((each) => each.text()));
   return { principal, kind: known, isGuest: true, ...(inRoles && { roles: inRoles }), ...(asUsers && { users: asUsers }) };
 }
 
-/** Mesos' credentials: `{"credentials": [{"principal": …, "secret": …}]}`, here with `kind`, `roles` and `users`, too. */
+/** Parses the Mesos format, `{"credentials": [{"principal": …, "secret": …}]}`, extended with `kind`, `roles` and `users`. */
 export function readCredentials(value: unknown): Checked<ReadonlyMap<string, Credential>> {
   return readWritten(value, (whole) => {
     const { credentials } = whole.members(["credentials"]);
     const entries = (credentials ?? whole.wrong("credentials is missing")).items().map((entry) => {
-      const { principal, secret, ...said } = entry.members(["principal", "secret", ...GUEST_MEMBERS]);
+      const { principal, secret, ...fields } = entry.members(["principal", "secret", ...GUEST_MEMBERS]);
       const [name, password] = [principal?.text(), secret?.text()];
       if (!name) return entry.wrong("principal is missing");
-      return { entry, name, secret: password || entry.wrong("secret is missing"), grant: guest(name, said) };
+      return { entry, name, secret: password || entry.wrong("secret is missing"), grant: guest(name, fields) };
     });
     const known = new Map<string, Credential>();
     for (const { entry, name, ...credential } of entries) {
@@ -37,7 +37,7 @@ export function readCredentials(value: unknown): Checked<ReadonlyMap<string, Cre
   });
 }
 
-/** The same as lines, "principal secret". A comment is never a login: it is skipped, or refused if its style is unknown. */
+/** Parses lines of the form "principal secret". A comment never becomes a login: it is skipped, or rejected if its style is unknown. */
 export function readCredentialLines(text: string): Checked<ReadonlyMap<string, Credential>> {
   const lines = valueLines(text).map((line) => ({ number: line.number, words: line.text.split(/\s+/) }));
   if (lines.length === 0) return refuse('the file has no value; to remove all passwords, write {"credentials": []}');

@@ -1,11 +1,11 @@
-/** The file of an identity: read by whoever shows it, and written where it is given out or renewed. */
+/** Loads and saves identity files. */
 import { readFileSync } from "node:fs";
 import { MesarchError } from "../base/errors.ts";
 import { fileTrouble } from "../base/file-errors.ts";
 import { replaceFile } from "../files/replace-file.ts";
 import { type Identity, identityText, readIdentity } from "./own-identity.ts";
 
-/** Undefined where there is no such file. Throws `invalid` for what is none. */
+/** Returns undefined if the file does not exist. Throws `invalid` if it is unreadable or is not an identity file. */
 export function loadIdentity(path: string): Identity | undefined {
   let text: string;
   try {
@@ -21,7 +21,7 @@ export function loadIdentity(path: string): Identity | undefined {
   });
 }
 
-/** For its owner alone. Either the whole of it is there afterwards, or what was there before. Rejects with `invalid`. */
+/** Replaces the file atomically, and makes it accessible only to its owner. Rejects with `invalid`. */
 export async function saveIdentity(path: string, identity: Pick<Identity, "key" | "chain" | "authorities">): Promise<void> {
   try {
     await replaceFile(path, identityText(identity), { mode: 0o600, isDurable: true });

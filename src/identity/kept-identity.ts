@@ -1,6 +1,6 @@
 /**
- * An identity that is kept in a file: what a process shows of itself for as long as it runs. The file is read again when it
- * changes, and the identity is renewed in time.
+ * The identity of a running process, stored in a file. The file is reloaded when it changes, and the certificate is renewed
+ * before it expires.
  */
 import { statSync } from "node:fs";
 import { backgroundClock, type Clock } from "../async/clock.ts";
@@ -12,9 +12,9 @@ import { type Identity, identityText, isDue } from "./own-identity.ts";
 
 export interface KeptIdentityOptions {
   readonly path: string;
-  /** Who renews it, as they are known now. Default: nobody that this process knows. */
+  /** Returns the current addresses of the masters that can renew the certificate. Default: none. */
   readonly masters?: () => readonly string[];
-  /** For the first one. Undefined: the file has to be there. */
+  /** A token for obtaining the first certificate. Without a token, the file must exist. */
   readonly token?: string | undefined;
   /** Renews a certificate without key identifiers now instead of when it is due. Default: false. */
   readonly needsKeyIdentifiers?: boolean;
@@ -22,7 +22,7 @@ export interface KeptIdentityOptions {
   readonly log?: { info(message: string, fields?: object): void; warn(message: string, fields?: object): void };
 }
 
-const LOOK_MS = 60 * 60_000;
+const CHECK_INTERVAL_MS = 60 * 60_000;
 const RETRY_MS = 5_000;
 
 export class KeptIdentity {
@@ -30,15 +30,15 @@ export class KeptIdentity {
   readonly #clock: Clock;
   #identity: Identity | undefined;
   #material: TlsMaterial | undefined;
-  /** Of the file, when it was read. */
+  /** The modification time of the file when it was last read. */
   #changedAt: number | undefined;
-  /** Not yet in the file: the disk may be full. */
+  /** A new identity that is not saved yet, for example because the disk is full. */
   #unsaved: Identity | undefined;
-  #looking: Promise<void> = Promise.resolve();
-  #said = "";
+  #checking: Promise<void> = Promise.resolve();
+  #lastWarning = "";
   #isRevocationChecked = false;
 
-  /** Throws `invalid` for a file that is none, or not there. It is looked after until nobody shows the identity any more. */
+  /** Throws `invalid` if the file is invalid, or is missing and there is no token. Renewal continues until this object is garbage-collected. */
   constructor(options: KeptIdentityOptions) {
     this.#options = options;
     this.#clock = options.clock ?? backgroundClock;
@@ -46,15 +46,15 @@ export class KeptIdentity {
     if (this.#identity === undefined && options.token === undefined) {
       throw new MesarchError("invalid", `there is no identity at ${options.path}`, { remedy: "Log in with mesarch login." });
     }
-    this.#look();
+    this.#check();
   }
 
-  /** The same object until it changes; undefined until there is one. A file that is gone or damaged by now changes nothing. */
+  /** Returns the same object until the identity changes, and undefined until there is one. A deleted or corrupted file is ignored. */
   readonly material = (): TlsMaterial | undefined => {
     try {
       this.#read();
     } catch {
-      // What it said before may count for long.
+      // Keep the identity that was loaded earlier, which may stay valid for a long time.
     }
     return this.#material;
   };
@@ -63,9 +63,9 @@ export class KeptIdentity {
     return this.#identity;
   }
 
-  /** Resolves when nothing is being renewed. */
+  /** Resolves when no renewal is in progress. */
   settled(): Promise<void> {
-    return this.#looking;
+    return this.#checking;
   }
 
   #read(): void {
@@ -85,20 +85,20 @@ export class KeptIdentity {
     this.#material = { key: identity.key, cert: identity.chain, ca: identity.authorities };
   }
 
-  #look(): void {
-    this.#looking = this.#renewed().then((next) => KeptIdentity.#lookAgain(new WeakRef(this), this.#clock, next));
+  #check(): void {
+    this.#checking = this.#renewIfNeeded().then((next) => KeptIdentity.#scheduleCheck(new WeakRef(this), this.#clock, next));
   }
 
-  /** Apart from where `this` is known, which would be held by the timer, too. */
-  static #lookAgain(held: WeakRef<KeptIdentity>, clock: Clock, ms: number): void {
+  /** This is static so that the timer's closure does not capture `this`, which would prevent garbage collection. */
+  static #scheduleCheck(reference: WeakRef<KeptIdentity>, clock: Clock, ms: number): void {
     clock.after(ms, () => {
-      const kept = held.deref();
-      if (kept !== undefined) kept.#look();
+      const instance = reference.deref();
+      if (instance !== undefined) instance.#look();
     });
   }
 
-  /** Resolves with when to look again. */
-  async #renewed(): Promise<number> {
+  /** Resolves to the delay until the next check, in milliseconds. */
+  async #renewIfNeeded(): Promise<number> {
     const { log } = this.#options;
     try {
       this.material();
@@ -108,36 +108,36 @@ export class KeptIdentity {
         log?.info("this process has a new certificate", { until: new Date(identity.until).toISOString() });
       }
       await this.#save();
-      this.#said = "";
-      return LOOK_MS;
+      this.#lastWarning = "";
+      return CHECK_INTERVAL_MS;
     } catch (error) {
       const { message, remedy } = toMesarchError(error);
-      if (message !== this.#said && this.#unsaved === undefined) log?.warn(`cannot obtain a certificate: ${message}`, { remedy });
-      else if (message !== this.#said) log?.warn(`cannot save the new certificate: ${message}`, { remedy });
-      this.#said = message;
-      return this.#identity === undefined ? RETRY_MS : LOOK_MS / 10;
+      if (message !== this.#lastWarning && this.#unsaved === undefined) log?.warn(`cannot obtain a certificate: ${message}`, { remedy });
+      else if (message !== this.#lastWarning) log?.warn(`cannot save the new certificate: ${message}`, { remedy });
+      this.#lastWarning = message;
+      return this.#identity === undefined ? RETRY_MS : CHECK_INTERVAL_MS / 10;
     }
   }
 
   async #save(): Promise<void> {
     const identity = this.#unsaved;
     if (identity === undefined) return;
-    // The first one has a new key: whoever lost that would be somebody else after a restart.
+    // A renewal is used immediately. The first identity is saved before use: if its new key were lost, a restart would change the name.
     if (this.#identity !== undefined) this.#use(identity);
     await saveIdentity(this.#options.path, identity);
     this.#unsaved = undefined;
     this.#use(identity);
   }
 
-  /** Undefined: the present one will do. One that has expired cannot ask for the next: that takes a token again. */
+  /** Returns undefined if the current identity is still good. An expired certificate cannot be renewed: that needs a token. */
   async #next(now: number): Promise<Identity | undefined> {
     const [present, { token, masters = () => [] }] = [this.#unsaved ?? this.#identity, this.#options];
     const isCurrent =
       present !== undefined && !isDue(present, now) && (this.#options.needsKeyIdentifiers !== true || hasKeyIdentifiers(present.chain));
     if (token === undefined && isCurrent) return undefined;
-    // Most who show an identity never need this.
+    // Loaded lazily, because most processes never need it.
     const { enrolByToken, isOfOther, renew } = await loadEnrolment();
-    // The cluster has begun anew, and knows nobody by the certificates that it gave out before.
+    // The cluster's CA was reset, so the masters no longer accept the current certificate.
     if (present !== undefined && token !== undefined && isOfOther(token, present, now)) return enrolByToken(masters(), token, present.key);
     if (present !== undefined && token !== undefined && !this.#isRevocationChecked && now < present.until) {
       const { replaceIfRevoked } = await loadEnrolment();

@@ -1,4 +1,4 @@
-/** Seals the secrets of tasks with the file of --authority-key. */
+/** Encrypts the secrets of tasks with a key derived from the --authority-key file. */
 import { createHash } from "node:crypto";
 import type { TaskSeal } from "../ports/task-seal.ts";
 import { type TaskRecord, TaskSecrets } from "../wire/gen/mesarch/v1/registry.ts";
@@ -7,10 +7,10 @@ import { hasSecrets } from "../model/secrets.ts";
 import { withFields } from "../model/with-fields.ts";
 import { decrypted, encrypted, keyOf } from "./sealed.ts";
 
-/** All masters need the same key before they have read anything, so the salt cannot be one of the cluster. */
+/** The salt is fixed, not per cluster, because all masters need the same key before they have read the registry. */
 const SALT = Buffer.from("secrets of tasks");
 
-/** Who opens less than this seals counts as one with another key. */
+/** Part of the seal's id, so that a master that decrypts fewer fields than this version is treated as having a different key. */
 const FORMAT = "2";
 
 type Change = (secret: Secret) => Secret;
@@ -19,15 +19,15 @@ type Sealed = Pick<TaskRecord, "info" | "sealedSecrets">;
 export class KeyFileSeal implements TaskSeal {
   readonly id: string;
   readonly #key: Buffer;
-  /** A task is stored anew with each of its states. Empty: it has no secrets. */
-  readonly #known = new WeakMap<TaskInfo, Sealed>();
+  /** A cache, because a task is stored again on every state change. An empty entry means that the task has no secrets. */
+  readonly #cache = new WeakMap<TaskInfo, Sealed>();
 
   private constructor(key: Buffer) {
     this.#key = key;
     this.id = createHash("sha256").update(key).update(FORMAT).digest("hex").slice(0, 16);
   }
 
-  /** `keyFile`: what the file contains. */
+  /** `keyFile` is the contents of the key file. */
   static async of(keyFile: string): Promise<KeyFileSeal> {
     return new KeyFileSeal(await keyOf(keyFile, SALT));
   }
@@ -35,8 +35,8 @@ export class KeyFileSeal implements TaskSeal {
   sealed(record: TaskRecord): TaskRecord {
     const { info, sealedSecrets } = record;
     if (info === undefined || sealedSecrets !== undefined) return record;
-    let sealed = this.#known.get(info);
-    if (sealed === undefined) this.#known.set(info, (sealed = this.#seal(info)));
+    let sealed = this.#cache.get(info);
+    if (sealed === undefined) this.#cache.set(info, (sealed = this.#seal(info)));
     return sealed.info === undefined ? record : { ...record, ...sealed };
   }
 
@@ -50,7 +50,7 @@ export class KeyFileSeal implements TaskSeal {
   }
 
   #seal(whole: TaskInfo): Sealed {
-    // Most tasks have none, and are not worth a closer look.
+    // Fast path: most tasks have no secrets.
     if (!hasSecrets(whole)) return {};
     const secrets: Secret[] = [];
     const take: Change = (secret) => {
@@ -62,12 +62,12 @@ export class KeyFileSeal implements TaskSeal {
   }
 }
 
-/** Of variables, volumes, and credentials for images. */
+/** Maps the secrets in environment variables, volumes and image credentials. */
 function withSecrets(info: TaskInfo, change: Change): TaskInfo {
   return withFields(info, (name, value) => (name === "secret" || name === "config" ? change(value as Secret) : value));
 }
 
-/** For images, in Mesos' first form: no `Secret`. They come behind all others, as rows were sealed without them at first. */
+/** Maps the legacy Mesos image credentials, which are not `Secret`s. They are stored last, because older rows were sealed without them. */
 function withCredentials(info: TaskInfo, change: Change): TaskInfo {
   const changed = (credential: Credential): Credential =>
     Credential.decode(change({ value: { data: Credential.encode(credential).finish() } }).value?.data ?? new Uint8Array());

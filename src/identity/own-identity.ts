@@ -1,6 +1,6 @@
 /**
- * Who a process is to others, as one PEM file: its private key, its certificate, those that lead from it to an authority that
- * others may still trust, and the authorities that it trusts itself.
+ * The identity of a process, as one PEM file. It contains the private key, the certificate, the cross-signed certificates that
+ * link it to earlier CAs that peers may still trust, and the CAs that the process itself trusts.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { certificatesIn } from "../base/pem.ts";
@@ -10,12 +10,12 @@ import { grantOf } from "./certificate-grants.ts";
 
 export interface Identity {
   readonly key: string;
-  /** Its certificate comes first. */
+  /** The certificate chain, starting with the process's own certificate. */
   readonly chain: string;
   readonly authorities: string;
-  /** Undefined: those who ask are not told by the certificate, but by their own configuration. */
+  /** Undefined if the certificate carries no grant. Peers then identify the process from their own configuration. */
   readonly grant: Grant | undefined;
-  /** Milliseconds since 1970. */
+  /** The validity period, in milliseconds since the Unix epoch. */
   readonly since: number;
   readonly until: number;
 }
@@ -31,11 +31,11 @@ export function readIdentity(pem: string): Checked<Identity> {
     if (own === undefined) return refuse("it has no certificate for its private key");
     const authorities = all.filter((each) => each !== own && each.ca && each.checkIssued(each));
     if (authorities.length === 0) return refuse("it has no CA certificate");
-    const between = all.filter((each) => each !== own && !authorities.includes(each));
+    const intermediates = all.filter((each) => each !== own && !authorities.includes(each));
     const { subjectAltName, validFromDate, validToDate } = own;
     return accept({
       key,
-      chain: textOf([own, ...between]),
+      chain: textOf([own, ...intermediates]),
       authorities: textOf(authorities),
       grant: grantOf({ subjectaltname: subjectAltName, subject: own.toLegacyObject().subject }),
       since: validFromDate.getTime(),
@@ -50,7 +50,7 @@ export function identityText({ key, chain, authorities }: Pick<Identity, "key" |
   return [key, chain, authorities].map((text) => `${text.trim()}\n`).join("");
 }
 
-/** When two thirds of its life are over, so that there is time to try again. */
+/** Renewal is due after two thirds of the certificate's lifetime, which leaves time for retries. */
 export function isDue({ since, until }: Pick<Identity, "since" | "until">, now: number): boolean {
   return now >= since + ((until - since) * 2) / 3;
 }

@@ -1,18 +1,18 @@
-/** Keeps a secret in a place that others may read: sealed with a key file, which every master is given. */
+/** Encrypts secrets for storage that others can read. The key is derived from a key file that all masters share. */
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from "node:crypto";
 import { promisify } from "node:util";
 
 const CIPHER = "aes-256-gcm";
 const [SALT, NONCE, TAG] = [16, 12, 16] as const;
-/** So that a file that somebody made up by heart is not guessed at once. */
+/** The scrypt cost, which slows down brute-force attacks on a key file that contains a weak passphrase. */
 const COST = { N: 2 ** 15, maxmem: 64 * 1024 * 1024 };
 
 const derive = promisify<string, Buffer, number, typeof COST, Buffer>(scrypt);
 
-/** The last one that was asked for: who seals something mostly opens it next, and that is meant to be expensive. */
+/** The last derived key. Derivation is deliberately slow, and `seal` is usually followed by `unseal` with the same key. */
 let last: { readonly from: string; readonly key: Buffer } | undefined;
 
-/** `keyFile`: what the file contains. */
+/** `keyFile` is the contents of the key file. */
 export async function keyOf(keyFile: string, salt: Buffer): Promise<Buffer> {
   const from = `${salt.toString("hex")} ${keyFile.trim()}`;
   if (last?.from !== from) last = { from, key: await derive(keyFile.trim(), salt, 32, COST) };
@@ -24,7 +24,7 @@ export async function seal(secret: Uint8Array, keyFile: string): Promise<Uint8Ar
   return Buffer.concat([salt, encrypted(secret, await keyOf(keyFile, salt))]);
 }
 
-/** Undefined when it was sealed with another file. */
+/** Returns undefined if the secret was sealed with a different key file. */
 export async function unseal(sealed: Uint8Array, keyFile: string): Promise<Uint8Array | undefined> {
   const bytes = Buffer.from(sealed);
   return decrypted(bytes.subarray(SALT), await keyOf(keyFile, bytes.subarray(0, SALT)));
@@ -37,7 +37,7 @@ export function encrypted(secret: Uint8Array, key: Buffer): Buffer {
   return Buffer.concat([nonce, cipher.getAuthTag(), sealed]);
 }
 
-/** Undefined when it was encrypted with another key. */
+/** Returns undefined if the bytes were encrypted with a different key. */
 export function decrypted(bytes: Uint8Array, key: Buffer): Buffer | undefined {
   try {
     const decipher = createDecipheriv(CIPHER, key, bytes.subarray(0, NONCE));

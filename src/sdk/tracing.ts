@@ -1,6 +1,6 @@
 /**
- * Calls and updates as spans of the program that uses the SDK, where that traces anything: by the API of OpenTelemetry, which
- * is loaded only once something is registered with it.
+ * Records calls and status updates as OpenTelemetry spans of the application that uses the SDK. The OpenTelemetry API is loaded
+ * only after the application has registered a provider with it.
  */
 import { createRequire } from "node:module";
 import type { Attributes, Context, Span, SpanContext } from "@opentelemetry/api";
@@ -9,7 +9,7 @@ import type { TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
 
 type Api = typeof import("@opentelemetry/api");
 
-/** What a call belongs to, as the headers of W3C say it. */
+/** The trace context of a call, as W3C headers. */
 export interface TraceHeaders {
   /** W3C traceparent of the span this call belongs to. Default: the active span of OpenTelemetry. */
   readonly traceparent?: string | undefined;
@@ -21,63 +21,63 @@ export interface TraceHeaders {
 
 const HEADER_TEXT = /^[\t\x20-\x7e]+$/;
 
-/** What of it can be sent as headers. */
+/** Returns the fields that are valid HTTP header values. */
 export function headersOf({ traceparent, tracestate, baggage }: TraceHeaders): Record<string, string> {
   const all = { traceparent, tracestate, baggage };
   return Object.fromEntries(Object.entries(all).filter((each): each is [string, string] => each[1] !== undefined && HEADER_TEXT.test(each[1])));
 }
 
-/** One call under way. */
+/** The trace of one call in progress. */
 export interface CallTrace {
-  /** To be sent with it. */
+  /** The headers to send with the call. */
   readonly headers: TraceHeaders;
-  /** A sending, a refusal for now, a wait: what makes a call take longer. */
+  /** Records a span event that explains the call's latency, such as a send, a temporary rejection or a wait. */
   event(name: string, attributes?: Attributes): void;
   end(): void;
   fail(error: unknown): void;
 }
 
 const NAME = "mesarch";
-/** Where every copy of the API keeps what was registered. */
+/** The global key under which every copy of the API stores its registrations. */
 const REGISTERED = Symbol.for("opentelemetry.js.api.1");
 const TRACEPARENT = /^00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})$/;
-/** Updates that wait for their acknowledgements, and launches whose updates are told. Some never end, so the oldest make room. */
-const MOST_KNOWN = 100_000;
+/** Bounds the tracked launches and unacknowledged updates. Some never finish, so the oldest are evicted. */
+const MAX_TRACKED = 100_000;
 
 let loaded: Api | undefined;
-let wasLookedFor = false;
+let wasLoadAttempted = false;
 
 function api(): Api | undefined {
-  if (wasLookedFor || !(REGISTERED in globalThis)) return loaded;
-  wasLookedFor = true;
+  if (wasLoadAttempted || !(REGISTERED in globalThis)) return loaded;
+  wasLoadAttempted = true;
   try {
     loaded = createRequire(import.meta.url)("@opentelemetry/api") as Api;
   } catch {
-    // Whoever registered it has a copy that cannot be found from here.
+    // The application's copy of the API cannot be resolved from this package.
   }
   return loaded;
 }
 
-const nothing = (): void => {};
+const noop = (): void => {};
 
-/** `method`: with its service, such as `mesos.v1.scheduler.Call/ACCEPT`. `usual`: what calls belong to that say nothing else. */
-export function traceCall(method: string, attributes: Attributes, given: TraceHeaders, usual: TraceHeaders = {}): CallTrace {
-  const named = given.traceparent === undefined ? undefined : given;
-  // A baggage may be said alone.
-  const plain = named ?? { ...usual, baggage: given.baggage ?? usual.baggage };
+/** `method` includes its service, as in `mesos.v1.scheduler.Call/ACCEPT`. `defaults` applies to calls without their own trace context. */
+export function traceCall(method: string, attributes: Attributes, given: TraceHeaders, defaults: TraceHeaders = {}): CallTrace {
+  const explicit = given.traceparent === undefined ? undefined : given;
+  // Baggage may be given without a traceparent.
+  const plain = explicit ?? { ...defaults, baggage: given.baggage ?? defaults.baggage };
   const otel = api();
   if (otel === undefined) return untraced(plain);
-  const parent = parentOf(otel, named, usual);
+  const parent = parentOf(otel, explicit, defaults);
   const name = `mesarch.client ${method.slice(method.lastIndexOf("/") + 1)}`;
   const span = otel.trace
     .getTracer(NAME)
     .startSpan(name, { kind: otel.SpanKind.CLIENT, attributes: { ...attributes, "rpc.system.name": "mesos", "rpc.method": method } }, parent);
-  // A program may have registered something else only.
+  // The application may have registered another component, but no tracer provider.
   if (!otel.isSpanContextValid(span.spanContext())) return untraced(plain);
   const carrier: Record<string, string> = {};
   otel.propagation.inject(otel.trace.setSpan(parent, span), carrier);
   return {
-    headers: { ...contextHeaders(span.spanContext()), baggage: given.baggage ?? carrier["baggage"] ?? usual.baggage },
+    headers: { ...contextHeaders(span.spanContext()), baggage: given.baggage ?? carrier["baggage"] ?? defaults.baggage },
     event: (event, more) => void span.addEvent(event, more),
     end: () => span.end(),
     fail: (error) => fail(otel, span, error),
@@ -85,13 +85,13 @@ export function traceCall(method: string, attributes: Attributes, given: TraceHe
 }
 
 function untraced(headers: TraceHeaders): CallTrace {
-  return { headers, event: nothing, end: nothing, fail: nothing };
+  return { headers, event: noop, end: noop, fail: noop };
 }
 
-function parentOf(otel: Api, named: TraceHeaders | undefined, usual: TraceHeaders): Context {
+function parentOf(otel: Api, explicit: TraceHeaders | undefined, defaults: TraceHeaders): Context {
   const active = otel.context.active();
-  if (named === undefined && otel.trace.getSpan(active) !== undefined) return active;
-  const { traceparent = "", tracestate = "" } = named ?? usual;
+  if (explicit === undefined && otel.trace.getSpan(active) !== undefined) return active;
+  const { traceparent = "", tracestate = "" } = explicit ?? defaults;
   const parts = TRACEPARENT.exec(traceparent);
   if (parts === null) return otel.trace.deleteSpan(active);
   const [, traceId = "", spanId = "", flags = ""] = parts;
@@ -112,30 +112,30 @@ function fail(otel: Api, span: Span, error: unknown): void {
   span.end();
 }
 
-/** Updates of the tasks that a session launches: part of the trace of their launch, from their arrival until they are acknowledged. */
+/** Records a span for each status update, from its arrival to its acknowledgement, in the trace of the task's launch. */
 export class UpdateTraces {
-  /** By task id. */
+  /** The trace context of each launch, by task id. */
   readonly #launches = new Map<string, Context>();
-  /** By uuid: when it came first. */
+  /** The time at which each update first arrived, by uuid. */
   readonly #arrivals = new Map<string, number>();
-  readonly #most: number;
+  readonly #capacity: number;
 
-  constructor(most = MOST_KNOWN) {
-    this.#most = most;
+  constructor(capacity = MAX_TRACKED) {
+    this.#capacity = capacity;
   }
 
   launched(taskIds: readonly string[], { traceparent }: TraceHeaders): void {
     const otel = api();
     if (otel === undefined || traceparent === undefined) return;
     const context = parentOf(otel, { traceparent }, {});
-    for (const taskId of taskIds) this.#keep(this.#launches, taskId, context);
+    for (const taskId of taskIds) this.#remember(this.#launches, taskId, context);
   }
 
   received(status: TaskStatus): void {
     if (!this.#launches.has(status.taskId?.value ?? "")) return;
     const uuid = keyOf(status);
-    if (uuid === "") this.#tell(status, Date.now());
-    else if (!this.#arrivals.has(uuid)) this.#keep(this.#arrivals, uuid, Date.now());
+    if (uuid === "") this.#recordSpan(status, Date.now());
+    else if (!this.#arrivals.has(uuid)) this.#remember(this.#arrivals, uuid, Date.now());
   }
 
   acknowledged(status: TaskStatus): void {
@@ -143,16 +143,16 @@ export class UpdateTraces {
     const arrivedAt = this.#arrivals.get(uuid);
     if (arrivedAt === undefined) return;
     this.#arrivals.delete(uuid);
-    this.#tell(status, arrivedAt);
+    this.#recordSpan(status, arrivedAt);
   }
 
-  #keep<T>(known: Map<string, T>, key: string, value: T): void {
+  #remember<T>(known: Map<string, T>, key: string, value: T): void {
     known.delete(key);
     known.set(key, value);
-    if (known.size > this.#most) known.delete(known.keys().next().value!);
+    if (known.size > this.#capacity) known.delete(known.keys().next().value!);
   }
 
-  #tell(status: TaskStatus, startTime: number): void {
+  #recordSpan(status: TaskStatus, startTime: number): void {
     const taskId = status.taskId?.value ?? "";
     const otel = api();
     const launch = this.#launches.get(taskId);
@@ -167,7 +167,7 @@ function keyOf({ uuid = new Uint8Array() }: TaskStatus): string {
   return Buffer.from(uuid).toString("hex");
 }
 
-/** What a program was started in, by the variables that OpenTelemetry has for it. */
+/** Returns the trace context that the process inherited through OpenTelemetry's environment variables. */
 export function traceOfEnvironment(env: Readonly<Record<string, string | undefined>>): TraceHeaders {
   return { traceparent: env["TRACEPARENT"], tracestate: env["TRACESTATE"], baggage: env["BAGGAGE"] };
 }

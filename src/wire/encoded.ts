@@ -1,10 +1,10 @@
-/** Messages as bytes, all written into one buffer: growing one for each takes as long as the rest of the work. */
+/** Encodes messages with one shared buffer. Growing a new buffer for each message would double the encoding time. */
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 
-/** A longer buffer is given up after its message. */
-const KEPT_BYTES = 1024 * 1024;
+/** A buffer that grows beyond this size is discarded after use. */
+const MAX_REUSED_BYTES = 1024 * 1024;
 
-/** As generated code has it. */
+/** The encoder interface of generated message types. */
 export interface Encoder<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
 }
@@ -15,10 +15,10 @@ export function encoded<T>(type: Encoder<T>, message: T): Uint8Array<ArrayBuffer
   let isReusable = false;
   try {
     const bytes = type.encode(message, writer).finish();
-    isReusable = bytes.length <= KEPT_BYTES;
+    isReusable = bytes.length <= MAX_REUSED_BYTES;
     return bytes;
   } finally {
-    // Of a message that cannot be encoded a part is in it.
+    // After a failure, the writer still contains part of the message.
     if (!isReusable) writer = new BinaryWriter();
   }
 }

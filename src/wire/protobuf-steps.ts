@@ -1,4 +1,4 @@
-/** Messages of Mesos' API in steps of some milliseconds, as generated code decodes them at once. */
+/** An incremental protobuf decoder for the Mesos API. It gives the same results as the generated code, but yields every few milliseconds. */
 import type { BinaryReader } from "@bufbuild/protobuf/wire";
 import { CountingReader } from "./counting-reader.ts";
 import type { MessageType } from "./json/index.ts";
@@ -9,22 +9,22 @@ type Steps<T> = Generator<void, T>;
 type Message = Record<string, unknown>;
 type Scalar = "string" | "bytes" | "double" | "bool" | "int32" | "uint32" | "int64" | "uint64";
 
-/** So much takes a few milliseconds at once. */
+/** A message of up to this size is decoded in one step, which takes a few milliseconds. */
 export const AT_ONCE_BYTES = 16 * 1024;
-/** What is read in a step. */
-const STEP_WORDS = 4_096;
+/** The budget of one step. */
+const STEP_ELEMENTS = 4_096;
 const STEP_BYTES = 256 * 1024;
-/** What is only copied takes less time. */
+/** Copying is faster than decoding, so it has a larger budget. */
 const COPIED_BYTES = 1024 * 1024;
-/** Messages within each other, as in generated code. */
+/** The maximum nesting of messages, as in the generated code. */
 const MAX_DEPTH = 100;
 const LENGTH_DELIMITED = 2;
 
 interface FieldReader extends Pick<Field, "key" | "label"> {
-  /** Of a message. */
+  /** Set if the field is a message or a map. */
   readonly shape: (() => Shape) | undefined;
   readonly scalar: Scalar;
-  /** Numbers of a list without a tag each. */
+  /** Whether the field uses the packed encoding of repeated numbers. */
   readonly packed: boolean;
 }
 
@@ -39,10 +39,10 @@ export class SteppedReader extends CountingReader {
 
   beginStep(): void {
     this.#stepAt = this.pos + STEP_BYTES;
-    this.#stepLeft = this.left - STEP_WORDS;
+    this.#stepLeft = this.left - STEP_ELEMENTS;
   }
 
-  /** Whether so much was read that it is time for a pause; if so, the next step begins. */
+  /** Returns true if the step's budget is used up and the caller should yield. In that case, starts the next step. */
   endsStep(): boolean {
     if (this.pos < this.#stepAt && this.left > this.#stepLeft) return false;
     this.beginStep();
@@ -50,7 +50,7 @@ export class SteppedReader extends CountingReader {
   }
 }
 
-/** Short messages at once, by their generated code, which is faster. `length`: from where the reader is; default all. */
+/** Uses the faster generated code for short messages, and steps for long ones. `length` counts from the reader's position; default: all. */
 export function* decodeGently<T>(
   type: MessageType<T> & { decode(input: BinaryReader, length?: number): T },
   reader: SteppedReader,
@@ -98,7 +98,7 @@ function* messageSteps({ byTag, empty }: Shape, reader: SteppedReader, end: numb
   return message;
 }
 
-/** A copy, as of any bytes that are read. */
+/** Copies the bytes, as the reader does for every `bytes` field. */
 function* bytesSteps(view: Uint8Array): Steps<Uint8Array> {
   const copy = new Uint8Array(view.length);
   for (let at = 0; at < view.length; at += COPIED_BYTES) {
@@ -142,7 +142,7 @@ function shapeWith(fields: readonly Pick<Field, "key" | "label" | "type" | "numb
   return { byTag, empty };
 }
 
-/** A map is a list of such messages. */
+/** Protobuf encodes a map as a list of key-value messages. */
 function entryOf(type: string): Shape {
   const name = `${type} of a map`;
   let shape = shapes.get(name);

@@ -1,14 +1,14 @@
 /**
- * RecordIO, the framing of Mesos' streams: the length of a record in decimal digits, a line feed, and its bytes. Nothing is
- * between records, and chunks of the network may split them anywhere.
+ * RecordIO, the framing of Mesos streams: each record is its length in decimal digits, a line feed, and its bytes. There is no
+ * separator between records, and network chunks may split them anywhere.
  */
 
-/** Digits of a length. Zeros may lead it, but not for ever. */
+/** Bounds the digits of a length, which could otherwise have any number of leading zeros. */
 const MAX_DIGITS = 16;
 const LINE_FEED = 10;
 const ZERO = 48;
 
-/** The bytes that came are no records, or one is too long. Nothing can be read after it. */
+/** The input is not valid RecordIO, or a record is too long. The stream cannot be read any further. */
 export class RecordError extends Error {
   constructor(message: string) {
     super(message);
@@ -16,7 +16,7 @@ export class RecordError extends Error {
   }
 }
 
-/** One record in one piece: many clients expect a record and a chunk to be the same. */
+/** Encodes a record into a single buffer, because many clients expect one chunk for each record. */
 export function encodeRecord(body: string | Uint8Array): Uint8Array {
   const length = typeof body === "string" ? Buffer.byteLength(body) : body.length;
   const head = `${length}\n`;
@@ -27,7 +27,7 @@ export function encodeRecord(body: string | Uint8Array): Uint8Array {
   return record;
 }
 
-/** Takes chunks as they come and gives the records that are whole. Memory grows with what came, not with what is announced. */
+/** Reassembles records from chunks. Memory grows with the bytes received, not with the announced length. */
 export class RecordDecoder {
   readonly #maxBytes: number;
   #failure: RecordError | undefined;
@@ -43,7 +43,7 @@ export class RecordDecoder {
   }
 
   /**
-   * The records that end in this chunk, in their order. They may be views of it: copy what outlives them.
+   * Returns the records that this chunk completes, in order. They may be views into the chunk, so copy any data that must outlive it.
    *
    * @throws RecordError, and again for each later chunk.
    */
@@ -97,14 +97,14 @@ export class RecordDecoder {
   #fill(body: Uint8Array, chunk: Uint8Array, at: number): number {
     const end = Math.min(chunk.length, at + this.#length - this.#filled);
     const filled = this.#filled + end - at;
-    let room = body;
-    if (filled > room.length) {
-      // Twice as much each time, so that a record in a thousand pieces is not copied a thousand times.
-      room = new Uint8Array(Math.min(this.#length, Math.max(filled, 2 * room.length)));
-      room.set(body.subarray(0, this.#filled));
-      this.#body = room;
+    let buffer = body;
+    if (filled > buffer.length) {
+      // Grow by doubling, so that a record in many small chunks is not copied once for each chunk.
+      buffer = new Uint8Array(Math.min(this.#length, Math.max(filled, 2 * buffer.length)));
+      buffer.set(body.subarray(0, this.#filled));
+      this.#body = buffer;
     }
-    room.set(chunk.subarray(at, end), this.#filled);
+    buffer.set(chunk.subarray(at, end), this.#filled);
     this.#filled = filled;
     return end;
   }

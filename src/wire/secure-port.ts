@@ -1,6 +1,6 @@
 /**
- * A port for TLS and, as long as a cluster moves there, for plain connections, too: the first byte tells which one begins. What
- * comes out of it are sockets, for whichever server speaks on them.
+ * A listener that accepts TLS and, while a cluster migrates to TLS, plaintext too. The first byte of a connection identifies
+ * which one it uses. The resulting sockets are passed to a gRPC or HTTP server.
  */
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
@@ -22,38 +22,38 @@ export interface SecurePortOptions {
   readonly maxConnections: number;
   readonly onSocket: (socket: Socket) => void;
   readonly isNeighbour?: DoorSecurity["isNeighbour"];
-  /** A plain connection that is not taken: for whoever can say so in its protocol. */
+  /** Receives a rejected plaintext connection, so that the server can report the error in its own protocol. */
   readonly onPlainRefused: (socket: Socket) => void;
 }
 
 export interface SecurePort {
   readonly port: number;
-  /** Why the certificate of the client at this address does not count. */
+  /** Returns the reason why this peer's client certificate is not trusted, if any. */
   distrust(peer: string): string | undefined;
-  /** Why nothing is taken from the client at this address, whatever it shows. */
+  /** Returns the reason why all requests of this peer are rejected regardless of credentials, if any. */
   refusal(peer: string): string | undefined;
-  /** It is known who the client at this address is. Others make room where there is none. */
+  /** Marks the peer as authenticated. Only unauthenticated connections are evicted when the port is full. */
   identified(peer: string): void;
-  /** Stops listening, and ends the connections of strangers. */
+  /** Stops listening, and closes the unauthenticated connections. */
   close(): void;
 }
 
 /** Rejects with the system's error. */
 export async function openSecurePort(options: SecurePortOptions): Promise<SecurePort> {
   const { listen, tls, protocol, maxConnections, onSocket } = options;
-  const strangers = new Strangers(maxConnections);
+  const unauthenticated = new UnauthenticatedConnections(maxConnections);
   const distrusted: Notes = new Map();
   const refused: Notes = new Map();
   /** The CA certificates that a handshake began with; they may be reloaded before it ends. */
   const trustedAtAccept: Notes = new Map();
   const secure = createTlsServer({ ALPNProtocols: [protocol], requestCert: true, rejectUnauthorized: false, handshakeTimeout: HANDSHAKE_MS });
   secure.on("secureConnection", (socket) => {
-    const why = distrustOf(socket);
+    const why = untrustedReason(socket);
     if (why !== undefined) note(distrusted, socket, why);
     recordHandshake(socket, trustedAtAccept.get(peerOf(socket))?.why ?? "");
     onSocket(socket);
   });
-  // Whoever began it has been told by TLS.
+  // TLS has already reported the failure to the client.
   secure.on("tlsClientError", (_error, socket) => socket.destroy());
   let used: unknown;
   const begin = (socket: Socket, first: Buffer): void => {
@@ -75,7 +75,7 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
   };
   const handshakes = new PacedQueue(HANDSHAKES_PER_TURN, setImmediate);
   const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 20_000 }, (socket) => {
-    strangers.add(socket);
+    unauthenticated.add(socket);
     socket.on("error", () => {});
     socket.once("data", (first) => {
       socket.pause();
@@ -90,32 +90,32 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
     port: (server.address() as { readonly port: number }).port,
     distrust: (peer) => distrusted.get(peer)?.why,
     refusal: (peer) => refused.get(peer)?.why,
-    identified: (peer) => strangers.identified(peer),
+    identified: (peer) => unauthenticated.identified(peer),
     close: () => {
       server.close();
-      strangers.end();
+      unauthenticated.end();
     },
   };
 }
 
 /**
- * Connections of clients of which nobody knows yet who they are: silent, in the middle of a handshake, without a certificate.
- * They must not keep other clients out, so the address that has the most loses its oldest to a new connection (13.17).
+ * Tracks connections that are not authenticated yet: idle, in a handshake, or without a certificate. They must not lock out
+ * other clients, so a new connection evicts the oldest one of the address that has the most (13.17).
  */
-class Strangers {
-  readonly #most: number;
-  /** Of all clients. */
+class UnauthenticatedConnections {
+  readonly #maxConnections: number;
+  /** The number of open connections, including authenticated ones. */
   #open = 0;
-  /** By address. */
+  /** The unauthenticated sockets, grouped by remote address. */
   readonly #sockets = new Groups<Socket>();
   readonly #byPeer = new Map<string, Set<Socket>>();
 
-  constructor(most: number) {
-    this.#most = most;
+  constructor(maxConnections: number) {
+    this.#maxConnections = maxConnections;
   }
 
   add(socket: Socket): void {
-    if (this.#sockets.size >= this.#most / 2 || this.#open >= this.#most - 1) this.#endOldest();
+    if (this.#sockets.size >= this.#maxConnections / 2 || this.#open >= this.#maxConnections - 1) this.#endOldest();
     const peer = peerOf(socket);
     this.#open += 1;
     this.#sockets.add(socket.remoteAddress ?? "", socket);
@@ -145,10 +145,10 @@ class Strangers {
   }
 }
 
-/** By the address of the client. From one there may be several connections, to addresses of ours. */
+/** Keyed by the client's address and port. One key can have several connections, to different local addresses. */
 type Notes = Map<string, { readonly why: string; connections: number }>;
 
-/** As long as one of the connections lasts. */
+/** Stores a value for the socket's peer until its last connection closes. */
 function note(notes: Notes, socket: Socket, why: string): void {
   const peer = peerOf(socket);
   const noted = notes.get(peer) ?? { why, connections: 0 };
@@ -170,7 +170,7 @@ function listening(server: Server, listen: HostPort): Promise<void> {
   });
 }
 
-function distrustOf(socket: TLSSocket): string | undefined {
+function untrustedReason(socket: TLSSocket): string | undefined {
   if (socket.authorized || Object.keys(socket.getPeerCertificate()).length === 0) return undefined;
   const code = String(socket.authorizationError);
   const clock = `the server's clock shows ${new Date().toISOString().slice(0, 10)}`;
@@ -180,17 +180,17 @@ function distrustOf(socket: TLSSocket): string | undefined {
   return `it was not issued by a CA of this cluster (${code}): ${remedy}`;
 }
 
-/** Whether a process of this host is at the other end. */
+/** Whether the peer is a process on this host. */
 export function isFromHere(
   { remoteAddress, localAddress }: Pick<Socket, "remoteAddress" | "localAddress">,
   isNeighbour?: DoorSecurity["isNeighbour"],
 ): boolean {
   if (remoteAddress === undefined) return false;
-  // A port for both versions of IP writes those of the fourth so.
+  // A dual-stack listener reports IPv4 peers as IPv4-mapped IPv6 addresses.
   return remoteAddress === localAddress || isNeighbour?.(remoteAddress.replace(/^::ffff:/, "")) === true;
 }
 
-/** As gRPC names it. */
+/** Formats the peer's address as gRPC does. */
 export function peerOf({ remoteAddress = "", remotePort = 0 }: Pick<Socket, "remoteAddress" | "remotePort">): string {
   return `${remoteAddress}:${remotePort}`;
 }

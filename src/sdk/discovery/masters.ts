@@ -1,22 +1,22 @@
-/** Where masters are: a list of `host:port` as people write it. */
+/** Parses user-supplied lists of master addresses. */
 import { cleanText } from "../../base/clean-text.ts";
 import { MesarchError } from "../../base/errors.ts";
 import { defaultPorts, readAddress, readMaster } from "../../model/host-port.ts";
 import type { Checked } from "../../model/checked.ts";
 import { invalidArgument, stringsOf } from "../arguments.ts";
 
-/** Port of a master's gRPC door unless the address names one. */
+/** The default port of a master's gRPC API. */
 export const DEFAULT_MASTER_PORT = defaultPorts.master;
 
 /** More addresses than this are a mistake: a cluster has three or five masters. */
 const MAX_MASTERS = 32;
 
 /**
- * Reads a comma list or an array of `host`, `host:port` or `[ipv6]:port`; blanks and repetitions are dropped.
+ * Parses a comma-separated list or an array of `host`, `host:port` or `[ipv6]:port`. Empty entries and duplicates are dropped.
  *
  *     parseMasters("10.0.0.1, 10.0.0.2:6051")   // ["10.0.0.1:6050", "10.0.0.2:6051"]
  *
- * Throws `MesarchError` "invalid" for an empty list or an address that is none.
+ * Throws `MesarchError` "invalid" for an empty list or an invalid address.
  */
 export function parseMasters(masters: string | readonly string[]): string[] {
   return parse(partsOf(masters), readMaster);
@@ -27,7 +27,7 @@ export interface HttpMasters {
   readonly isSecure: boolean;
 }
 
-/** The same of `http://host:port`, or `https://…`: their HTTP APIs; the port is 5050 unless named. Undefined when none is written so. */
+/** Parses `http://` or `https://` addresses of the masters' HTTP API. The default port is 5050. Returns undefined if none has such a scheme. */
 export function parseHttpMasters(masters: string | readonly string[]): HttpMasters | undefined {
   const parts = partsOf(masters);
   const schemes = new Set(parts.map((part) => /^(https?):/i.exec(part)?.[1]?.toLowerCase()));

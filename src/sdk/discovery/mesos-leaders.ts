@@ -1,6 +1,6 @@
 /**
- * Who leads among masters of Apache Mesos. They have no epochs and tell nobody: each is asked again and again, and believed
- * only of itself. A master that is first heard to lead does so in a newer epoch than those before.
+ * Leader discovery for Apache Mesos, whose masters have no epochs and do not announce changes. Each master is polled, and is
+ * trusted only about its own leadership. Each newly observed leader is assigned a synthetic epoch, newer than all earlier ones.
  */
 import { delay } from "../../async/abort.ts";
 import type { Epoch } from "../../base/epoch.ts";
@@ -9,42 +9,42 @@ import { httpRefusal } from "../errors.ts";
 import type { HttpClient } from "../transport/http-client.ts";
 
 /** Mesos itself takes several seconds to elect a leader. */
-const PAUSE_MS = 2_000;
-const SILENCE_MS = 5_000;
+const POLL_INTERVAL_MS = 2_000;
+const IDLE_TIMEOUT_MS = 5_000;
 
-interface Reign {
-  /** As the master calls itself: it may be known by several addresses. */
+interface ObservedLeadership {
+  /** The name that the master reports for itself. One master may be reachable at several addresses. */
   readonly name: string;
   readonly epoch: Epoch;
 }
 
 export class MesosLeaders {
   readonly #client: HttpClient;
-  #newest: Reign | undefined;
+  #newest: ObservedLeadership | undefined;
 
   constructor(client: HttpClient) {
     this.#client = client;
   }
 
-  /** Tells what the master at `host:port` says of itself, until the signal fires. Rejects when it does not answer. */
-  async follow(address: string, tell: (view: LeaderView) => void, signal: AbortSignal): Promise<never> {
-    const ask = (path: string) => this.#client.ask(address, { path, silenceMs: SILENCE_MS, signal });
-    let reign: Reign | undefined;
+  /** Polls the master at `host:port` and reports its state until the signal aborts. Rejects if the master does not respond. */
+  async follow(address: string, onView: (view: LeaderView) => void, signal: AbortSignal): Promise<never> {
+    const get = (path: string) => this.#client.ask(address, { path, silenceMs: IDLE_TIMEOUT_MS, signal });
+    let leadership: ObservedLeadership | undefined;
     let leads = false;
     for (;;) {
-      // Before it looks at a request a master sees whether it leads. This one is none that it takes.
-      const { status, text, elsewhere } = await ask("/api/v1/scheduler");
+      // A master checks its leadership before it validates a request, so only the leader rejects this GET with 405.
+      const { status, text, elsewhere } = await get("/api/v1/scheduler");
       if (status !== 405 && status !== 307 && status !== 503) throw httpRefusal(status, text, address) ?? new Error(`${status}: ${text}`);
-      if (status === 405 && !leads) reign = this.#begin((await ask("/redirect")).elsewhere ?? address);
+      if (status === 405 && !leads) leadership = this.#begin((await get("/redirect")).elsewhere ?? address);
       leads = status === 405;
-      const own = { master: reign?.name ?? address, epoch: reign?.epoch };
+      const own = { master: leadership?.name ?? address, epoch: leadership?.epoch };
       const masters = elsewhere === undefined ? [] : [{ name: elsewhere, address: elsewhere }];
-      tell({ clusterId: "", ...own, leading: leads, leader: leads ? own.master : "", leaderAddress: leads ? address : "", masters });
-      await delay(PAUSE_MS, signal);
+      onView({ clusterId: "", ...own, leading: leads, leader: leads ? own.master : "", leaderAddress: leads ? address : "", masters });
+      await delay(POLL_INTERVAL_MS, signal);
     }
   }
 
-  #begin(name: string): Reign {
+  #begin(name: string): ObservedLeadership {
     if (this.#newest?.name !== name) this.#newest = { name, epoch: { generation: 0, revision: (this.#newest?.epoch.revision ?? 0) + 1 } };
     return this.#newest!;
   }

@@ -1,6 +1,6 @@
 /**
- * How an executor reaches its agent: by HTTPS, if that left in the sandbox by what it is known. The file is read again for each
- * request, as an agent may have another authority after a restart, or none.
+ * The executor's HTTP client for its agent. It uses HTTPS if the agent wrote its CA certificates into the sandbox. That file is
+ * read again for each request, because a restarted agent may have a different CA, or none.
  */
 import type { ClientRequest } from "node:http";
 import { readAuthorities } from "../../files/authorities-file.ts";
@@ -10,20 +10,20 @@ export class AgentClient implements Disposable {
   readonly #sandbox: string | undefined;
   readonly #plain = new HttpClient();
   readonly #secure = new HttpClient({ server: "agent", material: () => this.#agent });
-  /** How the agent is known; undefined: it takes no TLS. */
+  /** The CA certificates that verify the agent. Undefined if the agent does not use TLS. */
   #agent: { readonly ca: string } | undefined;
 
-  /** `sandbox`: undefined where there is none, which means plain HTTP. */
+  /** Without a sandbox, the client uses plain HTTP. */
   constructor(sandbox: string | undefined) {
     this.#sandbox = sandbox;
   }
 
-  open(address: string, question: Question): ClientRequest {
-    return this.#clientFor(address).open(address, question);
+  open(address: string, options: Question): ClientRequest {
+    return this.#clientFor(address).open(address, options);
   }
 
-  ask(address: string, question: Question): Promise<HttpAnswer> {
-    return this.#clientFor(address).ask(address, question);
+  ask(address: string, options: Question): Promise<HttpAnswer> {
+    return this.#clientFor(address).ask(address, options);
   }
 
   [Symbol.dispose](): void {
@@ -31,20 +31,20 @@ export class AgentClient implements Disposable {
     this.#secure[Symbol.dispose]();
   }
 
-  /** Nobody is between the ends of a Unix socket. */
+  /** A Unix domain socket is local and needs no TLS. */
   #clientFor(address: string): HttpClient {
     if (address.startsWith("/")) return this.#plain;
-    this.#look();
+    this.#reloadCa();
     return this.#agent === undefined ? this.#plain : this.#secure;
   }
 
-  #look(): void {
+  #reloadCa(): void {
     if (this.#sandbox === undefined) return;
     try {
       const ca = readAuthorities(this.#sandbox);
       this.#agent = ca === undefined ? undefined : { ca };
     } catch {
-      // It says what it said before.
+      // Keep the CA certificates that were loaded earlier.
     }
   }
 }

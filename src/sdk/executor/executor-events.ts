@@ -1,16 +1,16 @@
-/** What an executor is told. */
+/** The events that an executor receives. */
 import { exactMillisecondsOf } from "../../model/duration.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type Event, Event_Type as EventType } from "../../wire/gen/mesos/v1/executor/executor.ts";
 
 export type ExecutorEvent =
-  /** To be run. Tasks of a group come one after the other. */
+  /** A task to run. The tasks of a group arrive as consecutive events. */
   | { readonly type: "launch"; readonly task: TaskInfo }
-  /** `graceMs`: what it has to end by itself; undefined: nobody says. */
+  /** `graceMs` is the time that the task has to exit gracefully, or undefined if the event does not specify it. */
   | { readonly type: "kill"; readonly taskId: string; readonly graceMs: number | undefined }
-  /** From the framework; whoever is not connected does not get it. */
+  /** A message from the framework. It is lost if the executor is disconnected. */
   | { readonly type: "message"; readonly data: Uint8Array }
-  /** All tasks are to end, and then this process. The last event. */
+  /** The executor must stop all its tasks and then exit. This is the last event. */
   | { readonly type: "shutdown"; readonly reason: string };
 
 export function executorEvents({ type, launch, launchGroup, kill, message }: Event): ExecutorEvent[] {

@@ -1,6 +1,6 @@
 /**
- * Writes an executor: a process that an agent starts for a framework, to run its tasks. The agent may die and come back
- * meanwhile: the session finds it again, and repeats what it has not stored.
+ * The API for writing an executor: a process that an agent starts to run a framework's tasks. If the agent restarts, the session
+ * reconnects and resends the updates that the agent has not stored.
  */
 import { randomBytes } from "node:crypto";
 import type { ClientRequest, IncomingMessage } from "node:http";
@@ -18,25 +18,25 @@ import { type HttpAnswer, httpTrouble, readAnswer } from "../transport/http-clie
 import { onRecords } from "../transport/http-records.ts";
 
 export interface ExecutorOptions {
-  /** What the agent says to the process; default: `process.env`. */
+  /** The environment variables that the agent set for this process. Default: `process.env`. */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-/** What goes with a state, as its framework gets it. */
+/** Optional fields of a status update, which are passed on to the framework. */
 export type UpdateOptions = Partial<Pick<TaskStatus, "message" | "data" | "healthy" | "labels" | "reason">>;
 
 const PATH = "/api/v1/executor";
 const PROTOBUF = { "Content-Type": "application/x-protobuf", Accept: "application/x-protobuf" };
-/** An agent says something every half an hour. */
-const SILENCE_MS = 65 * 60_000;
-const CALL_SILENCE_MS = 30_000;
+/** An agent sends a heartbeat every 30 minutes. */
+const IDLE_TIMEOUT_MS = 65 * 60_000;
+const CALL_IDLE_TIMEOUT_MS = 30_000;
 const DEFAULT_BACKOFF_MS = 2_000;
-const NEEDED = ["MESOS_AGENT_ENDPOINT", "MESOS_FRAMEWORK_ID", "MESOS_EXECUTOR_ID"] as const;
+const REQUIRED_VARIABLES = ["MESOS_AGENT_ENDPOINT", "MESOS_FRAMEWORK_ID", "MESOS_EXECUTOR_ID"] as const;
 
-/** Resolves once the agent has taken it. Rejects where the process was not started by an agent, or is not to go on. */
+/** Resolves once the agent accepts the subscription. Rejects if no agent started this process, or if the executor must shut down. */
 export async function connectExecutor(options: ExecutorOptions = {}): Promise<ExecutorSession> {
   const env = objectOf("options", options).env ?? process.env;
-  const missing = NEEDED.filter((name) => (env[name] ?? "") === "");
+  const missing = REQUIRED_VARIABLES.filter((name) => (env[name] ?? "") === "");
   if (missing.length > 0) {
     throw new MesarchError(
       "invalid",
@@ -54,27 +54,26 @@ export async function connectExecutor(options: ExecutorOptions = {}): Promise<Ex
 export class ExecutorSession implements AsyncDisposable {
   readonly frameworkId: string;
   readonly executorId: string;
-  /** One loop reads them. */
+  /** The events from the agent. Read them in a single loop. */
   readonly events: AsyncIterable<ExecutorEvent>;
   /** Settles with the first subscription. */
   readonly subscribed: Promise<void>;
   readonly #first = Promise.withResolvers<void>();
-  /** Of the agent: the first is tried next. */
+  /** The agent's addresses. The first one is tried next. */
   readonly #addresses: string[];
   readonly #backoffMs: number;
   readonly #recoveryMs: number;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #client: AgentClient;
   readonly #queue = new EventQueue<ExecutorEvent>({ capacity: Infinity });
-  /** Launched, and nothing of theirs was acknowledged yet. */
+  /** Launched tasks for which no update has been acknowledged yet. */
   readonly #tasks = new Map<string, TaskInfo>();
-  /** By uuid in hex, oldest first: said until the agent has stored them. */
+  /** Unacknowledged updates by hexadecimal uuid, oldest first. They are resent until the agent has stored them. */
   readonly #updates = new Map<string, { readonly status: TaskStatus; readonly stored: PromiseWithResolvers<void> }>();
-  readonly #over = new AbortController();
+  readonly #closed = new AbortController();
   #stream: ClientRequest | undefined;
-  /** It was asked to end. */
-  #isLast = false;
-  /** Calls go out one after the other, as their order counts. */
+  #isShuttingDown = false;
+  /** The tail of a serial queue. Calls are sent one at a time, because their order matters. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(env: Readonly<Record<string, string | undefined>>) {
@@ -85,7 +84,7 @@ export class ExecutorSession implements AsyncDisposable {
     const token = env["MESOS_EXECUTOR_AUTHENTICATION_TOKEN"];
     this.#headers = { ...PROTOBUF, ...(token && { Authorization: `Bearer ${token}` }) };
     this.#backoffMs = parseDuration(env["MESOS_SUBSCRIPTION_BACKOFF_MAX"] ?? "") ?? DEFAULT_BACKOFF_MS;
-    // Without `checkpoint` an agent that is gone is gone for good.
+    // Without checkpointing, a restarted agent does not recover its executors, so there is no point in waiting.
     this.#recoveryMs = env["MESOS_CHECKPOINT"] === "1" ? (parseDuration(env["MESOS_RECOVERY_TIMEOUT"] ?? "") ?? Infinity) : 0;
     this.events = this.#queue;
     this.subscribed = this.#first.promise;
@@ -93,9 +92,9 @@ export class ExecutorSession implements AsyncDisposable {
     void this.#run();
   }
 
-  /** Tells the state of a task. Resolves once the agent has stored it, and answers for it from then on. */
+  /** Sends a status update. Resolves once the agent has stored it; from then on the agent is responsible for its delivery. */
   async update(task: string | TaskInfo, state: TaskState, options: UpdateOptions = {}): Promise<void> {
-    if (this.#over.signal.aborted) return;
+    if (this.#closed.signal.aborted) return;
     const taskId = idOf("task", typeof task === "string" ? task : objectOf("task", task).taskId?.value);
     if (state === undefined || state === null) throw invalidArgument("state", "a TaskState", state);
     const uuid = randomBytes(16);
@@ -107,31 +106,31 @@ export class ExecutorSession implements AsyncDisposable {
     await stored.promise;
   }
 
-  /** To the framework. It may get lost. */
+  /** Sends a message to the framework. Delivery is not guaranteed. */
   async message(data: Uint8Array): Promise<void> {
     if (!(data instanceof Uint8Array)) throw invalidArgument("data", "a Uint8Array", data);
     await this.#post({ type: CallType.MESSAGE, message: { data } });
   }
 
-  /** Ends the connection. Updates that the agent has not stored are lost: wait for them before. */
+  /** Closes the connection. Updates that the agent has not stored are lost, so await them first. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#end(undefined);
     await this.#last;
   }
 
-  /** Keeps a subscription, until somebody ends it. */
+  /** Subscribes again after each disconnection, until the session ends. */
   async #run(): Promise<void> {
-    for (let lostAt = performance.now(); !this.#over.signal.aborted;) {
+    for (let lostAt = performance.now(); !this.#closed.signal.aborted;) {
       const wasSubscribed = await this.#subscribe();
       if (wasSubscribed) lostAt = performance.now();
-      if (this.#over.signal.aborted) return;
-      if (this.#isLast) return this.#end(undefined);
+      if (this.#closed.signal.aborted) return;
+      if (this.#isShuttingDown) return this.#end(undefined);
       if (performance.now() - lostAt >= this.#recoveryMs) return this.#end("the agent did not come back in time");
-      await pause(Math.random() * this.#backoffMs, undefined, { signal: this.#over.signal }).catch(() => {});
+      await pause(Math.random() * this.#backoffMs, undefined, { signal: this.#closed.signal }).catch(() => {});
     }
   }
 
-  /** Resolves when a subscription has ended: whether there was one. */
+  /** Subscribes once. Resolves when the connection ends, to whether the agent had accepted the subscription. */
   #subscribe(): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const subscribe = {
@@ -143,37 +142,37 @@ export class ExecutorSession implements AsyncDisposable {
       path: PATH,
       body,
       headers: this.#headers,
-      silenceMs: SILENCE_MS,
-      signal: this.#over.signal,
+      silenceMs: IDLE_TIMEOUT_MS,
+      signal: this.#closed.signal,
     });
     this.#stream = request;
     request.on("error", () => {
       this.#addresses.push(this.#addresses.shift()!);
       resolve(false);
     });
-    request.on("response", (answer: IncomingMessage) => {
-      if (answer.statusCode !== 200)
-        return void readAnswer(answer)
+    request.on("response", (response: IncomingMessage) => {
+      if (response.statusCode !== 200)
+        return void readAnswer(response)
           .then(
             (refusal) => this.#refused(refusal),
             () => {},
           )
           .then(() => resolve(false));
       onRecords(
-        answer,
-        (record) => this.#heard(Event.decode(record)),
+        response,
+        (record) => this.#onEvent(Event.decode(record)),
         () => resolve(true),
       );
     });
     return promise;
   }
 
-  /** An agent that starts has not found its executors yet. */
+  /** A 5xx status is retried, because a starting agent has not recovered its executors yet. */
   #refused({ status, text }: HttpAnswer): void {
     if (status < 500) this.#end(`the agent refused this executor: ${text}`);
   }
 
-  #heard(event: Event): void {
+  #onEvent(event: Event): void {
     if (event.type === EventType.SUBSCRIBED) return this.#first.resolve();
     if (event.acknowledged !== undefined) return this.#acknowledged(event.acknowledged);
     for (const each of executorEvents(event)) {
@@ -183,9 +182,9 @@ export class ExecutorSession implements AsyncDisposable {
     }
   }
 
-  /** Until the agent ends the connection, it hears what becomes of the tasks. Nobody waits for that connection. */
+  /** Task updates can still be sent until the agent closes the connection. That connection no longer keeps the process alive. */
   #shutDown(reason: string): void {
-    this.#isLast = true;
+    this.#isShuttingDown = true;
     this.#queue.deliver({ type: "shutdown", reason });
     this.#queue.end();
     this.#first.reject(new MesarchError("refused", reason));
@@ -200,23 +199,23 @@ export class ExecutorSession implements AsyncDisposable {
   }
 
   #post(call: Partial<Call>): Promise<void> {
-    const said = this.#last.then(async () => {
-      if (this.#over.signal.aborted) return;
-      const question = { path: PATH, body: this.#encode(call), headers: this.#headers, silenceMs: CALL_SILENCE_MS, signal: this.#over.signal };
-      const { status, text } = await this.#client.ask(this.#addresses[0]!, question);
+    const sent = this.#last.then(async () => {
+      if (this.#closed.signal.aborted) return;
+      const request = { path: PATH, body: this.#encode(call), headers: this.#headers, silenceMs: CALL_IDLE_TIMEOUT_MS, signal: this.#closed.signal };
+      const { status, text } = await this.#client.ask(this.#addresses[0]!, request);
       if (status !== 202) throw new Error(text);
     });
-    // Whatever was not taken is said again with the next subscription.
-    this.#last = said.catch((error: Error) => void this.#stream?.destroy(new Error(httpTrouble(error))));
+    // A failed call closes the stream. The next subscription resends all unacknowledged updates.
+    this.#last = sent.catch((error: Error) => void this.#stream?.destroy(new Error(httpTrouble(error))));
     return this.#last as Promise<void>;
   }
 
-  /** `reason`: somebody else wants it to end. */
+  /** `reason` is set if the application did not end the session itself, and is delivered as a shutdown event. */
   #end(reason: string | undefined): void {
-    if (this.#over.signal.aborted) return;
+    if (this.#closed.signal.aborted) return;
     if (reason !== undefined) this.#queue.deliver({ type: "shutdown", reason });
     this.#queue.end();
-    this.#over.abort();
+    this.#closed.abort();
     this.#first.reject(new MesarchError("refused", reason ?? "the session was closed"));
     for (const { stored } of this.#updates.values()) stored.resolve();
     this.#client[Symbol.dispose]();

@@ -1,4 +1,4 @@
-/** Containers of one agent: launched, talked to and waited for by the API that agents have of Mesos. */
+/** A client for the container calls of the Mesos agent API: launch, list, attach, wait and kill. */
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { drained } from "../../async/drained.ts";
 import { MesarchError, type ErrorCode } from "../../base/errors.ts";
@@ -27,8 +27,8 @@ const PATH = "/api/v1";
 const PROTOBUF = "application/x-protobuf";
 const RECORDS = "application/recordio";
 const MAX_RECORD_BYTES = 16 * 1024 * 1024;
-/** Agents say something every 30 s. */
-const SILENCE_MS = 100_000;
+/** Agents send a heartbeat every 30 s. */
+const IDLE_TIMEOUT_MS = 100_000;
 const HEARTBEAT_MS = 30_000;
 /** The longest wait for the reason why a stream was reset. */
 const DIAGNOSIS_MS = 5_000;
@@ -38,16 +38,16 @@ export interface OutputPart {
   readonly data: Uint8Array;
 }
 
-/** What goes in to a container. */
+/** The standard input of a container. */
 export interface InputStream {
-  /** Resolves when more is taken. */
+  /** Resolves when the stream can accept more data. */
   write(data: Uint8Array): Promise<void>;
   resize(size: WindowSize): void;
-  /** Of the input itself, where that is no terminal. */
+  /** Signals the end of input, if the container has no terminal. */
   end(): void;
-  /** Resolves when the agent takes nothing more, because the container has ended. Rejects with what it says instead. */
+  /** Resolves when the agent stops accepting input because the container has exited. Rejects with the agent's error otherwise. */
   readonly over: Promise<void>;
-  /** Lets go of the container. */
+  /** Detaches from the container. */
   detach(): void;
 }
 
@@ -56,24 +56,24 @@ export class AgentContainers implements Disposable {
   readonly #http: HttpClient;
   readonly #address: string;
 
-  /** `address`: host:port of the agent's HTTP API; `options`: how it is spoken to, see `agentHttp`. */
+  /** `address` is the host:port of the agent's HTTP API. Get `options` from `agentHttp`. */
   constructor(address: string, options: HttpClientOptions = {}) {
     this.#http = new HttpClient(options);
     this.#address = address;
   }
 
-  /** A container of its own, or in another one. */
+  /** Launches a standalone or nested container. */
   async launch(containerId: ContainerID, command: CommandInfo): Promise<void> {
-    await this.#ask({ type: CallType.LAUNCH_CONTAINER, launchContainer: { containerId, command, resources: [], limits: {} } });
+    await this.#call({ type: CallType.LAUNCH_CONTAINER, launchContainer: { containerId, command, resources: [], limits: {} } });
   }
 
-  /** Those of tasks, with what they use. */
+  /** Lists the containers of tasks, with their resource usage. */
   async list(signal: AbortSignal): Promise<Container[]> {
     const call: Call = { type: CallType.GET_CONTAINERS, getContainers: { showNested: true } };
-    return (await this.#ask(call, signal)).getContainers?.containers ?? [];
+    return (await this.#call(call, signal)).getContainers?.containers ?? [];
   }
 
-  /** Runs a command in a container. It ends with the returned output, or when that is no longer read. */
+  /** Runs a command in a nested container. The output ends when the command exits, and the command is stopped if the reader leaves. */
   session(
     containerId: ContainerID,
     command: CommandInfo,
@@ -87,71 +87,77 @@ export class AgentContainers implements Disposable {
     );
   }
 
-  /** What a container shows from now on. */
+  /** Streams a container's output from now on. */
   output(containerId: ContainerID, signal: AbortSignal): Promise<AsyncGenerator<OutputPart, void>> {
     return this.#output({ type: CallType.ATTACH_CONTAINER_OUTPUT, attachContainerOutput: { containerId } }, signal);
   }
 
   input(containerId: ContainerID): InputStream {
     const headers = { "Content-Type": RECORDS, "Message-Content-Type": PROTOBUF, Accept: PROTOBUF };
-    const sent = this.#http.pour(this.#address, { path: PATH, headers, silenceMs: 0 });
-    const say = (attachContainerInput: AttachInput): boolean =>
-      sent.write(encodeRecord(Call.encode({ type: CallType.ATTACH_CONTAINER_INPUT, attachContainerInput }).finish()));
-    const io = (processIo: ProcessIO): boolean => say({ type: InputType.PROCESS_IO, processIo });
+    const request = this.#http.pour(this.#address, { path: PATH, headers, silenceMs: 0 });
+    const send = (attachContainerInput: AttachInput): boolean =>
+      request.write(encodeRecord(Call.encode({ type: CallType.ATTACH_CONTAINER_INPUT, attachContainerInput }).finish()));
+    const io = (processIo: ProcessIO): boolean => send({ type: InputType.PROCESS_IO, processIo });
     const data = (bytes: Uint8Array): boolean => io({ type: ProcessIOType.DATA, data: { type: DataType.STDIN, data: bytes } });
-    say({ type: InputType.CONTAINER_ID, containerId });
-    const beats = setInterval(
+    send({ type: InputType.CONTAINER_ID, containerId });
+    const heartbeats = setInterval(
       () => io({ type: ProcessIOType.CONTROL, control: { type: ControlType.HEARTBEAT, heartbeat: {} } }),
       HEARTBEAT_MS,
     ).unref();
-    sent.once("close", () => clearInterval(beats));
+    request.once("close", () => clearInterval(heartbeats));
     return {
       write: async (bytes) => {
-        // An empty one would be the end.
-        if (bytes.length === 0 || data(bytes) || sent.destroyed) return;
-        await drained(sent);
+        // An empty write is skipped, because it would signal the end of input.
+        if (bytes.length === 0 || data(bytes) || request.destroyed) return;
+        await drained(request);
       },
       resize: (windowSize) => void io({ type: ProcessIOType.CONTROL, control: { type: ControlType.TTY_INFO, ttyInfo: { windowSize } } }),
       end: () => void data(new Uint8Array()),
-      over: this.#answered(sent).then(async (answer) => void (await readAnswer(answer))),
-      detach: () => void sent.end(),
+      over: this.#awaitResponse(request).then(async (response) => void (await readAnswer(response))),
+      detach: () => void request.end(),
     };
   }
 
-  /** Its status as wait(2) tells it; undefined if nobody knows it. */
+  /** Resolves to the container's wait(2) status, or undefined if the status is unknown. */
   async wait(containerId: ContainerID, signal: AbortSignal): Promise<number | undefined> {
-    return (await this.#ask({ type: CallType.WAIT_CONTAINER, waitContainer: { containerId } }, signal)).waitContainer?.exitStatus;
+    return (await this.#call({ type: CallType.WAIT_CONTAINER, waitContainer: { containerId } }, signal)).waitContainer?.exitStatus;
   }
 
   async kill(containerId: ContainerID, signal: number): Promise<void> {
-    await this.#ask({ type: CallType.KILL_CONTAINER, killContainer: { containerId, signal } });
+    await this.#call({ type: CallType.KILL_CONTAINER, killContainer: { containerId, signal } });
   }
 
   [Symbol.dispose](): void {
     this.#http[Symbol.dispose]();
   }
 
-  async #ask(call: Call, signal?: AbortSignal): Promise<Response> {
+  async #call(call: Call, signal?: AbortSignal): Promise<Response> {
     const headers = { "Content-Type": PROTOBUF, Accept: PROTOBUF };
-    const sent = this.#http.open(this.#address, { path: PATH, body: Call.encode(call).finish(), headers, silenceMs: 0, ...(signal && { signal }) });
+    const request = this.#http.open(this.#address, {
+      path: PATH,
+      body: Call.encode(call).finish(),
+      headers,
+      silenceMs: 0,
+      ...(signal && { signal }),
+    });
     const chunks: Buffer[] = [];
-    for await (const chunk of (await this.#answered(sent)) as AsyncIterable<Buffer>) chunks.push(chunk);
+    for await (const chunk of (await this.#awaitResponse(request)) as AsyncIterable<Buffer>) chunks.push(chunk);
     return Response.decode(Buffer.concat(chunks));
   }
 
   async #output(call: Call, signal: AbortSignal): Promise<AsyncGenerator<OutputPart, void>> {
     const headers = { "Content-Type": PROTOBUF, Accept: RECORDS, "Message-Accept": PROTOBUF };
-    const sent = this.#http.open(this.#address, { path: PATH, body: Call.encode(call).finish(), headers, silenceMs: 0, signal });
-    return this.#parts(await this.#answered(sent), signal);
+    const request = this.#http.open(this.#address, { path: PATH, body: Call.encode(call).finish(), headers, silenceMs: 0, signal });
+    return this.#parts(await this.#awaitResponse(request), signal);
   }
 
-  async *#parts(answer: IncomingMessage, signal: AbortSignal): AsyncGenerator<OutputPart, void> {
+  async *#parts(response: IncomingMessage, signal: AbortSignal): AsyncGenerator<OutputPart, void> {
     const records = new RecordDecoder(MAX_RECORD_BYTES);
-    // Only while we listen: it may be us who take their time.
-    const silent = (): void => void answer.destroy(new Error("nothing was said"));
-    const chunks = answer[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
+    // The idle timeout runs only while waiting for a chunk, so that a slow consumer does not trigger it.
+    const onIdle = (): void => void response.destroy(new Error("nothing was said"));
+    const chunks = response[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
     for (;;) {
-      const timer = setTimeout(silent, SILENCE_MS);
+      const timer = setTimeout(onIdle, IDLE_TIMEOUT_MS);
       const next = await chunks
         .next()
         .catch(async (error: Error) => {
@@ -169,20 +175,20 @@ export class AgentContainers implements Disposable {
 
   /** An agent resets the streams of a caller whose credentials are no longer valid. Only a new request gets the reason. */
   async #credentialError(): Promise<MesarchError | undefined> {
-    return this.#ask({ type: CallType.GET_VERSION }, AbortSignal.timeout(DIAGNOSIS_MS)).then(
+    return this.#call({ type: CallType.GET_VERSION }, AbortSignal.timeout(DIAGNOSIS_MS)).then(
       () => undefined,
       (error: unknown) => (error instanceof MesarchError && error.code === "unauthenticated" ? error : undefined),
     );
   }
 
-  async #answered(sent: ClientRequest): Promise<IncomingMessage> {
+  async #awaitResponse(request: ClientRequest): Promise<IncomingMessage> {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-    sent.on("response", resolve).on("error", (error) => {
+    request.on("response", resolve).on("error", (error) => {
       reject(new MesarchError("unavailable", `the agent at ${this.#address} ${httpTrouble(error)}`, { cause: error }));
     });
-    const answer = await promise;
-    if (answer.statusCode === 200) return answer;
-    const { status, text } = await readAnswer(answer);
+    const response = await promise;
+    if (response.statusCode === 200) return response;
+    const { status, text } = await readAnswer(response);
     throw new MesarchError(codes[status] ?? "unavailable", text);
   }
 }

@@ -1,4 +1,4 @@
-/** What admins order of the cluster's authority. */
+/** Admin commands for the cluster's built-in CA. */
 import { Metadata, type ServiceError } from "@grpc/grpc-js";
 import { onAbort } from "../../async/abort.ts";
 import type { Grant } from "../../model/caller.ts";
@@ -7,7 +7,7 @@ import { ChangeAuthorityRequest_Change as Change, IdentityServiceClient } from "
 import type { Channels } from "../transport/channels.ts";
 import { grpcError } from "../errors.ts";
 
-/** `replace`: a new authority issues. `forget`: only the newest counts. `revokeTokens`: all tokens are void. */
+/** `replace` creates a new issuing CA. `forget` stops trusting all CAs but the newest. `revokeTokens` invalidates all tokens. */
 export type AuthorityChange = "replace" | "forget" | "revokeTokens";
 
 const changes: Readonly<Record<AuthorityChange, Change>> = {
@@ -30,9 +30,9 @@ export function createToken(
       { grant: grantText(grant), lifeMs },
       new Metadata(),
       { deadline: Date.now() + timeoutMs },
-      (error: ServiceError | null, answer) => {
+      (error: ServiceError | null, response) => {
         stopListening();
-        if (error === null) resolve(answer.token);
+        if (error === null) resolve(response.token);
         else reject(grpcError(error, "creating a token"));
       },
     );

@@ -1,4 +1,4 @@
-/** Events that wait for a reader that fell behind, until it has taken the last of them. */
+/** Tracks the events that are queued for a slow reader. The backlog ends when the reader has consumed the last of them. */
 export class Backlog {
   readonly #over = Promise.withResolvers<void>();
   isOver = false;

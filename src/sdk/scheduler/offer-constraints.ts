@@ -1,4 +1,4 @@
-/** Which agents a framework wants to be offered, in plain options. */
+/** Plain options for offer constraints, which select the agents that a framework is offered. */
 import {
   type AttributeConstraint,
   type AttributeConstraint_Predicate as Predicate,
@@ -8,18 +8,18 @@ import {
 import { MesarchError } from "../../base/errors.ts";
 import { listOf, objectOf, stringOf } from "../arguments.ts";
 
-/** Of a text of the agent: of an attribute by its name, or of what every agent has. Exactly one condition. */
+/** A condition on a named attribute of an agent, or on its hostname, region or zone. Set exactly one predicate. */
 export type AgentCondition = ({ readonly attribute: string } | { readonly of: "hostname" | "region" | "zone" }) & {
-  /** Whether the agent has it at all. */
+  /** Whether the agent has the attribute. */
   readonly exists?: boolean;
   readonly equals?: string;
   readonly differsFrom?: string;
-  /** Regular expressions in the syntax of RE2, for the whole text. */
+  /** Regular expressions in RE2 syntax, which must match the whole value. */
   readonly matches?: string;
   readonly doesNotMatch?: string;
 };
 
-/** By role: an agent is offered if it meets all conditions of one of the lists. */
+/** Constraints keyed by role. An agent is offered if it meets all conditions of at least one of the lists. */
 export type OfferConstraints = Readonly<Record<string, readonly (readonly AgentCondition[])[]>>;
 
 const predicates: Readonly<Record<string, (value: never) => Predicate>> = {
@@ -30,7 +30,7 @@ const predicates: Readonly<Record<string, (value: never) => Predicate>> = {
   doesNotMatch: (regex: string) => ({ textNotMatches: { regex } }),
 };
 
-/** Throws "invalid". Undefined for none. */
+/** Converts constraints to their wire form, or returns undefined if none are given. Throws "invalid". */
 export function constraintsMessage(constraints: OfferConstraints | undefined): Message | undefined {
   if (constraints === undefined) return undefined;
   const roles = Object.entries(objectOf("offerConstraints", constraints)).map(([role, given]) => {

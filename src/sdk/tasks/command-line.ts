@@ -1,9 +1,9 @@
 import { listOf } from "../arguments.ts";
 
-/** A line for `/bin/sh -c`, or a program with its arguments, which no shell sees. */
+/** A string for `/bin/sh -c`, or a program and its arguments, which are run without a shell. */
 export type CommandLine = string | readonly string[];
 
-/** As CommandInfo has it. */
+/** Converts a command line to the fields of `CommandInfo`. */
 export function commandLine(command: CommandLine): { shell: boolean; value: string; arguments: string[] } {
   if (typeof command === "string") return { shell: true, value: command, arguments: [] };
   const argv = listOf("command", command);

@@ -1,23 +1,23 @@
-/** What a task is to have apart from its host, in plain values. */
+/** Plain options for a task's container. */
 import { MesarchError } from "../../base/errors.ts";
 import { type ContainerInfo, ContainerInfo_Type, Image_Type, Volume_Mode } from "../../wire/gen/mesos/v1/mesos.ts";
 import { stringsOf } from "../arguments.ts";
 
 export interface ContainerOptions {
-  /** Image that it runs in, as for `docker run`: `nginx`, `registry:5000/app:1.2`. Default: it sees the files of its host. */
+  /** The image, as for `docker run`: `nginx`, `registry:5000/app:1.2`. Default: the task uses the host's file system. */
   readonly image?: string | undefined;
   /** Checks with the registry whether the tag now points to another image. Default: a cached image is used. */
   readonly forcePull?: boolean | undefined;
-  /** `SOURCE:TARGET` or `SOURCE:TARGET:ro`. A source that begins with `/` is a path of the host, any other one lies in its sandbox. */
+  /** `SOURCE:TARGET` or `SOURCE:TARGET:ro`. A source that begins with `/` is a host path; any other is relative to the sandbox. */
   readonly volumes?: readonly string[] | undefined;
-  /** Network that it joins, with an address of its own. Default: that of its host; with `ports`, `bridge`. */
+  /** The network in which the container gets its own address. Default: the host's network, or `bridge` if `ports` is set. */
   readonly network?: string | undefined;
-  /** `HOST:CONTAINER` or `HOST:CONTAINER/udp`: ports of the host at which its own answer. The task needs those of the host among its resources. */
+  /** Port mappings, as `HOST:CONTAINER` or `HOST:CONTAINER/udp`. The task's resources must include the host ports. */
   readonly ports?: readonly string[] | undefined;
   readonly hostname?: string | undefined;
 }
 
-/** Throws `MesarchError` "invalid" for a volume or a port that cannot be read. */
+/** Throws `MesarchError` "invalid" for a malformed volume or port mapping. */
 export function containerOf({ image, forcePull, volumes = [], network, ports = [], hostname }: ContainerOptions): ContainerInfo {
   const mappings = stringsOf("container.ports", ports).map(port);
   const name = network ?? (mappings.length > 0 ? "bridge" : undefined);
@@ -38,7 +38,7 @@ function volume(text: string): ContainerInfo["volumes"][number] {
   return { hostPath, containerPath, mode: mode === "ro" ? Volume_Mode.RO : Volume_Mode.RW };
 }
 
-/** The ports of the host that these take, as a resource has them. */
+/** Returns the host ports of the port mappings, as the ranges of a resource. */
 export function hostPorts({ ports = [] }: ContainerOptions): { begin: bigint; end: bigint }[] {
   return stringsOf("container.ports", ports)
     .map((text) => BigInt(port(text).hostPort!))

@@ -1,37 +1,37 @@
-/** How a task is seen to be healthy, in plain values. */
+/** Plain options for a task's health check. */
 import { HealthCheck, HealthCheck_Type as Type } from "../../wire/gen/mesos/v1/mesos.ts";
 import { numberOf, objectOf } from "../arguments.ts";
 import { type CommandLine, commandLine } from "./command-line.ts";
 
-/** A task is healthy that accepts connections at `port`, with `path` answers there with a status of 200 to 399, or lets `command` exit with 0. */
+/** With `port` alone, a TCP connection must succeed. With `path`, the HTTP status must be 200 to 399. A `command` must exit with 0. */
 export interface HealthCheckOptions {
-  /** On the task's host. */
+  /** The port to check, on the task's host. */
   readonly port?: number;
   /** Begins with "/". */
   readonly path?: string;
-  /** Whether `path` is asked for over HTTPS; any certificate will do. */
+  /** Whether `path` is requested over HTTPS. The certificate is not verified. */
   readonly tls?: boolean;
-  /** Run beside the task; then there is no port. */
+  /** A command that runs alongside the task. It is used instead of `port`. */
   readonly command?: CommandLine;
   /** From the task's start to the first check, in milliseconds. Default: 15,000. */
   readonly delayMs?: number;
-  /** Between two. Default: 10,000. */
+  /** The time between two checks. Default: 10,000. */
   readonly intervalMs?: number;
-  /** What takes longer has failed. Default: 20,000. */
+  /** A check that takes longer than this fails. Default: 20,000. */
   readonly timeoutMs?: number;
-  /** From the task's start on failures do not count for so long, unless it was healthy before. Default: 10,000. */
+  /** Failures are ignored for this long after the task starts, unless it has already been healthy. Default: 10,000. */
   readonly graceMs?: number;
-  /** After so many in a row it is killed. Default: 3. Infinity: never. */
+  /** The task is killed after this many consecutive failures, or never if it is Infinity. Default: 3. */
   readonly failures?: number;
 }
 
-/** The largest number that a check can say. */
+/** The largest value of `consecutiveFailures`, a uint32. */
 const NEVER = 2 ** 32 - 1;
 
 export function healthCheckOf(options: HealthCheckOptions): HealthCheck {
   const { delayMs, intervalMs, timeoutMs, graceMs, failures } = objectOf("healthCheck", options);
   return HealthCheck.fromPartial({
-    ...wayOf(options),
+    ...probeOf(options),
     delaySeconds: secondsOf("delayMs", delayMs),
     intervalSeconds: secondsOf("intervalMs", intervalMs),
     timeoutSeconds: secondsOf("timeoutMs", timeoutMs),
@@ -40,7 +40,7 @@ export function healthCheckOf(options: HealthCheckOptions): HealthCheck {
   } as object);
 }
 
-function wayOf({ port, path, tls = false, command }: HealthCheckOptions): object {
+function probeOf({ port, path, tls = false, command }: HealthCheckOptions): object {
   if (command !== undefined) return { type: Type.COMMAND, command: commandLine(command) };
   const number = numberOf("port", port!);
   if (path === undefined) return { type: Type.TCP, tcp: { port: number } };

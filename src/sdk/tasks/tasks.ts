@@ -26,9 +26,9 @@ export { isTerminal, stateName as taskStateName } from "../../model/task-state.t
 export interface CommandTaskOptions {
   /** Unique among the framework's live tasks; letters, digits, `-`, `_`, `.`. Default: the name and a random part. */
   readonly id?: string;
-  /** Shown to people. Default "task". */
+  /** The display name. Default "task". */
   readonly name?: string;
-  /** A line for `/bin/sh -c`, or a program with its arguments, which no shell sees. Default: what its image runs. */
+  /** A string for `/bin/sh -c`, or a program and its arguments, which are run without a shell. Default: the image's command. */
   readonly command?: CommandLine;
   /** Cores; default 0.1. */
   readonly cpus?: number;
@@ -39,20 +39,20 @@ export interface CommandTaskOptions {
   /** Whole devices; default 0. */
   readonly gpus?: number;
   readonly env?: Readonly<Record<string, string>>;
-  /** Fetched into its working directory first, archives unpacked: `http`, `https` or `file`, or with what Mesos lets one say of it. */
+  /** Files to fetch into the sandbox first: `http`, `https` or `file` URIs, or Mesos `URI` messages for more options. Archives are unpacked. */
   readonly uris?: readonly (string | CommandInfo_URI)[];
-  /** Account that runs it. Default: the framework's. */
+  /** The user that the task runs as. Default: the framework's user. */
   readonly user?: string;
   readonly labels?: Readonly<Record<string, string>>;
-  /** What it has apart from its host, such as an image. Default: it is a process of the host. */
+  /** Container settings, such as an image. Default: the task runs as a process on the host. */
   readonly container?: ContainerOptions | undefined;
-  /** It has a terminal, to which `mesarch task attach` connects. Default false: it reads nothing. */
+  /** Gives the task a terminal, to which `mesarch task attach` connects. Default false: the task has no input. */
   readonly tty?: boolean;
   /** Between TERM and KILL, in milliseconds. Default: the cluster's, 3,000. */
   readonly killGraceMs?: number;
-  /** It is killed when it runs longer, in milliseconds. Default: no limit. */
+  /** The task is killed if it runs longer than this, in milliseconds. Default: no limit. */
   readonly maxCompletionMs?: number;
-  /** Its updates tell whether it is `healthy`, and it is killed when it is not for long. Default: it is not checked. */
+  /** Status updates then report `healthy`, and the task is killed after repeated failures. Default: no health check. */
   readonly healthCheck?: HealthCheckOptions;
 }
 
@@ -61,7 +61,7 @@ export interface CommandTaskOptions {
  *
  *     commandTask({ name: "web", command: ["./serve", "--port", "8080"], cpus: 1, mem: 256, env: { LEVEL: "info" } })
  *
- * Throws `MesarchError` "invalid" for an amount or a time that is no number.
+ * Throws `MesarchError` "invalid" if an amount or a duration is not a number.
  */
 export function commandTask(options: CommandTaskOptions): TaskInfo {
   const name = stringOf("name", objectOf("options", options).name ?? "task");
@@ -108,12 +108,12 @@ function pairs<K extends "key" | "name">(
   return Object.entries(values).map(([name, value]) => ({ [key]: name, value }) as { [P in K]: string } & { value: string });
 }
 
-/** An amount of a resource that is a number: cpus, mem (MiB), disk (MiB), gpus or one of your own. */
+/** Creates a scalar resource: cpus, mem (MiB), disk (MiB), gpus or a custom one. */
 export function scalarResource(name: string, amount: number): Resource {
   return { name: stringOf("name", name), type: Value_Type.SCALAR, scalar: { value: numberOf(name, amount) }, reservations: [] };
 }
 
-/** The wire form of a length of time. */
+/** Converts milliseconds to the wire form of a duration. */
 export function duration(ms: number): DurationInfo {
   return fromMilliseconds(Math.round(ms));
 }
@@ -131,12 +131,12 @@ export function amounts(...sources: readonly WithResources[]): { [name: string]:
   return Object.fromEntries(sumsOf(sources.map((source) => resourcesOf("offer", source))));
 }
 
-/** By name, which may be any text, and what objects have of themselves is no amount of it. */
+/** Sums scalars by name. It uses a Map, because a resource name may collide with an inherited property of a plain object. */
 function sumsOf(sources: readonly WithResources[]): ReadonlyMap<string, number> {
   const sums = new Map<string, number>();
   for (const { resources } of sources) {
     for (const { name = "", scalar } of resources) {
-      // Thousandths, as the cluster counts: 0.1 three times is 0.3.
+      // Round to thousandths, as the cluster does, so that three times 0.1 is 0.3.
       const sum = (sums.get(name) ?? 0) + (scalar?.value ?? 0);
       sums.set(name, Math.round(sum * 1_000) / 1_000);
     }
@@ -167,7 +167,7 @@ function countFitting(offer: WithResources, each: readonly WithResources[], once
   for (const [name, needed] of perCopy) {
     if (needed > 0) least = Math.min(least, Math.floor(((offered.get(name) ?? 0) - (fixed.get(name) ?? 0)) / needed + 1e-9));
   }
-  // A port or an item of a set is for one user alone.
+  // A port or an item of a set cannot be shared.
   const [ranges, items] = [new Map(rangesIn(offer)), new Set(itemsIn(offer))];
   for (const user of [...once, ...each]) {
     const [neededRanges, neededItems] = [rangesIn(user), itemsIn(user)];
@@ -192,7 +192,7 @@ function resourcesOf(name: string, source: object): WithResources {
   return { resources: resources.map((resource, i) => completeMessage<Resource>("mesos.v1.Resource", resource, `${name}.resources[${i}]`)) };
 }
 
-/** Numbers that these resources have, such as ports, by name. */
+/** Returns the range resources, such as ports, by name. */
 export function rangesIn({ resources }: WithResources): ReadonlyMap<string, Ranges> {
   const all = new Map<string, Ranges>();
   for (const { name = "", ranges } of resources) {
@@ -204,7 +204,7 @@ export function rangesIn({ resources }: WithResources): ReadonlyMap<string, Rang
 
 export type TaskStateName = Exclude<keyof typeof TaskState, "UNRECOGNIZED">;
 
-/** How the command ended; undefined while it runs, and when it never ran or nobody knows. */
+/** Returns the command's exit status, or undefined if it is still running, never ran, or the status is unknown. */
 export function exitStatus(status: TaskStatus): number | undefined {
   const { labels } = objectOf("status", status);
   return exitStatusOf({ ...status, labels: labels && completeMessage("mesos.v1.Labels", labels, "status.labels") });

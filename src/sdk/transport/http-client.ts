@@ -1,4 +1,4 @@
-/** Requests to HTTP APIs of masters and agents, within bounds. */
+/** A client for the HTTP APIs of masters and agents, with timeouts and size limits. */
 import { Agent, type ClientRequest, type IncomingHttpHeaders, type IncomingMessage, request } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import type { ConnectionOptions } from "node:tls";
@@ -11,35 +11,35 @@ import { ATTEMPT_MS } from "../../wire/channel.ts";
 
 export interface Question {
   readonly path: string;
-  /** Default: nothing, by GET; else it is posted. */
+  /** A request with a body is a POST; one without is a GET. */
   readonly body?: Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
-  /** It ends when nothing is said for that long, in milliseconds; 0: never. */
+  /** The request fails after this many milliseconds without traffic. 0 disables the timeout. */
   readonly silenceMs: number;
   readonly signal?: AbortSignal;
 }
 
 export interface HttpClientOptions {
-  /** HTTPS, to servers of this kind. Default: plain HTTP. */
+  /** Enables HTTPS, and gives the kind of server to expect. Default: plain HTTP. */
   readonly server?: Kind | undefined;
-  /** What it shows of itself there, if anything, and whom it trusts; default: nothing, and those whom Node trusts. */
+  /** Returns the trusted CAs and, optionally, a client certificate. Default: Node's CAs, and no client certificate. */
   readonly material?: (() => (Pick<TlsMaterial, "ca"> & Partial<TlsMaterial>) | undefined) | undefined;
-  /** Header of each request. */
+  /** The `Authorization` header of every request. */
   readonly authorization?: string | undefined;
 }
 
 export interface HttpAnswer {
   readonly status: number;
-  /** For people: its text, or what the status means. */
+  /** A human-readable message: the body, or the status line if the body is empty. */
   readonly text: string;
   readonly headers: IncomingHttpHeaders;
-  /** host:port to which a 307 leads. */
+  /** The host:port to which a 307 response redirects. */
   readonly elsewhere: string | undefined;
 }
 
-/** Of a text that is no stream. */
+/** The size limit of a non-streaming response body. */
 const MAX_TEXT_BYTES = 64 * 1024;
-/** A new leader may be followed by another one; more is a circle. */
+/** The leader may change again during a redirect. More redirects than this indicate a loop. */
 export const MAX_REDIRECTS = 3;
 
 export class HttpClient implements Disposable {
@@ -51,24 +51,31 @@ export class HttpClient implements Disposable {
     this.#agent = new (options.server === undefined ? Agent : SecureAgent)({ keepAlive: true, keepAliveMsecs: 10_000 });
   }
 
-  /** An answer that goes on; to be read, or ended. The request fails with an `Error` whose message is for people. `address`: also the path of a socket. */
-  open(address: string, question: Question): ClientRequest {
-    return this.#begin(address, question.body === undefined ? "GET" : "POST", question).end(question.body);
+  /** Sends a request whose streaming response the caller must read or destroy. Errors are human-readable. `address` may be a socket path. */
+  open(address: string, options: Question): ClientRequest {
+    return this.#begin(address, options.body === undefined ? "GET" : "POST", options).end(options.body);
   }
 
-  /** A body that goes on: to be written, and ended. */
-  pour(address: string, question: Omit<Question, "body">): ClientRequest {
-    const sent = this.#begin(address, "POST", question);
+  /** Starts a POST with a streaming body, which the caller must write and end. */
+  pour(address: string, options: Omit<Question, "body">): ClientRequest {
+    const sent = this.#begin(address, "POST", options);
     sent.flushHeaders();
     return sent;
   }
 
   #begin(address: string, method: string, { path, headers = {}, silenceMs, signal }: Question): ClientRequest {
-    // An address that is none leads nowhere, as one at which nobody listens.
-    const place = address.startsWith("/") ? { socketPath: address } : (parseHostPort(address) ?? { host: "invalid.invalid", port: 1 });
+    // An invalid address fails like an unreachable one.
+    const target = address.startsWith("/") ? { socketPath: address } : (parseHostPort(address) ?? { host: "invalid.invalid", port: 1 });
     const tls = tlsOf(this.options);
-    const asked = { agent: this.#agent, ...place, path, method, headers: { ...ownHeaders(this.options), ...headers }, ...(signal && { signal }) };
-    const sent = tls === undefined ? request(asked) : secureRequest({ ...asked, ...tls });
+    const requestOptions = {
+      agent: this.#agent,
+      ...target,
+      path,
+      method,
+      headers: { ...ownHeaders(this.options), ...headers },
+      ...(signal && { signal }),
+    };
+    const sent = tls === undefined ? request(requestOptions) : secureRequest({ ...requestOptions, ...tls });
     sent.setTimeout(silenceMs, () => sent.destroy(new Error("nothing was said")));
     sent.once("socket", (socket) => {
       if (!socket.connecting) return;
@@ -78,18 +85,18 @@ export class HttpClient implements Disposable {
     return sent;
   }
 
-  /** The whole of a short answer. Rejects when there is none. */
-  async ask(address: string, question: Question): Promise<HttpAnswer> {
+  /** Sends a request and reads its short response in full. Rejects if no response arrives. */
+  async ask(address: string, options: Question): Promise<HttpAnswer> {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-    this.open(address, question).on("response", resolve).on("error", reject);
+    this.open(address, options).on("response", resolve).on("error", reject);
     return readAnswer(await promise);
   }
 
-  /** The same from wherever the answer's 307 leads. */
-  async follow(address: string, question: Question): Promise<HttpAnswer> {
-    let answer = await this.ask(address, question);
-    for (let i = 0; i < MAX_REDIRECTS && answer.elsewhere !== undefined; i += 1) answer = await this.ask(answer.elsewhere, question);
-    return answer;
+  /** Like `request`, but follows 307 redirects. */
+  async follow(address: string, options: Question): Promise<HttpAnswer> {
+    let response = await this.ask(address, options);
+    for (let i = 0; i < MAX_REDIRECTS && response.elsewhere !== undefined; i += 1) response = await this.ask(response.elsewhere, options);
+    return response;
   }
 
   [Symbol.dispose](): void {
@@ -97,27 +104,27 @@ export class HttpClient implements Disposable {
   }
 }
 
-/** How its connections are secured; undefined: they are plain. */
+/** Returns the TLS options of a client's connections, or undefined for plain HTTP. */
 export function tlsOf({ server, material }: HttpClientOptions): ConnectionOptions | undefined {
   if (server === undefined) return undefined;
-  const shown = material?.();
-  if (shown === undefined) return {};
-  const { key, cert, ca } = shown;
+  const current = material?.();
+  if (current === undefined) return {};
+  const { key, cert, ca } = current;
   return { key, cert, ca, checkServerIdentity: expectServer(server) };
 }
 
-/** Those of each request. */
+/** Returns the headers that a client adds to every request. */
 export function ownHeaders({ authorization }: HttpClientOptions): Readonly<Record<string, string>> {
   return authorization === undefined ? {} : { authorization };
 }
 
-export async function readAnswer(answer: IncomingMessage): Promise<HttpAnswer> {
-  const { statusCode: status = 0, statusMessage, headers } = answer;
+export async function readAnswer(response: IncomingMessage): Promise<HttpAnswer> {
+  const { statusCode: status = 0, statusMessage, headers } = response;
   const chunks: Buffer[] = [];
   let length = 0;
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
+  for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > MAX_TEXT_BYTES) break; // which ends the connection
+    if (length > MAX_TEXT_BYTES) break; // leaving the loop closes the connection
     chunks.push(chunk);
   }
   return httpAnswer(status, statusMessage ?? "", headers, Buffer.concat(chunks));
@@ -125,16 +132,16 @@ export async function readAnswer(answer: IncomingMessage): Promise<HttpAnswer> {
 
 export function httpAnswer(status: number, message: string, headers: IncomingHttpHeaders, body: Buffer): HttpAnswer {
   const text = body.toString().trim() || `${status} ${message}`.trim();
-  return { status, text, headers, elsewhere: status === 307 ? placeOf(headers.location) : undefined };
+  return { status, text, headers, elsewhere: status === 307 ? redirectTarget(headers.location) : undefined };
 }
 
-/** Masters send to `//host:port/path`, without a scheme. */
-function placeOf(location: string | undefined): string | undefined {
-  const [, place = ""] = /^(?:https?:)?\/\/([^/?#]+)/i.exec(location ?? "") ?? [];
-  return parseHostPort(place) === undefined ? undefined : place;
+/** Masters redirect to `//host:port/path`, without a scheme. */
+function redirectTarget(location: string | undefined): string | undefined {
+  const [, target = ""] = /^(?:https?:)?\/\/([^/?#]+)/i.exec(location ?? "") ?? [];
+  return parseHostPort(target) === undefined ? undefined : target;
 }
 
-/** The failure of a request, after the name of the master. */
+/** Describes a failed request, as a phrase that follows the server's name in a message. */
 export function httpTrouble(error: Error & { readonly code?: unknown }): string {
   if (/^HPE_/.test(String(error.code))) return "uses another protocol (is this the port of the HTTP API?)";
   // A response that ends without its last chunk has only "aborted" as its message.

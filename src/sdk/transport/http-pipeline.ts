@@ -1,6 +1,6 @@
 /**
- * Requests on one connection, each sent without waiting for the answers before it: a master does them, and answers them, in the
- * order in which they came. Node's own client sends one at a time.
+ * HTTP/1.1 pipelining: requests share one connection, and are sent without waiting for earlier responses. A master processes
+ * and answers them in order. Node's own client does not support pipelining.
  */
 import { validateHeaderValue } from "node:http";
 import { connect, type Socket } from "node:net";
@@ -9,10 +9,10 @@ import { isIp, parseHostPort } from "../../model/host-port.ts";
 import { ATTEMPT_MS } from "../../wire/channel.ts";
 import { type HttpAnswer, httpAnswer, type HttpClientOptions, ownHeaders, type Question, tlsOf } from "./http-client.ts";
 
-/** Masters end a connection on which more than 100 wait. */
-const MOST_SENT = 64;
-/** An answer to a call is a short text. */
-const MAX_ANSWER_BYTES = 256 * 1024;
+/** Masters close a connection that has more than 100 pending requests. */
+const MAX_IN_FLIGHT = 64;
+/** The response to a call is short. */
+const MAX_RESPONSE_BYTES = 256 * 1024;
 
 interface Request {
   readonly bytes: Buffer;
@@ -22,21 +22,21 @@ interface Request {
 
 export class HttpPipeline implements Disposable {
   readonly #address: string;
-  readonly #silenceMs: number;
+  readonly #idleTimeoutMs: number;
   readonly #options: HttpClientOptions;
-  /** Without an answer, oldest first; so many of them are sent. */
+  /** Requests that have no response yet, oldest first. The first `#sent` of them have been sent. */
   readonly #requests: Request[] = [];
   #sent = 0;
-  #most = MOST_SENT;
+  #maxInFlight = MAX_IN_FLIGHT;
   #socket: Socket | undefined;
   #received: Buffer = Buffer.alloc(0);
-  #isAboutToSend = false;
-  #isOver = false;
+  #isSendScheduled = false;
+  #isDisposed = false;
 
-  /** `silenceMs`: it fails when an answer is awaited and nothing is said for that long. `options`: as of an `HttpClient`. */
-  constructor(address: string, silenceMs: number, options: HttpClientOptions = {}) {
+  /** The connection fails if it is idle for `idleTimeoutMs` while a response is pending. `options` are as for `HttpClient`. */
+  constructor(address: string, idleTimeoutMs: number, options: HttpClientOptions = {}) {
     this.#address = address;
-    this.#silenceMs = silenceMs;
+    this.#idleTimeoutMs = idleTimeoutMs;
     this.#options = options;
   }
 
@@ -55,18 +55,18 @@ export class HttpPipeline implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#isOver = true;
+    this.#isDisposed = true;
     this.#socket?.destroy();
   }
 
-  /** What is asked in one turn leaves together. */
+  /** Batches the requests of one event loop turn into a single write. */
   #sendSoon(): void {
-    if (this.#isAboutToSend) return;
-    this.#isAboutToSend = true;
+    if (this.#isSendScheduled) return;
+    this.#isSendScheduled = true;
     queueMicrotask(() => {
-      this.#isAboutToSend = false;
-      const next = this.#requests.slice(this.#sent, this.#most);
-      if (next.length === 0 || this.#isOver) return;
+      this.#isSendScheduled = false;
+      const next = this.#requests.slice(this.#sent, this.#maxInFlight);
+      if (next.length === 0 || this.#isDisposed) return;
       this.#sent += next.length;
       (this.#socket ??= this.#connect()).write(Buffer.concat(next.map(({ bytes }) => bytes)));
     });
@@ -76,7 +76,7 @@ export class HttpPipeline implements Disposable {
     const { host, port } = parseHostPort(this.#address) ?? { host: "invalid.invalid", port: 1 };
     const to = { host, port, keepAlive: true, keepAliveInitialDelay: 10_000, noDelay: true };
     const tls = tlsOf(this.#options);
-    // An address is no name of a server to TLS.
+    // TLS does not allow an IP address as the server name (SNI).
     const socket = tls === undefined ? connect(to) : connectSecurely({ ...to, ...(isIp(host) ? {} : { servername: host }), ...tls });
     const timer = setTimeout(() => socket.destroy(new Error("ETIMEDOUT")), ATTEMPT_MS);
     let isReady = false;
@@ -85,47 +85,47 @@ export class HttpPipeline implements Disposable {
       isReady = true;
       clearTimeout(timer);
     });
-    socket.setTimeout(this.#silenceMs, () => this.#sent > 0 && socket.destroy(new Error("nothing was said")));
-    socket.on("data", (part) => this.#take(socket, part));
+    socket.setTimeout(this.#idleTimeoutMs, () => this.#sent > 0 && socket.destroy(new Error("nothing was said")));
+    socket.on("data", (part) => this.#onData(socket, part));
     socket.on("error", (error) => (problem = isReady ? error : Object.assign(error, { syscall: "connect" })));
     socket.once("close", () => {
       clearTimeout(timer);
       if (this.#socket !== socket) return;
-      this.#forget();
+      this.#resetConnection();
       for (const { failed } of this.#requests.splice(0)) failed(problem ?? new Error("the connection was closed"));
     });
     return socket;
   }
 
-  #forget(): void {
+  #resetConnection(): void {
     this.#socket = undefined;
     this.#sent = 0;
     this.#received = Buffer.alloc(0);
   }
 
-  #take(socket: Socket, part: Buffer): void {
+  #onData(socket: Socket, part: Buffer): void {
     this.#received = Buffer.concat([this.#received, part]);
     while (this.#socket === socket && this.#sent > 0) {
-      const read = readAnswer(this.#received);
+      const read = parseResponse(this.#received);
       if (read === undefined) break;
       this.#received = this.#received.subarray(read.length);
       const { answered } = this.#requests.shift()!;
       this.#sent -= 1;
       if (/\bclose\b/i.test(String(read.answer.headers.connection))) {
-        // Then it has done none of the others.
-        this.#most = 1;
-        this.#forget();
+        // The server has not processed the later requests. Resend them, one at a time.
+        this.#maxInFlight = 1;
+        this.#resetConnection();
         socket.destroy();
       }
       answered(read.answer);
       this.#sendSoon();
     }
-    if (this.#received.length > MAX_ANSWER_BYTES) socket.destroy(new Error("an answer is too long"));
+    if (this.#received.length > MAX_RESPONSE_BYTES) socket.destroy(new Error("an answer is too long"));
   }
 }
 
-/** The first answer, and its length; undefined while it is not there as a whole. */
-function readAnswer(bytes: Buffer): { readonly answer: HttpAnswer; readonly length: number } | undefined {
+/** Parses the first response in the buffer and returns it with its length. Returns undefined if it is still incomplete. */
+function parseResponse(bytes: Buffer): { readonly answer: HttpAnswer; readonly length: number } | undefined {
   const end = bytes.indexOf("\r\n\r\n");
   if (end === -1) return undefined;
   const [first = "", ...lines] = bytes.toString("latin1", 0, end).split("\r\n");

@@ -1,6 +1,6 @@
 /**
- * A subscription over HTTP, and the calls beside it. The stream and its calls end together: a connection that is lost with a
- * call on it takes the subscription with it, as over gRPC, where both are one.
+ * A scheduler subscription over HTTP, with its calls on separate connections. They fail together: losing a connection with a
+ * call in flight also ends the subscription. This matches gRPC, where both share one stream.
  */
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { Fifo } from "../../async/fifo.ts";
@@ -16,21 +16,21 @@ import { CLOSE_TIMEOUT_MS, type Ending, type SchedulerStream, type StreamHandler
 
 const PATH = "/api/v1/scheduler";
 const PROTOBUF = "application/x-protobuf";
-/** A leader that says nothing for this many of its heartbeats is gone. */
+/** The leader is considered lost after this many heartbeat intervals without data. */
 const MISSED_HEARTBEATS = 3;
-/** Those of Mesos, until the leader says otherwise. */
+/** The Mesos default, used until the leader announces its interval. */
 const HEARTBEAT_MS = 15_000;
-/** A call takes as long as its write: longer is no answer. */
-const CALL_SILENCE_MS = 30_000;
-/** Calls under way at once: of those that are done in their order, and of those that may overtake others. */
-const IN_ORDER = 64;
-const ASIDE = 8;
-/** To a call of a subscription that the master does not have, or no longer: it was not done, and the stream is about to end. */
+/** A call waits only for its registry write, so a longer silence counts as a failure. */
+const CALL_IDLE_TIMEOUT_MS = 30_000;
+/** Limits on calls in flight: for ordered calls, and for urgent calls, which may overtake the others. */
+const MAX_ORDERED_CALLS = 64;
+const MAX_URGENT_CALLS = 8;
+/** Matches the response to a call whose subscription the master does not have. The call was not applied, and the stream is about to end. */
 const NOT_SUBSCRIBED = /^(Framework (cannot be found|is not subscribed)|The stream )/;
-/** How long it may take to end then. */
-const PARTING_MS = 2_000;
+/** How long to wait for the stream to end after such a response. */
+const END_WAIT_MS = 2_000;
 
-/** Calls that wait for those before them. */
+/** A FIFO queue of calls, of which at most `width` are in flight. */
 class Lane {
   readonly waiting = new Fifo<NumberedCall>();
   width: number;
@@ -47,48 +47,48 @@ export class HttpSchedulerStream implements SchedulerStream {
   readonly #address: string;
   readonly #handlers: StreamHandlers<SchedulerItem>;
   readonly #request: ClientRequest;
-  readonly #over = new AbortController();
-  /** One, until it is known that the master takes calls where it is thought to be. */
+  readonly #closed = new AbortController();
+  /** The width is 1 until a response confirms which address accepts calls. */
   readonly #inOrder = new Lane(1);
   #pipeline: HttpPipeline;
-  readonly #aside = new Lane(ASIDE);
-  /** Sent, and not answered. */
-  readonly #underWay = new Set<NumberedCall>();
-  /** What calls name; undefined before the subscription began, and when it is about to end. */
+  readonly #urgent = new Lane(MAX_URGENT_CALLS);
+  /** Calls that were sent and have no response yet. */
+  readonly #inFlight = new Set<NumberedCall>();
+  /** The `Mesos-Stream-Id` for calls. Undefined before the subscription starts, and when it is about to end. */
   #id: string | undefined;
-  /** Of mesarch: it knows a call again that it had before. */
-  #knowsCalls = false;
-  /** Events heard. */
+  /** True for a mesarch master, which recognizes a call that is sent twice. */
+  #deduplicatesCalls = false;
+  /** The number of events received. */
   #events = 0;
-  /** Answers whose master had told more events before: those come on another connection. */
+  /** Replies that wait for the events that the master sent before them, which arrive on another connection. */
   readonly #early = new Fifo<Reply>();
-  #parting: NodeJS.Timeout | undefined;
+  #endTimer: NodeJS.Timeout | undefined;
 
   constructor(client: HttpClient, address: string, subscribe: Uint8Array, handlers: StreamHandlers<SchedulerItem>) {
     this.#client = client;
     this.#address = address;
     this.#handlers = handlers;
-    this.#pipeline = new HttpPipeline(address, CALL_SILENCE_MS, client.options);
-    this.#request = client.open(address, { ...question(NumberedCall.decode(subscribe)), silenceMs: MISSED_HEARTBEATS * HEARTBEAT_MS });
+    this.#pipeline = new HttpPipeline(address, CALL_IDLE_TIMEOUT_MS, client.options);
+    this.#request = client.open(address, { ...toRequest(NumberedCall.decode(subscribe)), silenceMs: MISSED_HEARTBEATS * HEARTBEAT_MS });
     this.#request.once("socket", (socket) => {
       if (socket.connecting) socket.once("connect", () => (this.isConnected = true));
       else this.isConnected = true;
     });
-    this.#request.on("error", (error) => this.#broke(error));
-    this.#request.on("response", (answer) => {
-      if (answer.statusCode === 200) this.#begin(answer);
+    this.#request.on("error", (error) => this.#fail(error));
+    this.#request.on("response", (response) => {
+      if (response.statusCode === 200) this.#begin(response);
       else
-        readAnswer(answer).then(
+        readAnswer(response).then(
           (refusal) => this.#refused(refusal),
-          (error: Error) => this.#broke(error),
+          (error: Error) => this.#fail(error),
         );
     });
   }
 
   send(call: Uint8Array, urgent = false): void {
-    const lane = urgent ? this.#aside : this.#inOrder;
+    const lane = urgent ? this.#urgent : this.#inOrder;
     lane.waiting.push(NumberedCall.decode(call));
-    this.#go(lane);
+    this.#drain(lane);
   }
 
   cancel(): void {
@@ -100,128 +100,128 @@ export class HttpSchedulerStream implements SchedulerStream {
     // No further calls are sent.
     this.#id = undefined;
     // Apache Mesos does not distinguish a close from a lost connection.
-    if (id !== undefined && this.#knowsCalls) {
-      const { headers, ...rest } = question(NumberedCall.decode(notice));
+    if (id !== undefined && this.#deduplicatesCalls) {
+      const { headers, ...rest } = toRequest(NumberedCall.decode(notice));
       const limits = { silenceMs: CLOSE_TIMEOUT_MS, signal: AbortSignal.timeout(CLOSE_TIMEOUT_MS) };
       await this.#client.follow(this.#address, { ...rest, ...limits, headers: { ...headers, "Mesos-Stream-Id": id } }).catch(() => {});
     }
     this.#close();
   }
 
-  #begin(answer: IncomingMessage): void {
-    this.#id = String(answer.headers["mesos-stream-id"] ?? "");
-    this.#knowsCalls = answer.headers[REPLY_HEADER] !== undefined;
+  #begin(response: IncomingMessage): void {
+    this.#id = String(response.headers["mesos-stream-id"] ?? "");
+    this.#deduplicatesCalls = response.headers[REPLY_HEADER] !== undefined;
     onRecords(
-      answer,
+      response,
       (record) => {
         this.#events += 1;
         this.#event(Event.decode(record));
-        this.#passOn();
+        this.#deliverReplies();
       },
       (ending) => this.#end(ending),
     );
-    this.#go(this.#inOrder);
-    this.#go(this.#aside);
+    this.#drain(this.#inOrder);
+    this.#drain(this.#urgent);
   }
 
   #event(event: Event): void {
     const seconds = event.subscribed?.heartbeatIntervalSeconds;
     if (seconds !== undefined && seconds > 0) this.#request.setTimeout(MISSED_HEARTBEATS * seconds * 1_000);
-    if (!this.#over.signal.aborted) this.#handlers.onItem({ item: { $case: "event", value: event } });
+    if (!this.#closed.signal.aborted) this.#handlers.onItem({ item: { $case: "event", value: event } });
   }
 
-  /** SUBSCRIBE was not taken, here or at all. */
+  /** Handles a SUBSCRIBE that was redirected or rejected. */
   #refused({ status, text, elsewhere }: HttpAnswer): void {
-    if (this.#over.signal.aborted) return;
+    if (this.#closed.signal.aborted) return;
     // Mesos answers 404 as it starts.
     if (status === 307 || status === 404 || status === 503) {
       this.#handlers.onItem({ item: { $case: "notLeading", value: { leaderAddress: elsewhere ?? "" } } });
     } else if (status < 500 && status !== 401) this.#event({ type: Event_Type.ERROR, error: { message: text } });
-    // Who asks may be known to it in a moment, or to the next leader.
+    // A 401 may be temporary: this master may soon know the credentials, or the next leader may.
     const refusal = status === 401 ? httpRefusal(status, text, this.#address) : undefined;
     this.#end({ reason: text, broke: status === 401 || (status >= 500 && status !== 503), refusal });
   }
 
-  #go(lane: Lane): void {
-    while (this.#id !== undefined && !this.#over.signal.aborted && lane.running < lane.width && lane.waiting.length > 0) {
+  #drain(lane: Lane): void {
+    while (this.#id !== undefined && !this.#closed.signal.aborted && lane.running < lane.width && lane.waiting.length > 0) {
       lane.running += 1;
-      void this.#say(lane.waiting.shift()!, this.#id, lane).then(() => {
+      void this.#sendCall(lane.waiting.shift()!, this.#id, lane).then(() => {
         lane.running -= 1;
-        this.#go(lane);
+        this.#drain(lane);
       });
     }
   }
 
-  async #say(numbered: NumberedCall, id: string, lane: Lane): Promise<void> {
-    const { headers, ...rest } = question(numbered);
-    const asked = { ...rest, headers: { ...headers, "Mesos-Stream-Id": id }, silenceMs: CALL_SILENCE_MS, signal: this.#over.signal };
-    this.#underWay.add(numbered);
+  async #sendCall(numbered: NumberedCall, id: string, lane: Lane): Promise<void> {
+    const { headers, ...rest } = toRequest(numbered);
+    const request = { ...rest, headers: { ...headers, "Mesos-Stream-Id": id }, silenceMs: CALL_IDLE_TIMEOUT_MS, signal: this.#closed.signal };
+    this.#inFlight.add(numbered);
     try {
-      const answer = await (lane === this.#inOrder ? this.#inTurn(asked) : this.#client.follow(this.#address, asked));
-      if (!this.#underWay.delete(numbered)) return;
-      if ((answer.status === 400 || answer.status === 403) && NOT_SUBSCRIBED.test(answer.text)) return this.#part(answer.text);
-      this.#answer(numbered, answer);
-      // What follows it must not overtake it when it is sent again.
-      if (answer.status === 503) for (const next of lane.waiting.take(lane.waiting.length)) this.#answer(next, answer);
+      const response = await (lane === this.#inOrder ? this.#sendPipelined(request) : this.#client.follow(this.#address, request));
+      if (!this.#inFlight.delete(numbered)) return;
+      if ((response.status === 400 || response.status === 403) && NOT_SUBSCRIBED.test(response.text)) return this.#awaitStreamEnd(response.text);
+      this.#queueReply(numbered, response);
+      // Fail the queued calls too, so that they do not overtake this call when it is retried.
+      if (response.status === 503) for (const next of lane.waiting.take(lane.waiting.length)) this.#queueReply(next, response);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).syscall === "connect") this.#underWay.delete(numbered);
-      this.#broke(error as Error);
+      if ((error as NodeJS.ErrnoException).syscall === "connect") this.#inFlight.delete(numbered);
+      this.#fail(error as Error);
     }
   }
 
-  async #inTurn(asked: Question): Promise<HttpAnswer> {
-    let answer = await this.#pipeline.ask(asked);
-    // Only the first call can be sent elsewhere: a master that ceases to lead ends the subscription.
-    for (let i = 0; i < MAX_REDIRECTS && this.#inOrder.width === 1 && answer.elsewhere !== undefined; i += 1) {
+  async #sendPipelined(request: Question): Promise<HttpAnswer> {
+    let response = await this.#pipeline.ask(request);
+    // Only the first call can be redirected, because a master that loses leadership ends the subscription.
+    for (let i = 0; i < MAX_REDIRECTS && this.#inOrder.width === 1 && response.elsewhere !== undefined; i += 1) {
       this.#pipeline[Symbol.dispose]();
-      this.#pipeline = new HttpPipeline(answer.elsewhere, CALL_SILENCE_MS, this.#client.options);
-      answer = await this.#pipeline.ask(asked);
+      this.#pipeline = new HttpPipeline(response.elsewhere, CALL_IDLE_TIMEOUT_MS, this.#client.options);
+      response = await this.#pipeline.ask(request);
     }
-    if (answer.elsewhere === undefined) this.#inOrder.width = IN_ORDER;
-    return answer;
+    if (response.elsewhere === undefined) this.#inOrder.width = MAX_ORDERED_CALLS;
+    return response;
   }
 
-  #answer({ number }: NumberedCall, { status, text, headers }: HttpAnswer): void {
+  #queueReply({ number }: NumberedCall, { status, text, headers }: HttpAnswer): void {
     const { epoch, revision = 0, mark, events } = replyIn(headers[REPLY_HEADER]);
-    // A 307 that leads nowhere is said by who does not know the leader yet.
+    // A 307 that could not be followed comes from a master that does not know the leader yet.
     const code = status === 307 ? 503 : status;
     this.#early.push({ number, code, message: code < 300 ? "" : text, epoch, revision, mark, events });
-    this.#passOn();
+    this.#deliverReplies();
   }
 
-  /** Answers, each after the events that were told before it. */
-  #passOn(): void {
-    while (!this.#over.signal.aborted && this.#early.length > 0 && (this.#early.peek()!.events ?? 0) <= this.#events) {
+  /** Delivers each reply once the events that the master sent before it have been delivered. */
+  #deliverReplies(): void {
+    while (!this.#closed.signal.aborted && this.#early.length > 0 && (this.#early.peek()!.events ?? 0) <= this.#events) {
       this.#handlers.onItem({ item: { $case: "reply", value: this.#early.shift()! } });
     }
   }
 
-  /** The stream says better why it ends: another process may have the framework now. */
-  #part(reason: string): void {
+  /** Waits briefly for the stream to end, because it gives a more precise reason, such as a failover of the framework to another process. */
+  #awaitStreamEnd(reason: string): void {
     this.#id = undefined;
-    this.#parting ??= setTimeout(() => this.#end({ reason, broke: true }), PARTING_MS);
+    this.#endTimer ??= setTimeout(() => this.#end({ reason, broke: true }), END_WAIT_MS);
   }
 
-  #broke(error: Error): void {
+  #fail(error: Error): void {
     this.#end({ reason: httpTrouble(error), broke: true });
   }
 
   #end(ending: Ending): void {
-    if (this.#over.signal.aborted) return;
+    if (this.#closed.signal.aborted) return;
     this.#close();
     this.#handlers.onEnd(ending);
   }
 
   #close(): void {
-    if (this.#over.signal.aborted) return;
-    const unknown = [...this.#underWay];
-    this.#underWay.clear();
-    this.#over.abort();
-    clearTimeout(this.#parting);
+    if (this.#closed.signal.aborted) return;
+    const unknown = [...this.#inFlight];
+    this.#inFlight.clear();
+    this.#closed.abort();
+    clearTimeout(this.#endTimer);
     this.#request.destroy();
     this.#pipeline[Symbol.dispose]();
-    if (this.#knowsCalls) return;
-    // Apache Mesos would say of running tasks that they were never started.
+    if (this.#deduplicatesCalls) return;
+    // Fail these calls so that they are not resent: Apache Mesos would report the tasks as never started, although they may be running.
     for (const { number, call } of unknown) {
       if (call?.type !== Call_Type.ACCEPT) continue;
       const message = "the connection was lost before it was answered";
@@ -230,26 +230,26 @@ export class HttpSchedulerStream implements SchedulerStream {
   }
 }
 
-function question({
+function toRequest({
   call,
   traceparent,
   traceBaggage,
-  ...besides
+  ...metadata
 }: NumberedCall): Pick<Question, "path" | "body"> & { readonly headers: Record<string, string> } {
-  const said = NumberedCall.encode({ ...besides, call: undefined, traceparent: "" }).finish();
+  const header = NumberedCall.encode({ ...metadata, call: undefined, traceparent: "" }).finish();
   return {
     path: PATH,
     body: Call.encode(call ?? {}).finish(),
     headers: {
       "Content-Type": PROTOBUF,
       Accept: PROTOBUF,
-      [CALL_HEADER]: Buffer.from(said).toString("base64"),
+      [CALL_HEADER]: Buffer.from(header).toString("base64"),
       ...headersOf({ traceparent, ...traceBaggage }),
     },
   };
 }
 
-/** Empty for a master that has none. */
+/** Returns an empty object if the master did not send the header. */
 function replyIn(header: string | readonly string[] | undefined): Partial<Reply> {
   return header === undefined ? {} : Reply.decode(Buffer.from(String(header), "base64"));
 }

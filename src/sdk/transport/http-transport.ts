@@ -1,7 +1,7 @@
 /**
- * Streams over the HTTP API of Mesos, as protobuf: the calls are encoded so already, and it is the smaller and quicker of
- * the two. Masters of mesarch say the rest of what gRPC says in headers and on a path of their own; what those of Apache
- * Mesos do not say counts as unknown.
+ * A transport over the Mesos HTTP API. It uses protobuf, because the calls are already encoded that way and it is smaller and
+ * faster than JSON. A mesarch master provides the additional information of the gRPC API in headers and on a separate path.
+ * With Apache Mesos, that information is treated as unknown.
  */
 import { MesarchError } from "../../base/errors.ts";
 import { LEADER_PATH } from "../../model/sdk-http.ts";
@@ -14,8 +14,8 @@ import { HttpSchedulerStream } from "./http-scheduler-stream.ts";
 import { MesosLeaders } from "../discovery/mesos-leaders.ts";
 import type { Ending, SchedulerStream, StreamHandlers, Transport } from "./transport.ts";
 
-/** A master says who leads every 5 s. */
-const SILENCE_MS = 15_000;
+/** A master reports the leader every 5 s. */
+const IDLE_TIMEOUT_MS = 15_000;
 
 export class HttpTransport implements Transport {
   readonly #client: HttpClient;
@@ -31,30 +31,30 @@ export class HttpTransport implements Transport {
   }
 
   watch(address: string, handlers: StreamHandlers<LeaderView>): () => void {
-    const over = new AbortController();
+    const closed = new AbortController();
     const end = (ending: Ending): void => {
-      if (over.signal.aborted) return;
-      over.abort();
+      if (closed.signal.aborted) return;
+      closed.abort();
       handlers.onEnd(ending);
     };
-    const request = this.#client.open(address, { path: LEADER_PATH, silenceMs: SILENCE_MS, signal: over.signal });
+    const request = this.#client.open(address, { path: LEADER_PATH, silenceMs: IDLE_TIMEOUT_MS, signal: closed.signal });
     request.on("error", (error) => end({ reason: httpTrouble(error), broke: true }));
-    request.on("response", (answer) => {
-      if (answer.statusCode === 200) return onRecords(answer, (record) => handlers.onItem(LeaderView.decode(record)), end);
-      readAnswer(answer)
+    request.on("response", (response) => {
+      if (response.statusCode === 200) return onRecords(response, (record) => handlers.onItem(LeaderView.decode(record)), end);
+      readAnswer(response)
         .then(({ status, text }) => {
           const refusal = httpRefusal(status, text, address);
           if (refusal !== undefined) throw refusal;
           if (status === 503) throw new Error(text);
-          // It is one of Apache Mesos.
-          return this.#mesos.follow(address, handlers.onItem, over.signal);
+          // This is an Apache Mesos master.
+          return this.#mesos.follow(address, handlers.onItem, closed.signal);
         })
         .catch((error: Error) => {
           const refusal = error instanceof MesarchError ? error : undefined;
           end({ reason: refusal === undefined ? httpTrouble(error) : `answers with an error (${refusal.message})`, broke: true, refusal });
         });
     });
-    return () => over.abort();
+    return () => closed.abort();
   }
 
   [Symbol.dispose](): void {

@@ -1,4 +1,4 @@
-/** How a client proves who it is, to masters and to agents. */
+/** The credentials with which a client authenticates to masters and agents. */
 import { connect } from "node:tls";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { identityCredentials } from "../../identity/channel-credentials.ts";
@@ -10,54 +10,54 @@ import { stringOf } from "../arguments.ts";
 import { parseMasters } from "../discovery/masters.ts";
 
 export interface OwnCredentials {
-  /** Hosts of agents that are known to have a certificate: nothing but TLS will do there. */
+  /** The hosts of agents that are known to have a certificate. Connections to them require TLS. */
   readonly certified: Set<string>;
   readonly toMasters: ChannelCredentials | undefined;
   readonly toAgents: ChannelCredentials | undefined;
-  /** Undefined: nobody in particular asks. */
+  /** Undefined if the client has no identity. */
   readonly material?: HttpClientOptions["material"];
   /** Resolves when no certificate is being renewed. */
   settled(): Promise<void>;
 }
 
-interface Given {
+interface CredentialOptions {
   readonly masters: string | readonly string[];
   readonly identity?: string | undefined;
   readonly credentials?: ChannelCredentials | undefined;
 }
 
-/** Throws `invalid` for the file of an identity that is none. */
-export function ownCredentials({ masters, identity, credentials }: Given): OwnCredentials {
+/** Throws `invalid` if the identity file is missing or invalid. */
+export function ownCredentials({ masters, identity, credentials }: CredentialOptions): OwnCredentials {
   const certified = new Set<string>();
   if (identity === undefined || credentials !== undefined)
     return { certified, toMasters: credentials, toAgents: credentials, settled: async () => {} };
-  const kept = new KeptIdentity({ path: stringOf("identity", identity), masters: () => parseMasters(masters) });
-  const { material } = kept;
+  const stored = new KeptIdentity({ path: stringOf("identity", identity), masters: () => parseMasters(masters) });
+  const { material } = stored;
   return {
     certified,
     material,
     toMasters: identityCredentials({ material, server: "master" }),
-    // While a cluster moves to TLS its masters come first.
+    // During a migration to TLS, the masters get certificates before the agents do.
     toAgents: identityCredentials({ material, server: "agent", isOptional: (address) => !certified.has(hostOf(address)) }),
-    settled: () => kept.settled(),
+    settled: () => stored.settled(),
   };
 }
 
-/** How to speak HTTP with the agent at this address: over TLS, unless it has no certificate yet. */
+/** Returns the HTTP options for the agent at this address: TLS, unless the agent has no certificate yet. */
 export async function agentHttp(address: string, { certified, material }: OwnCredentials): Promise<HttpClientOptions> {
-  if (material === undefined || !(certified.has(hostOf(address)) || (await takesTls(address)))) return {};
+  if (material === undefined || !(certified.has(hostOf(address)) || (await supportsTls(address)))) return {};
   return { server: "agent", material };
 }
 
-function takesTls(address: string): Promise<boolean> {
+function supportsTls(address: string): Promise<boolean> {
   const target = parseHostPort(address);
   if (target === undefined) return Promise.resolve(false);
   return new Promise((resolve) => {
-    // Nothing is said over it.
+    // This only probes for TLS support and sends no data, so the certificate is not verified.
     const socket = connect({ ...target, ALPNProtocols: ["http/1.1"], rejectUnauthorized: false, timeout: ATTEMPT_MS });
-    const end = (is: boolean) => (): void => {
+    const end = (result: boolean) => (): void => {
       socket.destroy();
-      resolve(is);
+      resolve(result);
     };
     socket.once("secureConnect", end(true)).once("error", end(false)).once("timeout", end(true));
   });

@@ -1,13 +1,13 @@
-/** Pauses between two tries to reach a master or an agent. */
+/** Backoff between attempts to connect to a master or an agent. */
 import { backoff } from "../../async/backoff.ts";
 import type { Random } from "../../base/random.ts";
 
-/** A takeover lasts as long as its clients pause: short at first. */
+/** The delays are short, because they add to the duration of a failover as clients see it. */
 export function newPauses(random?: Pick<Random, "uniform">): Generator<number, never, void> {
   return backoff({ baseMs: 10, maxMs: 100, minMs: 5, random: () => random?.uniform() ?? Math.random() });
 }
 
-/** Longer, as an agent may be away for good, and each time the leader is asked where it is. */
+/** The delays are longer, because an agent may be gone permanently and each attempt queries the leader for its address. */
 export function newAgentPauses(): Generator<number, never, void> {
   return backoff({ baseMs: 50, maxMs: 1_000, minMs: 20, random: Math.random });
 }

@@ -1,11 +1,11 @@
-/** Readers of messages, each made once from the fields of its type, when it is first needed. */
+/** JSON decoders for messages. Each is built from the fields of its type on first use, and cached. */
 import { mapEntryError } from "./map-bounds.ts";
 import { JsonError, within } from "./error.ts";
 import { JsonInput } from "./input.ts";
 import { Names } from "./names.ts";
 import { enumOf, fieldsOf, type Field } from "./schema.ts";
 
-/** Takes a value that is not null. Undefined: it says nothing, as an enum's name of another version. */
+/** Reads a non-null value. Returns undefined for a value to ignore, such as an enum name from another version. */
 type Read = (input: JsonInput) => unknown;
 export type Message = Record<string, unknown>;
 
@@ -15,7 +15,7 @@ export interface FieldReader extends Field {
 
 interface Shape {
   readonly names: Names<FieldReader>;
-  /** Fields that a message has even if the text does not. */
+  /** Required, repeated and map fields, which are present in every decoded message. */
   readonly always: readonly Field[];
 }
 
@@ -48,7 +48,7 @@ function enumReader(type: string): Read | undefined {
 function messageReader(type: string): Read {
   let shape: Shape | undefined;
   return (input) => {
-    // Not before the first message comes: types refer to each other, and to themselves.
+    // Resolved lazily, because types can be recursive.
     const { names, always } = (shape ??= shapeOf(type));
     const message: Message = {};
     if (input.openObject()) {
@@ -74,7 +74,7 @@ export function shapeOf(type: string): Shape {
   return shape;
 }
 
-/** With the lists and maps that the text left out. */
+/** Fills in empty lists and maps for omitted fields. Throws if a required field is missing. */
 export function complete(message: Message, always: readonly Field[]): Message {
   for (const { label, key, name } of always) {
     if (message[key] !== undefined) continue;
@@ -100,7 +100,7 @@ export function known(value: unknown, label: Field["label"]): unknown {
   return value;
 }
 
-/** The elements of a list, and of lists in it; a lone value is a list of one. */
+/** Reads the elements of a list, flattening nested lists. A single value counts as a list of one. */
 function readElements(elements: unknown[], read: Read, input: JsonInput): void {
   if (!input.isList()) {
     const element = read(input);
@@ -132,7 +132,7 @@ function readEntries(map: Message, read: Read, input: JsonInput): void {
   } while (input.moreOfObject());
 }
 
-/** Takes the key of the `count`th entry of a map. */
+/** Reads and validates the key of the `count`th entry of a map. */
 export function mapKey(input: JsonInput, count: number): string {
   const key = input.key();
   const error = mapEntryError(key, count);
@@ -140,7 +140,7 @@ export function mapKey(input: JsonInput, count: number): string {
   return key;
 }
 
-/** Without a prototype, `__proto__` and `constructor` are keys as any other. */
+/** The map has no prototype, so that `__proto__` and `constructor` are ordinary keys. */
 export function newMap(): Message {
   return Object.create(null) as Message;
 }
@@ -171,31 +171,31 @@ function finite(value: number): number {
   return value;
 }
 
-/** Fractions are dropped: what counts in seconds and sends nanoseconds is often a little off. */
+/** Fractions are truncated, because clients that convert seconds to nanoseconds often introduce rounding errors. */
 function integer(input: JsonInput, min: number, max: number): number {
   const value = Math.trunc(input.number());
-  if (!(value >= min && value <= max)) throw outside(min, max);
-  // Of zero there is one only.
+  if (!(value >= min && value <= max)) throw rangeError(min, max);
+  // Normalize -0 to 0.
   return value + 0;
 }
 
 function bigInteger(input: JsonInput, min: bigint, max: bigint): bigint {
   const value = input.integer();
-  if (value === undefined || value < min || value > max) throw outside(min, max);
+  if (value === undefined || value < min || value > max) throw rangeError(min, max);
   return value;
 }
 
-function outside(min: number | bigint, max: number | bigint): JsonError {
+function rangeError(min: number | bigint, max: number | bigint): JsonError {
   return new JsonError(`a number from ${min} to ${max} is expected`);
 }
 
 /** Padding may be missing, and white space is skipped. */
 function fromBase64(text: string): Uint8Array {
-  // Small buffers of node are parts of larger ones, which they would keep in memory.
+  // Copy the bytes: Node allocates small buffers from a pool, which they would keep in memory.
   return new Uint8Array(Buffer.from(digitsOf(text).digits, "base64"));
 }
 
-/** Of Base64, or a part of it: its digits without white space, and whether its padding begins here. */
+/** Returns the digits of a Base64 string or fragment without white space, and whether the padding starts in this fragment. */
 export function digitsOf(text: string): { readonly digits: string; readonly isLast: boolean } {
   const end = text.indexOf("=");
   const digits = end < 0 ? text : text.slice(0, end);

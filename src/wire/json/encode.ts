@@ -1,17 +1,17 @@
-/** Writers of messages, each made once from the fields of its type, when it is first needed. */
+/** JSON encoders for messages. Each is built from the fields of its type on first use, and cached. */
 import { enumOf, fieldsOf, type Field } from "./schema.ts";
 
-/** The text of a value. Undefined: there is none, as for an enum's number of another version, or an empty list. */
+/** Returns the JSON of a value, or undefined for a value to omit, such as an empty list or an enum number from another version. */
 type Write = (value: unknown) => string | undefined;
 type Message = Readonly<Record<string, unknown>>;
 
 interface FieldWriter {
   readonly key: string;
   readonly write: Write;
-  /** Its name, as the first field of a message and as another one. */
+  /** The text before the value, if this is the first field of the message, and if it is a later field. */
   readonly first: string;
   readonly next: string;
-  /** What an unset field says. */
+  /** The JSON to write if the field is unset. */
   readonly unset: string | undefined;
 }
 
@@ -47,13 +47,13 @@ function enumWriter(type: string): Write | undefined {
 function messageWriter(type: string): Write {
   let fields: readonly FieldWriter[] | undefined;
   return (message) => {
-    // Not before the first message comes: types refer to each other, and to themselves.
+    // Resolved lazily, because types can be recursive.
     fields ??= fieldsOf(type).map(fieldWriter);
     let text = "";
     for (const { key, write, first, next, unset } of fields) {
       const value = (message as Message)[key];
-      const said = value === undefined ? unset : (write(value) ?? unset);
-      if (said !== undefined) text += (text === "" ? first : next) + said;
+      const json = value === undefined ? unset : (write(value) ?? unset);
+      if (json !== undefined) text += (text === "" ? first : next) + json;
     }
     return text === "" ? "{}" : `${text}}`;
   };
@@ -75,8 +75,8 @@ function listWriter(write: Write): Write {
   return (elements) => {
     let text = "";
     for (const element of elements as readonly unknown[]) {
-      const said = write(element);
-      if (said !== undefined) text += (text === "" ? "[" : ",") + said;
+      const json = write(element);
+      if (json !== undefined) text += (text === "" ? "[" : ",") + json;
     }
     return text === "" ? undefined : `${text}]`;
   };
@@ -86,45 +86,45 @@ function mapWriter(write: Write): Write {
   return (entries) => {
     let text = "";
     for (const [key, value] of Object.entries(entries as Message)) {
-      const said = write(value);
-      if (said !== undefined) text += `${text === "" ? "{" : ","}${quote(key)}:${said}`;
+      const json = write(value);
+      if (json !== undefined) text += `${text === "" ? "{" : ","}${quote(key)}:${json}`;
     }
     return text === "" ? undefined : `${text}}`;
   };
 }
 
-/** Bytes that are written by themselves, where there is room for others in between. */
+/** Longer `bytes` values are encoded separately, in parts, so that other work can run in between. */
 const LONG_BYTES = 512 * 1024;
-/** While a text is written in parts: what is left out of it. A NUL, which no JSON has, is in the place of each. */
-let leftOut: Uint8Array[] | undefined;
+/** Collects the long values during `encodeWithoutLongBytes`. Each is replaced by a NUL, which cannot occur in JSON. */
+let omitted: Uint8Array[] | undefined;
 
-/** A text in ASCII without its long bytes: each goes, as Base64, between two of the texts. */
+/** Encodes a message as ASCII JSON, split at its long `bytes` values. The Base64 of `long[i]` belongs between `texts[i]` and `texts[i + 1]`. */
 export function writeAround(type: string, message: unknown): { readonly texts: readonly string[]; readonly long: readonly Uint8Array[] } {
-  leftOut = [];
+  omitted = [];
   try {
     const text = writerOf(type)(message)!;
-    return { texts: leftOut.length === 0 ? [text] : text.split("\0"), long: leftOut };
+    return { texts: omitted.length === 0 ? [text] : text.split("\0"), long: omitted };
   } finally {
-    leftOut = undefined;
+    omitted = undefined;
   }
 }
 
 function base64(bytes: Uint8Array): string {
   const { buffer, byteOffset, length } = bytes;
-  if (leftOut !== undefined && length > LONG_BYTES) {
-    leftOut.push(bytes);
+  if (omitted !== undefined && length > LONG_BYTES) {
+    omitted.push(bytes);
     return '"\0"';
   }
   return `"${Buffer.from(buffer, byteOffset, length).toString("base64")}"`;
 }
 
-/** In ASCII. */
+/** Quotes a string as JSON, escaping all non-ASCII characters. */
 export function quote(text: string): string {
   if (PLAIN.test(text)) return `"${text}"`;
   return JSON.stringify(text).replace(/[\x7f-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-/** Always with a point or an exponent, so that readers see that it is no integer. */
+/** Formats a double with a decimal point or an exponent, so that parsers do not take it for an integer. */
 export function double(value: number): string {
   if (!Number.isFinite(value)) return `"${value}"`;
   const text = String(value);

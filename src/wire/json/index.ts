@@ -1,4 +1,4 @@
-/** Mesos' JSON, both ways, for every message of its API. Nothing else converts between JSON and messages. */
+/** Encodes and decodes the Mesos JSON format for every message of its API. No other module converts between JSON and messages. */
 import { readerOf } from "./decode.ts";
 import { writeAround, writerOf } from "./encode.ts";
 import { JsonInput, STEP_BYTES } from "./input.ts";
@@ -7,21 +7,21 @@ import { messageSteps } from "./steps.ts";
 export { double, quote } from "./encode.ts";
 export { JsonError } from "./error.ts";
 
-/** Of bytes that are written in parts: a multiple of three, as three bytes are four digits. Texts that are short are cheap to forget. */
+/** The part size for long `bytes` values: a multiple of 3, so that parts need no Base64 padding. Short strings are cheap to garbage-collect. */
 const PART_BYTES = 24 * 1024;
 
-/** A message of generated code: `Call`, `Event`, `TaskInfo`. */
+/** A generated message type, such as `Call`, `Event` or `TaskInfo`. */
 export interface MessageType<T> {
   readonly $type: string;
   create(): T;
 }
 
-/** On one line, and in ASCII: a character is a byte. */
+/** The result is a single line of ASCII, so its length equals its size in bytes. */
 export function encodeJson<T>(type: MessageType<T>, message: T): string {
   return writerOf(type.$type)(message)!;
 }
 
-/** The same in parts of some KiB, where bytes in it are longer, and how long they are together; else in one. */
+/** Like `encodeJson`, but splits long `bytes` values into parts of a few KiB. Also returns the total length. Other messages are one part. */
 export function encodeJsonInParts<T>(type: MessageType<T>, message: T): { readonly length: number; readonly parts: Iterable<string> } {
   const { texts, long } = writeAround(type.$type, message);
   const length = texts.reduce((sum, text) => sum + text.length, 0) + long.reduce((sum, bytes) => sum + 4 * Math.ceil(bytes.length / 3), 0);
@@ -39,19 +39,24 @@ function* joined(texts: readonly string[], long: readonly Uint8Array[]): Generat
 }
 
 /**
- * @param words bounds the elements, known or not, as `CountingReader` does: each takes memory, however short the text is.
- * @throws JsonError, and nothing else.
+ * @param maxElements limits the number of elements, known or not, as `CountingReader` does. Each uses memory, however short its JSON is.
+ * @throws JsonError, and no other error.
  */
-export function decodeJson<T>(type: MessageType<T>, text: string | Uint8Array, words = 2 ** 30): T {
-  const input = new JsonInput(text, words);
+export function decodeJson<T>(type: MessageType<T>, text: string | Uint8Array, maxElements = 2 ** 30): T {
+  const input = new JsonInput(text, maxElements);
   const message = readerOf(type.$type)(input) as T;
   input.end();
   return message;
 }
 
-/** The same in steps of some milliseconds at most. `onRead` receives the number of elements that the message had. */
-export function* decodeJsonInSteps<T>(type: MessageType<T>, text: Uint8Array, words: number, onRead?: (words: number) => void): Generator<void, T> {
-  const input = new JsonInput(text, words);
+/** Like `decodeJson`, but yields after at most a few milliseconds of work. `onRead` receives the number of elements in the message. */
+export function* decodeJsonInSteps<T>(
+  type: MessageType<T>,
+  text: Uint8Array,
+  maxElements: number,
+  onRead?: (maxElements: number) => void,
+): Generator<void, T> {
+  const input = new JsonInput(text, maxElements);
   const message = (text.length <= STEP_BYTES ? readerOf(type.$type)(input) : yield* messageSteps(type.$type, input)) as T;
   input.end();
   onRead?.(input.wordsRead);

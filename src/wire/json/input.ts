@@ -1,25 +1,25 @@
 /**
- * JSON as bytes, read once from front to back. Only what is asked for becomes a value, and elements are counted, so that few
- * bytes cannot become much memory.
+ * A single-pass pull parser over the bytes of a JSON document. It counts elements, so that a small input cannot allocate a lot
+ * of memory. The caller decides which values to keep.
  */
 import { JsonError } from "./error.ts";
 import type { Names } from "./names.ts";
 
-/** Objects and lists within each other. What is sent or stored lies within other messages, and protobuf reads a hundred. */
+/** The maximum nesting of objects and lists. Protobuf allows 100, and messages are wrapped in others when they are sent or stored. */
 const MAX_DEPTH = 64;
-/** Digits of which a double holds any number exactly, and the powers of ten by which such a number may be divided. */
+/** A double represents every integer of this many digits exactly, as well as the powers of ten that scale it. */
 const EXACT_DIGITS = 15;
 const POWERS = Array.from({ length: EXACT_DIGITS }, (_, exponent) => 10 ** exponent);
-/** Characters of a number: far more than any has. */
+/** The maximum length of a number in characters, far above what any real number needs. */
 const NUMBER_LENGTH = 1_000;
-/** Bytes of a text that is read at once: the data of the largest task fits, in Base64. */
-const TEXT_LENGTH = 1.5 * 1024 * 1024;
-/** What is read in a step otherwise: a few milliseconds. Also a bound on white space between two elements. */
-const STEP_WORDS = 2_048;
+/** The maximum size in bytes of a string that is read in one piece. It fits the data of the largest task in Base64. */
+const MAX_STRING_BYTES = 1.5 * 1024 * 1024;
+/** The budget of one step, which takes a few milliseconds. `STEP_BYTES` also limits the white space between two elements. */
+const STEP_ELEMENTS = 2_048;
 export const STEP_BYTES = 64 * 1024;
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 
-/** Characters of the longest escape. */
+/** The length of the longest escape sequence. */
 const ESCAPE_LENGTH = 6;
 
 const QUOTE = 0x22;
@@ -38,43 +38,43 @@ const LETTER_T = 0x74;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 
-/** Bytes that stand for themselves in a text. */
+/** Bytes that need no decoding inside a string. */
 const PLAIN = Uint8Array.from({ length: 256 }, (_, byte) => (byte >= 0x20 && byte < 0x80 && byte !== QUOTE && byte !== BACKSLASH ? 1 : 0));
 const NUMERIC = new Set(Buffer.from("0123456789+-.eE"));
 
 export class JsonInput {
   readonly #bytes: Buffer;
-  readonly #words: number;
+  readonly #maxElements: number;
   #left: number;
   #at = 0;
   #depth = 0;
   /** Where the next step begins. */
   #stepAt = STEP_BYTES;
   #stepLeft: number;
-  /** The text or number that was read last, without quotes. */
+  /** The position of the last string or number that was read, without quotes. */
   #start = 0;
   #end = 0;
-  /** Whether that text is ASCII without escapes. */
+  /** Whether that string is ASCII without escapes. */
   #plain = true;
 
-  /** @param words how much is read: commas and values count, about as much as the same message does in protobuf. */
-  constructor(text: string | Uint8Array, words: number) {
+  /** @param maxElements limits the input. Commas and values are counted, which gives about the same count as for the message in protobuf. */
+  constructor(text: string | Uint8Array, maxElements: number) {
     this.#bytes = typeof text === "string" ? Buffer.from(text) : Buffer.from(text.buffer, text.byteOffset, text.length);
-    this.#words = words;
-    this.#left = words;
-    this.#stepLeft = words - STEP_WORDS;
+    this.#maxElements = maxElements;
+    this.#left = maxElements;
+    this.#stepLeft = maxElements - STEP_ELEMENTS;
   }
 
   /** The number of elements that were read. */
   get wordsRead(): number {
-    return this.#words - this.#left;
+    return this.#maxElements - this.#left;
   }
 
-  /** Whether so much was read that it is time for a pause; if so, the next step begins. */
+  /** Returns true if the step's budget is used up and the caller should yield. In that case, starts the next step. */
   endsStep(): boolean {
     if (this.#at < this.#stepAt && this.#left > this.#stepLeft) return false;
     this.#stepAt = this.#at + STEP_BYTES;
-    this.#stepLeft = this.#left - STEP_WORDS;
+    this.#stepLeft = this.#left - STEP_ELEMENTS;
     return true;
   }
 
@@ -90,12 +90,12 @@ export class JsonInput {
     return this.#next() === OPEN_LIST;
   }
 
-  /** Takes `null`, if that is what comes. */
+  /** Consumes `null` if it is the next value. */
   null(): boolean {
-    return this.#next() === LETTER_N && this.#takes("null");
+    return this.#next() === LETTER_N && this.#consumeLiteral("null");
   }
 
-  /** Takes the beginning of an object or a list, and says whether there is anything in it. */
+  /** Consumes the opening bracket of an object or a list. Returns false if it is empty. */
   open(): boolean {
     const close = this.#next() === OPEN_LIST ? CLOSE_LIST : CLOSE_OBJECT;
     this.#at += 1;
@@ -114,7 +114,7 @@ export class JsonInput {
     return this.open();
   }
 
-  /** After an element of an object: whether another one follows. */
+  /** Call after each member of an object. Returns whether another member follows. */
   moreOfObject(): boolean {
     return this.#more(CLOSE_OBJECT);
   }
@@ -135,7 +135,7 @@ export class JsonInput {
     return false;
   }
 
-  /** Takes a name and its colon, and finds what belongs to it. */
+  /** Consumes a member name and its colon, and looks the name up in `names`. */
   name<T>(names: Names<T>): T | undefined {
     this.#scanName();
     const found = this.#plain ? names.find(this.#bytes, this.#start, this.#end) : names.get(this.#text());
@@ -143,7 +143,7 @@ export class JsonInput {
     return found;
   }
 
-  /** Takes a name that may be any. */
+  /** Consumes an arbitrary member name and its colon. */
   key(): string {
     this.#scanName();
     const key = this.#text();
@@ -169,8 +169,8 @@ export class JsonInput {
   }
 
   /**
-   * Takes a text that is long, and has no quotes in it, in parts that are read at once; undefined for any other value.
-   * `length`: the most characters that it has.
+   * Consumes a long string that contains no quotes, and returns it in parts of one step each. Returns undefined for any other value.
+   * `length` is an upper bound on its number of characters.
    */
   longText(): { readonly length: number; readonly parts: Iterable<string> } | undefined {
     if (this.#next() !== QUOTE) return undefined;
@@ -184,10 +184,10 @@ export class JsonInput {
 
   *#parts(start: number, end: number): Generator<string, void> {
     for (let from = start; from < end; from = this.#end) {
-      const most = from + STEP_BYTES;
-      const escape = most < end ? this.#bytes.subarray(most - ESCAPE_LENGTH, most).indexOf(BACKSLASH) : -1;
+      const limit = from + STEP_BYTES;
+      const escape = limit < end ? this.#bytes.subarray(limit - ESCAPE_LENGTH, limit).indexOf(BACKSLASH) : -1;
       this.#start = from;
-      this.#end = escape < 0 ? Math.min(most, end) : most - ESCAPE_LENGTH + escape;
+      this.#end = escape < 0 ? Math.min(limit, end) : limit - ESCAPE_LENGTH + escape;
       const text = this.#bytes.toString("latin1", from, this.#end);
       yield text.includes("\\") ? unescaped(`"${text}"`) : text;
     }
@@ -196,12 +196,12 @@ export class JsonInput {
   boolean(): boolean {
     const byte = this.#next();
     this.#count();
-    if (byte === LETTER_T && this.#takes("true")) return true;
-    if (byte === LETTER_F && this.#takes("false")) return false;
+    if (byte === LETTER_T && this.#consumeLiteral("true")) return true;
+    if (byte === LETTER_F && this.#consumeLiteral("false")) return false;
     throw this.expected("true or false");
   }
 
-  /** A number as a double. Most are read here, others by their text. */
+  /** Reads a number as a double. Short plain decimals take a fast path; others are parsed from their text. */
   number(): number {
     const bytes = this.#bytes;
     const negative = this.#next() === MINUS;
@@ -218,17 +218,18 @@ export class JsonInput {
       else break;
     }
     const whole = (point < 0 ? at : point) - first;
-    const odd = NUMERIC.has(bytes[at]!) || at - first > EXACT_DIGITS || whole === 0 || point === at - 1 || (whole > 1 && bytes[first] === ZERO);
-    if (odd) return this.#oddNumber(start);
+    const needsSlowPath =
+      NUMERIC.has(bytes[at]!) || at - first > EXACT_DIGITS || whole === 0 || point === at - 1 || (whole > 1 && bytes[first] === ZERO);
+    if (needsSlowPath) return this.#slowNumber(start);
     this.#start = start;
     this.#end = at;
     this.#at = at;
-    // Both are exact, so the quotient is the double that is closest.
+    // Both operands are exact, so the quotient is correctly rounded.
     if (point >= 0) value /= POWERS[at - point - 1]!;
     return negative ? -value : value;
   }
 
-  #oddNumber(start: number): number {
+  #slowNumber(start: number): number {
     const bytes = this.#bytes;
     let end = start;
     while (NUMERIC.has(bytes[end]!)) end += 1;
@@ -242,7 +243,7 @@ export class JsonInput {
     return Number(text);
   }
 
-  /** A number without its fraction, exactly; undefined if it is far from any that messages have. */
+  /** Reads a number as an exact integer, truncating any fraction. Returns undefined if it is far outside the 64-bit range. */
   integer(): bigint | undefined {
     const value = this.number();
     if (Number.isSafeInteger(value)) return BigInt(value);
@@ -251,7 +252,7 @@ export class JsonInput {
     return /^-?\d+$/.test(text) ? BigInt(text) : BigInt(Math.trunc(value));
   }
 
-  /** Takes a value of any kind. */
+  /** Consumes a value of any type. */
   skip(): void {
     const byte = this.#next();
     if (byte === QUOTE) this.text();
@@ -271,7 +272,7 @@ export class JsonInput {
     if (this.#next() >= 0) throw this.expected("the end");
   }
 
-  /** An error that also says what is there instead. */
+  /** Creates an error that names both the expected and the actual token. */
   expected(what: string): JsonError {
     return new JsonError(`${what} is expected, not ${this.#found()}`);
   }
@@ -283,13 +284,13 @@ export class JsonInput {
     if (byte === OPEN_OBJECT) return "an object";
     if (byte === OPEN_LIST) return "a list";
     if (byte === MINUS || (byte >= ZERO && byte <= NINE)) return "a number";
-    const word = ["null", "true", "false"].find((each) => this.#takes(each));
-    if (word !== undefined) return word;
+    const literal = ["null", "true", "false"].find((each) => this.#consumeLiteral(each));
+    if (literal !== undefined) return literal;
     const character = byte > 0x20 && byte < 0x7f ? `"${String.fromCharCode(byte)}"` : `the byte 0x${byte.toString(16).padStart(2, "0")}`;
     return `${character} at ${this.#at}`;
   }
 
-  /** The first byte of what comes, after white space; -1 at the end. */
+  /** Skips white space and returns the next byte without consuming it, or -1 at the end of the input. */
   #next(): number {
     const byte = this.#bytes[this.#at]!;
     return byte > 0x20 ? byte : this.#afterSpace();
@@ -297,8 +298,8 @@ export class JsonInput {
 
   #afterSpace(): number {
     const bytes = this.#bytes;
-    const most = this.#at + STEP_BYTES;
-    for (let at = this.#at; at < most; at++) {
+    const limit = this.#at + STEP_BYTES;
+    for (let at = this.#at; at < limit; at++) {
       const byte = bytes[at];
       if (byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09) continue;
       this.#at = at;
@@ -307,29 +308,29 @@ export class JsonInput {
     throw new JsonError(`more than ${STEP_BYTES} bytes of white space`);
   }
 
-  #takes(word: string): boolean {
-    for (let i = 0; i < word.length; i++) if (this.#bytes[this.#at + i] !== word.charCodeAt(i)) return false;
-    this.#at += word.length;
+  #consumeLiteral(literal: string): boolean {
+    for (let i = 0; i < literal.length; i++) if (this.#bytes[this.#at + i] !== literal.charCodeAt(i)) return false;
+    this.#at += literal.length;
     return true;
   }
 
   #count(): void {
     this.#left -= 1;
-    if (this.#left < 0) throw new JsonError(`more than ${this.#words} elements in a message`);
+    if (this.#left < 0) throw new JsonError(`more than ${this.#maxElements} elements in a message`);
   }
 
-  /** Takes a text in quotes, without making one of it. */
+  /** Consumes a quoted string and records its position, without decoding it. */
   #scan(): void {
     const bytes = this.#bytes;
     const start = this.#at + 1;
-    const most = start + TEXT_LENGTH;
+    const limit = start + MAX_STRING_BYTES;
     let at = start;
-    while (PLAIN[bytes[at]!] === 1 && at < most) at += 1;
+    while (PLAIN[bytes[at]!] === 1 && at < limit) at += 1;
     this.#plain = bytes[at] === QUOTE;
     for (; bytes[at] !== QUOTE; at++) {
       if (bytes[at] === BACKSLASH) at += 1;
       if (at >= bytes.length) throw new JsonError("a text has no end");
-      if (at >= most) throw new JsonError(`a text of more than ${TEXT_LENGTH} bytes`);
+      if (at >= limit) throw new JsonError(`a text of more than ${MAX_STRING_BYTES} bytes`);
       if (bytes[at]! < 0x20) throw new JsonError("a text has a control character; escape it");
     }
     this.#start = start;
@@ -337,11 +338,11 @@ export class JsonInput {
     this.#at = at + 1;
   }
 
-  /** A copy: a part of a text would keep the whole in memory. */
+  /** Decodes the last string as a copy. A substring of the input would keep the whole input in memory. */
   #text(): string {
     if (this.#plain) return this.#bytes.toString("latin1", this.#start, this.#end);
     const text = unescaped(this.#bytes.toString("utf8", this.#start - 1, this.#end + 1));
-    // Protobuf cannot say it, so it would become another text on its way.
+    // Protobuf cannot represent a lone surrogate, so the string would be altered in transit.
     if (!text.isWellFormed()) throw new JsonError("a text has half of a surrogate pair");
     return text;
   }

@@ -1,4 +1,4 @@
-/** Finds what belongs to a name while the name is still bytes: most are known, and need not become a text. */
+/** A lookup table that matches names directly against input bytes, so that known field names need no string allocation. */
 export class Names<T> {
   readonly #entries = new Map<number, { readonly bytes: Uint8Array; readonly item: T }[]>();
 
@@ -27,7 +27,7 @@ export class Names<T> {
   }
 }
 
-/** Cheap, and different for nearly all fields of a message. */
+/** A cheap hash that differs for nearly all fields of a message. */
 function keyOf(text: Uint8Array, start: number, end: number): number {
   return end === start ? 0 : ((end - start) << 16) | (text[start]! << 8) | text[end - 1]!;
 }

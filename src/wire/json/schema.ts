@@ -1,17 +1,17 @@
-/** The fields of a message type, from the generated texts. */
+/** Parses the generated schema strings into the fields of each message type. */
 import { enums, messages } from "../gen/mesos/v1/schema.ts";
 
 export interface Field {
-  /** As in JSON: `task_id`. */
+  /** The name in JSON, such as `task_id`. */
   readonly name: string;
-  /** As in messages: `taskId`. */
+  /** The property name in TypeScript, such as `taskId`. */
   readonly key: string;
-  /** As in protobuf. */
+  /** The protobuf field number. */
   readonly number: number;
   readonly label: "required" | "optional" | "repeated" | "map";
-  /** A scalar, or the full name of a message or an enum. Of a map: of its values. */
+  /** A scalar type, or the full name of a message or an enum. For a map, this is the type of its values. */
   readonly type: string;
-  /** As it is written in a `.proto` file. */
+  /** The default value, as written in the `.proto` file. */
   readonly default: string | undefined;
   readonly deprecated: boolean;
 }
@@ -24,7 +24,7 @@ export function isEnum(type: string): boolean {
   return enums[type] !== undefined;
 }
 
-/** In the order of their declaration. */
+/** Returns the fields in declaration order. */
 export function fieldsOf(type: string): readonly Field[] {
   const text = messages[type];
   if (text === undefined) throw new Error(`${type} is no message of the Mesos API`);
@@ -40,7 +40,7 @@ function fieldOf(text: string): Field {
   return { name, key, number: Number(number), label, type, default: preset, deprecated: deprecated !== undefined };
 }
 
-/** The numbers of an enum by their names; undefined for another type. */
+/** Returns an enum's numbers by name, or undefined if the type is not an enum. */
 export function enumOf(type: string): ReadonlyMap<string, number> | undefined {
   const entries = enums[type]?.split(" ").map((text) => text.split("=") as [string, string]);
   return entries && new Map(entries.map(([name, number]) => [name, Number(number)]));

@@ -1,4 +1,4 @@
-/** What `decode.ts` reads at once, in steps of some milliseconds: for long texts, as short ones would take longer. */
+/** An incremental version of `decode.ts` that yields every few milliseconds. It is slower, so it is used only for long inputs. */
 import { complete, digitsOf, type FieldReader, known, mapKey, type Message, newMap, shapeOf } from "./decode.ts";
 import { within } from "./error.ts";
 import type { JsonInput } from "./input.ts";
@@ -38,7 +38,7 @@ function* valueSteps({ type, read }: FieldReader, input: JsonInput): Steps<unkno
   return long === undefined ? read(input) : yield* bytesSteps(long);
 }
 
-/** As long as a message may be: results of tasks, and what executors and frameworks tell each other. */
+/** Decodes a `bytes` value that can be as large as a whole message, such as a task's result or a framework message. */
 function* bytesSteps({ length, parts }: NonNullable<ReturnType<JsonInput["longText"]>>): Steps<Uint8Array> {
   const bytes = new Uint8Array(Math.ceil((length * 3) / 4));
   let at = 0;
@@ -46,7 +46,7 @@ function* bytesSteps({ length, parts }: NonNullable<ReturnType<JsonInput["longTe
   for (const part of parts) {
     const { digits, isLast } = digitsOf(part);
     left += digits;
-    // Four digits are three bytes.
+    // Base64 decodes in groups of four digits.
     const whole = left.slice(0, isLast ? left.length : left.length - (left.length % 4));
     at += Buffer.from(bytes.buffer, at).write(whole, "base64");
     left = left.slice(whole.length);
