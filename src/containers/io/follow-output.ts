@@ -1,5 +1,5 @@
 /** What a run writes to its sandbox from now on, as soon as it is there. */
-import { constants, watch } from "node:fs";
+import { constants, lstatSync, watch } from "node:fs";
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { inTurn, movedParts } from "../../files/log-parts.ts";
@@ -19,9 +19,11 @@ interface Chunk {
 
 /** Ends with the run. `path` is below the run's own directory; the sandbox is the task's to change. */
 export async function* followOutput(path: string, isRunning: () => Promise<boolean>, signal: AbortSignal): AsyncGenerator<RunOutput, void> {
+  // Before the first await: the client may send input as soon as it is attached, and expects the response to that.
+  const { size } = lstatSync(path);
   await using log = await openOwn(path);
   if (log === undefined) return;
-  let position = await inTurn(async () => (await movedParts(path)).end + (await log.stat()).size);
+  let position = await inTurn(async () => (await movedParts(path)).end + size);
   const next = async (): Promise<Uint8Array> => {
     const chunk = await inTurn(() => readAt(path, log, position));
     position = chunk.end;

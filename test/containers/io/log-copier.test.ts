@@ -193,6 +193,5 @@ test.serial("a continuous writer loses nothing in rotations, neither in the file
   const { stdout: stored } = await promisify(execFile)("cat", parts, { cwd: spec.sandbox, maxBuffer: Infinity });
   t.true(stored === expected, "in the files");
   t.true(texts[0] === expected, "followed");
-  // An attached reader starts at the end that it finds.
-  t.true(texts[1] !== "" && expected.endsWith(texts[1]!), "attached");
+  t.true(texts[1] === expected, "attached");
 });
