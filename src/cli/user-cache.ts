@@ -1,38 +1,38 @@
-/** What commands keep from one to the next, where other programs keep what can be had again. */
+/** Caches data between CLI invocations, in the user's XDG cache directory. */
 import { mkdirSync, statSync } from "node:fs";
 import { enableCompileCache, flushCompileCache } from "node:module";
 import { dirname, isAbsolute, join } from "node:path";
 
-/** What a process needs has been loaded by then. */
-const STARTED_MS = 4_000;
+/** By this time a process has loaded the modules that it needs. */
+const FLUSH_DELAY_MS = 4_000;
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Where commands remember masters. Undefined where there is no home. */
+/** Returns the path of the file that caches master addresses, or undefined if there is no home directory. */
 export function mastersCache(env: Environment): string | undefined {
   const folder = cacheFolder(env);
   return folder && join(folder, "masters.json");
 }
 
-/** Has Node keep what it compiles: most of a start is loading the same modules. */
+/** Enables Node's compile cache, because loading the same modules takes most of the startup time. */
 export function keepCompiled(env: Environment): void {
   const folder = cacheFolder(env);
-  // What is kept there is run, so the folder must not be another user's.
+  // The cache contains executable code, so the directory must belong to this user.
   if (folder !== undefined && statSync(folder, { throwIfNoEntry: false })?.uid === process.getuid?.()) enableCompileCache(join(folder, "compiled"));
-  // Else it is written at the end, of which a killed process has none.
-  setTimeout(flushCompileCache, STARTED_MS).unref();
+  // By default the cache is written at exit, which a killed process never reaches.
+  setTimeout(flushCompileCache, FLUSH_DELAY_MS).unref();
 }
 
-/** Of a home that is missing nothing is made, and what cannot be made is no harm. */
-function cacheFolder({ XDG_CACHE_HOME: given = "", HOME: home = "" }: Environment): string | undefined {
-  const cache = isAbsolute(given) ? given : join(home, ".cache");
+/** Creates the cache directory on a best-effort basis. Never creates a missing home directory. */
+function cacheFolder({ XDG_CACHE_HOME: configured = "", HOME: home = "" }: Environment): string | undefined {
+  const cache = isAbsolute(configured) ? configured : join(home, ".cache");
   if (!isAbsolute(cache)) return undefined;
   const folder = join(cache, "mesarch");
   for (const directory of [dirname(folder), folder]) {
     try {
       mkdirSync(directory, { mode: 0o700 });
     } catch {
-      // It is there, or nothing is remembered.
+      // Either the directory already exists, or nothing will be cached.
     }
   }
   return folder;

@@ -1,4 +1,4 @@
-/** Isolators by the names that Apache Mesos gives them. */
+/** The supported isolators, by their names in Apache Mesos. */
 import type { Checked } from "../model/checked.ts";
 
 const KNOWN = [

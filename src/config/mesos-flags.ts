@@ -1,4 +1,4 @@
-/** The configuration of a master or agent as Mesos tells its flags: names and texts. */
+/** Presents the configuration of a master or agent as Mesos flags: pairs of a name and a string value. */
 import { limits } from "../model/limits.ts";
 import { type AgentConfig, agentOptions } from "./agent-options.ts";
 import { type MasterConfig, masterOptions } from "./master-options.ts";
@@ -8,14 +8,14 @@ export interface NamedText {
   readonly value: string;
 }
 
-type Texts = Readonly<Record<string, string | undefined>>;
+type FlagValues = Readonly<Record<string, string | undefined>>;
 
-/** Of these Mesos has a flag for each door. */
-function authenticated(doors: readonly string[], { requireSecurity }: { readonly requireSecurity: boolean }): Texts {
-  return Object.fromEntries(doors.map((door) => [`authenticate_${door}`, String(requireSecurity)]));
+/** Mesos has a separate authentication flag for each kind of endpoint. */
+function authenticated(endpoints: readonly string[], { requireSecurity }: { readonly requireSecurity: boolean }): FlagValues {
+  return Object.fromEntries(endpoints.map((endpoint) => [`authenticate_${endpoint}`, String(requireSecurity)]));
 }
 
-/** Our own under their names, and those of Mesos that mean something here; without `port`, which only who serves HTTP knows. */
+/** Returns the master's options, plus the Mesos flags that have an equivalent here. `port` is added later, once the HTTP port is bound. */
 export function mesosFlags(config: MasterConfig): NamedText[] {
   return sorted({
     ...ownFlags(masterOptions, config),
@@ -33,7 +33,7 @@ export function mesosFlags(config: MasterConfig): NamedText[] {
   });
 }
 
-/** The same of an agent. */
+/** Like `mesosFlags`, for an agent. */
 export function mesosAgentFlags(config: AgentConfig): NamedText[] {
   return sorted({
     ...ownFlags(agentOptions, config),
@@ -51,20 +51,20 @@ export function mesosAgentFlags(config: AgentConfig): NamedText[] {
   });
 }
 
-interface Shown {
+interface Formatter {
   show(value: never): string;
 }
 
-function ownFlags<C extends object>(options: Readonly<Record<keyof C & string, Shown>>, config: C): Texts {
-  const entries = Object.entries<Shown>(options).flatMap(([key, option]) => {
+function ownFlags<C extends object>(options: Readonly<Record<keyof C & string, Formatter>>, config: C): FlagValues {
+  const entries = Object.entries<Formatter>(options).flatMap(([key, option]) => {
     const value = config[key as keyof C];
     return value === undefined ? [] : [[snakeCase(key), option.show(value as never)] as const];
   });
   return Object.fromEntries(entries);
 }
 
-function sorted(texts: Texts): NamedText[] {
-  return Object.entries(texts)
+function sorted(flags: FlagValues): NamedText[] {
+  return Object.entries(flags)
     .flatMap(([name, value]) => (value === undefined ? [] : { name, value }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -73,7 +73,7 @@ function snakeCase(key: string): string {
   return key.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
-/** As Mesos writes durations. */
+/** Formats a duration as Mesos does. */
 function seconds(ms: number): string {
   return `${ms / 1000}secs`;
 }

@@ -1,4 +1,4 @@
-/** How masters and agents prove who they are, and whom they believe. */
+/** The TLS, authentication and authorization options of masters and agents. */
 import { isLoopback } from "../model/host-port.ts";
 import { newNameError } from "../model/ids.ts";
 import { fromHome, kebab, list, onOff, path, text, type Values } from "./declare.ts";
@@ -33,7 +33,7 @@ const jwtOptions = {
   }),
 };
 
-const doorOptions = {
+const serverOptions = {
   acls: text({
     doc: "Authorization rules in the ACL format of Apache Mesos: inline JSON or the path of a file; default: permissions by kind of caller (see docs/security.md)",
     rewrite: fromHome,
@@ -45,7 +45,7 @@ const doorOptions = {
     doc: "JWKS for authenticating callers by JWTs from an external issuer: a path or an https URL",
     rewrite: fromHome,
     check: checkKeys,
-    show: publicPart,
+    show: redactUrl,
     placeholder: "path or url",
     group,
   }),
@@ -71,7 +71,7 @@ export const masterSecurityOptions = {
     default: false,
     group,
   }),
-  ...doorOptions,
+  ...serverOptions,
   publicLeader: onOff({ doc: "Let unauthenticated callers ask for the leader's name and address", default: false, group }),
 };
 
@@ -83,29 +83,29 @@ export const agentSecurityOptions = {
     group,
   }),
   httpCredentials: path({ doc: PASSWORDS, group }),
-  ...doorOptions,
+  ...serverOptions,
 };
 
-/** A URL may hold a password, or a key. */
-function publicPart(given: string): string {
+/** Redacts the user information and the query of a URL, which may contain a password or a key. */
+function redactUrl(given: string): string {
   return given.replace(/^(\w+:\/\/)[^/]*@/, "$1").replace(/\?.*/s, "?…");
 }
 
-/** Whoever is between could bring keys of their own. */
+/** Requires HTTPS except on loopback, because a man in the middle could otherwise substitute its own keys. */
 function checkKeys(given: string): string | undefined {
   const url = /^https?:/.test(given) && URL.canParse(given) ? new URL(given) : undefined;
   if (!/^[a-z]+:\/\//.test(given) || given.startsWith("file:///")) return undefined;
   if (url?.protocol === "https:" || (url !== undefined && isLoopback(url.hostname))) return undefined;
-  return `"${publicPart(given)}" must be a path or an https URL`;
+  return `"${redactUrl(given)}" must be a path or an https URL`;
 }
 
-/** What contradicts in them. */
-export function checkSecurity(config: Values<typeof doorOptions>): string[] {
+/** Returns an error for each inconsistent combination of options. */
+export function checkSecurity(config: Values<typeof serverOptions>): string[] {
   const given = [config.tlsCert, config.tlsKey, config.tlsCa].filter((each) => each !== undefined).length;
   return [...(given === 0 || given === 3 ? [] : ["tls-cert, tls-key and tls-ca must be set together"]), ...checkJwt(config)];
 }
 
-function checkJwt(config: Values<typeof doorOptions>): string[] {
+function checkJwt(config: Values<typeof serverOptions>): string[] {
   if (config.jwtKeys === undefined) {
     const given = (Object.keys(jwtOptions) as (keyof typeof jwtOptions)[]).filter((option) => config[option] !== undefined);
     return given.map((option) => `${kebab(option)} requires jwt-keys`);

@@ -1,7 +1,7 @@
-/** Who a master or an agent is, and where it listens, as its command line says it: several of them share this machine. */
+/** The command-line flags that give a master or agent its own name and ports, so that several can share this machine. */
 import { LOOPBACK } from "./agent-hosts.ts";
 
-/** `http`: its port for that; without one it serves none. */
+/** `http` is the HTTP port. The default, 0, disables the HTTP API. */
 export function masterFlags(name: string, port: number, host = LOOPBACK, http = 0): string[] {
   return ["master", `--name=${name}`, `--ip=${host}`, `--grpc-port=${port}`, `--http-port=${http}`];
 }

@@ -1,9 +1,9 @@
-/** How a member of an etcd cluster on this machine is started, beside what its owner adds. */
+/** The base flags and environment for a member of a local etcd cluster. Callers may add their own. */
 import type { EtcdBinary } from "./etcd-binary.ts";
 
 export interface EtcdPlace {
   readonly name: string;
-  /** URLs. */
+  /** The client and peer URLs. */
   readonly client: string;
   readonly peer: string;
 }
@@ -37,7 +37,7 @@ export function etcdFlags(
   ];
 }
 
-/** Variables without which it refuses to run here. */
+/** Returns the environment variables that this version of etcd requires on this architecture. */
 export function etcdEnv({ version }: EtcdBinary): Readonly<Record<string, string>> {
   return process.arch === "arm64" && version.startsWith("3.4.") ? { ETCD_UNSUPPORTED_ARCH: "arm64" } : {};
 }

@@ -1,4 +1,4 @@
-/** One process of a cluster on this machine: it can be signalled, frozen, ended in time, and started again on what it left. */
+/** A process of a local cluster. It can be signalled, paused, stopped with a grace period, and restarted on its existing data. */
 import { type ChildProcess, spawn, type StdioOptions } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 
@@ -7,30 +7,30 @@ export interface Launch {
   readonly command: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   readonly cwd?: string;
-  /** What it writes is appended here; without it, who starts it reads along. */
+  /** Output is appended to this file. If absent, output is piped to the caller. */
   readonly logFile?: string;
-  /** It speaks with who starts it over a channel of Node's. */
+  /** Whether to open a Node IPC channel to the process. */
   readonly channel?: boolean;
-  /** Else it is killed when our process exits. */
+  /** Unless true, the process is killed when this process exits. */
   readonly outlivesUs?: boolean;
 }
 
 export interface Exit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** It could not even be started. */
+  /** Set if the process could not be spawned. */
   readonly error?: Error;
 }
 
-const living = new Set<LocalProcess>();
-process.on("exit", () => living.forEach((each) => each.kill("SIGKILL")));
+const killOnExit = new Set<LocalProcess>();
+process.on("exit", () => killOnExit.forEach((each) => each.kill("SIGKILL")));
 
 export class LocalProcess {
-  /** How it ended when it was last started. */
+  /** Resolves when the most recently spawned process exits. */
   exited: Promise<Exit> = Promise.resolve({ code: null, signal: null });
   #child: ChildProcess | undefined;
 
-  /** Of the living process. */
+  /** Undefined unless the process is running. */
   get pid(): number | undefined {
     return this.running ? this.#child?.pid : undefined;
   }
@@ -39,39 +39,39 @@ export class LocalProcess {
     return this.#child?.pid !== undefined && this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** To be called when it does not run. */
+  /** Must not be called while the process is running. */
   spawn({ command, env, cwd, logFile, channel = false, outlivesUs = false }: Launch): ChildProcess {
     const [program, ...args] = command as [string, ...string[]];
     const output = logFile === undefined ? ("pipe" as const) : openSync(logFile, "a", 0o600);
     try {
       const stdio: StdioOptions = ["ignore", output, output, ...(channel ? ["ipc" as const] : [])];
-      // In a group of its own: Ctrl-C is for who started it, and ends things in order.
+      // A separate process group, so that Ctrl-C reaches only the parent, which then stops its children in order.
       const child = spawn(program, args, { env, cwd, stdio, serialization: "advanced", detached: true });
       this.#child = child;
       this.exited = new Promise((resolve) => {
         child.once("error", (error) => child.pid === undefined && resolve({ code: null, signal: null, error }));
-        // Once all that it wrote is read; who closes a channel himself never hears that it is closed.
+        // "close" waits until all output is read, but it never fires if the parent disconnects the IPC channel itself.
         child.once(channel ? "exit" : "close", (code, signal) => resolve({ code, signal }));
       });
-      if (!outlivesUs) living.add(this);
-      void this.exited.then(() => this.running || living.delete(this));
+      if (!outlivesUs) killOnExit.add(this);
+      void this.exited.then(() => this.running || killOnExit.delete(this));
       return child;
     } finally {
       if (typeof output === "number") closeSync(output);
     }
   }
 
-  /** Signals without waiting; false if nothing runs. */
+  /** Sends a signal without waiting. Returns false if the process is not running. */
   kill(signal: NodeJS.Signals): boolean {
     return this.running && this.#child!.kill(signal);
   }
 
-  /** Over its channel; whoever is gone hears nothing. */
+  /** Sends a message over the IPC channel. The message is dropped if the process has exited or disconnected. */
   send(message: object): void {
     if (this.running && this.#child!.connected) this.#child!.send(message, () => {});
   }
 
-  /** SIGSTOP: it is silent, its sockets stay open. */
+  /** Sends SIGSTOP: the process stops responding, but its sockets stay open. */
   pause(): void {
     this.kill("SIGSTOP");
   }
@@ -80,13 +80,13 @@ export class LocalProcess {
     this.kill("SIGCONT");
   }
 
-  /** Ends it, frozen or not; by SIGKILL if it is still there after `graceMs`. Resolves when it is gone. */
+  /** Stops the process, even if it is paused, and escalates to SIGKILL after `graceMs`. Resolves when it has exited. */
   async end(signal: NodeJS.Signals, graceMs?: number): Promise<Exit> {
     this.kill(signal);
     this.resume();
-    const late = graceMs === undefined ? undefined : setTimeout(() => this.kill("SIGKILL"), graceMs);
+    const killTimer = graceMs === undefined ? undefined : setTimeout(() => this.kill("SIGKILL"), graceMs);
     const exit = await this.exited;
-    clearTimeout(late);
+    clearTimeout(killTimer);
     return exit;
   }
 }

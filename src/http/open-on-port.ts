@@ -4,13 +4,13 @@ import type { Logger } from "../telemetry/logs/logger.ts";
 
 export interface WantedPort {
   readonly listen: HostPort;
-  /** Whether it has to be this port. */
+  /** Whether only this port is acceptable, with no fallback. */
   readonly isPortFixed: boolean;
-  /** Where others may still look for it: taken before any other that is not fixed. */
+  /** The previously used port, where clients may still look for the server. It is tried first unless the port is fixed. */
   readonly before?: number | undefined;
 }
 
-/** Several masters, or agents, of one host that name no port get one each. */
+/** Opens the server and, unless the port is fixed, falls back to a free port, so that several daemons can share a host by default. */
 export async function openOnPort(
   { listen, isPortFixed, before = listen.port }: WantedPort,
   open: (listen: HostPort) => Promise<HttpServer>,
@@ -19,18 +19,18 @@ export async function openOnPort(
   if (isPortFixed) return open(listen);
   for (const port of new Set([before, listen.port])) {
     try {
-      const door = await open({ ...listen, port });
-      if (port !== before) sayMoved(log, before, port);
-      return door;
+      const server = await open({ ...listen, port });
+      if (port !== before) warnPortChanged(log, before, port);
+      return server;
     } catch (error) {
       if ((error as { readonly cause?: NodeJS.ErrnoException }).cause?.code !== "EADDRINUSE") throw error;
     }
   }
-  const door = await open({ ...listen, port: 0 });
-  sayMoved(log, before, door.port);
-  return door;
+  const server = await open({ ...listen, port: 0 });
+  warnPortChanged(log, before, server.port);
+  return server;
 }
 
-function sayMoved(log: Logger, wanted: number, taken: number): void {
-  log.warn(`port ${wanted} is in use, so the HTTP API is served on port ${taken}: set --http-port to a fixed port`);
+function warnPortChanged(log: Logger, wanted: number, actual: number): void {
+  log.warn(`port ${wanted} is in use, so the HTTP API is served on port ${actual}: set --http-port to a fixed port`);
 }

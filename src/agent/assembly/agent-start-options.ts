@@ -47,86 +47,89 @@ export interface AgentSecurity extends Disposable {
   readonly doubts?: () => readonly string[];
 }
 
-/** What an agent can be told when it is started; the command line has the same in its own words. */
+/** The options of `startAgent`. `runAgent` derives them from the command-line configuration. */
 export interface AgentOptions {
-  /** Absent: connections are plain, and nobody is asked who it is. */
+  /** If absent, connections use neither TLS nor authentication. */
   readonly security?: AgentSecurity | undefined;
-  /** Where changes and refusals are kept. Absent: nowhere. */
+  /** Records changes and denied requests. If absent, nothing is audited. */
   readonly audit?: DoorSecurity["audit"];
   /** Whether `security` accepts JWTs without checking their issuer. */
   readonly acceptsAnyIssuer?: boolean;
-  /** Who may do what. Default: by what those who call are. */
+  /** The authorization policy. Default: permissions depend on the kind of caller. */
   readonly policy?: Policy;
-  /** host:port of every master's gRPC door. The agent keeps a stream to each. */
+  /** The host:port of every master's gRPC server. The agent keeps a stream open to each. */
   readonly masters: readonly string[];
-  /** Everything the agent keeps, and the sandboxes of its tasks. One agent each. Default /var/lib/mesarch/agent. */
+  /** Holds the agent's persistent state and the sandboxes of its tasks. Agents cannot share one. Default /var/lib/mesarch/agent. */
   readonly workDirectory?: string;
-  /** Name told to frameworks. Default: the host's. */
+  /** The hostname reported to frameworks. Default: the host's name. */
   readonly hostname?: string;
-  /** Address told to frameworks, of the agent and its tasks. Default: the host's first that is not local. */
+  /** The IP address of the agent and its tasks, as reported to frameworks. Default: the host's first non-loopback address. */
   readonly ip?: string;
   /** Host or address by which masters and frameworks reach the agent. Default: `ip`. */
   readonly advertiseHost?: string;
-  /** Address to listen on. Default: all. */
+  /** Address to listen on. Default: all interfaces. */
   readonly listen?: string;
-  /** Port of the agent's gRPC door. Default 6051; 0 takes any that is free. */
+  /** Port of the agent's gRPC server; 0 picks a free port. Default 6051. */
   readonly port?: number;
-  /** Port of the HTTP API; 0: there is none. Default that of its last start, else 5051, or any that is free if that one is taken. */
+  /** Port of the HTTP API; 0 disables it. Default: the first free one of the previous start's port, 5051, and an ephemeral port. */
   readonly httpPort?: number | undefined;
-  /** Path of a Unix socket at which executors reach the agent, too. Default: none. */
+  /** Path of an additional Unix domain socket on which executors can reach the agent. Default: none. */
   readonly executorSocket?: string | undefined;
   /** As in Mesos: `cpus:4;mem:8192;ports:[31000-32000]`. Names left out are detected; ports default as shown. */
   readonly resources?: string;
-  /** Numbers of the GPUs to offer, as in the names of their devices. Default: as many as `resources` has; with the isolator `gpu/nvidia` all. */
+  /** Device numbers of the GPUs to offer. Default: as many as `resources` declares, or all of them with the `gpu/nvidia` isolator. */
   readonly gpuDevices?: readonly number[] | undefined;
   /** As in Mesos: `rack:r1;zone:a`. */
   readonly attributes?: string;
-  /** Region and zone. Default: not told. */
+  /** The fault domain (region and zone). Default: none is reported. */
   readonly domain?: DomainInfo | undefined;
-  /** Sandboxes are kept this long after their tasks were forgotten, in milliseconds. Default one week. */
+  /** How long a sandbox is retained after the agent has forgotten its task. Default one week. */
   readonly sandboxKeepMs?: number;
-  /** While less than this share of the disk is free, sandboxes go sooner, oldest first. Default 0.1. */
+  /** While less than this fraction of the disk is free, sandboxes are deleted early, oldest first. Default 0.1. */
   readonly diskFreeShare?: number;
-  /** Size and number of log files of each task. Default 10 MiB, and two older ones. */
+  /** Size and number of each task's log files. Default 10 MiB, with two rotated files. */
   readonly logs?: Partial<LogBounds>;
-  /** How often the disk that sandboxes use is counted, and whether tasks that use too much are ended. Default: every 15 s, and no. */
+  /** How often the disk usage of sandboxes is measured, and whether tasks over their limit are killed. Default: every 15 s, not enforced. */
   readonly disk?: Partial<DiskBounds>;
-  /** How sandboxes are kept from taking more; `auto`: by project quotas, where the disk has them; `loop`: by a file system for each. Default `auto`. */
+  /** How disk limits are enforced: `auto` uses project quotas if the disk supports them, `loop` one file system per sandbox. Default `auto`. */
   readonly diskLimits?: DiskLimitsChoice;
-  /** How often the ports on which tasks listen are looked at, and whether tasks that do not hold theirs are ended, with the isolator `network/ports`. Default: every 30 s, and no. */
+  /**
+   * For the `network/ports` isolator: how often listening ports are scanned, and whether a task that listens on a port not allocated
+   * to it is killed. Default: every 30 s, not enforced.
+   */
   readonly ports?: PortBounds;
-  /** How URIs are fetched into sandboxes: the size of what is kept of them (2 GiB), the longest silence of a server (a minute), where relative paths begin (nowhere). */
+  /** Settings of the URI fetcher. Default: a 2 GiB cache, an idle timeout of one minute, and no base directory for relative paths. */
   readonly fetcher?: Partial<FetcherSettings>;
-  /** Control group to make the tasks' groups in, where the host allows it; undefined for none. Default "mesarch". */
+  /** The parent cgroup of the tasks' cgroups, if the host allows it. An explicit undefined disables cgroups. Default "mesarch". */
   readonly controlGroup?: string | undefined;
-  /** What every task gets, whatever it asks for: names of Mesos' isolators. Default: none but limits. */
+  /** Names of the Mesos isolators that apply to every task, whatever it requests. Default: only resource limits. */
   readonly isolation?: readonly string[] | undefined;
-  /** Where container images come from, and the socket of the containerd that keeps them. Default: Docker Hub, and the host's containerd or one of the agent's own. */
+  /** Image registries, and the containerd that stores images. Default: Docker Hub, and the host's containerd or one that the agent starts. */
   readonly images?: Partial<ImageSettings>;
-  /** CNI networks that tasks may join: directories of configurations and of plugins. Default: only `bridge`, with plugins where Debian has them. */
+  /** Directories of the CNI network configurations and plugins. Default: only the `bridge` network, and Debian's plugin location. */
   readonly networks?: Partial<Pick<NetworksOptions, "configurations" | "plugins">>;
-  /** As `--default-container-dns` takes it. Default: the name servers of the host. */
+  /** In the format of `--default-container-dns`. Default: the host's name servers. */
   readonly defaultContainerDns?: string | undefined;
-  /** Whether what a task needs beyond its memory limit may be swapped out. Default true. */
+  /** Whether a task may use swap beyond its memory limit. Default true. */
   readonly swaps?: boolean;
   /** A file in Docker's format that replaces the built-in seccomp filter of containers. */
   readonly seccompProfile?: string | undefined;
-  /** Processes and threads that each task may have, where there are control groups; 0: no limit. Default: 15 % of what the host can have. */
+  /** Maximum number of processes and threads per task; 0 means unlimited. Requires cgroups. Default: 15 % of the host's maximum. */
   readonly processesPerTask?: number | undefined;
-  /** Operators may end the agent's process. Default false. */
+  /** Whether operators may terminate the agent process in a drill. Default false. */
   readonly allowDrills?: boolean;
-  /** Operators may run commands here over HTTP. Default true. */
+  /** Whether operators may run commands on this agent over HTTP. Default true. */
   readonly allowExec?: boolean;
-  /** File that the agent's own log goes to, for operators to read. */
+  /** The agent's own log file, which operators can read. */
   readonly logFile?: string | undefined;
-  /** What operators are told of this process by Mesos' API. */
+  /** The flags and build information that the Mesos API reports for this process. */
   readonly flags?: readonly Flag[];
   readonly build?: Omit<VersionInfo, "version">;
   /** For tests and drills; see `AgentSettings`. */
   readonly timings?: Partial<AgentTimings>;
 }
 
-/** Options with their defaults, checked. */
+/** Validated options, with defaults applied. */
 export interface CompiledAgentOptions {
   readonly security: AgentSecurity | undefined;
   readonly audit: DoorSecurity["audit"];
@@ -138,13 +141,13 @@ export interface CompiledAgentOptions {
   readonly advertiseHost: string;
   readonly listen: string;
   readonly port: number;
-  /** Undefined: it serves no HTTP. */
+  /** Undefined if the HTTP API is disabled. */
   readonly http: WantedPort | undefined;
   readonly executorSocket: string | undefined;
   readonly resources: Resources;
-  /** Undefined: it offers none. */
+  /** Undefined if the agent offers no GPUs. */
   readonly gpus: Gpus | undefined;
-  /** Of its port only what was asked for is known. */
+  /** `info.port` is the requested HTTP port. The port that is bound later may differ. */
   readonly info: AgentInfo;
   readonly sandboxKeepMs: number;
   readonly diskFreeShare: number;
@@ -173,7 +176,7 @@ const DEFAULT_PORT = 6051;
 const DEFAULT_PORTS = "ports:[31000-32000]";
 const WEEK_MS = 7 * 24 * 3600 * 1000;
 
-/** Rejects with `invalid` for options that cannot be meant. `prepare` makes the work directory, whose disk is measured. */
+/** Rejects with `invalid` if an option is invalid. `prepare` must create the work directory, because its disk size is detected here. */
 export async function compileAgentOptions(
   options: AgentOptions,
   prepare: (workDirectory: string) => Promise<unknown>,
@@ -197,7 +200,7 @@ export async function compileAgentOptions(
     http: httpPort === 0 ? undefined : { listen: { host: hostOf(listen), port: httpPort }, isPortFixed: options.httpPort !== undefined },
     executorSocket: options.executorSocket === undefined ? undefined : resolve(options.executorSocket),
     resources,
-    gpus: givenGpus(all, offered, resources.scalar("gpus") / 1000, options.gpuDevices !== undefined),
+    gpus: selectGpus(all, offered, resources.scalar("gpus") / 1000, options.gpuDevices !== undefined),
     info: {
       hostname: name,
       port: httpPort,
@@ -232,11 +235,11 @@ export async function compileAgentOptions(
   };
 }
 
-/** Those of this host, and which of them are offered unless `resources` says how many. */
+/** Returns all GPUs of this host, and the ones to offer unless `resources` declares a count. */
 async function gpusFor({ gpuDevices, isolation, resources = "" }: AgentOptions): Promise<{ all: HostGpus; offered: readonly Device[] }> {
   if (gpuDevices !== undefined || isolation?.includes("gpu/nvidia") === true || resources.includes("gpus")) await createGpuDevices();
   const all = await findGpus();
-  // As in Mesos: frameworks that know nothing of GPUs are not offered hosts that have some.
+  // GPUs are opt-in, as in Mesos, because agents with GPUs are not offered to frameworks without the GPU capability.
   if (gpuDevices === undefined) return { all, offered: isolation?.includes("gpu/nvidia") === true ? all.gpus : [] };
   const offered = all.gpus.filter((device) => gpuDevices.includes(numberOf(device)));
   const missing = gpuDevices.find((number) => !offered.some((device) => numberOf(device) === number));
@@ -244,17 +247,17 @@ async function gpusFor({ gpuDevices, isolation, resources = "" }: AgentOptions):
   throw new MesarchError("invalid", `there is no GPU ${missing}: /dev/nvidia${missing} is not a device`, { remedy: "Correct --nvidia-gpu-devices." });
 }
 
-/** Where there are fewer devices than are declared, they are only counted. */
-function givenGpus(all: HostGpus, offered: readonly Device[], declared: number, areNamed: boolean): Gpus | undefined {
+/** Selects the GPU devices for tasks. If the host has fewer devices than declared, GPUs are accounted for but no devices are assigned. */
+function selectGpus(all: HostGpus, offered: readonly Device[], declared: number, areNamed: boolean): Gpus | undefined {
   if (areNamed && declared !== offered.length) {
     throw new MesarchError("invalid", `--resources has ${declared} gpus, but --nvidia-gpu-devices lists ${offered.length}`);
   }
   if (declared === 0) return undefined;
-  const given = areNamed ? offered : all.gpus.slice(0, declared);
-  return new Gpus(all, given.length < declared ? [] : given, findGpus);
+  const selected = areNamed ? offered : all.gpus.slice(0, declared);
+  return new Gpus(all, selected.length < declared ? [] : selected, findGpus);
 }
 
-/** What is declared, and what is detected for each name that is not. */
+/** Returns the declared resources, plus the detected amount of each resource that is not declared. */
 async function resourcesFor(text: string, workDirectory: string, gpus: number): Promise<Resources> {
   const declared = required("resources", Resources.parse(text));
   const named = new Set(text.split(";").map((part) => /^\s*([^:(]*)/.exec(part)![1]!.trim()));

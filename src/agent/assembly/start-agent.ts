@@ -33,7 +33,7 @@ import { openNestedContainers, openTaskHost } from "./open-task-host.ts";
 
 export interface AgentDeps {
   readonly telemetry: Telemetry;
-  /** Tests can replace the following, and then dispose of them. */
+  /** Tests can inject the following dependencies, and must dispose of them. */
   readonly clock?: Clock;
   readonly random?: Random;
   readonly checkpoint?: Checkpoint;

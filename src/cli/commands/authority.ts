@@ -1,4 +1,4 @@
-/** `mesarch authority`: what makes the cluster's certificates. */
+/** `mesarch authority`: manages the cluster's certificate authority (CA). */
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { fileTrouble } from "../../base/file-errors.ts";

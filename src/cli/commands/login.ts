@@ -1,4 +1,4 @@
-/** `mesarch login`: a certificate for this user, in exchange for a token. */
+/** `mesarch login`: exchanges a token for a user certificate. */
 import { MesarchError } from "../../base/errors.ts";
 import { connectionOptions } from "../../config/client-options.ts";
 import { clientCommand } from "../client.ts";
@@ -7,15 +7,15 @@ import type { Io } from "../io.ts";
 import { compileOptions } from "../options.ts";
 import { newUserIdentity } from "../security/user-identity.ts";
 
-/** Of a token. */
-const MOST_CHARACTERS = 16_384;
+/** Limits how much of standard input is read as the token. */
+const MAX_TOKEN_LENGTH = 16_384;
 const sources = { env: Object.keys(connectionOptions) };
 
 export const define: Define = (command, io) => {
   clientCommand(command.argument("[token]", "token printed by mesarch token create; default: read from standard input"), connectionOptions).action(
-    async (given: string | undefined) => {
+    async (argument: string | undefined) => {
       const { values } = await compileOptions(command, connectionOptions, io, () => [], sources);
-      const token = given ?? (await tokenFrom(io));
+      const token = argument ?? (await tokenFrom(io));
       const [{ enrolByToken }, { saveIdentity }] = await Promise.all([
         import("../../identity/enrolment.ts"),
         import("../../identity/identity-file.ts"),
@@ -34,7 +34,7 @@ async function tokenFrom({ stdin, stderr }: Io): Promise<string> {
   let text = "";
   for await (const part of stdin.read()) {
     text += Buffer.from(part).toString();
-    if (text.includes("\n") || text.length > MOST_CHARACTERS) break;
+    if (text.includes("\n") || text.length > MAX_TOKEN_LENGTH) break;
   }
   if (text.trim() === "")
     throw new MesarchError("invalid", "no token was given", { remedy: "Ask an admin to create one with mesarch token create." });

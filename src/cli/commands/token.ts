@@ -1,4 +1,4 @@
-/** `mesarch token`: who may join, log in, or call. */
+/** `mesarch token`: creates, lists and revokes the tokens with which agents join and clients log in or authenticate. */
 import { MesarchError } from "../../base/errors.ts";
 import { connectionOptions } from "../../config/client-options.ts";
 import { duration, list, path } from "../../config/declare.ts";
@@ -10,7 +10,7 @@ import type { Define } from "../commands.ts";
 import { compileOptions } from "../options.ts";
 import { printCredentials, tokens } from "../output/credentials.ts";
 
-const given: readonly Kind[] = KINDS.filter((kind) => kind !== "master" && kind !== "executor");
+const grantableKinds: readonly Kind[] = KINDS.filter((kind) => kind !== "master" && kind !== "executor");
 
 const tokenOptions = {
   role: list({
@@ -36,13 +36,13 @@ const sources = { env: [...Object.keys(connectionOptions), ...Object.keys(etcdOp
 export const define: Define = (command, io) => {
   const create = command
     .command("create <kind> [name]")
-    .description(`print a token for a new ${given.slice(0, -1).join(", ")} or ${given.at(-1)}; an agent needs no name`);
+    .description(`print a token for a new ${grantableKinds.slice(0, -1).join(", ")} or ${grantableKinds.at(-1)}; an agent needs no name`);
   clientCommand(create, connectionOptions, tokenOptions).action(async (kind: string, name = "") => {
     const { values } = await compileOptions(create, { ...connectionOptions, ...tokenOptions }, io, () => [], sources);
     const grant = grantOf(kind, name, values.role, values.user);
     if (grant.kind === "framework" && (grant.users?.includes("nobody") ?? true)) io.stderr.write(SHARED_USER_WARNING);
     const print = (token: string): void => void io.stdout.write(`${token}\n`);
-    if (values.authorityKey !== undefined) return print(await createHere(values, grant));
+    if (values.authorityKey !== undefined) return print(await createFromRegistry(values, grant));
     return withClient(create, io, async ({ operator }) => print(await operator.createToken(grant, values.for)), tokenOptions);
   });
   const listing = command.command("list").alias("ls").description("list the tokens that have not expired");
@@ -63,15 +63,15 @@ export const define: Define = (command, io) => {
 };
 
 function grantOf(kind: string, principal: string, roles: readonly string[], users: readonly string[]): Grant {
-  const known = given.find((each) => each === kind);
-  if (known === undefined) throw new UsageError(`"${kind}" must be one of ${given.join(", ")}`);
+  const known = grantableKinds.find((each) => each === kind);
+  if (known === undefined) throw new UsageError(`"${kind}" must be one of ${grantableKinds.join(", ")}`);
   if (principal === "" && known !== "agent") throw new UsageError(`a name is required: mesarch token create ${known} NAME`);
   return { kind: known, principal, ...(roles.length > 0 && { roles }), ...(users.length > 0 && { users }) };
 }
 
 type Options = Parameters<typeof checkEtcd>[0] & { readonly authorityKey?: string | undefined; readonly for: number };
 
-async function createHere(options: Options, grant: Grant): Promise<string> {
+async function createFromRegistry(options: Options, grant: Grant): Promise<string> {
   const [{ withRegistry }, { Authority }, { MetaRecord }, { readAuthorityKey }] = await Promise.all([
     import("../daemons/etcd-access.ts"),
     import("../../identity/authority.ts"),

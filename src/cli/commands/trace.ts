@@ -1,4 +1,4 @@
-/** `mesarch trace`: task, failover. */
+/** `mesarch trace`: shows the timeline of a task or of a failover. */
 import { cleanText } from "../../base/clean-text.ts";
 import { epochText, NO_EPOCH } from "../../base/epoch.ts";
 import { MesarchError } from "../../base/errors.ts";
@@ -7,8 +7,8 @@ import type { Define } from "../commands.ts";
 import { table } from "../output/render.ts";
 import { failoverTrace, rowsOf, spans, taskTrace, type Trace } from "../output/trace-tree.ts";
 
-/** As many as the registry keeps. */
-const LEADERSHIPS = 1_000;
+/** The number of leaderships that the registry retains. */
+const MAX_LEADERSHIPS = 1_000;
 
 export const define: Define = (command, io) => {
   const task = command.command("task <id>").description("show the timeline of a task, by task id, launch id, or a prefix of either");
@@ -19,11 +19,11 @@ export const define: Define = (command, io) => {
     .description("show the phases of a failover, by its epoch as listed by `mesarch leader history`");
   clientCommand(failover).action((epoch: string) =>
     withClient(failover, io, async (client) => {
-      const named = cleanText(epoch);
-      const leaderships = await client.operator.leaderHistory({ limit: LEADERSHIPS, allowStale: true });
-      const found = leaderships.find((each) => epochText(each.epoch ?? NO_EPOCH) === named);
+      const wantedEpoch = cleanText(epoch);
+      const leaderships = await client.operator.leaderHistory({ limit: MAX_LEADERSHIPS, allowStale: true });
+      const found = leaderships.find((each) => epochText(each.epoch ?? NO_EPOCH) === wantedEpoch);
       if (found === undefined)
-        throw new MesarchError("not_found", `there is no leader with epoch "${named}"`, { remedy: "See: mesarch leader history" });
+        throw new MesarchError("not_found", `there is no leader with epoch "${wantedEpoch}"`, { remedy: "See: mesarch leader history" });
       await show(client, failoverTrace(found));
     }),
   );

@@ -1,4 +1,4 @@
-/** From configuration to access to etcd. */
+/** Builds the etcd connection options from the configuration. */
 import { MesarchError } from "../../base/errors.ts";
 import { ConfigError } from "../../config/compile.ts";
 import type { EtcdConfig } from "../../config/etcd-options.ts";
@@ -7,7 +7,7 @@ import type { RestorePort } from "../../ports/registry.ts";
 import type { EtcdOptions } from "../../etcd/options.ts";
 import { readClientTls } from "../security/client-tls.ts";
 
-/** Rejects with `ConfigError`: a connection would only say that there is none. */
+/** Rejects with `ConfigError` if the TLS files are unusable. A failed connection would not reveal the cause. */
 export async function etcdAccess(config: EtcdConfig): Promise<EtcdOptions> {
   const { tls, problems } = await readEtcdTls(config);
   if (problems.length > 0) throw new ConfigError(problems);
@@ -17,7 +17,7 @@ export async function etcdAccess(config: EtcdConfig): Promise<EtcdOptions> {
 
 const TIMEOUT_MS = 10_000;
 
-/** Works on the registry itself, without a master. Rejects with `timed_out` where etcd does not answer. */
+/** Runs `act` directly on the registry in etcd, without a master. Rejects with `timed_out` if etcd does not respond. */
 export async function withRegistry<T>(config: EtcdConfig, act: (port: RestorePort, signal: AbortSignal) => Promise<T>): Promise<T> {
   const { connectForRestore } = await import("../../etcd/restore.ts");
   await using port = connectForRestore(await etcdAccess(config));
@@ -30,7 +30,7 @@ export async function withRegistry<T>(config: EtcdConfig, act: (port: RestorePor
   });
 }
 
-/** Every problem of the files names its option, the file and the cause. */
+/** Reads the TLS files for etcd. Each reported problem names the option, the file and the cause. */
 export function readEtcdTls({ etcdCa: ca, etcdCert: cert, etcdKey: key }: EtcdConfig): ReturnType<typeof readClientTls> {
   return readClientTls("etcd", { ca, cert, key });
 }

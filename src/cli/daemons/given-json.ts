@@ -1,4 +1,4 @@
-/** What options name as those of Mesos do: a path, file:///path, or the JSON itself. */
+/** Reads options whose value is, as in Mesos, a path, a file:///path URL or inline JSON. */
 import { readFile } from "node:fs/promises";
 import { fileTrouble } from "../../base/file-errors.ts";
 import { savedText } from "../../base/saved-text.ts";
@@ -6,24 +6,24 @@ import { ConfigError } from "../../config/compile.ts";
 import { type ParseOptions, parseJson } from "../../config/file.ts";
 import type { Checked } from "../../model/checked.ts";
 
-/** Rejects with `ConfigError`, which says where it is wrong. */
-export async function givenJson<T>(option: string, given: string, read: (value: unknown) => Checked<T>, options?: ParseOptions): Promise<T> {
-  const isJson = given.startsWith("{");
-  const value = await (isJson ? parseJson(given, "", options) : parseJson(await givenFile(option, given), given, options));
+/** Parses the option's JSON and validates it with `read`. Rejects with a `ConfigError` that locates the mistake. */
+export async function givenJson<T>(option: string, source: string, read: (value: unknown) => Checked<T>, options?: ParseOptions): Promise<T> {
+  const isJson = source.startsWith("{");
+  const value = await (isJson ? parseJson(source, "", options) : parseJson(await givenFile(option, source), source, options));
   const checked = value.ok ? read(value.value) : value;
   if (checked.ok) return checked.value;
-  throw new ConfigError([`${option}: ${isJson ? "" : `${pathOf(given)}: `}${checked.error}`]);
+  throw new ConfigError([`${option}: ${isJson ? "" : `${pathOf(source)}: `}${checked.error}`]);
 }
 
-/** Rejects with `ConfigError`. */
-export async function givenFile(option: string, given: string): Promise<string> {
-  return readFile(pathOf(given))
+/** Returns the text of the file that an option names. Rejects with `ConfigError` if it cannot be read. */
+export async function givenFile(option: string, source: string): Promise<string> {
+  return readFile(pathOf(source))
     .then(savedText)
     .catch((error: unknown) => {
-      throw new ConfigError([`${option}: ${pathOf(given)} cannot be read: ${fileTrouble(error)}`]);
+      throw new ConfigError([`${option}: ${pathOf(source)} cannot be read: ${fileTrouble(error)}`]);
     });
 }
 
-export function pathOf(given: string): string {
-  return given.replace(/^file:\/\//, "");
+export function pathOf(source: string): string {
+  return source.replace(/^file:\/\//, "");
 }

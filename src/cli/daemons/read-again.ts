@@ -1,4 +1,4 @@
-/** Files that a daemon reads again while it runs, so that nobody has to restart it: from time to time, and at once on SIGHUP. */
+/** Reloads files while a daemon runs, periodically and on SIGHUP, so that changing them needs no restart. */
 import { isDeepStrictEqual } from "node:util";
 import { backgroundClock, type Clock } from "../../async/clock.ts";
 import { ConfigError } from "../../config/compile.ts";
@@ -7,48 +7,48 @@ import type { DaemonSignals } from "../io.ts";
 
 export const LOOK_MS = 10_000;
 
-/** Who reads them. */
+/** The facilities of the daemon that reloading needs. */
 export interface Reader extends Pick<DaemonSignals, "onHangup"> {
   readonly log: Pick<Logger, "info" | "warn">;
   readonly clock?: Clock;
 }
 
 export interface Renewable<T> {
-  /** Names them in log lines, which speak of several. */
+  /** Describes the files in log messages. Must be a plural noun phrase. */
   readonly what: string;
-  /** Rejects, with what a person must know, where they cannot be used. */
+  /** Rejects with a message for the operator if the files are unusable. */
   readonly read: () => Promise<T>;
-  /** What they said before, if they were read already. */
+  /** The initial value, if the caller has already read the files. */
   readonly known?: T | undefined;
   readonly onChange?: (value: T) => void;
 }
 
-/** Returns what tells what they say now. Rejects as `read` does, but later only the log hears of that. */
+/** Returns a getter for the latest valid value. Rejects if the first `read` does; later failures are only logged. */
 export async function readAgain<T>(
   { what, read, known, onChange }: Renewable<T>,
   { log, onHangup, clock = backgroundClock }: Reader,
 ): Promise<() => T> {
-  let used = known ?? (await read());
-  let said = "";
-  const look = async (): Promise<void> => {
+  let current = known ?? (await read());
+  let lastWarning = "";
+  const reload = async (): Promise<void> => {
     try {
-      const now = await read();
-      said = "";
-      if (isDeepStrictEqual(now, used)) return;
-      used = now;
-      onChange?.(now);
+      const latest = await read();
+      lastWarning = "";
+      if (isDeepStrictEqual(latest, current)) return;
+      current = latest;
+      onChange?.(latest);
       log.info(`${what} changed and were reloaded`);
     } catch (error) {
       const message = error instanceof ConfigError ? error.problems.join("; ") : (error as Error).message;
-      if (message !== said) log.warn(`${what} changed and cannot be used, so the previous version stays in effect: ${message}`);
-      said = message;
+      if (message !== lastWarning) log.warn(`${what} changed and cannot be used, so the previous version stays in effect: ${message}`);
+      lastWarning = message;
     }
   };
-  // One after the other, so that the newest counts.
+  // Reloads are serialized, so that an older read cannot overwrite a newer one.
   let last = Promise.resolve();
-  const next = (): Promise<void> => (last = last.then(look));
-  const wait = (): void => void clock.after(LOOK_MS, () => void next().then(wait));
-  wait();
-  onHangup(() => void next());
-  return () => used;
+  const enqueueReload = (): Promise<void> => (last = last.then(reload));
+  const schedule = (): void => void clock.after(LOOK_MS, () => void enqueueReload().then(schedule));
+  schedule();
+  onHangup(() => void enqueueReload());
+  return () => current;
 }

@@ -1,4 +1,4 @@
-/** An agent as a process: from its configuration until it is told to stop, is sent away, or cannot go on. */
+/** Runs an agent process from its configuration until it is stopped, is removed from the cluster, or fails. */
 import { startAgent } from "../../agent/assembly/start-agent.ts";
 import type { AgentConfig } from "../../config/agent-options.ts";
 import { mesosAgentFlags } from "../../config/mesos-flags.ts";
@@ -16,7 +16,7 @@ import { givenDockerConfig } from "./given-docker-config.ts";
 import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
 import { buildInfo, version } from "../version.ts";
 
-/** Resolves after a clean stop, or when the agent was marked gone; rejects with what a person must know otherwise. */
+/** Resolves after a clean stop, or when the agent was marked gone. Otherwise rejects with an error for the operator. */
 export async function runAgent(config: AgentConfig, { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>): Promise<void> {
   const log = createLogger({
     service: "mesarch-agent",
@@ -27,15 +27,15 @@ export async function runAgent(config: AgentConfig, { signal, onHangup }: Omit<D
   });
   const instance = `${config.hostname}:${config.grpcPort}`;
   await using telemetry = await startTelemetry({ role: "agent", version: version(), name: config.hostname, instance, log });
-  const reader = { log, onHangup };
-  using security = await agentSecurity(config, reader);
+  const reloadContext = { log, onHangup };
+  using security = await agentSecurity(config, reloadContext);
   tellOpenness("agent", config, log, telemetry);
   await using agent = await startAgent(
     {
       security,
       acceptsAnyIssuer: jwtWarning(config) !== undefined,
       audit: tellRefusals(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup)),
-      policy: await givenPolicy(config, reader),
+      policy: await givenPolicy(config, reloadContext),
       masters: config.masters,
       workDirectory: config.workDir,
       hostname: config.hostname,

@@ -1,4 +1,4 @@
-/** A master as a process: from its configuration until it is told to stop or cannot go on. */
+/** Runs a master process from its configuration until it is stopped or fails. */
 import { delay } from "../../async/abort.ts";
 import type { MasterConfig } from "../../config/master-options.ts";
 import { mesosFlags } from "../../config/mesos-flags.ts";
@@ -30,9 +30,9 @@ import { type MasterProcessOptions, startMaster } from "../../master/assembly/st
 import { buildInfo, version } from "../version.ts";
 import { zooKeeperAccess } from "./zookeeper-access.ts";
 
-const ALONE_MS = 1_000;
+const ETCD_CHECK_INTERVAL_MS = 1_000;
 
-/** Resolves after a clean stop; rejects with what a person must know otherwise. */
+/** Resolves after a clean stop. Otherwise rejects with an error for the operator. */
 export async function runMaster(config: MasterConfig, { signal, onHangup }: Omit<DaemonSignals, typeof Symbol.dispose>): Promise<void> {
   const log = createLogger({
     service: "mesarch-master",
@@ -46,31 +46,31 @@ export async function runMaster(config: MasterConfig, { signal, onHangup }: Omit
   if (config.requireSecurity && config.etcdCert === undefined)
     log.warn("this master connects to etcd without a client certificate: any process that reaches etcd, such as a task, can take over the cluster");
   const audit = tellRefusals(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup));
-  const reader = { log, onHangup };
-  const given = await processOptions(config, reader);
-  let { zooKeeper } = given;
-  const doubts = (): readonly string[] => [...(given.security?.doubts?.() ?? []), ...(zooKeeper?.tls ? expiryDoubts(validities(zooKeeper.tls, "zk"), Date.now()) : [])];
-  const options = { ...given, audit, master: { ...given.master, open, doubts, jwtWarning: jwtWarning(config) } };
-  const onTrouble = (error: StoreUnavailable): void => log.debug("etcd", { error });
-  const running = await startMaster({ ...options, etcd: { ...options.etcd, onTrouble, onDoubt: (doubt) => log.warn(doubt) } }, telemetry);
+  const reloadContext = { log, onHangup };
+  const configured = await processOptions(config, reloadContext);
+  let { zooKeeper } = configured;
+  const warnings = (): readonly string[] => [...(configured.security?.doubts?.() ?? []), ...(zooKeeper?.tls ? expiryDoubts(validities(zooKeeper.tls, "zk"), Date.now()) : [])];
+  const options = { ...configured, audit, master: { ...configured.master, open, doubts: warnings, jwtWarning: jwtWarning(config) } };
+  const onStoreError = (error: StoreUnavailable): void => log.debug("etcd", { error });
+  const running = await startMaster({ ...options, etcd: { ...options.etcd, onTrouble: onStoreError, onDoubt: (warning) => log.warn(warning) } }, telemetry);
   const { tls: known } = options.etcd;
   if (known !== undefined) {
     const read = async (): Promise<EtcdTls> => (await etcdAccess(config)).tls!;
-    await readAgain({ what: "the certificates for etcd", read, known, onChange: (tls) => running.renewTls(tls) }, reader);
+    await readAgain({ what: "the certificates for etcd", read, known, onChange: (tls) => running.renewTls(tls) }, reloadContext);
   }
   if (zooKeeper !== undefined) {
     const read = async (): Promise<ZooKeeperAccess> => (await zooKeeperAccess(config))!;
     const onChange = (changed: ZooKeeperAccess): void => running.publishAt((zooKeeper = changed));
-    await readAgain({ what: "the servers, credentials and certificates for ZooKeeper", read, known: zooKeeper, onChange }, reader);
+    await readAgain({ what: "the servers, credentials and certificates for ZooKeeper", read, known: zooKeeper, onChange }, reloadContext);
   }
   const { rateLimits } = options.master;
   if (rateLimits !== undefined) {
     const onChange = (rates: RateLimits): void => running.master.schedulers.changeRates(rates);
-    await readAgain({ what: "the rate limits", read: () => rateLimitsOf(config.rateLimits!), known: rateLimits, onChange }, reader);
+    await readAgain({ what: "the rate limits", read: () => rateLimitsOf(config.rateLimits!), known: rateLimits, onChange }, reloadContext);
   }
   log.info("master up", { address: running.address, http: running.httpPort, etcd: config.etcdEndpoints });
   const isReached = (): boolean => running.master.views.view.clusterId !== "";
-  void sayWhileAlone(isReached, () => running.etcdTroubles.members("does not answer"), log, signal);
+  void warnUntilEtcdResponds(isReached, () => running.etcdTroubles.members("does not answer"), log, signal);
   void running.whoElseAnswers(signal).then((other) => {
     if (other !== undefined) log.warn(`this master advertises the address ${running.address}, but ${other}: set --advertise-host to an address that reaches it`);
   });
@@ -84,14 +84,14 @@ export async function runMaster(config: MasterConfig, { signal, onHangup }: Omit
   }
 }
 
-/** Names whom it dials, and what came back, once no etcd member has answered for a second; and again when that changes. */
-async function sayWhileAlone(isReached: () => boolean, describe: () => string, log: Logger, signal: AbortSignal): Promise<void> {
-  for (let said = ""; ; ) {
-    await delay(ALONE_MS, signal).catch(() => {});
+/** Until etcd first responds, checks every second and logs its endpoints and their errors whenever that description changes. */
+async function warnUntilEtcdResponds(isReached: () => boolean, describe: () => string, log: Logger, signal: AbortSignal): Promise<void> {
+  for (let lastWarning = ""; ; ) {
+    await delay(ETCD_CHECK_INTERVAL_MS, signal).catch(() => {});
     if (signal.aborted || isReached()) return;
-    const now = describe();
-    if (now !== said) log.warn(`etcd cannot be reached yet: ${now}`);
-    said = now;
+    const description = describe();
+    if (description !== lastWarning) log.warn(`etcd cannot be reached yet: ${description}`);
+    lastWarning = description;
   }
 }
 
@@ -105,10 +105,10 @@ function httpOptions(config: MasterConfig): NonNullable<MasterProcessOptions["ht
   };
 }
 
-async function processOptions(config: MasterConfig, reader: Reader): Promise<MasterProcessOptions> {
-  const policy = await givenPolicy(config, reader);
+async function processOptions(config: MasterConfig, reloadContext: Reader): Promise<MasterProcessOptions> {
+  const policy = await givenPolicy(config, reloadContext);
   return {
-    security: await masterSecurity(config, policy, reader),
+    security: await masterSecurity(config, policy, reloadContext),
     listen: hostPort(config.ip, config.grpcPort),
     ...(config.httpPort === 0 ? {} : { http: httpOptions(config) }),
     master: {
@@ -146,8 +146,8 @@ async function processOptions(config: MasterConfig, reader: Reader): Promise<Mas
   };
 }
 
-function rateLimitsOf(given: string): Promise<RateLimits> {
-  return givenJson("rate-limits", given, readRateLimits);
+function rateLimitsOf(configured: string): Promise<RateLimits> {
+  return givenJson("rate-limits", configured, readRateLimits);
 }
 
 function ownFacts(config: MasterConfig): OwnFacts {

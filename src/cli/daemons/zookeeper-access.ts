@@ -1,4 +1,4 @@
-/** From configuration to the place in ZooKeeper where masters are published. */
+/** Builds, from the configuration, the options for publishing masters in ZooKeeper. */
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { cleanText } from "../../base/clean-text.ts";
@@ -14,7 +14,7 @@ import { readClientTls } from "../security/client-tls.ts";
 
 export type ZooKeeperConfig = Pick<MasterConfig, "zk"> & Partial<Pick<MasterConfig, "zkCa" | "zkCert" | "zkKey">>;
 
-/** Undefined: nowhere. Rejects with `ConfigError`. */
+/** Returns undefined if ZooKeeper is not configured. Rejects with `ConfigError` if the URL or the TLS files are unusable. */
 export async function zooKeeperAccess(config: ZooKeeperConfig): Promise<ZooKeeperAccess | undefined> {
   if (config.zk === undefined) return undefined;
   const [read, { tls, problems }] = await Promise.all([readZooKeeper(config.zk), readZooKeeperTls(config)]);
@@ -26,7 +26,7 @@ export function readZooKeeperTls({ zkCa: ca, zkCert: cert, zkKey: key }: ZooKeep
   return readClientTls("zk", { ca, cert, key });
 }
 
-/** A URL, or that in a file: there nobody sees the credentials who lists processes. */
+/** Accepts a ZooKeeper URL, or a file that contains one. A file keeps the credentials out of the process list. */
 export async function readZooKeeper(zk: string): Promise<Checked<ZooKeeperUrl>> {
   const path = zk.startsWith("file:///") ? fileURLToPath(zk) : undefined;
   const read =

@@ -1,4 +1,4 @@
-/** Traces as the registry knows them, with the names of the spans that a collector gets. */
+/** Reconstructs traces from the registry, using the span names that are exported to a collector. */
 import { epochText, NO_EPOCH } from "../../base/epoch.ts";
 import { isTerminal, stateName } from "../../model/task-state.ts";
 import { exitStatus } from "../../sdk/tasks/tasks.ts";
@@ -7,18 +7,18 @@ import { parseTraceparent } from "../../telemetry/traces/traceparent.ts";
 import type { LeadershipDetails, TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { measured, type Kind } from "./render.ts";
 
-/** Times: milliseconds since 1970. */
+/** Times are in milliseconds since the Unix epoch. */
 export interface Span {
   readonly name: string;
   readonly startMs: number | undefined;
-  /** Undefined: it is not over, or was a moment. */
+  /** Undefined if the span has not ended or is a point in time. */
   readonly endMs?: number | undefined;
   readonly note?: string;
   readonly children: readonly Span[];
 }
 
 export interface Trace {
-  /** Undefined: nothing was sent to a collector. */
+  /** Undefined if the trace was not exported to a collector. */
   readonly traceId: string | undefined;
   readonly root: Span;
 }
@@ -27,20 +27,20 @@ export function taskTrace({ record, shownState }: TaskView): Trace {
   const { times, status, traceparent = "", frameworkId = "", agentId = "" } = record ?? {};
   const { calledMs, decidedMs, epoch, runningMs, states = [] } = times ?? {};
   const last = states.at(-1);
-  // What its framework has not heard yet has no time here.
+  // A state that has not been delivered to the framework yet has no recorded time.
   const end = isTerminal(shownState) && last?.state === shownState ? last : undefined;
   const endMs = end?.atMs;
   const exit = status === undefined ? undefined : exitStatus(status);
-  const words = [stateName(shownState), exit === undefined ? "" : `exit code ${exit}`, (end && status?.message) ?? ""];
-  const life: Span = {
+  const noteParts = [stateName(shownState), exit === undefined ? "" : `exit code ${exit}`, (end && status?.message) ?? ""];
+  const runSpan: Span = {
     name: "mesarch.task.run",
     startMs: runningMs ?? endMs,
     endMs,
-    note: words.filter((word) => word !== "").join(", "),
+    note: noteParts.filter((part) => part !== "").join(", "),
     children: [],
   };
-  const said = states.map(({ state, atMs }): Span => ({ name: "mesarch.status", startMs: atMs, note: stateName(state), children: [] }));
-  const children = [...said, ...(life.startMs === undefined ? [] : [life])].toSorted((a, b) => a.startMs! - b.startMs!);
+  const statusSpans = states.map(({ state, atMs }): Span => ({ name: "mesarch.status", startMs: atMs, note: stateName(state), children: [] }));
+  const children = [...statusSpans, ...(runSpan.startMs === undefined ? [] : [runSpan])].toSorted((a, b) => a.startMs! - b.startMs!);
   const accept: Span = { name: "mesarch.accept", startMs: decidedMs, note: `on agent ${agentId}`, children };
   const call: Span = {
     name: "mesarch.call ACCEPT",
@@ -75,7 +75,7 @@ export function failoverTrace({ electedAtMs, phases = {}, cause, master, previou
   return { traceId: traceIdOf(traceparent), root: { name: "mesarch.failover", startMs: startedAt, endMs, note, children } };
 }
 
-/** Undefined: its spans are not kept, so that no collector knows it. */
+/** Returns undefined if the trace was not sampled, because no collector has it then. */
 function traceIdOf(traceparent: string): string | undefined {
   const context = parseTraceparent(traceparent);
   return context?.sampled === true ? context.traceId : undefined;
@@ -86,14 +86,14 @@ interface Row extends Span {
   readonly sinceMs: number | undefined;
 }
 
-/** One row a span, children below their parent. */
+/** Flattens the tree depth-first, into one row per span. */
 export function rowsOf({ root }: Trace): Row[] {
   const first = root.startMs ?? Math.min(...root.children.map(({ startMs }) => startMs ?? Infinity));
-  const below = (span: Span, depth: number): Row[] => {
+  const flatten = (span: Span, depth: number): Row[] => {
     const sinceMs = span.startMs === undefined ? undefined : span.startMs - first;
-    return [{ ...span, depth, sinceMs }, ...span.children.flatMap((child) => below(child, depth + 1))];
+    return [{ ...span, depth, sinceMs }, ...span.children.flatMap((child) => flatten(child, depth + 1))];
   };
-  return below(root, 0);
+  return flatten(root, 0);
 }
 
 export const spans: Kind<Row> = {

@@ -1,4 +1,4 @@
-/** How an agent proves who it is, and whom it believes. */
+/** Sets up an agent's own identity and its authentication of callers. */
 import { existsSync } from "node:fs";
 import { workPaths } from "../../checkpoint/paths.ts";
 import { ConfigError } from "../../config/compile.ts";
@@ -17,28 +17,34 @@ import type { Reader } from "../daemons/read-again.ts";
 import { RevocationsFile } from "../../checkpoint/revocations-file.ts";
 import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
 
-/** Undefined: connections are plain, and nobody is asked who it is. Rejects with `ConfigError` for files that cannot be used. */
+/** Returns undefined if neither TLS nor authentication is configured. Rejects with `ConfigError` if a file is unusable. */
 export async function agentSecurity(config: AgentConfig, reader: Reader): Promise<AgentSecurity | undefined> {
   const { requireSecurity: isRequired, workDir, masters } = config;
-  const given = await givenTls(config, reader);
-  const guests = await givenGuests(config, reader);
+  const configuredTls = await givenTls(config, reader);
+  const external = await givenGuests(config, reader);
   const { identity: path } = workPaths(workDir);
   const token =
     config.joinToken &&
     (await readToken(config.joinToken).catch((error: ConfigError) => {
-      // Whoever has joined needs none, and its file may have been removed since.
+      // An agent that has already joined needs no token, and the token file may have been removed since.
       if (!existsSync(path)) throw error;
       reader.log.info(`${error.problems.join("; ")}; this agent has joined before`);
       return undefined;
     }));
-  if (given === undefined) await makeDirectory(workDir, 0o755);
-  const isKept = given === undefined && (token !== undefined || existsSync(path));
-  // Now, because the package may be replaced before the first renewal or token.
-  await Promise.all([isKept && loadEnrolment(), isKept && loadCertificates(), (isKept || (given ?? guests) !== undefined) && loadJose()]);
-  const kept = isKept ? new KeptIdentity({ path, token, masters: () => masters, needsKeyIdentifiers: true, log: reader.log }) : undefined;
-  const material = given ?? kept?.material;
+  if (configuredTls === undefined) await makeDirectory(workDir, 0o755);
+  const usesStoredIdentity = configuredTls === undefined && (token !== undefined || existsSync(path));
+  // Load these modules now, because the installed package may be replaced before they are first needed for a renewal or a token.
+  await Promise.all([
+    usesStoredIdentity && loadEnrolment(),
+    usesStoredIdentity && loadCertificates(),
+    (usesStoredIdentity || (configuredTls ?? external) !== undefined) && loadJose(),
+  ]);
+  const stored = usesStoredIdentity
+    ? new KeptIdentity({ path, token, masters: () => masters, needsKeyIdentifiers: true, log: reader.log })
+    : undefined;
+  const material = configuredTls ?? stored?.material;
   if (material === undefined) {
-    if (!isRequired) return guests && { ...guests, door: { callerOf: authentication({ isRequired, ...guests }) }, material: undefined };
+    if (!isRequired) return external && { ...external, door: { callerOf: authentication({ isRequired, ...external }) }, material: undefined };
     throw new ConfigError(["require-security needs join-token at the first start, or tls-cert, tls-key and tls-ca"]);
   }
   const tls = { material, isOptional: !isRequired, isPlainFromHere: true };
@@ -46,33 +52,33 @@ export async function agentSecurity(config: AgentConfig, reader: Reader): Promis
   return {
     material,
     revocations,
-    doubts: () => (given === undefined ? doubtsOfKept(kept!) : doubtsOf(given())),
+    doubts: () => (configuredTls === undefined ? storedIdentityWarnings(stored!) : doubtsOf(configuredTls())),
     door: {
       tls,
       callerOf: authentication({
         isRequired,
-        ...guests,
+        ...external,
         material,
         revocations: () => revocations.current,
-        tokens: [tokensBy(material), ...(guests?.tokens ?? [])],
+        tokens: [clusterTokenReader(material), ...(external?.tokens ?? [])],
       }),
     },
-    [Symbol.dispose]: () => guests?.[Symbol.dispose](),
+    [Symbol.dispose]: () => external?.[Symbol.dispose](),
   };
 }
 
-/** It is renewed long before it expires, unless that fails. */
-function doubtsOfKept({ identity }: KeptIdentity): string[] {
+/** Warns if the stored certificate expires soon. It is renewed long before that, so renewal must have failed. */
+function storedIdentityWarnings({ identity }: KeptIdentity): string[] {
   const expiry = identity && expiryOf({ from: identity.since, to: identity.until }, Date.now());
   return expiry === undefined ? [] : [`its certificate ${expiry}, and could not be renewed: see the agent's log`];
 }
 
-/** Those of the cluster's authorities, as they are known by then. */
-function tokensBy(material: () => TlsMaterial | undefined): ReadToken {
-  let [used, reader] = [undefined as TlsMaterial | undefined, new TokenReader([])];
+/** Verifies tokens against the CA certificates that the agent has at the time of each call. */
+function clusterTokenReader(material: () => TlsMaterial | undefined): ReadToken {
+  let [cached, reader] = [undefined as TlsMaterial | undefined, new TokenReader([])];
   return (token) => {
-    const now = material();
-    if (now !== undefined && now !== used) [used, reader] = [now, new TokenReader(certificatesOf(now.ca))];
+    const current = material();
+    if (current !== undefined && current !== cached) [cached, reader] = [current, new TokenReader(certificatesOf(current.ca))];
     return reader.read(token, Date.now());
   };
 }

@@ -1,4 +1,4 @@
-/** PEM files by which masters reach servers of others: reads them, and looks whether they are what they are given for. */
+/** Reads and validates the PEM files with which masters connect to etcd and ZooKeeper. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { fileTrouble } from "../../base/file-errors.ts";
@@ -11,20 +11,20 @@ export interface ClientTlsFiles {
   readonly key: string | undefined;
 }
 
-/** `whose`: how the names of the options begin. Every problem names its option, the file and the cause. */
+/** `prefix` is the prefix of the option names. Each reported problem names the option, the file and the cause. */
 export async function readClientTls(
-  whose: "etcd" | "zk",
+  prefix: "etcd" | "zk",
   files: ClientTlsFiles,
 ): Promise<{ readonly tls?: ClientTls; readonly problems: readonly string[] }> {
   if (files.ca === undefined) return { problems: [] };
   const problems: string[] = [];
-  const read = async (option: string, path: string, trouble: (pem: Buffer) => string | undefined): Promise<Buffer> => {
-    const [pem, unread] = await readFile(path).then(
+  const read = async (option: string, path: string, validate: (pem: Buffer) => string | undefined): Promise<Buffer> => {
+    const [pem, readError] = await readFile(path).then(
       (bytes) => [bytes, undefined] as const,
       (error: unknown) => [Buffer.alloc(0), fileTrouble(error)] as const,
     );
-    const problem = unread ?? trouble(pem);
-    if (problem !== undefined) problems.push(`${whose}-${option}: ${path} cannot be used: ${problem}`);
+    const problem = readError ?? validate(pem);
+    if (problem !== undefined) problems.push(`${prefix}-${option}: ${path} cannot be used: ${problem}`);
     return pem;
   };
   const ca = await read("ca", files.ca, certificateTrouble);
@@ -32,7 +32,7 @@ export async function readClientTls(
   const certificate = await read("cert", files.cert, certificateTrouble);
   const key = await read("key", files.key, keyTrouble);
   if (problems.length === 0 && !new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))) {
-    problems.push(`${whose}-key: ${files.key} is not the key of the certificate in ${files.cert} (${whose}-cert)`);
+    problems.push(`${prefix}-key: ${files.key} is not the key of the certificate in ${files.cert} (${prefix}-cert)`);
   }
   return { tls: { ca, certificate, key }, problems };
 }
@@ -41,14 +41,14 @@ export function certificateTrouble(pem: Buffer): string | undefined {
   const certificates = certificatesIn(pem);
   // Otherwise a truncated bundle would silently lose its last certificate.
   if (isTruncated(pem)) return TRUNCATED;
-  if (certificates.length === 0) return kindOf(pem);
+  if (certificates.length === 0) return describeContent(pem);
   return certificates.every((each) => succeeds(() => new X509Certificate(each))) ? undefined : "it contains a damaged certificate";
 }
 
 export function keyTrouble(pem: Buffer): string | undefined {
   const text = pem.toString("latin1");
   if (isTruncated(pem)) return TRUNCATED;
-  if (!text.includes("PRIVATE KEY-----")) return kindOf(pem);
+  if (!text.includes("PRIVATE KEY-----")) return describeContent(pem);
   if (/ENCRYPTED/.test(text)) return "the key is encrypted; use one without a passphrase";
   return succeeds(() => createPrivateKey(pem)) ? undefined : "its key is damaged";
 }
@@ -60,8 +60,8 @@ function isTruncated(pem: Buffer): boolean {
   return text.split(/^-----BEGIN/m).length > text.split(/^-----END [^-\n]+-----/m).length;
 }
 
-/** What a file is that is not what was wanted. */
-function kindOf(bytes: Buffer): string {
+/** Describes what a file contains instead of the expected PEM data. */
+function describeContent(bytes: Buffer): string {
   const text = bytes.toString("latin1");
   if (text.trim() === "") return "it is empty";
   if (text.includes("PRIVATE KEY-----")) return "it is a key (were certificate and key swapped?)";

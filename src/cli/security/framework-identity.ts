@@ -1,27 +1,27 @@
-/** Only frameworks launch tasks: an admin who runs something is given the certificate of one, with its own name. */
+/** Only frameworks may launch tasks, so an admin who runs a task obtains a framework certificate for the same principal. */
 import { identityCredentials } from "../../identity/channel-credentials.ts";
 import { enrolByToken } from "../../identity/enrolment.ts";
 import { loadIdentity } from "../../identity/identity-file.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { SchedulerOptions } from "../../sdk/scheduler/scheduler.ts";
 
-const TOKEN_MS = 60_000;
+const TOKEN_LIFETIME_MS = 60_000;
 
 export interface Wanted {
   readonly masters: readonly string[];
-  /** File of the user's identity. */
+  /** Path of the user's identity file. */
   readonly identity: string | undefined;
   readonly role: string;
-  /** Undefined: as the agent. */
+  /** The user that the task runs as. If undefined, the task runs as the agent's user. */
   readonly user?: string | undefined;
 }
 
-/** Undefined for who needs none, or may not have it. */
-export async function frameworkCredentials(operator: OperatorClient, wanted: Wanted): Promise<SchedulerOptions["credentials"]> {
-  const own = wanted.identity === undefined ? undefined : loadIdentity(wanted.identity);
+/** Returns undefined unless the user is an admin: other users either need no such certificate or may not obtain one. */
+export async function frameworkCredentials(operator: OperatorClient, request: Wanted): Promise<SchedulerOptions["credentials"]> {
+  const own = request.identity === undefined ? undefined : loadIdentity(request.identity);
   if (own?.grant?.kind !== "admin") return undefined;
-  const grant = { kind: "framework", principal: own.grant.principal, roles: [wanted.role], users: [wanted.user ?? "root"] } as const;
-  const { key, chain: cert, authorities: ca } = await enrolByToken(wanted.masters, await operator.createToken(grant, TOKEN_MS));
+  const grant = { kind: "framework", principal: own.grant.principal, roles: [request.role], users: [request.user ?? "root"] } as const;
+  const { key, chain: cert, authorities: ca } = await enrolByToken(request.masters, await operator.createToken(grant, TOKEN_LIFETIME_MS));
   const material = { key, cert, ca };
   return identityCredentials({ material: () => material, server: "master" });
 }

@@ -1,4 +1,4 @@
-/** Who may come with a password or with a token of others, as the options of a master or agent say. */
+/** Loads the external credentials that a master or agent is configured to accept: passwords, and JWTs of other issuers. */
 import type { AuthenticationOptions, Credential } from "../../identity/authentication.ts";
 import { readAgain, type Reader } from "../daemons/read-again.ts";
 import { readPasswords } from "./given-passwords.ts";
@@ -11,15 +11,16 @@ export interface GivenGuests extends JwtOptions {
 
 export type Guests = Required<Pick<AuthenticationOptions, "credentials" | "tokens">> & Disposable;
 
-/** Undefined: there are none. Rejects with `ConfigError` for files that cannot be used; a server of keys may answer later. */
-export async function givenGuests(config: GivenGuests, reader: Reader): Promise<Guests | undefined> {
+/** Returns undefined if none are configured. Rejects with `ConfigError` if a file is unusable. A JWKS server need not be reachable yet. */
+export async function givenGuests(config: GivenGuests, reloadContext: Reader): Promise<Guests | undefined> {
   const { credentials, httpCredentials = credentials, jwtKeys } = config;
   if (httpCredentials === undefined && jwtKeys === undefined) return undefined;
   const option = credentials === undefined ? "http-credentials" : "credentials";
   const passwords = { what: `the passwords in --${option}`, read: () => readPasswords(option, httpCredentials!) };
-  const known: () => ReadonlyMap<string, Credential> = httpCredentials === undefined ? () => new Map() : await readAgain(passwords, reader);
-  const people = { credentials: known };
-  if (jwtKeys === undefined) return { ...people, tokens: [], [Symbol.dispose]: () => {} };
-  const foreign = await startJwtVerifier({ ...config, jwtKeys }, reader);
-  return { ...people, tokens: [(token) => foreign.read(token)], [Symbol.dispose]: () => foreign[Symbol.dispose]() };
+  const currentPasswords: () => ReadonlyMap<string, Credential> =
+    httpCredentials === undefined ? () => new Map() : await readAgain(passwords, reloadContext);
+  const basicAuth = { credentials: currentPasswords };
+  if (jwtKeys === undefined) return { ...basicAuth, tokens: [], [Symbol.dispose]: () => {} };
+  const verifier = await startJwtVerifier({ ...config, jwtKeys }, reloadContext);
+  return { ...basicAuth, tokens: [(token) => verifier.read(token)], [Symbol.dispose]: () => verifier[Symbol.dispose]() };
 }

@@ -1,4 +1,4 @@
-/** Certificates that operators bring themselves, read again when they are renewed. */
+/** Loads operator-provided certificates, and reloads them when they are renewed. */
 import { readFile } from "node:fs/promises";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { fileTrouble } from "../../base/file-errors.ts";
@@ -14,38 +14,38 @@ export interface GivenTls {
   readonly tlsCa?: string | undefined;
 }
 
-/** What returns them as they are now; undefined where none are given. Rejects with `ConfigError` where they cannot be used. */
-export async function givenTls({ tlsCert, tlsKey, tlsCa }: GivenTls, reader: Reader): Promise<(() => TlsMaterial) | undefined> {
+/** Returns a getter for the current certificates, or undefined if none are configured. Rejects with `ConfigError` if they are unusable. */
+export async function givenTls({ tlsCert, tlsKey, tlsCa }: GivenTls, reloadContext: Reader): Promise<(() => TlsMaterial) | undefined> {
   if (tlsCert === undefined || tlsKey === undefined || tlsCa === undefined) return undefined;
-  const told = new Set<string>();
+  const logged = new Set<string>();
   const read = async (): Promise<TlsMaterial> => {
     const [cert, key, ca] = await Promise.all([
-      text("tls-cert", tlsCert, certificateTrouble),
-      text("tls-key", tlsKey, keyTrouble),
-      text("tls-ca", tlsCa, certificateTrouble),
+      readPem("tls-cert", tlsCert, certificateTrouble),
+      readPem("tls-key", tlsKey, keyTrouble),
+      readPem("tls-ca", tlsCa, certificateTrouble),
     ]);
     if (!new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) {
       throw new ConfigError([`tls-key: ${tlsKey} is not the key of the certificate in ${tlsCert} (tls-cert)`]);
     }
-    for (const doubt of doubtsOf({ cert, ca })) {
-      if (!told.has(doubt)) reader.log.warn(doubt);
-      told.add(doubt);
+    for (const warning of doubtsOf({ cert, ca })) {
+      if (!logged.has(warning)) reloadContext.log.warn(warning);
+      logged.add(warning);
     }
     return { cert, key, ca };
   };
-  return readAgain({ what: "the certificates of this process", read }, reader);
+  return readAgain({ what: "the certificates of this process", read }, reloadContext);
 }
 
-/** What expires soon. */
+/** Returns a warning for each certificate that expires soon. */
 export function doubtsOf({ cert, ca }: Pick<TlsMaterial, "cert" | "ca">): string[] {
   return expiryDoubts(validities({ ca: Buffer.from(ca), certificate: Buffer.from(cert) }, "tls"), Date.now());
 }
 
-async function text(option: string, path: string, trouble: (pem: Buffer) => string | undefined): Promise<string> {
+async function readPem(option: string, path: string, validate: (pem: Buffer) => string | undefined): Promise<string> {
   const pem = await readFile(path).catch((error: unknown) => {
     throw new ConfigError([`${option}: ${path} cannot be read: ${fileTrouble(error)}`]);
   });
-  const problem = trouble(pem);
+  const problem = validate(pem);
   if (problem !== undefined) throw new ConfigError([`${option}: ${path} cannot be used: ${problem}`]);
   return pem.toString("utf8");
 }

@@ -1,4 +1,4 @@
-/** How a master proves who it is, and whom it believes: by the cluster's own authority, or by certificates that it is given. */
+/** Sets up a master's own identity and its authentication of callers, with the cluster's CA or with operator-provided certificates. */
 import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { systemClock } from "../../async/clock.ts";
@@ -17,42 +17,42 @@ import type { Reader } from "../daemons/read-again.ts";
 import type { Revocations } from "../../model/revocations.ts";
 import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
 
-const SHORTEST_KEY = 32;
+const MIN_KEY_LENGTH = 32;
 
-/** Undefined: connections are plain, and nobody is asked who it is. Rejects with `ConfigError` for files that cannot be used. */
-export async function masterSecurity(config: MasterConfig, policy: Policy, reader: Reader): Promise<MasterSecurity | undefined> {
+/** Returns undefined if neither TLS nor authentication is configured. Rejects with `ConfigError` if a file is unusable. */
+export async function masterSecurity(config: MasterConfig, policy: Policy, reloadContext: Reader): Promise<MasterSecurity | undefined> {
   const { authorityKey, requireSecurity: isRequired, resetAuthority: mayReset, name: master } = config;
-  const given = await givenTls(config, reader);
-  const guests = await givenGuests(config, reader);
-  // Now, because the package may be replaced before the first certificate or token.
-  await Promise.all([authorityKey !== undefined && loadCertificates(), (authorityKey ?? given ?? guests) !== undefined && loadJose()]);
-  if (authorityKey === undefined && given === undefined) {
-    if (guests === undefined) return undefined;
-    return { ...guests, door: { callerOf: authentication({ isRequired, ...guests }) }, material: undefined, isRequired, authority: undefined };
+  const configuredTls = await givenTls(config, reloadContext);
+  const external = await givenGuests(config, reloadContext);
+  // Load these modules now, because the installed package may be replaced before they are first needed for a certificate or a token.
+  await Promise.all([authorityKey !== undefined && loadCertificates(), (authorityKey ?? configuredTls ?? external) !== undefined && loadJose()]);
+  if (authorityKey === undefined && configuredTls === undefined) {
+    if (external === undefined) return undefined;
+    return { ...external, door: { callerOf: authentication({ isRequired, ...external }) }, material: undefined, isRequired, authority: undefined };
   }
   const hosts = [...new Set([advertisedHost(config), advertisedIp(config), hostname(), "localhost", "127.0.0.1"])];
   const keyFile = authorityKey && (await readAuthorityKey(authorityKey));
   const authority =
     keyFile === undefined || keyFile === ""
       ? undefined
-      : new ClusterAuthority({ keyFile, mayReset, master, hosts, policy, clock: systemClock, log: reader.log });
-  const material = given ?? (() => authority!.material());
-  const tokens = [...(authority === undefined ? [] : [(token: string) => authority.read(token)]), ...(guests?.tokens ?? [])];
+      : new ClusterAuthority({ keyFile, mayReset, master, hosts, policy, clock: systemClock, log: reloadContext.log });
+  const material = configuredTls ?? (() => authority!.material());
+  const tokens = [...(authority === undefined ? [] : [(token: string) => authority.read(token)]), ...(external?.tokens ?? [])];
   let revocations = (): Revocations | undefined => undefined;
-  const callerOf = authentication({ isRequired, ...guests, tokens, material, revocations: () => revocations() });
+  const callerOf = authentication({ isRequired, ...external, tokens, material, revocations: () => revocations() });
   const dispose = (): void => {
     authority?.[Symbol.dispose]();
-    guests?.[Symbol.dispose]();
+    external?.[Symbol.dispose]();
   };
-  const door = { tls: { material, isOptional: !isRequired }, callerOf };
+  const serverSecurity = { tls: { material, isOptional: !isRequired }, callerOf };
   return {
-    door,
+    door: serverSecurity,
     material,
     isRequired,
     authority,
     useRevocations: (current) => void (revocations = current),
     ...(keyFile && { seal: await KeyFileSeal.of(keyFile) }),
-    ...(given && { doubts: () => doubtsOf(given()) }),
+    ...(configuredTls && { doubts: () => doubtsOf(configuredTls()) }),
     [Symbol.dispose]: dispose,
   };
 }
@@ -72,9 +72,9 @@ export async function readAuthorityKey(path: string): Promise<string> {
   ) {
     throw new ConfigError([`authority-key: ${path} contains no key: generate it with mesarch authority key`]);
   }
-  if (text.trim().length < SHORTEST_KEY) {
+  if (text.trim().length < MIN_KEY_LENGTH) {
     throw new ConfigError([
-      `authority-key: ${path} has fewer than ${SHORTEST_KEY} characters, so it could be guessed: generate it with mesarch authority key`,
+      `authority-key: ${path} has fewer than ${MIN_KEY_LENGTH} characters, so it could be guessed: generate it with mesarch authority key`,
     ]);
   }
   return text;

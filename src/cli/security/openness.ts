@@ -1,4 +1,4 @@
-/** Whether others can command a daemon of this host without saying who they are. */
+/** Detects a daemon that accepts unauthenticated commands from other hosts. */
 import { isLoopback } from "../../model/host-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
@@ -8,7 +8,7 @@ export interface Openness {
   readonly requireSecurity: boolean;
 }
 
-/** For people; undefined where nobody can. It is said in the log, and in a metric. */
+/** Reports the exposure in the log and in a metric. Returns a warning for operators, or undefined if the daemon is not exposed. */
 export function tellOpenness(
   daemon: "master" | "agent",
   { ip, requireSecurity }: Openness,
@@ -18,7 +18,7 @@ export function tellOpenness(
   const isOpen = !requireSecurity && !isLoopback(ip);
   instruments.open.observe((report) => report(isOpen ? 1 : 0));
   if (!isOpen) return undefined;
-  const can = daemon === "master" ? "control this cluster" : "run commands on this host";
-  log.warn(`anyone who can reach this ${daemon} can ${can}: it listens on ${ip} without --require-security`);
-  return `anyone who can reach the leader can ${can}: it runs without --require-security`;
+  const impact = daemon === "master" ? "control this cluster" : "run commands on this host";
+  log.warn(`anyone who can reach this ${daemon} can ${impact}: it listens on ${ip} without --require-security`);
+  return `anyone who can reach the leader can ${impact}: it runs without --require-security`;
 }

@@ -1,4 +1,4 @@
-/** `mesarch task exec` and `task attach`: from a container to this terminal and back, by the agent that runs it. */
+/** `mesarch task exec` and `task attach`: connects this terminal to a container, through the agent that runs it. */
 import { randomUUID } from "node:crypto";
 import { onAbort } from "../../async/abort.ts";
 import { MesarchError } from "../../base/errors.ts";
@@ -22,18 +22,18 @@ export interface TaskPlace {
 
 export interface ExecOptions {
   readonly words: readonly string[];
-  /** What comes from standard input goes to the command. */
+  /** Whether standard input is forwarded to the command. */
   readonly interactive: boolean;
-  /** The command has a terminal. */
+  /** Whether the command gets a pseudo-terminal. */
   readonly tty: boolean;
 }
 
-/** At the address of its HTTP API. */
+/** Connects to an agent, given the address of its HTTP API. */
 export type OpenAgent = (address: string) => Promise<AgentContainers>;
 
-const NUMBERS = { SIGINT: 2, SIGTERM: 15 } as const;
+const SIGNAL_NUMBERS = { SIGINT: 2, SIGTERM: 15 } as const;
 
-/** Masters are asked only this: from here on they may come and go. */
+/** Locates a task. This is a session's only use of the masters, so a later failover does not affect it. */
 export async function placeOf(operator: OperatorClient, id: string): Promise<TaskPlace> {
   return placeIn(await operator.task(id), () => operator.agents());
 }
@@ -48,7 +48,7 @@ export async function placeIn(task: TaskView, agents: () => Promise<readonly Age
   if (at === undefined || status?.containerStatus === undefined) {
     throw new MesarchError("unavailable", `task ${taskId} is not running yet (${state})`, { remedy: "Try again in a moment." });
   }
-  // An older master does not tell it with the task.
+  // An older master does not include the agent's HTTP port in the task view.
   const port = agentHttpPort ?? (await agents()).find((each) => each.id === agentId)?.record?.info?.port ?? 0;
   if (port === 0) {
     throw new MesarchError("refused", `agent ${agentId} has its HTTP API disabled, which is needed to reach its tasks`, {
@@ -62,47 +62,47 @@ export async function placeIn(task: TaskView, agents: () => Promise<readonly Age
 export async function execIn(
   { agent, containerId: parent }: TaskPlace,
   open: OpenAgent,
-  { words, interactive, tty }: ExecOptions,
+  { words: argv, interactive, tty }: ExecOptions,
   io: Io,
 ): Promise<number> {
   mustHaveTerminal(io, tty);
   using containers = await open(agent);
   const containerId = { value: randomUUID(), parent };
-  const ending = new AbortController();
+  const controller = new AbortController();
   using stack = new DisposableStack();
-  stack.defer(() => ending.abort());
+  stack.defer(() => controller.abort());
   const output = await containers.session(
     containerId,
-    commandOf(words, tty ? io.env["TERM"] : undefined),
+    commandOf(argv, tty ? io.env["TERM"] : undefined),
     tty ? io.stdin.size() : undefined,
-    ending.signal,
+    controller.signal,
   );
   const input = containers.input(containerId);
-  // It may have ended before anything could be said to it.
+  // The command may exit before any input is sent to it.
   input.over.catch(() => {});
-  if (tty) resizing(io, input, stack);
-  else stack.use(forwardSignals(io, (signal) => containers.kill(containerId, signal), ending));
+  if (tty) forwardResizes(io, input, stack);
+  else stack.use(forwardSignals(io, (signal) => containers.kill(containerId, signal), controller));
   if (interactive) {
     if (tty) stack.use(io.stdin.raw());
-    void pour(io.stdin.read(), input, !tty);
+    void pipeInput(io.stdin.read(), input, !tty);
   } else if (!tty) input.end();
   try {
-    await show(output, io, ending.signal);
-    return exitCode(await containers.wait(containerId, ending.signal));
+    await pipeOutput(output, io, controller.signal);
+    return exitCode(await containers.wait(containerId, controller.signal));
   } catch (error) {
-    throw ending.signal.aborted ? ending.signal.reason : error;
+    throw controller.signal.aborted ? controller.signal.reason : error;
   }
 }
 
-/** Resolves with the exit code of the task, or with 0 when it was left alone. */
+/** Resolves with the exit code of the task, or with 0 after detaching. */
 export async function attachTo({ taskId, agent, containerId }: TaskPlace, open: OpenAgent, interactive: boolean, io: Io): Promise<number> {
   using containers = await open(agent);
-  const ending = new AbortController();
+  const controller = new AbortController();
   using stack = new DisposableStack();
-  stack.defer(() => ending.abort());
-  const output = await containers.output(containerId, ending.signal).catch((error: unknown) => {
-    const hasNone = error instanceof MesarchError && error.message.startsWith("I/O switchboard server was disabled");
-    if (!hasNone) throw error;
+  stack.defer(() => controller.abort());
+  const output = await containers.output(containerId, controller.signal).catch((error: unknown) => {
+    const hasNoTerminal = error instanceof MesarchError && error.message.startsWith("I/O switchboard server was disabled");
+    if (!hasNoTerminal) throw error;
     throw new MesarchError("refused", `task ${taskId} has no terminal to attach to`, {
       remedy: `Read its output with "mesarch task logs -f ${taskId}", or run a shell in its environment with "mesarch task exec -it ${taskId} -- sh".`,
     });
@@ -110,27 +110,27 @@ export async function attachTo({ taskId, agent, containerId }: TaskPlace, open: 
   let isDetached = false;
   const detach = (): void => {
     isDetached = true;
-    ending.abort();
+    controller.abort();
   };
   using stop = stopSignal(io);
   stack.defer(onAbort(stop.signal, detach));
   if (interactive) {
     const input = containers.input(containerId);
     stack.defer(() => input.detach());
-    input.over.catch((error: unknown) => void (ending.signal.aborted || ending.abort(error)));
+    input.over.catch((error: unknown) => void (controller.signal.aborted || controller.abort(error)));
     if (io.stdin.isTTY) {
       io.stderr.write(`attached to ${taskId}; Ctrl-P Ctrl-Q detaches\n`);
       stack.use(io.stdin.raw());
-      resizing(io, input, stack);
+      forwardResizes(io, input, stack);
     }
-    void pour(untilDetached(io.stdin.read(), detach), input, false);
+    void pipeInput(untilDetached(io.stdin.read(), detach), input, false);
   }
   try {
-    await show(output, io, ending.signal);
-    return exitCode(await containers.wait(containerId, ending.signal));
+    await pipeOutput(output, io, controller.signal);
+    return exitCode(await containers.wait(containerId, controller.signal));
   } catch (error) {
     if (isDetached) return 0;
-    throw ending.signal.aborted ? ending.signal.reason : error;
+    throw controller.signal.aborted ? controller.signal.reason : error;
   }
 }
 
@@ -141,42 +141,42 @@ function mustHaveTerminal(io: Io, tty: boolean): void {
   });
 }
 
-/** The command's own size is that of the terminal here, from now on. */
-function resizing(io: Io, input: InputStream, stack: DisposableStack): void {
+/** Keeps the size of the remote terminal equal to that of the local one. */
+function forwardResizes(io: Io, input: InputStream, stack: DisposableStack): void {
   input.resize(io.stdin.size());
   stack.defer(io.stdin.onResize(() => input.resize(io.stdin.size())));
 }
 
-/** The first Ctrl-C is the command's, which may take its time; another one ends the connection and with it the command. */
-function forwardSignals(io: Io, send: (signal: number) => Promise<void>, ending: AbortController): Disposable {
-  let wasAsked = false;
+/** Forwards the first signal to the command, which may take time to exit. A second one closes the connection, which kills the command. */
+function forwardSignals(io: Io, send: (signal: number) => Promise<void>, controller: AbortController): Disposable {
+  let wasSignalled = false;
   const release = io.onStop((signal) => {
-    if (wasAsked) ending.abort(new Exit(128 + NUMBERS[signal]));
-    else void send(NUMBERS[signal]).catch(() => ending.abort(new Exit(128 + NUMBERS[signal])));
-    wasAsked = true;
+    if (wasSignalled) controller.abort(new Exit(128 + SIGNAL_NUMBERS[signal]));
+    else void send(SIGNAL_NUMBERS[signal]).catch(() => controller.abort(new Exit(128 + SIGNAL_NUMBERS[signal])));
+    wasSignalled = true;
   });
   return { [Symbol.dispose]: release };
 }
 
-async function pour(from: AsyncIterable<Uint8Array>, input: InputStream, hasEnd: boolean): Promise<void> {
+async function pipeInput(from: AsyncIterable<Uint8Array>, input: InputStream, forwardsEof: boolean): Promise<void> {
   for await (const data of from) await input.write(data);
-  if (hasEnd) input.end();
+  if (forwardsEof) input.end();
 }
 
-async function show(output: AsyncIterable<OutputPart>, io: Io, signal: AbortSignal): Promise<void> {
+async function pipeOutput(output: AsyncIterable<OutputPart>, io: Io, signal: AbortSignal): Promise<void> {
   for await (const { from, data } of output) await writeOn(io[from], data, signal);
 }
 
-/** A single word is a line for a shell, as in `mesarch run`. */
-function commandOf(words: readonly string[], terminal: string | undefined): CommandInfo {
-  const [value = ""] = words;
+/** A single argument is run by a shell, as in `mesarch run`. */
+function commandOf(argv: readonly string[], terminal: string | undefined): CommandInfo {
+  const [value = ""] = argv;
   const environment = terminal === undefined ? undefined : { variables: [{ name: "TERM", value: terminal }] };
-  return words.length === 1
+  return argv.length === 1
     ? { shell: true, value, arguments: [], uris: [], environment }
-    : { shell: false, value, arguments: [...words], uris: [], environment };
+    : { shell: false, value, arguments: [...argv], uris: [], environment };
 }
 
-/** As a shell tells a status of wait(2). */
+/** Converts a wait(2) status to an exit code, as a shell does. */
 function exitCode(status: number | undefined): number {
   if (status === undefined) throw new MesarchError("unavailable", "the command's exit status is unknown: its agent lost track of it");
   const signal = status & 0x7f;

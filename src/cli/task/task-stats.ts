@@ -1,4 +1,4 @@
-/** What tasks use, as their agents tell it: sample by sample, since the use of processors only shows between two. */
+/** Samples the resource usage of tasks from their agents. CPU usage is a rate, so it takes two samples. */
 import { delay, withDeadline } from "../../async/abort.ts";
 import { errorChain } from "../../base/errors.ts";
 import { printable } from "../../base/printable.ts";
@@ -14,25 +14,25 @@ import { type StatsRow, taskStats } from "../output/views.ts";
 
 export interface Sample {
   readonly rows: readonly StatsRow[];
-  /** Why some have nothing but their names. */
+  /** The errors that explain why some rows have no statistics. */
   readonly problems: readonly string[];
 }
 
 export interface StatsShown {
   readonly find: () => Promise<readonly TaskView[]>;
-  /** They were asked for one by one: it is an error if one does not run, and when none does any more that is all. */
+  /** Whether the user named the tasks. If so, each must be running at the start, and live output ends when none is left. */
   readonly isNamed: boolean;
   readonly intervalMs: number;
-  /** Again and again, each table in the place of the one before. */
+  /** Whether to keep refreshing the table in place. */
   readonly isLive: boolean;
   readonly signal: AbortSignal;
 }
 
-/** To the top left of a terminal, and from there to its end. */
+/** ANSI escapes: move the cursor to the top left, and clear to the end of the screen. */
 const HOME = "\x1b[H";
 const CLEAR = "\x1b[J";
-/** Agents asked at a time. */
-const MAX_ASKED = 32;
+/** The number of agents that are queried concurrently. */
+const MAX_CONCURRENT_QUERIES = 32;
 
 export async function showStats(
   { io, config, list, note }: Client,
@@ -47,7 +47,7 @@ export async function showStats(
       const text = [await renderList(taskStats, rows, config.output), ...problems.map((problem) => `${printable(problem)}\n`)].join("");
       const screen = io.stdin.size();
       const fitting = text.split("\n", screen.rows - 1).map((line) => line.slice(0, screen.columns));
-      // As bytes: text would lose the controls.
+      // Written as bytes, because control characters are filtered out of strings.
       await writeOn(io.stdout, Buffer.from(`${HOME}${CLEAR}${fitting.join("\n")}`), signal);
       if (isNamed && rows.length === 0) return;
     } else if (number === 2 || rows.length === 0) {
@@ -63,9 +63,9 @@ export class TaskStats implements Disposable {
   readonly #listAgents: () => Promise<readonly AgentView[]>;
   readonly #open: OpenAgent;
   readonly #agents = new Map<string, AgentContainers>();
-  #before: ReadonlyMap<string, ResourceStatistics> = new Map();
+  #previous: ReadonlyMap<string, ResourceStatistics> = new Map();
 
-  /** `listAgents`: asked only where the master is too old to tell it with the task. */
+  /** `listAgents` is called only if the master is too old to include the agent's HTTP port in the task view. */
   constructor(timeoutMs: number, listAgents: () => Promise<readonly AgentView[]>, open: OpenAgent) {
     this.#open = open;
     this.#timeoutMs = timeoutMs;
@@ -73,32 +73,33 @@ export class TaskStats implements Disposable {
     this.#listAgents = () => (agents ??= listAgents());
   }
 
-  /** Of those that run. Rejects only with the signal's reason. */
+  /** Samples the tasks that are running. Rejects only with the signal's reason. */
   async take(tasks: readonly TaskView[], signal: AbortSignal): Promise<Sample> {
     const problems = new Set<string>();
-    const orTell = <T>(told: Promise<T>): Promise<T | undefined> =>
-      told.catch((error: unknown) => {
+    const orRecordError = <T>(pending: Promise<T>): Promise<T | undefined> =>
+      pending.catch((error: unknown) => {
         signal.throwIfAborted();
         problems.add(errorChain(error)[0]!);
         return undefined;
       });
     const running = tasks.filter(isRunning);
-    const places = await Promise.all(running.map((task) => orTell(this.placeOf(task))));
-    const used = new Map<string, ResourceStatistics>();
-    const addresses = new Set(places.flatMap((place) => place?.agent ?? [])).values();
-    const askOneByOne = async (): Promise<void> => {
+    const locations = await Promise.all(running.map((task) => orRecordError(this.placeOf(task))));
+    const usage = new Map<string, ResourceStatistics>();
+    const addresses = new Set(locations.flatMap((location) => location?.agent ?? [])).values();
+    const queryAgents = async (): Promise<void> => {
       for (const address of addresses) {
-        const containers = await orTell(this.#containersOf(address, signal));
-        for (const { containerId, resourceStatistics } of containers ?? []) if (resourceStatistics) used.set(containerId!.value!, resourceStatistics);
+        const containers = await orRecordError(this.#containersOf(address, signal));
+        for (const { containerId, resourceStatistics } of containers ?? [])
+          if (resourceStatistics) usage.set(containerId!.value!, resourceStatistics);
       }
     };
-    await Promise.all(Array.from({ length: MAX_ASKED }, askOneByOne));
-    const rows = running.map((task, i) => this.#row(task, places[i], used));
-    this.#before = used;
+    await Promise.all(Array.from({ length: MAX_CONCURRENT_QUERIES }, queryAgents));
+    const rows = running.map((task, i) => this.#row(task, locations[i], usage));
+    this.#previous = usage;
     return { rows, problems: [...problems] };
   }
 
-  /** Rejects with what is in the way. */
+  /** Rejects with the reason if the task cannot be reached. */
   placeOf(task: TaskView): Promise<TaskPlace> {
     return placeIn(task, this.#listAgents);
   }
@@ -114,11 +115,11 @@ export class TaskStats implements Disposable {
     return await agent.list(deadline.signal);
   }
 
-  #row({ record }: TaskView, place: TaskPlace | undefined, used: ReadonlyMap<string, ResourceStatistics>): StatsRow {
-    const containerId = place?.containerId.value ?? "";
-    const now = used.get(containerId);
+  #row({ record }: TaskView, location: TaskPlace | undefined, usage: ReadonlyMap<string, ResourceStatistics>): StatsRow {
+    const containerId = location?.containerId.value ?? "";
+    const now = usage.get(containerId);
     const names = { id: record?.info?.taskId?.value ?? "", agentId: record?.agentId ?? "", containerId };
-    return now === undefined ? names : { ...names, ...rates(this.#before.get(containerId), now), ...amounts(now) };
+    return now === undefined ? names : { ...names, ...rates(this.#previous.get(containerId), now), ...amounts(now) };
   }
 }
 

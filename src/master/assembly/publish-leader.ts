@@ -1,4 +1,4 @@
-/** Between a master and ZooKeeper: what it knows of its leader is published there. */
+/** Publishes a master's view of the current leader to ZooKeeper. */
 import type { LeaderViews } from "../../api/leader-views.ts";
 import { systemClock } from "../../async/clock.ts";
 import { systemRandom } from "../../async/system-random.ts";
@@ -8,38 +8,38 @@ import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
 import { Publisher, type Standing } from "../../zookeeper/publisher.ts";
 
 export interface Publication {
-  /** Publishes there from now on, and takes this master away from where it was. */
+  /** Publishes at `url` from now on, and removes this master from the previous location. */
   moveTo(url: ZooKeeperAccess): void;
-  /** Takes it away. */
+  /** Removes this master from ZooKeeper. */
   stop(): Promise<void>;
 }
 
-/** `self`: the HTTP API of this master. */
+/** `self` is the address of this master's HTTP API. */
 export function publishLeader(first: ZooKeeperAccess, self: Address, views: LeaderViews, log: Logger): Publication {
-  let standing: Standing = { clusterId: "" };
+  let leaderStatus: Standing = { clusterId: "" };
   const publishAt = (url: ZooKeeperAccess) => {
     const publisher = new Publisher({ url, self, clock: systemClock, random: systemRandom, log });
-    publisher.know(standing);
+    publisher.know(leaderStatus);
     const stopping = new AbortController();
     const done = publisher.run(stopping.signal);
     return { publisher, stop: () => (stopping.abort(), done) };
   };
   let current = publishAt(first);
-  let left: Promise<unknown> = Promise.resolve();
+  let previousStopped: Promise<unknown> = Promise.resolve();
   views.follow({
     send: ({ clusterId, leading }) => {
       const { epoch, http } = views.leader ?? {};
-      standing = { clusterId, leader: epoch && http && { epoch, http, isSelf: leading } };
-      current.publisher.know(standing);
+      leaderStatus = { clusterId, leader: epoch && http && { epoch, http, isSelf: leading } };
+      current.publisher.know(leaderStatus);
     },
   });
   return {
     moveTo(url) {
-      left = Promise.all([left, current.stop()]);
+      previousStopped = Promise.all([previousStopped, current.stop()]);
       current = publishAt(url);
     },
     async stop() {
-      await Promise.all([left, current.stop()]);
+      await Promise.all([previousStopped, current.stop()]);
     },
   };
 }

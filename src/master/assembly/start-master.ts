@@ -1,4 +1,4 @@
-/** Composition root of a master process: store, doors, links, telemetry and the master itself. */
+/** Composition root of a master process: the store, servers, peer links, telemetry and the master itself. */
 import { systemClock } from "../../async/clock.ts";
 import { systemRandom } from "../../async/system-random.ts";
 import { OwnProcess } from "../../api/own-process.ts";
@@ -26,97 +26,97 @@ import { useAuthority } from "./use-authority.ts";
 
 export interface MasterProcessOptions {
   readonly master: Omit<MasterOptions, "address"> & {
-    /** Host by which others reach this master; default: where it listens. */
+    /** The host at which others reach this master. Default: the listen address. */
     readonly advertiseHost?: string;
   };
-  /** host:port of the gRPC door; port 0 takes a free one. */
+  /** The host:port of the gRPC server. Port 0 picks a free port. */
   readonly listen: string;
-  /** The HTTP API; absent: there is none. */
+  /** If absent, the HTTP API is disabled. */
   readonly http?: WantedPort & {
-    /** Where others reach it, on the same port. */
+    /** The hostname and IP address advertised for the HTTP API, with the port that it listens on. */
     readonly hostname: string;
     readonly ip: string;
-    /** Requests for the leader are passed on to it. */
+    /** Whether requests for the leader are proxied to it. */
     readonly relay: boolean;
   };
   readonly etcd: EtcdOptions;
-  /** Absent: connections are plain, and nobody is asked who it is. */
+  /** If absent, connections use neither TLS nor authentication. */
   readonly security?: MasterSecurity | undefined;
-  /** Where changes and refusals are kept. Absent: nowhere. */
+  /** Records changes and denied requests. If absent, nothing is audited. */
   readonly audit?: DoorSecurity["audit"];
-  /** Where clients of Mesos look for the leader; needs `http`. Absent: nowhere. */
+  /** The ZooKeeper location at which the leader is published for Mesos clients, if any. Requires `http`. */
   readonly zooKeeper?: ZooKeeperAccess | undefined;
-  /** Operators may crash and hang this process. Default false. */
+  /** Whether operators may crash or hang this process in a drill. Default false. */
   readonly allowDrills?: boolean;
-  /** What operators are told of this process by Mesos' API. */
+  /** Information about this process that the Mesos API reports. */
   readonly mesos?: OwnFacts;
 }
 
 export interface RunningMaster {
   readonly address: string;
-  /** Undefined: it does not serve HTTP. */
+  /** Undefined if the HTTP API is disabled. */
   readonly httpPort: number | undefined;
   readonly master: Master;
-  /** At its address, if others reach somebody else there. */
+  /** Probes this master's advertised address. Resolves with a description if it leads to a different server. */
   whoElseAnswers(signal: AbortSignal): Promise<string | undefined>;
-  /** Rejects when the master cannot go on. */
+  /** Rejects if the master fails fatally. */
   readonly done: Promise<void>;
   renewTls(tls: EtcdTls): void;
-  /** Clients of Mesos look for the leader there from now on. */
+  /** Publishes the leader at this ZooKeeper location from now on. */
   publishAt(url: ZooKeeperAccess): void;
   /** How each etcd member last failed. */
   readonly etcdTroubles: EtcdTroubles;
-  /** Hands over, then ends. */
+  /** Hands over the leadership, then stops. */
   stop(): Promise<void>;
 }
 
-/** Starts a master; resolves once its doors are open. Rejects when the port is taken or the options cannot be right. */
+/** Starts a master and resolves once its servers are listening. Rejects if a port is in use or the options are invalid. */
 export async function startMaster(options: MasterProcessOptions, telemetry: Telemetry): Promise<RunningMaster> {
-  // Refuses what cannot be right, while nothing is open yet that would keep the process.
-  const troubles = new EtcdTroubles(options.etcd.endpoints, systemClock);
-  const onTrouble = (error: StoreUnavailable): void => {
-    troubles.heard(error);
+  // Invalid etcd options are rejected first, before anything is opened that would keep the process alive.
+  const etcdErrors = new EtcdTroubles(options.etcd.endpoints, systemClock);
+  const onStoreError = (error: StoreUnavailable): void => {
+    etcdErrors.heard(error);
     options.etcd.onTrouble?.(error);
   };
-  const store = connectStore({ ...options.etcd, onTrouble });
+  const store = connectStore({ ...options.etcd, onTrouble: onStoreError });
   const { security, audit } = options;
-  const door = audited(security?.door, audit);
+  const serverSecurity = audited(security?.door, audit);
   const credentials = security?.material && identityCredentials({ log: telemetry.log, material: security.material, server: "master", isOptional: () => !security.isRequired });
   const peers = new GrpcPeerLinks(systemClock, credentials, telemetry.log);
   let master: Master | undefined;
-  // The port is bound before the store is asked for anything: whoever holds it is entitled to this address (2.14).
-  const doors: { readonly port: number; close(): void }[] = [];
+  // Bind the port before the first request to the store: holding the port is what entitles a process to this address (2.14).
+  const servers: { readonly port: number; close(): void }[] = [];
   const close = async (): Promise<void> => {
-    for (const door of doors) door.close();
+    for (const server of servers) server.close();
     await store[Symbol.asyncDispose]();
   };
   try {
-    doors.push(await openMasterDoors({ listen: options.listen, peers, log: telemetry.log, security: door, identities: security?.authority, doors: () => master }));
+    servers.push(await openMasterDoors({ listen: options.listen, peers, log: telemetry.log, security: serverSecurity, identities: security?.authority, doors: () => master }));
     const { http: wanted } = options;
     if (wanted !== undefined) {
-      const own = {
+      const httpOptions = {
         hostname: wanted.hostname,
         relay: wanted.relay,
         log: telemetry.log,
-        security: door,
+        security: serverSecurity,
         toMaster: security?.material && toMaster(security.material),
         services: () => master,
       };
-      doors.push(await openOnPort(wanted, (listen) => openMasterHttp({ ...own, listen }), telemetry.log));
+      servers.push(await openOnPort(wanted, (listen) => openMasterHttp({ ...httpOptions, listen }), telemetry.log));
     }
   } catch (error) {
     await close();
     throw error;
   }
-  const [grpcDoor, httpDoor] = doors;
+  const [grpcServer, httpServer] = servers;
   const host = options.master.advertiseHost ?? splitListenAddress(options.listen).host;
-  const address = hostPort(host, grpcDoor!.port);
-  const http = httpDoor && { hostname: options.http!.hostname, ip: options.http!.ip, port: httpDoor.port };
+  const address = hostPort(host, grpcServer!.port);
+  const http = httpServer && { hostname: options.http!.hostname, ip: options.http!.ip, port: httpServer.port };
   const mesos = options.mesos && http ? { ...options.mesos, flags: [...options.mesos.flags, { name: "port", value: String(http.port) }] } : options.mesos;
   const drills = options.allowDrills === true ? new OwnProcess(telemetry.log) : undefined;
   master = new Master(
     { ...options.master, address, http },
-    { store, peers, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => troubles.describe(), mesos, seal: security?.seal },
+    { store, peers, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(), mesos, seal: security?.seal },
   );
   const running = master;
   security?.useRevocations?.(() => running.revocations.current);
@@ -132,7 +132,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
       return whoElseAnswers(address, options.master.name, signal, credentials);
     },
     done: master.done,
-    etcdTroubles: troubles,
+    etcdTroubles: etcdErrors,
     renewTls: (tls) => store.renewTls(tls),
     publishAt: (url) => publication?.moveTo(url),
     async stop() {

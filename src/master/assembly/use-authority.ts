@@ -1,4 +1,4 @@
-/** The cluster's authority as a master has it: the registry keeps it, and the first leader begins it. */
+/** Connects the cluster's CA to a master. The CA is stored in the registry, and the first leader creates it. */
 import { callLeader } from "../../grpc/leader-call.ts";
 import type { ClusterAuthority } from "../../identity/cluster-authority.ts";
 import type { Master } from "../../master/master.ts";
@@ -19,13 +19,13 @@ export function useAuthority(authority: ClusterAuthority, master: Master, creden
       await master.operators.call({ allowStale: false, call: { $case: "setAuthorities", value: { authorities, before } } }, ITSELF);
     },
   });
-  const look = (): void => authority.look();
-  master.onAuthorities(look);
-  let led = false;
+  const refresh = (): void => authority.look();
+  master.onAuthorities(refresh);
+  let wasLeading = false;
   master.views.follow({
     send: ({ leading }) => {
-      if (leading && !led) look();
-      led = leading;
+      if (leading && !wasLeading) refresh();
+      wasLeading = leading;
     },
   });
 }
