@@ -109,7 +109,9 @@ main() {
   fi
   if [ -z "$program" ]; then
     echo "signalled $signal" >> "$ledger"
-    if [ -n "$first" ]; then kill -s KILL "$first"; else kill -s KILL -- "-$2" || kill -s KILL "$2"; fi
+    # The runtime goes first: it would report the death of a process that it is starting as its own failure.
+    kill -s KILL -- "-$2" || kill -s KILL "$2"
+    [ -z "$first" ] || kill -s KILL "$first"
     return 0
   fi
 

@@ -44,7 +44,8 @@ signal_run() {
   if is_running "$monitor"; then
     kill -s USR1 "${monitor% *}"
   elif is_running "$child"; then
-    kill -s TERM -- "-${child% *}"
+    # A container has a script that delivers its stop signal: see stop-script.ts.
+    [ -f "${1%/*}/stop" ] && sh "${1%/*}/stop" "$grace" "${child% *}" || kill -s TERM -- "-${child% *}"
     { sleep "$grace"; ! is_running "$child" || kill -s KILL -- "-${child% *}"; } &
     timers="$timers $!"
   fi

@@ -1,6 +1,7 @@
 /** How the programs of containers are stopped. Needs root, control groups, runc and BusyBox. */
 import test from "ava";
 import { identify } from "../../../src/containers/host/process-identity.ts";
+import { stopRuns } from "../../../src/containers/systemd/shutdown.ts";
 import type { RunContainer } from "../../../src/ports/run-container.ts";
 import { eventually } from "../observed-runs.ts";
 import { ContainerRig, Containers, LONG_GRACE_MS, program, removeControlGroups } from "./container-rig.ts";
@@ -127,4 +128,17 @@ test.serial.runIf(Containers.possible)("a server behind a shell in a nested cont
   t.like(await rig.exited(nested), { status: 143, killed: true });
   t.is(await rig.host.output(nested.runId), "ready\ndrained\n");
   t.is((await rig.containers.inspect(parent.runId)).kind, "running");
+});
+
+test.serial.runIf(Containers.possible)("a host shutdown stops a server gracefully when neither agent nor monitor runs", async (t) => {
+  const rig = await ContainerRig.open(t);
+  const spec = await rig.start(`${server()}; echo continued`, DOCKER);
+  await rig.printed(spec, "ready");
+  await rig.containers[Symbol.asyncDispose]();
+  const monitor = await rig.host.monitorPid(spec.runId);
+  process.kill(monitor, "SIGKILL");
+  await eventually(() => identify(monitor) === undefined, "the end of the monitor");
+  await stopRuns({ runs: rig.host.runs, launched: rig.host.sandbox("none"), defaultGraceMs: 20_000 });
+  await rig.restartAgent();
+  t.is(await rig.host.output(spec.runId), "ready\ndrained\n");
 });
