@@ -1,6 +1,6 @@
 /**
- * An executor in a few lines: one process for all tasks of a framework on an agent. The agent may die meanwhile; it does
- * not notice. A task names it like this, and `executor-framework.ts` launches such tasks:
+ * A minimal executor: one process that runs all of a framework's tasks on an agent. It is unaffected if the agent restarts.
+ * A task specifies it as follows, and `executor-framework.ts` launches such tasks:
  *
  *     executorTask({ name: "greet", executor: { id: "hello", command: "node /path/to/hello-executor.ts", mem: 128 } })
  */

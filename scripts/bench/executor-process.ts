@@ -1,10 +1,10 @@
-/** A custom executor that serves many tasks: those called `short` end at once, all others when they are killed. */
+/** A custom executor that runs many tasks. Tasks named `short` finish immediately; the others run until they are killed. */
 import { connectExecutor, TaskState } from "../../src/sdk/index.ts";
 import { SHORT } from "./kinds-of-tasks.ts";
 
 const executor = await connectExecutor();
 for await (const event of executor.events) {
-  // Whoever waited for the agent each time would serve one task after the other.
+  // Updates are not awaited, because waiting for the agent each time would serialize the tasks.
   if (event.type === "kill") void executor.update(event.taskId, TaskState.TASK_KILLED);
   if (event.type !== "launch") continue;
   void executor.update(event.task, TaskState.TASK_RUNNING);

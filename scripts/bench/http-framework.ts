@@ -1,4 +1,4 @@
-/** A framework over Mesos' HTTP API that is as small as can be: what is measured is the master. */
+/** A minimal framework for the Mesos HTTP API, so that benchmarks measure the master and not the client. */
 import { type ClientRequest, request } from "node:http";
 import { HttpPipeline } from "../../src/sdk/transport/http-pipeline.ts";
 import { newFrameworkId } from "../../src/sdk/index.ts";
@@ -10,37 +10,37 @@ export type Form = "json" | "x-protobuf";
 
 const PATH = "/api/v1/scheduler";
 const MAX_RECORD_BYTES = 16 * 1024 * 1024;
-const SILENCE_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 
 export class HttpFramework implements Disposable {
-  /** Events that came. */
+  /** The number of events received. */
   heard = 0;
-  /** Called with each. */
+  /** Called for each event. */
   onEvent: () => void = () => {};
   readonly #id = newFrameworkId();
-  readonly #form: Form;
+  readonly #encoding: Form;
   readonly #pipeline: HttpPipeline;
   #stream: ClientRequest | undefined;
   #streamId = "";
 
-  private constructor(port: number, form: Form) {
-    this.#form = form;
-    this.#pipeline = new HttpPipeline(`127.0.0.1:${port}`, SILENCE_MS);
+  private constructor(port: number, encoding: Form) {
+    this.#encoding = encoding;
+    this.#pipeline = new HttpPipeline(`127.0.0.1:${port}`, IDLE_TIMEOUT_MS);
   }
 
-  /** Wants no offers. */
-  static async subscribe(port: number, form: Form, name: string): Promise<HttpFramework> {
-    const framework = new HttpFramework(port, form);
+  /** Subscribes with offers suppressed. */
+  static async subscribe(port: number, encoding: Form, name: string): Promise<HttpFramework> {
+    const framework = new HttpFramework(port, encoding);
     const info = { id: { value: framework.#id }, name, user: "nobody", failoverTimeout: 60 };
     const subscribe = { frameworkInfo: info, suppressedRoles: ["*"] };
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const stream = request({ agent: false, host: "127.0.0.1", port, path: PATH, method: "POST", headers: framework.#headers() });
     framework.#stream = stream;
     const records = new RecordDecoder(MAX_RECORD_BYTES);
-    stream.on("error", reject).on("response", (answer) => {
-      framework.#streamId = String(answer.headers["mesos-stream-id"]);
-      if (answer.statusCode !== 200) reject(new Error(`SUBSCRIBE: ${answer.statusCode}`));
-      answer
+    stream.on("error", reject).on("response", (response) => {
+      framework.#streamId = String(response.headers["mesos-stream-id"]);
+      if (response.statusCode !== 200) reject(new Error(`SUBSCRIBE: ${response.statusCode}`));
+      response
         .on("error", () => {})
         .on("data", (part: Buffer) => {
           for (const _ of records.push(part)) {
@@ -70,11 +70,11 @@ export class HttpFramework implements Disposable {
   }
 
   #headers(): Record<string, string> {
-    return { "Content-Type": `application/${this.#form}`, Accept: `application/${this.#form}` };
+    return { "Content-Type": `application/${this.#encoding}`, Accept: `application/${this.#encoding}` };
   }
 
   #encode(call: object): Uint8Array {
-    const whole = Call.fromPartial({ ...call, frameworkId: { value: this.#id } } as Call);
-    return this.#form === "json" ? Buffer.from(encodeJson(Call, whole)) : Call.encode(whole).finish();
+    const message = Call.fromPartial({ ...call, frameworkId: { value: this.#id } } as Call);
+    return this.#encoding === "json" ? Buffer.from(encodeJson(Call, message)) : Call.encode(message).finish();
   }
 }

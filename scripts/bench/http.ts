@@ -1,6 +1,6 @@
 /**
- * Mesos' HTTP API beside gRPC, in one run: scheduler calls a second, events to a thousand frameworks, and how long the death of a
- * leader is felt.
+ * Compares the Mesos HTTP API with gRPC in one run: scheduler calls per second, event delivery to a thousand frameworks, and
+ * failover time after a leader crash.
  */
 import { connectScheduler } from "../../src/sdk/index.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
@@ -13,17 +13,17 @@ import { spread, summarize } from "./samples.ts";
 import { crashed, openScene, type Round } from "./takeovers.ts";
 
 const CALLS_MS = 3_000;
-/** Calls under way at once. */
-const AT_ONCE = 64;
+/** The number of calls in flight. */
+const CONCURRENCY = 64;
 const FRAMEWORKS = 1_000;
 const EVENTS_EACH = 100;
 const ROUNDS = 30;
-/** A failover over HTTP may take so many times as long. */
-const GOAL_TIMES = 1.2;
+/** The highest acceptable ratio of the failover time over HTTP to that over gRPC. */
+const GOAL_RATIO = 1.2;
 
 interface Rate {
   readonly perSecond: number;
-  /** Processor time of the leader for one, in microseconds. */
+  /** The leader's CPU time per call or event, in microseconds. */
   readonly cost: number;
 }
 
@@ -34,7 +34,7 @@ export const http: Benchmark = async (context) => {
   await using overHttp = await Prober.start(cluster.masters.map(({ httpPort }) => `http://127.0.0.1:${httpPort}`));
   const done: { readonly grpc: Round[]; readonly http: Round[] } = { grpc: [], http: [] };
   for (let i = 0; i < 2 * rounds; i += 1) {
-    // One at a time, as each needs the next leader's first offers.
+    // Only one prober accepts offers at a time, because each needs the new leader's first offers.
     const [name, prober, other] = i % 2 === 0 ? (["grpc", overGrpc, overHttp] as const) : (["http", overHttp, overGrpc] as const);
     await other.wantsOffers(false);
     await prober.wantsOffers(true);
@@ -46,43 +46,43 @@ export const http: Benchmark = async (context) => {
   const leader = await cluster.leader();
 
   const calls: Record<string, Rate> = {};
-  // First to warm up: whoever comes later would do better.
+  // The first pass is a warm-up. Without it, the transports measured later would have an advantage.
   for (const ms of [CALLS_MS / 3, CALLS_MS]) {
-    for (const [name, open] of ways(leader)) {
-      await using way = await open();
-      calls[name] = await rateOf(leader, way.decline, ms);
+    for (const [name, open] of transports(leader)) {
+      await using transport = await open();
+      calls[name] = await rateOf(leader, transport.decline, ms);
       progress(`${name}: ${calls[name].perSecond} calls/s`);
     }
   }
 
   const events = await manyEvents(leader, progress);
   const [grpc, web] = [done.grpc, done.http].map((all) => summarize(all.map(({ running }) => running)));
-  const times = web!.p50 / grpc!.p50;
+  const ratio = web!.p50 / grpc!.p50;
   return {
     report: { calls, http_events: events, crash_failover_grpc_ms: grpc, crash_failover_http_ms: web },
     lines: [
       {
         name: "http: SIGKILL until a new task runs, over HTTP",
-        value: `${times.toFixed(2)} times as long as over gRPC`,
+        value: `${ratio.toFixed(2)} times as long as over gRPC`,
         samples: done.http.length,
-        goal: `≤ ${GOAL_TIMES} times`,
-        met: times <= GOAL_TIMES,
+        goal: `≤ ${GOAL_RATIO} times`,
+        met: ratio <= GOAL_RATIO,
       },
       { name: "  over HTTP", value: spread(web!) },
       { name: "  over gRPC", value: spread(grpc!) },
-      ...Object.entries(calls).map(([name, rate]) => ({ name: `  scheduler calls, ${name}`, value: said(rate) })),
-      { name: `  events to ${FRAMEWORKS} frameworks, JSON over HTTP`, value: said(events) },
+      ...Object.entries(calls).map(([name, rate]) => ({ name: `  scheduler calls, ${name}`, value: formatRate(rate) })),
+      { name: `  events to ${FRAMEWORKS} frameworks, JSON over HTTP`, value: formatRate(events) },
     ],
-    conditions: [`http: calls and events of one process on the same machine, ${AT_ONCE} calls at once; failovers by turns over HTTP and gRPC`],
+    conditions: [`http: one client process on the same machine, ${CONCURRENCY} concurrent calls; failovers alternate between HTTP and gRPC`],
   };
 };
 
-interface Way extends AsyncDisposable {
+interface Transport extends AsyncDisposable {
   readonly decline: () => Promise<void>;
 }
 
-function ways({ address, httpPort }: MasterProcess): [name: string, open: () => Promise<Way>][] {
-  const overHttp = (form: Form) => async (): Promise<Way> => {
+function transports({ address, httpPort }: MasterProcess): [name: string, open: () => Promise<Transport>][] {
+  const overHttp = (form: Form) => async (): Promise<Transport> => {
     const framework = await HttpFramework.subscribe(httpPort, form, "calls");
     return {
       decline: () => framework.call({ type: Call_Type.DECLINE, decline: { offerIds: [{ value: "none" }] } }),
@@ -109,34 +109,34 @@ async function rateOf({ child }: MasterProcess, call: () => Promise<void>, ms: n
   const caller = async (): Promise<void> => {
     for (; performance.now() - startedAt < ms; count += 1) await call();
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, caller));
+  await Promise.all(Array.from({ length: CONCURRENCY }, caller));
   return rate(count, performance.now() - startedAt, processorSeconds(child.pid) - used);
 }
 
-/** Each framework asks what became of tasks that nobody knows, and is told of each. */
+/** Each framework reconciles unknown tasks, and receives one update per task. */
 async function manyEvents({ child, httpPort }: MasterProcess, progress: (text: string) => void): Promise<Rate> {
   using all = new DisposableStack();
   const frameworks: HttpFramework[] = [];
   while (frameworks.length < FRAMEWORKS) {
-    const next = Array.from({ length: AT_ONCE }, (_, i) => HttpFramework.subscribe(httpPort, "json", `events-${frameworks.length + i}`));
+    const next = Array.from({ length: CONCURRENCY }, (_, i) => HttpFramework.subscribe(httpPort, "json", `events-${frameworks.length + i}`));
     for (const framework of await Promise.all(next)) frameworks.push(all.use(framework));
   }
   progress(`${frameworks.length} frameworks subscribed over HTTP`);
   const tasks = Array.from({ length: EVENTS_EACH }, (_, i) => ({ taskId: { value: `none-${i}` } }));
-  const wanted = frameworks.length * EVENTS_EACH;
+  const expected = frameworks.length * EVENTS_EACH;
   const { promise, resolve } = Promise.withResolvers<void>();
-  let heard = 0;
-  for (const framework of frameworks) framework.onEvent = () => (heard += 1) === wanted && resolve();
+  let received = 0;
+  for (const framework of frameworks) framework.onEvent = () => (received += 1) === expected && resolve();
   const [startedAt, used] = [performance.now(), processorSeconds(child.pid)];
   await Promise.all(frameworks.map((framework) => framework.call({ type: Call_Type.RECONCILE, reconcile: { tasks } })));
   await promise;
-  return rate(wanted, performance.now() - startedAt, processorSeconds(child.pid) - used);
+  return rate(expected, performance.now() - startedAt, processorSeconds(child.pid) - used);
 }
 
 function rate(count: number, ms: number, seconds: number): Rate {
   return { perSecond: Math.round(count / (ms / 1_000)), cost: Math.round((seconds / count) * 1e6) };
 }
 
-function said({ perSecond, cost }: Rate): string {
+function formatRate({ perSecond, cost }: Rate): string {
   return `${perSecond}/s, each ${cost} µs of the leader's processor time`;
 }

@@ -1,4 +1,4 @@
-/** Who is who in a cluster under measurement where everybody has to prove it. */
+/** Identities for a benchmark cluster that requires authentication. */
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import type { MasterSecurity } from "../../src/master/assembly/security.ts";
@@ -18,7 +18,7 @@ const grants = {
 
 export type Role = keyof typeof grants;
 
-/** A file for each role. */
+/** Writes one identity file per role. */
 export async function makeIdentities(directory: string): Promise<void> {
   const authority = await Authority.open(await Authority.next(undefined, "bench", Date.now()), "bench");
   for (const [role, grant] of Object.entries(grants)) {
@@ -32,7 +32,7 @@ export function identityFile(directory: string, role: Role): string {
   return join(directory, `${role}.pem`);
 }
 
-/** For a master or an agent with this file: it takes TLS only, and nobody whom it does not know. */
+/** Security settings for a master or agent with this identity file. They require TLS and authentication. */
 export function securedBy(file: string): MasterSecurity {
   const { material } = new KeptIdentity({ path: file });
   const door = { tls: { material, isOptional: false }, callerOf: authentication({ isRequired: true }) };

@@ -1,4 +1,4 @@
-/** How soon a task in a container image says its first word, beside `ctr run` of the same image; and what isolation costs a process. */
+/** Measures the start latency of a task in a container image against `ctr run` of the same image, and the overhead of namespace isolation. */
 import { execFile, execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { copyFile, mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
@@ -29,32 +29,34 @@ export const images: Benchmark = async ({ rounds = ROUNDS, progress }) => {
   const controlGroups = await ControlGroups.open(`mesarch-bench-${process.pid}`);
   const runs = join(directory, "runs");
   const runtime = await ContainerRuntime.open({ runs: [runs], hidden: [] });
-  if (runtime === undefined || controlGroups === undefined) throw new Error("containers cannot be run here: it takes root, control groups and runc");
+  if (runtime === undefined || controlGroups === undefined) throw new Error("containers cannot be run here: they require root, cgroups and runc");
   const containers = stack.use(await ProcessContainers.open({ directory: runs, controlGroups, runtime }));
   const ends = new Map<string, () => void>();
   containers.watch((runId, { kind }) => void (kind === "exited" && ends.get(runId)?.()));
   const store = join(directory, "images");
-  const own = stack.use(openImages({ directory: store, stallMs: 60_000, freeShare: 0, onProblem: () => {}, hostSocket: join(directory, "none") }));
+  const imageStore = stack.use(
+    openImages({ directory: store, stallMs: 60_000, freeShare: 0, onProblem: () => {}, hostSocket: join(directory, "none") }),
+  );
   stack.defer(() => void execFileSync("sh", ["-c", 'kill -9 "$(cat "$0/pid")"', store]));
 
-  const said = join(directory, "said");
-  await mkdir(said);
-  using words = new Words(join(said, "pipe"));
+  const pipeDirectory = join(directory, "said");
+  await mkdir(pipeDirectory);
+  using startPipe = new Words(join(pipeDirectory, "pipe"));
   const reference = `file:${await archive(directory)}`;
-  const say = (place: string): string => `echo > ${place}/pipe`;
+  const signalCommand = (pipeParent: string): string => `echo > ${pipeParent}/pipe`;
 
   const start = async (spec: RunSpec): Promise<void> => {
-    const over = new Promise<void>((resolve) => ends.set(spec.runId, resolve));
+    const exited = new Promise<void>((resolve) => ends.set(spec.runId, resolve));
     await containers.start(spec);
-    await over;
+    await exited;
     await containers.remove(spec.runId);
-    await own.release(spec.runId);
+    await imageStore.release(spec.runId);
   };
   const plain = (round: number, kind: string): RunSpec => {
     const runId = `${kind}${(round + 1).toString(16)}`.padStart(32, "0");
     return {
       runId,
-      command: { shell: true, value: say(said) },
+      command: { shell: true, value: signalCommand(pipeDirectory) },
       environment: {},
       sandbox: join(directory, runId),
       limits: { cpus: 0.1, memoryBytes: 2 ** 26 },
@@ -62,20 +64,20 @@ export const images: Benchmark = async ({ rounds = ROUNDS, progress }) => {
   };
   const inImage = async (round: number): Promise<void> => {
     const spec = plain(round, "a");
-    const root = await own.rootFor(spec.runId, { reference, isCached: true }, new AbortController().signal);
-    const made = asContainer(spec, CommandInfo.fromPartial({ value: say("/said") }), undefined, { root }, new Set());
-    await start({ ...made, container: { ...made.container!, volumes: [{ source: said, target: "/said", isReadOnly: false }] } });
+    const root = await imageStore.rootFor(spec.runId, { reference, isCached: true }, new AbortController().signal);
+    const made = asContainer(spec, CommandInfo.fromPartial({ value: signalCommand("/said") }), undefined, { root }, new Set());
+    await start({ ...made, container: { ...made.container!, volumes: [{ source: pipeDirectory, target: "/said", isReadOnly: false }] } });
   };
   const isolated = (round: number): Promise<void> =>
     start(asContainer(plain(round, "b"), CommandInfo.fromPartial({}), undefined, {}, new Set(["namespaces/pid"])));
 
   const measure = async (name: string, begin: (round: number) => Promise<void>): Promise<number[]> => {
     const latency: number[] = [];
-    // The first is to warm up.
+    // Round 0 is a warm-up.
     for (let round = 0; round <= rounds; round += 1) {
       const at = performance.now();
-      const [saidAt] = await Promise.all([words.next(), begin(round)]);
-      if (round > 0) latency.push(saidAt - at);
+      const [startedAt] = await Promise.all([startPipe.next(), begin(round)]);
+      if (round > 0) latency.push(startedAt - at);
       progress(`${name}: ${round} of ${rounds}`);
     }
     return latency;
@@ -84,20 +86,21 @@ export const images: Benchmark = async ({ rounds = ROUNDS, progress }) => {
   const ctr = ["--address", join(store, "containerd.sock"), "--namespace", "mesarch"];
   const { stdout } = await run("ctr", [...ctr, "images", "list", "--quiet"]);
   const name = stdout.split("\n")[0]!;
-  const mount = `type=bind,src=${said},dst=/said,options=rbind:rw`;
+  const mount = `type=bind,src=${pipeDirectory},dst=/said,options=rbind:rw`;
   const theirs = summarize(
     await measure(
       "ctr run",
-      async (round) => void (await run("ctr", [...ctr, "run", "--rm", "--mount", mount, name, `ctr-${round}`, "/bin/sh", "-c", say("/said")])),
+      async (round) =>
+        void (await run("ctr", [...ctr, "run", "--rm", "--mount", mount, name, `ctr-${round}`, "/bin/sh", "-c", signalCommand("/said")])),
     ),
   );
   const bare = summarize(await measure("process", (round) => start(plain(round, "c"))));
-  const apart = summarize(await measure("isolated process", isolated));
+  const namespaced = summarize(await measure("isolated process", isolated));
   return {
-    report: { image_start_ms: ours, image_start_ctr_ms: theirs, isolated_start_ms: apart, process_start_ms: bare },
+    report: { image_start_ms: ours, image_start_ctr_ms: theirs, isolated_start_ms: namespaced, process_start_ms: bare },
     lines: [
       {
-        name: "images: order to the first instruction in a container",
+        name: "images: launch to the first instruction in a container",
         value: spread(ours),
         samples: rounds,
         goal: `p50 ≤ ${GOAL_TIMES} x ctr run`,
@@ -105,18 +108,18 @@ export const images: Benchmark = async ({ rounds = ROUNDS, progress }) => {
       },
       { name: "  ctr run of the same image", value: spread(theirs) },
       {
-        name: "  a process with name spaces of its own",
-        value: spread(apart),
+        name: "  a process in its own namespaces",
+        value: spread(namespaced),
         goal: `p50 ≤ ${GOAL_TIMES} x without`,
-        met: apart.p50 <= GOAL_TIMES * bare.p50,
+        met: namespaced.p50 <= GOAL_TIMES * bare.p50,
       },
-      { name: "  one without", value: spread(bare) },
+      { name: "  a process without isolation", value: spread(bare) },
     ],
     conditions: ["images: BusyBox in one layer, warm, one at a time"],
   };
 };
 
-/** As `docker save` writes it. */
+/** Builds a BusyBox image archive in the format of `docker save`. */
 async function archive(directory: string): Promise<string> {
   const root = join(directory, "root");
   const [parts, file] = [join(directory, "parts"), join(directory, "busybox.tar")];

@@ -1,4 +1,4 @@
-/** What a message costs as JSON, as protobuf, and in node's own JSON, which knows neither types nor defaults. */
+/** Compares the cost of a message in our JSON codec, in protobuf, and in Node's built-in JSON, which handles neither types nor defaults. */
 import { Value_Type } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, Event, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { decodeJson, encodeJson } from "../../src/wire/json/index.ts";
@@ -6,7 +6,7 @@ import type { Benchmark, Line } from "./benchmark.ts";
 import { round } from "./samples.ts";
 
 const ROUNDS = 200;
-/** Few enough for a round that nothing interrupts. */
+/** Small enough that some rounds run without interruption. */
 const MESSAGES = 100;
 
 const uuid = "3c9c1c1e-6fbc-4c1e-9b6e-2f1b8a3e9d11";
@@ -84,13 +84,13 @@ function line(name: string, { json: own, protobuf, node }: Costs): Line {
   return { name, value: `${own}  protobuf ${protobuf}  node's JSON ${node}` };
 }
 
-/** By turns, so that a machine that is busy for a while is so for all. */
-function compare(rounds: number, ways: { readonly [K in keyof Costs]: () => unknown }): Costs {
+/** Interleaves the codecs, so that temporary load on the machine affects all of them equally. */
+function compare(rounds: number, codecs: { readonly [K in keyof Costs]: () => unknown }): Costs {
   const best = { json: Infinity, protobuf: Infinity, node: Infinity };
   for (let turn = 0; turn < rounds; turn++) {
     for (const name of ["json", "protobuf", "node"] as const) {
       const before = performance.now();
-      for (let i = 0; i < MESSAGES; i++) ways[name]();
+      for (let i = 0; i < MESSAGES; i++) codecs[name]();
       best[name] = Math.min(best[name], round(((performance.now() - before) * 1_000) / MESSAGES));
     }
   }

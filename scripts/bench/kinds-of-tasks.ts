@@ -1,4 +1,4 @@
-/** Processes, groups of three, and tasks that one executor serves, as operations for an offer. */
+/** Builds offer operations for three kinds of tasks: plain processes, groups of three, and tasks that share one executor. */
 import { join } from "node:path";
 import {
   Offer_Operation_Type as OperationType,
@@ -11,29 +11,29 @@ import {
 import { ExecutorInfo_Type as ExecutorType } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { UNTIL_WE_END } from "./prober.ts";
 
-/** What a task is called that ends at once. */
+/** The name of tasks that finish immediately. */
 export const SHORT = "short";
 export const PER_GROUP = 3;
 
-/** Makes what launches these tasks. */
+/** Returns the operations that launch tasks with the given ids. */
 export type Kind = (ids: readonly string[], offer: Offer, isShort: boolean) => Offer_Operation[];
 
-/** As little as Mesos lets an executor of a group have. */
-const LEAST = [scalarResource("cpus", 0.01), scalarResource("mem", 32), scalarResource("disk", 1)];
+/** The minimum resources that Mesos allows for the executor of a task group. */
+const MIN_EXECUTOR_RESOURCES = [scalarResource("cpus", 0.01), scalarResource("mem", 32), scalarResource("disk", 1)];
 
 export function kindsOf(build: string): Readonly<Record<"process" | "group" | "executor", Kind>> {
   const program = join(build, "scripts/bench/executor-process.js");
   const executor = {
     executorId: { value: "many" },
     command: { value: `exec "${process.execPath}" "${program}"`, uris: [], arguments: [] },
-    resources: LEAST,
+    resources: MIN_EXECUTOR_RESOURCES,
   };
   return {
     process: (ids, offer, isShort) => [launch(ids.map((id) => ({ ...task(id, offer, isShort), ...command(isShort) })))],
     group: (ids, offer, isShort) =>
       Array.from({ length: ids.length / PER_GROUP }, (_, group) => {
         const tasks = ids.slice(group * PER_GROUP, (group + 1) * PER_GROUP).map((id) => ({ ...task(id, offer, isShort), ...command(isShort) }));
-        const pod = { executorId: { value: `of-${tasks[0]!.taskId!.value}` }, type: ExecutorType.DEFAULT, resources: LEAST };
+        const pod = { executorId: { value: `of-${tasks[0]!.taskId!.value}` }, type: ExecutorType.DEFAULT, resources: MIN_EXECUTOR_RESOURCES };
         return { type: OperationType.LAUNCH_GROUP, launchGroup: { executor: pod, taskGroup: { tasks } } };
       }),
     executor: (ids, offer, isShort) => [launch(ids.map((id) => ({ ...task(id, offer, isShort), executor })))],

@@ -1,4 +1,4 @@
-/** What a task costs that is a process, one of a group of three, or one of many that an executor serves. */
+/** Measures the cost per task of a plain process, of a member of a group of three, and of one of many tasks in an executor. */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePorts } from "../../src/dev/free-ports.ts";
@@ -11,22 +11,22 @@ import { round, spread, summarize, type Summary } from "./samples.ts";
 import { servingMb } from "./serving.ts";
 
 const ROUNDS = 50;
-/** Launched by one call each time. */
-const AT_ONCE = 150;
+/** The number of tasks that one call launches in the throughput measurement. */
+const BATCH_SIZE = 150;
 const LIVE = 498;
 const GOAL_AGENT_MB = 150;
 const GOAL_TASK_MB = 2;
 const SETTLE_MS = 20_000;
-/** For a task of any kind and its executor. */
-const ROOM = { cpus: 0.02, mem: 33 };
+/** Enough resources for a task of any kind and its executor. */
+const RESOURCES_PER_TASK = { cpus: 0.02, mem: 33 };
 
 interface Cost {
-  /** From the call to the last update that says TASK_RUNNING. */
+  /** From the ACCEPT call to the last TASK_RUNNING update. */
   readonly latency: Summary;
   readonly perSecond: number;
-  /** Processor time of the agent and all below it for one task, from its launch to its end, in milliseconds. */
+  /** CPU time of the agent and its descendants per task, from launch to termination, in milliseconds. */
   readonly processorMs: number;
-  /** Of what serves a running task, without its command and the agent. */
+  /** Memory of the helper processes per running task, excluding the task's command and the agent. */
   readonly taskMb: number;
   readonly agentMb: number;
 }
@@ -40,17 +40,17 @@ export const kinds: Benchmark = async (context) => {
 
   const live = async (name: string, kind: Kind, perRound: number): Promise<Cost> => {
     await using framework = await Launcher.start(cluster.addresses, kind);
-    // An executor is there from the first task on.
+    // Warm-up: the first task starts the executor.
     await framework.life(PER_GROUP);
     const latency: number[] = [];
     for (let n = 0; n < rounds; n += 1) latency.push(await framework.life(perRound));
-    progress(`${name}: ${rounds} one after the other`);
-    const [at, before] = [performance.now(), processorOf(agent.pid)];
-    await framework.life(AT_ONCE);
-    const perSecond = Math.round((AT_ONCE / (performance.now() - at)) * 1_000);
-    const processorMs = ((processorOf(agent.pid) - before) * 1_000) / AT_ONCE;
+    progress(`${name}: ${rounds} sequential launches`);
+    const [at, before] = [performance.now(), cpuSecondsOf(agent.pid)];
+    await framework.life(BATCH_SIZE);
+    const perSecond = Math.round((BATCH_SIZE / (performance.now() - at)) * 1_000);
+    const processorMs = ((cpuSecondsOf(agent.pid) - before) * 1_000) / BATCH_SIZE;
     await framework.launch(LIVE, false);
-    progress(`${name}: ${LIVE} run`);
+    progress(`${name}: ${LIVE} running`);
     await delay(SETTLE_MS);
     return { latency: summarize(latency), perSecond, processorMs, taskMb: servingMb(agent.pid) / LIVE, agentMb: round(residentMb(agent.pid)) };
   };
@@ -66,47 +66,47 @@ export const kinds: Benchmark = async (context) => {
   return {
     report: { task_costs: { process: alone, group_of_three: group, in_executor: many } },
     lines: [
-      ...lines("a process", alone, AT_ONCE),
+      ...lines("a process", alone, BATCH_SIZE),
       {
-        name: "  memory of an agent with these",
+        name: "  agent memory with these tasks",
         value: `${alone.agentMb} MB`,
         samples: 1,
         goal: `≤ ${GOAL_AGENT_MB} MB`,
         met: alone.agentMb <= GOAL_AGENT_MB,
       },
-      ...lines("one of a group of three", group, AT_ONCE, alone),
-      ...lines("one of many in an executor", many, AT_ONCE, alone),
+      ...lines("one of a group of three", group, BATCH_SIZE, alone),
+      ...lines("one of many in an executor", many, BATCH_SIZE, alone),
     ],
     conditions: [
-      `kinds: one agent without control groups; ${AT_ONCE} tasks launched by one call for what they take a second and of the processor, ` +
-        `${LIVE} running ones for memory, ${SETTLE_MS / 1_000} s after the last began`,
+      `kinds: one agent without control groups; ${BATCH_SIZE} tasks launched by one call for throughput and processor time, ` +
+        `${LIVE} running tasks for memory, ${SETTLE_MS / 1_000} s after the last one started`,
     ],
   };
 };
 
-/** `process`: what no task of another kind may exceed. */
+/** `process` is the cost of a plain process, which the other kinds must not exceed. */
 function lines(name: string, cost: Cost, samples: number, process?: Cost): Line[] {
   const [ms, mb] = [cost.processorMs.toFixed(1), cost.taskMb.toFixed(2)];
-  const most = process === undefined ? GOAL_TASK_MB : process.taskMb;
+  const maxMb = process === undefined ? GOAL_TASK_MB : process.taskMb;
   return [
     { name: `task: ${name}, from its launch until it runs`, value: spread(cost.latency), samples: cost.latency.rounds },
-    { name: "  whole lives", value: `${cost.perSecond}/s`, samples },
+    { name: "  complete lifecycles", value: `${cost.perSecond}/s`, samples },
     {
       name: "  processor time on its host",
       value: `${ms} ms`,
       samples,
       ...(process && { goal: `≤ a process (${process.processorMs.toFixed(1)} ms)`, met: cost.processorMs <= process.processorMs }),
     },
-    { name: "  memory without its command", value: `${mb} MB`, samples: LIVE, goal: `≤ ${most.toFixed(2)} MB`, met: cost.taskMb <= most },
+    { name: "  memory without its command", value: `${mb} MB`, samples: LIVE, goal: `≤ ${maxMb.toFixed(2)} MB`, met: cost.taskMb <= maxMb },
   ];
 }
 
-/** Of the agent and everything below it, ended or not. */
-function processorOf(agent: number): number {
+/** Returns the CPU seconds of the agent and all its descendants, including those that have exited. */
+function cpuSecondsOf(agent: number): number {
   return [agent, ...descendants(agent)].reduce((sum, pid) => sum + processorSecondsOfAll(pid), 0);
 }
 
-/** Launches tasks of one kind on one agent, and waits for what becomes of them. */
+/** Launches tasks of one kind on one agent, and waits for their status updates. */
 class Launcher implements AsyncDisposable {
   readonly #session: SchedulerSession;
   readonly #kind: Kind;
@@ -124,7 +124,7 @@ class Launcher implements AsyncDisposable {
     return new Launcher(await connectScheduler({ masters, framework: { name: "bench" } }), kind);
   }
 
-  /** Resolves once all have run and ended, with the milliseconds until the last was seen to run. */
+  /** Resolves once all tasks have terminated, with the milliseconds until the last one was reported running. */
   async life(count: number): Promise<number> {
     const ids = this.#ids(count);
     const ms = await this.#launch(ids, true);
@@ -132,7 +132,7 @@ class Launcher implements AsyncDisposable {
     return ms;
   }
 
-  /** Resolves once all run. */
+  /** Resolves once all tasks are running. */
   async launch(count: number, isShort: boolean): Promise<void> {
     await this.#launch(this.#ids(count), isShort);
   }
@@ -146,9 +146,9 @@ class Launcher implements AsyncDisposable {
   }
 
   async #launch(ids: readonly string[], isShort: boolean): Promise<number> {
-    // What ended tasks gave back comes in offers of its own.
+    // Resources released by terminated tasks arrive in separate offers.
     const offered = (name: string): number => [...this.#offers.values()].reduce((sum, offer) => sum + (amounts(offer)[name] ?? 0), 0);
-    await this.#until(() => offered("cpus") >= ids.length * ROOM.cpus && offered("mem") >= ids.length * ROOM.mem);
+    await this.#until(() => offered("cpus") >= ids.length * RESOURCES_PER_TASK.cpus && offered("mem") >= ids.length * RESOURCES_PER_TASK.mem);
     const offers = [...this.#offers.values()];
     this.#offers.clear();
     const at = performance.now();

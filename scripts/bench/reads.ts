@@ -1,6 +1,6 @@
 /**
- * All of a large cluster as JSON, over HTTP, while its leader goes on working: how long that takes, how long the leader is
- * held at a time, and what it costs those who live on it.
+ * Reads the whole state of a large cluster as JSON over HTTP while the leader is under load. Measures the duration of a read, the
+ * leader's longest step, and the effect on task throughput.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Response_GetState } from "../../src/wire/gen/mesos/v1/master/master.ts";
@@ -15,12 +15,12 @@ import type { LongestSteps } from "./step-times.ts";
 const AGENTS = 10_000;
 const TASKS = 100_000;
 const ROUNDS = 3;
-/** Of which each gets the same answer. */
+/** Concurrent readers, which all get the same response. */
 const READERS = 4;
 const MAX_SHORT = 500;
-const ALONE_MS = 10_000;
+const BASELINE_MS = 10_000;
 const GOAL_STEP_MS = 20;
-const LOOK_MS = 100;
+const SAMPLE_INTERVAL_MS = 100;
 
 export const reads: Benchmark = async (context) => {
   const { rounds = ROUNDS, progress } = context;
@@ -46,60 +46,60 @@ export const reads: Benchmark = async (context) => {
   );
 
   const leader = await cluster.leader();
-  /** Lives of short tasks a second. */
-  const livesDuring = async (work: () => Promise<unknown>): Promise<number> => {
+  /** Returns the number of short tasks completed per second during `work`. */
+  const throughputDuring = async (work: () => Promise<unknown>): Promise<number> => {
     const [ended, at] = [short.ended, performance.now()];
     await work();
     return Math.round((short.ended - ended) / ((performance.now() - at) / 1_000));
   };
   await longestStep(leader);
-  const alone = await livesDuring(() => delay(ALONE_MS));
-  const stepAlone = await longestStep(leader);
-  const restMb = residentMb(leader.child.pid);
+  const alone = await throughputDuring(() => delay(BASELINE_MS));
+  const baselineStep = await longestStep(leader);
+  const baselineMb = residentMb(leader.child.pid);
   const seconds: number[] = [];
-  let [mb, mostMb, reading] = [0, restMb, true];
-  const looking = (async () => {
-    for (; reading; await delay(LOOK_MS)) mostMb = Math.max(mostMb, residentMb(leader.child.pid));
+  let [mb, peakMb, reading] = [0, baselineMb, true];
+  const sampling = (async () => {
+    for (; reading; await delay(SAMPLE_INTERVAL_MS)) peakMb = Math.max(peakMb, residentMb(leader.child.pid));
   })();
-  const beside = await livesDuring(async () => {
+  const beside = await throughputDuring(async () => {
     while (seconds.length < rounds * READERS) {
-      const answers = await Promise.all(Array.from({ length: READERS }, () => readState(leader)));
-      seconds.push(...answers.map((answer) => answer.seconds));
-      // Only now: who still reads is cut off if this process is busy for long.
-      for (const text of new Set(answers.map((answer) => answer.text))) mb = checkedMb(text);
+      const responses = await Promise.all(Array.from({ length: READERS }, () => readState(leader)));
+      seconds.push(...responses.map((response) => response.seconds));
+      // Parse only after all reads have ended: a reader is disconnected if this process is busy for too long.
+      for (const text of new Set(responses.map((response) => response.text))) mb = checkedMb(text);
       progress(`${seconds.length / READERS} of ${rounds}  ${seconds.at(-1)!.toFixed(2)} s`);
     }
   });
   reading = false;
-  await looking;
+  await sampling;
   const step = await longestStep(leader);
   return {
     report: {
       read_state_s: percentile(seconds, 0.5),
       read_state_mb: round(mb),
-      read_state_longest_step_ms: { alone: round(stepAlone.ms), beside: round(step.ms) },
-      read_state_grows_mb: round(mostMb - restMb),
+      read_state_longest_step_ms: { alone: round(baselineStep.ms), beside: round(step.ms) },
+      read_state_grows_mb: round(peakMb - baselineMb),
       read_state_lives_per_s: { alone, beside },
     },
     lines: [
       {
-        name: "reads: the leader's longest step while it is read",
-        value: `${step.ms.toFixed(1)} ms, ${step.of} (else ${stepAlone.ms.toFixed(1)} ms, ${stepAlone.of})`,
+        name: "reads: the leader's longest step during reads",
+        value: `${step.ms.toFixed(1)} ms, ${step.of} (without reads ${baselineStep.ms.toFixed(1)} ms, ${baselineStep.of})`,
         samples: rounds,
         goal: `≤ ${GOAL_STEP_MS} ms`,
         met: step.ms <= GOAL_STEP_MS,
       },
       { name: `  GET_STATE, ${READERS} at the same time`, value: `${percentile(seconds, 0.5).toFixed(1)} s, ${Math.round(mb)} MB each` },
-      { name: "  the leader's memory grows by", value: `${Math.round(mostMb - restMb)} MB` },
-      { name: "  lives of short tasks each second", value: `${beside} (else ${alone})` },
+      { name: "  the leader's memory grows by", value: `${Math.round(peakMb - baselineMb)} MB` },
+      { name: "  short tasks completed per second", value: `${beside} (without reads ${alone})` },
     ],
     conditions: [
-      `reads: ${AGENTS} simulated agents, ${TASKS} running tasks, and short ones that come and go; steps in processor time; readers on the same machine`,
+      `reads: ${AGENTS} simulated agents, ${TASKS} running tasks, and a stream of short tasks; steps in processor time; readers on the same machine`,
     ],
   };
 };
 
-/** With the kind of its input. */
+/** Returns the leader's longest step since the previous call, and the kind of its input. */
 async function longestStep({ child }: MasterProcess): Promise<{ readonly ms: number; readonly of: string }> {
   const { promise, resolve } = Promise.withResolvers<LongestSteps>();
   child.onMessage(resolve);
@@ -116,13 +116,13 @@ async function readState({ httpPort, child }: MasterProcess): Promise<{ seconds:
     body: JSON.stringify({ type: "GET_STATE" }),
   });
   const text = await response.text().catch((cause: unknown) => {
-    throw new Error(`GET_STATE broke off; the end of its master's log:\n${child.logTail()}`, { cause });
+    throw new Error(`the GET_STATE response was interrupted; the end of the master's log:\n${child.logTail()}`, { cause });
   });
   if (!response.ok) throw new Error(`GET_STATE: ${response.status} ${text}`);
   return { seconds: (performance.now() - at) / 1_000, text };
 }
 
-/** Its size; throws if anything is missing in it. */
+/** Returns the size of the response in MB. Throws if agents or tasks are missing from it. */
 function checkedMb(text: string): number {
   const { get_state } = JSON.parse(text) as { get_state: { get_tasks: Response_GetState["getTasks"]; get_agents: Response_GetState["getAgents"] } };
   const [agents, tasks] = [get_state.get_agents!.agents.length, get_state.get_tasks!.tasks.length];

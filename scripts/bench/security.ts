@@ -1,4 +1,4 @@
-/** What it costs that everybody speaks TLS and proves who he is: a leader that launches all it can, and those who lose theirs. */
+/** Measures the overhead of TLS and authentication on the leader's peak launch throughput and on failover time. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,8 +1,8 @@
-/** What something costs: without it and with it, in turns. */
+/** Measures the overhead of a feature by alternating runs with it off and on. */
 import type { Findings } from "./benchmark.ts";
 import type { Rate } from "./launch-rate.ts";
 
-/** Each round, so that a machine that grows slower does not count for one side. */
+/** Each round uses ABBA order, so that a machine that gradually slows down does not bias one side. */
 const ORDER = ["off", "on", "on", "off"] as const;
 
 export type Side = (typeof ORDER)[number];
@@ -22,7 +22,7 @@ export function besides({ off, on }: Both<number>): string {
   return `off ${Math.round(off)}  on ${Math.round(on)}  (${on > off ? "+" : ""}${Math.round((on / off - 1) * 100)} %)`;
 }
 
-/** Of a leader that launches all it can. */
+/** Compares the leader's peak throughput and CPU cost with the feature off and on. */
 export async function sideBySide(
   {
     name,

@@ -1,22 +1,22 @@
-/** How long the steps of this process' leader take, in processor time, so that nothing else on the machine counts. */
+/** Measures the steps of the leader in this process. It uses CPU time, so that other load on the machine has no effect. */
 import { MasterMachine } from "../../src/core/master/machine.ts";
 
-/** Milliseconds by the kind of input. */
+/** The longest step for each kind of input, in milliseconds. */
 export type LongestSteps = Readonly<Record<string, number>>;
 
 let longestMs: Record<string, number> = {};
-let counts = false;
+let isMeasuring = false;
 
-/** The longest ones since the last question. The first question begins to count. */
+/** Returns the longest steps since the previous call. The first call starts the measurement. */
 export function longestSteps(): LongestSteps {
-  if (!counts) count();
+  if (!isMeasuring) startMeasuring();
   const longest = longestMs;
   longestMs = {};
   return longest;
 }
 
-function count(): void {
-  counts = true;
+function startMeasuring(): void {
+  isMeasuring = true;
   const { step } = MasterMachine.prototype;
   MasterMachine.prototype.step = function (...args) {
     const before = process.threadCpuUsage();

@@ -1,4 +1,4 @@
-/** A pipe on which commands say the first thing that they do. */
+/** A named pipe to which commands write as their first action, to signal that they have started. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { constants, openSync } from "node:fs";
@@ -7,7 +7,7 @@ import { Socket } from "node:net";
 export class Words implements Disposable {
   readonly #socket: Socket;
 
-  /** Makes the pipe. */
+  /** Creates the pipe at `path`. */
   constructor(path: string) {
     execFileSync("mkfifo", [path]);
     const fd = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
@@ -15,7 +15,7 @@ export class Words implements Disposable {
     this.#socket.resume();
   }
 
-  /** When the next one is heard. */
+  /** Resolves with the time at which the next write arrives. */
   async next(): Promise<number> {
     await once(this.#socket, "data");
     return performance.now();

@@ -1,6 +1,6 @@
 /**
- * Makes the `mesarch` command few files: half of a start went to finding and reading hundreds. The library and the other
- * modules stay as the compiler wrote them.
+ * Bundles the `mesarch` command into a few files, because resolving and reading hundreds of modules took half of its startup time.
+ * The library and the other modules stay as the compiler emitted them.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ const root = join(import.meta.dirname, "../..");
 const commands = join(root, "dist/src/cli");
 
 rmSync(join(commands, "../bundle"), { recursive: true, force: true });
-/** An import of these asks for all that they export, `WebSocket` too, for which Node loads its whole client of `fetch`. */
+/** Avoids ESM imports of `node:http(s)`. They evaluate every export, and `WebSocket` makes Node load its whole `fetch` client. */
 const http = {
   name: "http",
   setup({ onResolve, onLoad }) {
@@ -22,7 +22,7 @@ const http = {
 await build({
   entryPoints: [join(root, "src/cli/main.ts")],
   outdir: commands,
-  // With a name of its own for each content: a process that runs on while it is replaced never mixes two builds.
+  // Chunk names include a content hash, so a process that keeps running during an upgrade never mixes two builds.
   chunkNames: "../bundle/[name]-[hash]",
   allowOverwrite: true,
   bundle: true,
@@ -31,9 +31,9 @@ await build({
   platform: "node",
   format: "esm",
   target: "node24",
-  // Node has `using`. What esbuild makes of it keeps an error from one turn of a loop for the next.
+  // Node supports `using` natively. The code that esbuild generates for it leaks an error from one loop iteration into the next.
   supported: { using: true },
-  // Read when MESARCH_DEBUG asks for stack traces.
+  // Source maps are read when MESARCH_DEBUG enables stack traces.
   sourcemap: true,
   sourcesContent: false,
   plugins: [http],

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds OpenTelemetry's collector from its Go modules, with the parts that examples/monitoring/collector.yaml and the tests use.
 #   scripts/install/collector-from-source.sh DIRECTORY
-# Leaves DIRECTORY/otelcol; needs Go, a quarter of an hour and 4 GB. scripts/interop looks for it in .tools/otelcol.
+# Creates DIRECTORY/otelcol. Needs Go, about 15 minutes and 4 GB. scripts/interop looks for it in .tools/otelcol.
 set -eu
 
 directory=${1:?usage: collector-from-source.sh DIRECTORY}
@@ -63,7 +63,7 @@ func main() {
 GO
 go mod init mesarch.local/otelcol >/dev/null 2>&1
 core=go.opentelemetry.io/collector contrib=github.com/open-telemetry/opentelemetry-collector-contrib
-# Not `go mod tidy`: it also wants what only tests of these modules need, and not all of that can be had.
+# `go mod tidy` is avoided because it also fetches the test dependencies of these modules, and some of them are unavailable.
 go get "$core/otelcol@$version" "$core/receiver/otlpreceiver@$version" \
   "$core/processor/batchprocessor@$version" "$core/processor/memorylimiterprocessor@$version" \
   "$core/exporter/otlpexporter@$version" "$core/exporter/otlphttpexporter@$version" \

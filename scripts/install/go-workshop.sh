@@ -1,4 +1,4 @@
-# For scripts that build a program from Go modules into $directory: enters an empty folder, which goes when they end.
+# Sourced by scripts that build a Go program into $directory. Changes to a temporary directory, which is removed on exit.
 if ! command -v go >/dev/null 2>&1; then
   echo "$(basename "$0" .sh): go was not found on PATH; install it" >&2
   exit 1

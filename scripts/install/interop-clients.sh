@@ -1,22 +1,22 @@
 #!/bin/sh
-# Brings clients made for Apache Mesos in other languages into .tools, as far as this host can: what is there already stays, and
-# nothing is installed system-wide. The tests that need them say what is missing.
+# Installs Apache Mesos clients in other languages into .tools, as far as this host has their toolchains. Clients that are up to
+# date are left alone, and nothing is installed system-wide. The tests that need a missing client report it.
 set -u
 cd "$(dirname "$0")/../.."
 clients=$PWD/.tools/clients
 
-# Fills a folder by a program that this host may have, unless that was done before and the file is still the same.
+# Runs PROGRAM to populate FOLDER. Does nothing if PROGRAM is not installed, or if FILE is unchanged since the last successful run.
 bring() { # FOLDER FILE PROGRAM ARGUMENT ...
   folder=$clients/$1 file=$2
   shift 2
   if cmp -s "$file" "$folder/.made-from" || ! command -v "$1" >/dev/null 2>&1; then return; fi
-  printf 'setup: bringing the clients of %s\n' "$file" >&2
+  printf 'setup: installing the clients of %s\n' "$file" >&2
   rm -rf "$folder"
   mkdir -p "$folder"
   "$@" >&2 && cp "$file" "$folder/.made-from"
 }
 
-# What pymesos needs besides.
+# Dependencies of pymesos.
 scripts/install/unpack-debian.sh python3-http-parser python3-kazoo python3-six
 list=tools/clients/requirements.txt
 bring python $list python3 -m pip install --quiet --no-deps --requirement $list --target "$clients/python"

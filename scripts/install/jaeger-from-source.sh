@@ -1,7 +1,7 @@
 #!/bin/sh
-# Builds Jaeger, without its pages, from its Go module: what traces look like to it is tried with its own API.
+# Builds Jaeger, without its web UI, from its Go module. Tests use Jaeger's API to check how it interprets our traces.
 #   scripts/install/jaeger-from-source.sh DIRECTORY
-# Leaves DIRECTORY/jaeger; needs Go, a quarter of an hour and 5 GB. scripts/interop looks for it in .tools/jaeger.
+# Creates DIRECTORY/jaeger. Needs Go, about 15 minutes and 5 GB. scripts/interop looks for it in .tools/jaeger.
 set -eu
 
 directory=${1:?usage: jaeger-from-source.sh DIRECTORY}

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs what the lock file of a folder says, unless it is there: what only contributors need, so that users do without.
+# Installs the packages in a folder's lock file, unless they are up to date. Only contributors need them, so users do not get them.
 #   scripts/install/packages.sh FOLDER
 set -eu
 cd "$(dirname "$0")/../../$1"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Brings what some tests take into .tools, as far as it can be had; the tests that lack something are skipped.
+# Installs the programs that some tests need into .tools, on a best-effort basis. Tests whose programs are missing are skipped.
 set -u
 cd "$(dirname "$0")/../.."
 scripts/install/unpack-debian.sh busybox-static btrfs-progs etcd-client containerd runc docker-registry prometheus

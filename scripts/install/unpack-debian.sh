@@ -1,19 +1,19 @@
 #!/bin/sh
-# Unpacks packages of Debian into .tools, if they are not there: nothing is installed system-wide, and no service is started.
+# Unpacks Debian packages into .tools, unless they are already there. Nothing is installed system-wide, and no service is started.
 #   scripts/install/unpack-debian.sh PACKAGE ...
-# Those that can be had are there afterwards; the status says whether all are.
+# Every available package is unpacked. The exit status is non-zero if any package is unavailable.
 set -eu
 cd "$(dirname "$0")/../.."
 missing=
-# Each package has this.
+# Every Debian package contains this directory.
 for package; do [ -e ".tools/usr/share/doc/$package" ] || missing="$missing $package"; done
 [ -n "$missing" ] || exit 0
-printf 'setup: unpacking packages of Debian:%s\n' "$missing" >&2
+printf 'setup: unpacking Debian packages:%s\n' "$missing" >&2
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 download() { (cd "$work" && apt-get download "$@") >/dev/null 2>&1; }
 status=0
-# Together, as apt reads its lists for longer than it downloads; one by one if not all can be had.
+# Download all packages in one call, because apt takes longer to read its lists than to download. On failure, try them one by one.
 # shellcheck disable=SC2086
 if ! download $missing; then
   apt-get update >/dev/null 2>&1 || true

@@ -1,7 +1,7 @@
 /**
- * Runs AVA, shows its own output, and closes with "N passed, N failed" for machine readers, and how many were skipped if
- * any were. Before that it lists the files that took longest, and tells each failure once more: of a long output often only
- * the end is kept. A run of no tests fails.
+ * Runs AVA, prints the results, and ends with a machine-readable "N passed, N failed", plus the number of skipped tests if any.
+ * Before that line it lists the slowest files and repeats each failure, because often only the end of a long log is retained.
+ * A run with no tests fails.
  */
 import { spawn } from "node:child_process";
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -10,36 +10,36 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 const root = join(import.meta.dirname, "../..");
-/** What has a process for each file: it builds a world that would stay, starts whole clusters, measures its CPU time, or changes its process. */
-const APART = /^test\/(chaos\/sim\/seeds|containers\/inheritance|core\/master\/short-steps|cost|e2e|hostile\/volume|released|sdk\/tracing)/;
-/** Of the files that share processes, what each has, so that all take about as much of a processor; the last one has the rest. */
-const SHARES = [
+/** Files that need their own process: they leave global state behind, start whole clusters, measure CPU time, or modify the process. */
+const ISOLATED = /^test\/(chaos\/sim\/seeds|containers\/inheritance|core\/master\/short-steps|cost|e2e|hostile\/volume|released|sdk\/tracing)/;
+/** Assigns the other files to shared processes, so that each uses about the same CPU time. The last pattern matches the remainder. */
+const GROUP_PATTERNS = [
   /^test\/(containers|images|master|networks)\//,
   /^test\/(agent|checkpoint|cli|examples|fetcher|identity|telemetry)\//,
   /^test\/(etcd|hostile)\//,
   /^test\/(chaos|core|grpc)\//,
   /./,
 ];
-/** Where they are loaded, in the same order. */
-const SHARED = ["", "-2", "-3", "-4", "-5"].map((number) => `scripts/runner/together${number}.ts`);
-/** What AVA puts before a title, where the file's own name does not follow from it. */
+/** The entry file of each shared process, in the same order. */
+const GROUP_ENTRY_FILES = ["", "-2", "-3", "-4", "-5"].map((number) => `scripts/runner/together${number}.ts`);
+/** The prefix that AVA adds to a title and that is not part of the test file's own name. */
 const PREFIX = /^(scripts › runner › )?together(-\d)? › |^test › /;
-/** In TAP, where what tests log is a comment, too, but indented. */
+/** TAP reports a passed hook as a comment. Test logs are comments too, but indented. */
 const PASSED_HOOK = /^# \S.* › /;
-/** Files that took less are not worth a line. */
+/** Faster files are not listed. */
 const SLOW_SECONDS = 10;
-/** Of one failure, when it is told again. */
+/** Limits each failure when it is repeated in the summary. */
 const FAILURE_MAX_LINES = 40;
 
-/** Variables by which tests take less of the processors, and do the same. */
-const CHEAPER = {
-  // Many processes load the same files, which are compiled once.
+/** Environment variables that reduce the CPU usage of tests without changing their behaviour. */
+const CPU_SAVING_ENV = {
+  // Many processes load the same files, so compile them only once.
   NODE_COMPILE_CACHE: join(root, "node_modules/.cache/tests"),
-  // Who starts a process copies the table of its own pages for it, which are fewer if they are large.
+  // Forking copies the parent's page tables, which are smaller with huge pages.
   GLIBC_TUNABLES: "glibc.malloc.hugetlb=1",
 };
 
-/** Of AVA. */
+/** An invocation of AVA. */
 interface Run {
   readonly args: readonly string[];
   readonly env?: NodeJS.ProcessEnv;
@@ -50,9 +50,9 @@ const times = join(directory, "times");
 let passed = 0;
 let failed = 0;
 let skipped = 0;
-/** Each with its title first. */
+/** The output lines of each failure, starting with its title. */
 const failures: string[][] = [];
-const code = await run(wanted());
+const code = await run(planRun());
 for (const [seconds, busy, file] of slowest()) console.log(`${seconds!.padStart(8)} s, busy for ${busy!.padStart(6)} s  ${file}`);
 rmSync(directory, { recursive: true });
 for (const failure of failures) console.log(failure.slice(0, FAILURE_MAX_LINES).join("\n"));
@@ -61,8 +61,8 @@ else if (code !== 0 && failed === 0) failed = 1;
 console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
 process.exitCode = failed === 0 ? 0 : 1;
 
-/** All files, or those of the patterns named: most of them share processes (together.ts). With flags AVA gets what is given. */
-function wanted(): Run {
+/** Selects all files, or those that match the arguments. Most share processes (together.ts). If there are flags, AVA gets the arguments as is. */
+function planRun(): Run {
   const args = process.argv.slice(2);
   if (args.some((arg) => arg.startsWith("-"))) return { args };
   const patterns = args.length === 0 ? ["test"] : args;
@@ -72,23 +72,23 @@ function wanted(): Run {
   )
     .filter((file) => file.endsWith(".test.ts"))
     .sort();
-  // What a file hides is hidden from its whole process. Snapshots lie beside the file that AVA was given.
-  const isApart = (file: string): boolean =>
-    APART.test(file) || /^import ".*without-proc|^ +t\.snapshot\(/m.test(readFileSync(join(root, file), "utf8"));
-  const apart = files.filter(isApart);
-  const together = files.filter((file) => !isApart(file));
+  // Hiding /proc affects the whole process. AVA stores snapshots next to the file that it was given.
+  const isIsolated = (file: string): boolean =>
+    ISOLATED.test(file) || /^import ".*without-proc|^ +t\.snapshot\(/m.test(readFileSync(join(root, file), "utf8"));
+  const isolated = files.filter(isIsolated);
+  const together = files.filter((file) => !isIsolated(file));
   if (together.length < 2) return { args };
-  const lists = SHARES.map((share) => together.filter((file) => SHARES.find((each) => each.test(file)) === share));
-  const shared = SHARED.filter((_, index) => lists[index]!.length > 0);
+  const lists = GROUP_PATTERNS.map((pattern) => together.filter((file) => GROUP_PATTERNS.find((each) => each.test(file)) === pattern));
+  const shared = GROUP_ENTRY_FILES.filter((_, index) => lists[index]!.length > 0);
   const env = { TEST_FILES: lists.map((files) => files.join("\n")).join("\n\n") };
-  return { args: ["--config", "tests.config.js", ...shared, ...apart], env };
+  return { args: ["--config", "tests.config.js", ...shared, ...isolated], env };
 }
 
 /** Resolves with the exit code. */
 async function run({ args, env }: Run): Promise<number> {
   const ava = spawn(process.execPath, [join(root, "node_modules/ava/entrypoints/cli.js"), "--tap", ...args], {
     cwd: root,
-    env: { ...CHEAPER, ...process.env, ...env, TEST_TIMES: times },
+    env: { ...CPU_SAVING_ENV, ...process.env, ...env, TEST_TIMES: times },
     stdio: ["ignore", "pipe", "inherit"],
   });
   const ended = new Promise<number>((resolve) => ava.on("close", (exit) => resolve(exit ?? 1)));
@@ -112,7 +112,7 @@ async function run({ args, env }: Run): Promise<number> {
   return ended;
 }
 
-/** Written by file-times.ts. */
+/** Returns the slowest files from the list that file-times.ts writes. */
 function slowest(): string[][] {
   const files = existsSync(times) ? readFileSync(times, "utf8").trimEnd().split("\n") : [];
   const slow = files.map((line) => line.split("\t")).filter(([seconds]) => Number(seconds) >= SLOW_SECONDS);

@@ -1,17 +1,17 @@
-/** How long test files take: each process adds lines to one list, which main.ts shows the longest of. */
+/** Records the durations of test files. Each process appends to one list, and main.ts prints the slowest entries. */
 import { appendFileSync, readFileSync } from "node:fs";
 
 const list = process.env["TEST_TIMES"];
 
-/** `seconds`: from its begin to its end. `busy`: of a processor. */
+/** `seconds` is wall-clock time and `busy` is CPU time. */
 export function reportTimes(file: string, seconds: number, busy: number): void {
   if (list !== undefined) appendFileSync(list, `${[seconds.toFixed(1), busy.toFixed(1), file].join("\t")}\n`);
 }
 
-/** Of this process and of all that it started and that have ended; where there is no /proc, only its own. */
+/** Returns the CPU time of this process and its exited children. Without /proc, children are not included. */
 export function processorSeconds(): number {
   try {
-    // Times stand in hundredths of a second, behind the name, which may hold anything.
+    // The times are in hundredths of a second. They follow the process name, which may contain any character.
     const fields = readFileSync("/proc/self/stat", "latin1")
       .replace(/^.*\) /s, "")
       .split(" ");

@@ -1,4 +1,4 @@
-/** What test files that share a process get for AVA's `test`: their tests run one after the other, hooks are for their own file. */
+/** Replaces AVA's `test` for files that share a process. Their tests run serially, and hooks apply only to the file that declares them. */
 import { setImmediate as nextTurn } from "node:timers";
 import test, { type ExecutionContext } from "ava";
 import { processorSeconds, reportTimes } from "./test-times.ts";
@@ -7,25 +7,25 @@ type Run = (t: ExecutionContext, ...args: readonly unknown[]) => unknown;
 type Hook = (t?: ExecutionContext) => unknown;
 
 interface SharedFile {
-  /** As in "core › master › accept": AVA itself would name the process's own file. */
+  /** The title prefix, such as "core › master › accept". AVA would use the name of the shared entry file. */
   readonly name: string;
   readonly before: Hook[];
   readonly after: Hook[];
-  /** Once its first test has begun. */
+  /** The result of the `before` hooks. Set when the file's first test starts. */
   prepared?: Promise<void>;
 }
 
-/** The one that is being loaded. */
+/** The file that is being loaded. */
 let loading: SharedFile;
 const declarations: (() => void)[] = [];
-/** The one whose tests run. */
+/** The file whose tests are running. */
 let running: { readonly file: SharedFile; readonly began: number; readonly busy: number } | undefined;
 
 export function nameFile(name: string): void {
   loading = { name, before: [], after: [] };
 }
 
-/** AVA wants all tests declared in one go, but loading takes turns. */
+/** AVA requires all tests to be declared synchronously, but files load asynchronously, so declarations are deferred until this call. */
 export function declareAll(): void {
   for (const declare of declarations) declare();
   test.after.always(leave);
@@ -37,7 +37,7 @@ function titled<T extends object>(chain: T): T {
   return new Proxy(chain, {
     apply(target, _, [title, run, ...rest]: [string, Run, ...unknown[]]) {
       const file = loading;
-      declarations.push(() => (target as unknown as (...args: unknown[]) => void)(`${file.name} › ${title}`, inItsFile(file, run), ...rest));
+      declarations.push(() => (target as unknown as (...args: unknown[]) => void)(`${file.name} › ${title}`, withFileHooks(file, run), ...rest));
     },
     get(target, key) {
       if (key === "serial") return titled(target);
@@ -45,7 +45,7 @@ function titled<T extends object>(chain: T): T {
       if (key === "after") return Object.assign(hook(loading.after), { always: hook(loading.after) });
       if (/Each$/.test(String(key)))
         throw new Error(
-          `${loading.name}: beforeEach and afterEach would be for the tests of other files, too; name the file in APART of scripts/runner/main.ts`,
+          `${loading.name}: beforeEach and afterEach would also run for the tests of other files; add the file to ISOLATED in scripts/runner/main.ts`,
         );
       const value = Reflect.get(target, key) as unknown;
       if (typeof value !== "function" || key === "macro") return value;
@@ -54,13 +54,13 @@ function titled<T extends object>(chain: T): T {
   });
 }
 
-/** Titles of hooks are left out. */
+/** Returns a function that registers a hook and ignores its title. */
 function hook(hooks: Hook[]): (...args: readonly unknown[]) => void {
   return (...args) => void hooks.push(args.at(-1) as Hook);
 }
 
-/** In a turn of its own, so that results come as tests end, and stacks do not name all tests that wait for it. */
-function inItsFile(file: SharedFile, run: Run): Run {
+/** Runs a test in a new event loop turn, so that results are reported as tests end and stack traces omit the tests waiting for it. */
+function withFileHooks(file: SharedFile, run: Run): Run {
   return (t, ...args) =>
     new Promise((resolve, reject) => {
       nextTurn(() => {
@@ -76,17 +76,17 @@ async function enter(file: SharedFile, t: ExecutionContext): Promise<void> {
     await leave();
     running = { file, began: performance.now(), busy: processorSeconds() };
   }
-  await (file.prepared ??= all(file.before, t));
+  await (file.prepared ??= runHooks(file.before, t));
 }
 
 async function leave(): Promise<void> {
   if (running === undefined) return;
   const { file, began, busy } = running;
   running = undefined;
-  await all(file.after);
+  await runHooks(file.after);
   reportTimes(`  ${file.name}`, (performance.now() - began) / 1_000, processorSeconds() - busy);
 }
 
-async function all(hooks: readonly Hook[], t?: ExecutionContext): Promise<void> {
+async function runHooks(hooks: readonly Hook[], t?: ExecutionContext): Promise<void> {
   for (const each of hooks) await each(t);
 }

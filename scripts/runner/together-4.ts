@@ -1,2 +1,2 @@
-/** A fourth process of the same kind: AVA has one for each file. */
+/** The entry file of the fourth shared test process (see together.ts). AVA starts one process per file. */
 import "./together.ts";

@@ -1,2 +1,2 @@
-/** A fifth process of the same kind: AVA has one for each file. */
+/** The entry file of the fifth shared test process (see together.ts). AVA starts one process per file. */
 import "./together.ts";

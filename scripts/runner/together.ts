@@ -1,6 +1,6 @@
 /**
- * Runs many test files in this one process, one test after the other: starting a process and loading the same modules
- * takes longer than most of them do. `main.ts` says which, in a list for each process.
+ * Runs many test files serially in one process, because starting a process and loading the same modules takes longer than most
+ * files do. `main.ts` passes one list of files per process.
  */
 import { flushCompileCache, registerHooks } from "node:module";
 import { basename, join } from "node:path";
@@ -17,6 +17,6 @@ for (const file of lists[Number(number) - 1]!.split("\n")) {
   nameFile(file.replace(/^test\/|\.test\.ts$/g, "").replaceAll("/", " › "));
   await import(join(root, file));
 }
-// Node would write it when this process ends: too late for the processes that its tests start from the same modules.
+// Node would write the cache at exit, too late for the child processes that the tests start from the same modules.
 flushCompileCache();
 declareAll();

@@ -1,4 +1,4 @@
-/** Run in a mount namespace of its own: an agent whose tasks have file systems of their own, and what masters hear of it, printed. */
+/** Must run in its own mount namespace. Starts an agent with one file system per sandbox, and prints what it reports to the master. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,15 +15,15 @@ const telemetry = telemetryOff(createLogger({ service: "a", role: "agent", name:
 const [full, patient, greedy] = ["a", "b", "c"].map((digit) => digit.repeat(32)) as [string, string, string];
 const FILL = "head -c 67108864 /dev/zero > file";
 
-/** With 4 MiB of disk. */
+/** Builds a launch instruction for a task with 4 MiB of disk. */
 function launch(launchId: string, command: string): Order {
   const order = launchOrder(launchId, command) as Extract<Order, { $case: "launch" }>;
   order.value.task!.resources.push({ ...order.value.task!.resources[0]!, name: "disk", scalar: { value: 4 } });
   return order;
 }
 
-/** Acknowledges all that comes before. */
-async function heard(session: AgentSession, launchId: string, state: TaskState): Promise<TaskStatus> {
+/** Waits for the task to reach `state`, and acknowledges each of its updates up to that one. */
+async function waitForState(session: AgentSession, launchId: string, state: TaskState): Promise<TaskStatus> {
   for (;;) {
     const { body } = await session.heard.next(({ body: each }) => each?.$case === "update" && each.value.launchId === launchId);
     const update = body!.value as TaskUpdate;
@@ -47,19 +47,19 @@ const results: Record<string, unknown> = {};
   const session = await master.greeted();
   results["limits"] = (await session.adopt(5)).limits;
   session.say(launch(full, `${FILL} || exit 7`), launch(patient, "echo here; until [ -e end ]; do sleep 0.05; done"));
-  results["full"] = (await heard(session, full, TaskState.TASK_FAILED)).message;
+  results["full"] = (await waitForState(session, full, TaskState.TASK_FAILED)).message;
 }
 await using agent = await start(true);
 const session = await master.greeted();
 await session.adopt(6);
 results["goesOn"] = agent.state.runs.get(patient)?.phase;
 session.say(launch(greedy, `${FILL}; exec sleep 1000`));
-results["greedy"] = (await heard(session, greedy, TaskState.TASK_FAILED)).reason;
+results["greedy"] = (await waitForState(session, greedy, TaskState.TASK_FAILED)).reason;
 session.say({ $case: "kill", value: { launchId: patient, graceMs: 0 } });
-await heard(session, patient, TaskState.TASK_KILLED);
+await waitForState(session, patient, TaskState.TASK_KILLED);
 results["patient"] = readdirSync(join(workDirectory, "sandboxes", patient)).sort();
 await agent[Symbol.asyncDispose]();
-// The agent may have left something to end there.
+// Unmount lazily, because processes that the agent left behind may still be exiting.
 for (const runId of [full, patient, greedy]) execFileSync("umount", ["--lazy", join(workDirectory, "sandboxes", runId)]);
 rmSync(workDirectory, { recursive: true });
 process.stdout.write(JSON.stringify(results));

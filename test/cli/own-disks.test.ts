@@ -6,7 +6,7 @@ import { TaskStatus_Reason as Reason } from "../../src/wire/gen/mesos/v1/mesos.t
 import { SmallDisk } from "../support/small-disk.ts";
 
 test.runIf(SmallDisk.canBeExt4)(
-  "a task with a file system of its own may fill it, outlives its agent there, and is ended where that is asked for",
+  "a task with its own file system can fill it, survives an agent restart, and is killed when full if the limit is enforced",
   async (t) => {
     const { stdout } = await promisify(execFile)("unshare", ["-m", process.execPath, join(import.meta.dirname, "own-disks-main.ts")]);
     const { limits, full, ...results } = JSON.parse(stdout);

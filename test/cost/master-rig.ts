@@ -1,4 +1,4 @@
-/** A leader with one agent and one framework, which does with an input what a master process does: decode, decide, encode. */
+/** A leader with one agent and one framework. It processes each input as a master process does: decode, decide, encode. */
 import type { Input } from "../../src/core/master/step/input.ts";
 import { answerTo } from "../../src/core/views/mesos/questions.ts";
 import { withoutSecrets } from "../../src/core/views/without-secrets.ts";
@@ -58,13 +58,13 @@ export class MasterRig {
     const { atoms, words, rest } = this.scenario.machine.step(input, this.scenario.now);
     // Standbys decode what the leader writes.
     for (const { writes } of atoms) for (const change of writes) decodeRow(encodeChange(change));
-    for (const word of words) {
-      if (word.kind === "reply") this.replies.push(`${word.code} ${word.message}`);
-      else if (word.kind === "agent") encoded(MasterMessage, word.message);
-      else if (word.kind === "mesosEvent") encodeJson(OperatorEvent, withoutSecrets(word.event));
-      else if (word.kind === "event") {
-        this.events.push(word.event);
-        this.eventBytes += encodeJson(Event, word.event).length;
+    for (const output of words) {
+      if (output.kind === "reply") this.replies.push(`${output.code} ${output.message}`);
+      else if (output.kind === "agent") encoded(MasterMessage, output.message);
+      else if (output.kind === "mesosEvent") encodeJson(OperatorEvent, withoutSecrets(output.event));
+      else if (output.kind === "event") {
+        this.events.push(output.event);
+        this.eventBytes += encodeJson(Event, output.event).length;
       }
     }
     return rest;

@@ -5,19 +5,19 @@ import { seededRandom } from "../../src/base/random.ts";
 import { EtcdCluster } from "../../src/dev/etcd-cluster.ts";
 import { freeBasePort, freePorts, httpPorts } from "../../src/dev/free-ports.ts";
 
-test.serial("a port stays with the process that gave it away, also while nobody listens there", async (t) => {
-  // Loaded once more it knows as little of the first as another process does.
+test.serial("a port stays reserved by the process that allocated it, even while nothing listens on it", async (t) => {
+  // A second instance of the module shares no state with the first, like another process.
   const another = (await import(`${import.meta.resolve("../../src/dev/free-ports.ts")}?another`)) as { freePorts: typeof freePorts };
   const random = Math.random;
   t.teardown(() => void (Math.random = random));
-  const given: number[] = [];
-  // Whoever looks draws the same numbers.
+  const allocated: number[] = [];
+  // Every search draws the same random numbers.
   for (const find of [() => freeBasePort(3, 3).then((base) => [base]), () => freePorts(3), () => another.freePorts(3)]) {
     const { uniform } = seededRandom(1);
     Math.random = uniform;
-    given.push(...(await find()));
+    allocated.push(...(await find()));
   }
-  t.is(new Set(given).size, 7);
+  t.is(new Set(allocated).size, 7);
 });
 
 /** The ports that `freePorts` would return next. */

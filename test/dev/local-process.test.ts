@@ -3,7 +3,7 @@ import { join } from "node:path";
 import test from "ava";
 import { LocalProcess } from "../../src/dev/local-process.ts";
 
-test("a process ends when its channel is closed, and that is told", async (t) => {
+test("the exit of a process is reported after the parent closes its IPC channel", async (t) => {
   const local = new LocalProcess();
   const script = 'process.on("disconnect", () => process.exit(3)); process.send("ready")';
   const child = local.spawn({
@@ -17,11 +17,11 @@ test("a process ends when its channel is closed, and that is told", async (t) =>
   t.deepEqual(await local.exited, { code: 3, signal: null });
 });
 
-test("what a process wrote is read before its end is told", async (t) => {
+test("all output of a process is read before its exit is reported", async (t) => {
   const local = new LocalProcess();
   const child = local.spawn({ command: [process.execPath, "-e", 'console.log("last words")'], env: process.env });
-  let heard = "";
-  child.stdout!.on("data", (text: Buffer) => void (heard += text.toString()));
+  let output = "";
+  child.stdout!.on("data", (text: Buffer) => void (output += text.toString()));
   t.deepEqual(await local.exited, { code: 0, signal: null });
-  t.is(heard, "last words\n");
+  t.is(output, "last words\n");
 });

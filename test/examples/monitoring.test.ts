@@ -1,4 +1,4 @@
-/** What operators are given for Prometheus and Grafana fits what masters and agents tell, and works. */
+/** The example files for Prometheus and Grafana are valid, and match the metrics that masters and agents export. */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -30,7 +30,7 @@ interface Rule {
 
 const rules = (parse(read("rules.yml")) as { groups: { rules: Rule[] }[] }).groups.flatMap((group) => group.rules);
 
-/** Debian's, which scripts/test brings. */
+/** Debian's Prometheus, which scripts/test installs. */
 class Prometheus {
   static readonly programs = [join(root, ".tools/usr/bin"), "/usr/bin"].find((folder) => existsSync(join(folder, "promtool"))) ?? "";
   static readonly isHere = Prometheus.programs !== "";
@@ -38,7 +38,7 @@ class Prometheus {
   static readonly tool = join(Prometheus.programs, "promtool");
 }
 
-if (!Prometheus.isHere) console.error("Prometheus is skipped; to include it: run scripts/test where Debian's packages can be had");
+if (!Prometheus.isHere) console.error("Prometheus is skipped; to include it: run scripts/test on a host that can download Debian packages");
 
 function metrics(): Metrics {
   const all = new Metrics(Object.values(declarations));
@@ -48,7 +48,7 @@ function metrics(): Metrics {
   return all;
 }
 
-test("rules and dashboard name metrics that there are", (t) => {
+test("the rules and the dashboard refer only to metrics that exist", (t) => {
   const known = new Set([...Object.values(declarations).map(prometheusName), ...rules.map(({ record }) => record)]);
   for (const file of ["rules.yml", "grafana-dashboard.json"]) {
     const named = read(file).match(/\b((job:)?mesarch|process|nodejs|v8js)_\w+(:\w+)?(?=[{[ )\\,"]|$)/gm)!;
@@ -62,7 +62,7 @@ test("rules and dashboard name metrics that there are", (t) => {
   }
 });
 
-test("each alert has its part of the manual", (t) => {
+test("each alert links to a section of the manual", (t) => {
   const alerts = rules.filter(({ alert }) => alert !== undefined);
   t.true(alerts.length > 5);
   for (const { alert, annotations } of alerts) {
@@ -73,7 +73,7 @@ test("each alert has its part of the manual", (t) => {
   }
 });
 
-test.runIf(Prometheus.isHere)("the rules are valid, and alert when they should and only then", async (t) => {
+test.runIf(Prometheus.isHere)("the rules are valid, and each alert fires exactly when it should", async (t) => {
   await run(Prometheus.tool, ["check", "config", "prometheus.yml"], { cwd: folder });
   const { stdout } = await run(Prometheus.tool, ["test", "rules", "rules.test.yml"], { cwd: folder });
   t.regex(stdout, /SUCCESS/);
@@ -84,7 +84,7 @@ test.runIf(Prometheus.isHere)("the rules are valid, and alert when they should a
   );
 });
 
-test.runIf(Prometheus.isHere)("the page is as Prometheus wants it", async (t) => {
+test.runIf(Prometheus.isHere)("the metrics page passes promtool's checks", async (t) => {
   const child = run(Prometheus.tool, ["check", "metrics"]);
   child.child.stdin!.end(await prometheusPage(metrics().all, { "service.name": "mesarch-master" }));
   const { stdout, stderr } = await child;
@@ -102,33 +102,33 @@ test.runIf(Prometheus.isHere)("Prometheus scrapes the page and evaluates the rul
     .replace("rules.yml", join(folder, "rules.yml"));
   writeFileSync(join(directory, "prometheus.yml"), configuration);
   let port = 0;
-  let [isOver, child]: [boolean, ChildProcess | undefined] = [false, undefined];
+  let [isStopping, child]: [boolean, ChildProcess | undefined] = [false, undefined];
   const exited = (async () => {
-    // Somebody may take a free port before Prometheus does; then it ends.
+    // Prometheus exits if another process takes the free port first, so retry with a new one.
     for (;;) {
       [port] = (await freePorts(1)) as [number];
-      if (isOver) return;
+      if (isStopping) return;
       const args = [`--config.file=${directory}/prometheus.yml`, `--storage.tsdb.path=${directory}/data`, `--web.listen-address=127.0.0.1:${port}`];
       child = spawn(Prometheus.server, args, { stdio: "ignore" });
       await once(child, "exit");
     }
   })();
   t.teardown(async () => {
-    isOver = true;
+    isStopping = true;
     child?.kill();
     await exited;
     rmSync(directory, { recursive: true });
   });
-  const ask = async <T>(path: string): Promise<T | undefined> => {
+  const getApi = async <T>(path: string): Promise<T | undefined> => {
     const response = await fetch(`http://127.0.0.1:${port}/api/v1/${path}`).catch(() => undefined);
     return response?.ok ? ((await response.json()) as { data: T }).data : undefined;
   };
   const value = async (query: string): Promise<string | undefined> =>
-    (await ask<{ result: { value: [number, string] }[] }>(`query?query=${encodeURIComponent(query)}`))?.result[0]?.value[1];
+    (await getApi<{ result: { value: [number, string] }[] }>(`query?query=${encodeURIComponent(query)}`))?.result[0]?.value[1];
   await eventually("a scrape", async () => (await value('mesarch_launches_total{job="mesarch"}')) === "7");
   t.is(await value('up{job="mesarch"}'), "1");
   const evaluated = await eventually("all rules", async () => {
-    const groups = (await ask<{ groups: { rules: { name: string; health: string; lastError?: string }[] }[] }>("rules"))?.groups ?? [];
+    const groups = (await getApi<{ groups: { rules: { name: string; health: string; lastError?: string }[] }[] }>("rules"))?.groups ?? [];
     const found = groups.flatMap((group) => group.rules);
     return found.length > 0 && found.every(({ health }) => health !== "unknown") && found;
   });

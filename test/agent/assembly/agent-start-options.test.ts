@@ -4,7 +4,7 @@ import { compileAgentOptions } from "../../../src/agent/assembly/agent-start-opt
 
 const compile = (more) => compileAgentOptions({ masters: ["127.0.0.1:6050"], workDirectory: tmpdir(), ...more }, async () => {});
 
-test("GPUs that are declared without devices are counted; a device that is named has to be there", async (t) => {
+test("GPUs declared without devices are only accounted for; a named device must exist", async (t) => {
   t.is((await compile({})).gpus, undefined);
   const { gpus, resources } = await compile({ resources: "gpus:500" });
   t.deepEqual([gpus?.areThere, resources.scalar("gpus")], [false, 500_000]);

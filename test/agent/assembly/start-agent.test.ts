@@ -1,4 +1,4 @@
-/** A real agent, as far as others see it over HTTP. */
+/** Tests a real agent through its HTTP API. */
 import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
@@ -22,7 +22,7 @@ import { eventually } from "../../support/eventually.ts";
 const EXECUTOR = fileURLToPath(new URL("../../support/echo-executor.ts", import.meta.url));
 const telemetry = telemetryOff(createLogger({ service: "a", role: "agent", name: "a", level: "silent" }));
 
-test("masters are told the port of its HTTP API, which tells what a task really uses", async (t) => {
+test("an agent reports its HTTP port to masters, and serves a task's actual resource usage there", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-agent-"));
   t.teardown(() => rm(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 }));
   await using master = await AgentMaster.listen();
@@ -57,7 +57,7 @@ test("masters are told the port of its HTTP API, which tells what a task really 
   await session.update(TaskState.TASK_KILLED);
 });
 
-test("a port that nobody asked for may be any other one, which is said", async (t) => {
+test("a server falls back to a free port if its port is in use, unless the port is fixed", async (t) => {
   const recorder = new TelemetryRecorder();
   const inUse = Object.assign(new Error("no"), { cause: { code: "EADDRINUSE" } });
   const open = async ({ port }: { readonly port: number }) => {
@@ -69,7 +69,7 @@ test("a port that nobody asked for may be any other one, which is said", async (
   t.is(await t.throwsAsync(openOnPort({ listen, isPortFixed: true }, open, recorder.log)), inUse);
 });
 
-test("an agent that chose a port takes it again, as its executors look for it there", async (t) => {
+test("an agent reuses its previous HTTP port, because its executors reconnect there", async (t) => {
   const workDirectory = await mkdtemp(join(tmpdir(), "mesarch-agent-"));
   t.teardown(() => rm(workDirectory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 }));
   const options = { masters: ["127.0.0.1:1"], ip: "127.0.0.1", listen: "127.0.0.1", port: 0, controlGroup: undefined, workDirectory };
@@ -79,7 +79,7 @@ test("an agent that chose a port takes it again, as its executors look for it th
     await using agent = await startAgent(options, { telemetry });
     t.is(agent.httpPort, chosen);
   }
-  // Another program has it.
+  // Another program occupies the port.
   const other = createServer().listen(chosen, "127.0.0.1");
   await once(other, "listening");
   t.teardown(() => other.close());
@@ -114,27 +114,27 @@ test("Mesos 13.4: the container of a group's executor can be waited for, and kil
     await session.heard.next(
       ({ body }) => body?.$case === "update" && body.value.launchId !== pod && body.value.status?.state === TaskState.TASK_RUNNING,
     );
-  const ask = async (type: string, more = {}): Promise<readonly [number, string]> => {
+  const call = async (type: string, more = {}): Promise<readonly [number, string]> => {
     const body = JSON.stringify({ type, [type.toLowerCase()]: { container_id: { value: pod }, ...more } });
     const headers = {
       "Content-Type": "application/json",
       ...(type.startsWith("ATTACH") && { Accept: "application/recordio", "Message-Accept": "application/json" }),
     };
-    const answer = await fetch(`http://127.0.0.1:${agent.httpPort}/api/v1`, { method: "POST", headers, body });
-    return [answer.status, await answer.text()];
+    const response = await fetch(`http://127.0.0.1:${agent.httpPort}/api/v1`, { method: "POST", headers, body });
+    return [response.status, await response.text()];
   };
-  t.deepEqual(await ask("ATTACH_CONTAINER_OUTPUT"), [500, "I/O switchboard server was disabled for this container"]);
+  t.deepEqual(await call("ATTACH_CONTAINER_OUTPUT"), [500, "I/O switchboard server was disabled for this container"]);
   const inside = { container_id: { value: "in", parent: { value: pod } }, command: { value: "true" } };
-  t.is((await ask("LAUNCH_NESTED_CONTAINER", inside))[0], 400);
-  const over = ask("WAIT_CONTAINER");
-  t.deepEqual(await ask("KILL_CONTAINER"), [200, ""]);
+  t.is((await call("LAUNCH_NESTED_CONTAINER", inside))[0], 400);
+  const waiting = call("WAIT_CONTAINER");
+  t.deepEqual(await call("KILL_CONTAINER"), [200, ""]);
   const ended = '{"type":"WAIT_CONTAINER","wait_container":{"exit_status":0}}';
-  t.deepEqual(await over, [200, ended]);
-  t.deepEqual(await ask("WAIT_CONTAINER"), [200, ended]);
-  t.is((await ask("KILL_CONTAINER"))[0], 404);
+  t.deepEqual(await waiting, [200, ended]);
+  t.deepEqual(await call("WAIT_CONTAINER"), [200, ended]);
+  t.is((await call("KILL_CONTAINER"))[0], 404);
 });
 
-test("the metrics of Mesos tell what was fetched, and what is kept of it", async (t) => {
+test("the Mesos metrics report fetches and the size of the fetcher cache", async (t) => {
   const workDirectory = await mkdtemp(join(tmpdir(), "mesarch-agent-"));
   t.teardown(() => rm(workDirectory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 }));
   await writeFile(join(workDirectory, "text"), "12345");
@@ -144,8 +144,8 @@ test("the metrics of Mesos tell what was fetched, and what is kept of it", async
   for (const name of ["text", "none"]) {
     const command = { value: "true", uris: [{ value: join(workDirectory, name), cache: true }] };
     const body = JSON.stringify({ type: "LAUNCH_CONTAINER", launch_container: { container_id: { value: name }, command } });
-    const answer = await fetch(`${url}/api/v1`, { method: "POST", headers: { "Content-Type": "application/json" }, body });
-    t.is(answer.status, name === "text" ? 200 : 400);
+    const response = await fetch(`${url}/api/v1`, { method: "POST", headers: { "Content-Type": "application/json" }, body });
+    t.is(response.status, name === "text" ? 200 : 400);
   }
   const metrics = (await (await fetch(`${url}/metrics/snapshot`)).json()) as Record<string, number>;
   t.true(metrics["slave/recovery_time_secs"]! > 0);
@@ -159,11 +159,11 @@ test("the metrics of Mesos tell what was fetched, and what is kept of it", async
   });
 });
 
-test("an executor finds the socket of its agent, where nothing else leads there", async (t) => {
+test("an executor connects through the agent's Unix socket when the agent's IP address is unreachable", async (t) => {
   const workDirectory = await mkdtemp(join(tmpdir(), "mesarch-agent-"));
   t.teardown(() => rm(workDirectory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 }));
   await using master = await AgentMaster.listen();
-  // Nobody listens at the address that it is told.
+  // Nothing listens on the IP address that the executor is given.
   const options = { masters: [master.address], ip: "127.0.0.9", listen: "127.0.0.1", advertiseHost: "127.0.0.1", port: 0, controlGroup: undefined };
   await using _agent = await startAgent({ ...options, workDirectory, executorSocket: join(workDirectory, "agent.sock") }, { telemetry });
   const session = await master.greeted();
@@ -189,7 +189,7 @@ test("an executor finds the socket of its agent, where nothing else leads there"
   await session.heard.next(({ body }) => body?.$case === "update" && body.value.launchId === run && isTerminal(body.value.status!.state!));
 });
 
-test("an agent that is gone ends what operators launched on it, too", async (t) => {
+test("an agent that is marked gone also kills the containers that operators launched on it", async (t) => {
   const workDirectory = await mkdtemp(join(tmpdir(), "mesarch-agent-"));
   t.teardown(() => rm(workDirectory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 }));
   await using master = await AgentMaster.listen();
@@ -198,12 +198,12 @@ test("an agent that is gone ends what operators launched on it, too", async (t) 
   const session = await master.greeted();
   await session.adopt(5);
   const launch = { container_id: { value: "alone" }, command: { value: `echo $$ > ${workDirectory}/pid; exec sleep 1000` } };
-  const answer = await fetch(`http://127.0.0.1:${agent.httpPort}/api/v1`, {
+  const response = await fetch(`http://127.0.0.1:${agent.httpPort}/api/v1`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify({ type: "LAUNCH_CONTAINER", launch_container: launch }),
   });
-  t.is(answer.status, 200);
+  t.is(response.status, 200);
   const pid = await eventually("its process", async () => identify(Number(await readFile(join(workDirectory, "pid"), "utf8"))));
   session.say({ $case: "refusal", value: { kind: Kind.KIND_GONE, reason: "by an operator", retryMs: 0 } });
   await agent.done;

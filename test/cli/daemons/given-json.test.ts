@@ -1,4 +1,4 @@
-/** Options that take JSON as those of Mesos do: from the command line, a file of its own, or the configuration file. */
+/** Options that take JSON as in Mesos: inline on the command line, from a separate file, or from the configuration file. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,21 +12,21 @@ import { denial } from "../../../src/core/authorization/policy.ts";
 import { Collector } from "../../support/collector.ts";
 
 const acls = '{\n\t"permissive": false, // nothing else\n\t"run_tasks": [{"principals":{"values":["ads"]},"users":{"type":"ANY"}}]\n}';
-const read = {
+const expected = {
   permissive: false,
   entries: { run_tasks: [{ principals: { type: "some", values: ["ads"] }, objects: { type: "any" } }] },
 };
 
-const reader = { log: { info: () => {}, warn: () => {} }, onHangup: () => {} };
+const reloadContext = { log: { info: () => {}, warn: () => {} }, onHangup: () => {} };
 
-test("ACLs come as text, as a path, as file:// and from the configuration", async (t) => {
+test("ACLs can be given inline, as a path, as a file:// URL or in the configuration file", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "acls-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "acls.json");
   writeFileSync(path, acls);
   for (const given of [acls, path, `file://${path}`]) {
     const { values } = compile(masterOptions, { flags: { acls: given } });
-    t.deepEqual((await givenPolicy(values, reader)).acls, read as never, given);
+    t.deepEqual((await givenPolicy(values, reloadContext)).acls, expected as never, given);
   }
   const file = join(folder, "master.yaml");
   writeFileSync(
@@ -34,49 +34,49 @@ test("ACLs come as text, as a path, as file:// and from the configuration", asyn
     "acls:\n  permissive: false\n  run_tasks:\n    - principals: { values: [ads] }\n      users: { type: ANY }\nroot-submissions: no\n",
   );
   const { values } = compile(masterOptions, { file: await readConfigFile(file) });
-  t.deepEqual(await givenPolicy(values, reader), { acls: read, rootSubmissions: false, isLeaderPublic: false } as never);
+  t.deepEqual(await givenPolicy(values, reloadContext), { acls: expected, rootSubmissions: false, isLeaderPublic: false } as never);
 });
 
-test("ACLs, passwords and rate limits may come from any editor, as configuration files", async (t) => {
+test("ACL and password files may have a BOM, UTF-16 or CRLF, like configuration files; Latin-1 is rejected", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "saved-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "file");
   const save = (text: string) => writeFileSync(path, Buffer.from(`\ufeff${text}`, "utf16le"));
   save(acls);
-  t.deepEqual((await givenPolicy({ acls: path }, reader)).acls, read as never);
+  t.deepEqual((await givenPolicy({ acls: path }, reloadContext)).acls, expected as never);
   save("ads secret\r\n");
-  using guests = await givenGuests({ credentials: path }, reader);
+  using guests = await givenGuests({ credentials: path }, reloadContext);
   t.deepEqual([...guests!.credentials().keys()], ["ads"]);
   writeFileSync(path, Buffer.from("ads secret\nweb gehör\n", "latin1"));
-  await t.throwsAsync(givenGuests({ credentials: path }, reader), {
+  await t.throwsAsync(givenGuests({ credentials: path }, reloadContext), {
     message: /credentials: .*file cannot be read: it is not encoded in UTF-8: line 2/,
   });
 });
 
-test("what cannot be used is refused with the option, the file and the line", async (t) => {
+test("invalid ACLs are rejected with the option, the file and the line", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "acls-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "acls.json");
   writeFileSync(path, '{\n  "run_tasks": [],\n  "run_tasks": []\n}');
-  await t.throwsAsync(givenPolicy({ acls: path }, reader), { message: /acls: .*acls\.json: line 3: the option is set twice/ });
+  await t.throwsAsync(givenPolicy({ acls: path }, reloadContext), { message: /acls: .*acls\.json: line 3: the option is set twice/ });
   writeFileSync(path, '{\n  "run_tasks": [\n}');
-  await t.throwsAsync(givenPolicy({ acls: path }, reader), { message: /acls: .*acls\.json: line \d: / });
-  await t.throwsAsync(givenPolicy({ acls: '{"run_tasks": 1}' }, reader), { message: /acls: run_tasks: must be a list/ });
-  await t.throwsAsync(givenPolicy({ acls: join(folder, "none") }, reader), { message: /acls: .*none cannot be read: / });
+  await t.throwsAsync(givenPolicy({ acls: path }, reloadContext), { message: /acls: .*acls\.json: line \d: / });
+  await t.throwsAsync(givenPolicy({ acls: '{"run_tasks": 1}' }, reloadContext), { message: /acls: run_tasks: must be a list/ });
+  await t.throwsAsync(givenPolicy({ acls: join(folder, "none") }, reloadContext), { message: /acls: .*none cannot be read: / });
 });
 
-test("ACLs that change on disk count without a restart", async (t) => {
+test("ACLs that change on disk take effect without a restart", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "acls-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "acls.json");
   writeFileSync(path, acls);
-  const said = new Collector<string>();
+  const logged = new Collector<string>();
   let hangUp = (): void => {};
-  const policy = await givenPolicy({ acls: path }, { log: { info: said.add, warn: said.add }, onHangup: (act) => (hangUp = act) });
+  const policy = await givenPolicy({ acls: path }, { log: { info: logged.add, warn: logged.add }, onHangup: (act) => (hangUp = act) });
   const mayRun = (): boolean => denial(policy, { principal: "web" }, "runTask", { user: "web" }) === undefined;
   t.false(mayRun());
   writeFileSync(path, "{}");
   hangUp();
-  await said.until("the news", ({ length }) => length === 1);
+  await logged.until("the reload message", ({ length }) => length === 1);
   t.true(mayRun());
 });

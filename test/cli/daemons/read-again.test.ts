@@ -3,7 +3,7 @@ import { ManualClock } from "../../../src/async/manual-clock.ts";
 import { readAgain } from "../../../src/cli/daemons/read-again.ts";
 import { Collector } from "../../support/collector.ts";
 
-/** A daemon whose time stands still, and a file of its. */
+/** A fake daemon with a manual clock and one reloadable file. */
 function daemon() {
   const lines = new Collector<string>();
   const hangup: (() => void)[] = [];
@@ -18,32 +18,32 @@ function daemon() {
   return { lines, clock, file, read, reader, hangUp: () => hangup.forEach((act) => act()) };
 }
 
-test("what changes counts, after ten seconds or at SIGHUP", async (t) => {
+test("a changed file is reloaded after ten seconds or on SIGHUP", async (t) => {
   const { lines, clock, file, read, reader, hangUp } = daemon();
   const current = await readAgain({ what: "the files", read }, reader);
   file.text = "b";
   hangUp();
-  await lines.until("the news", ({ length }) => length === 1);
+  await lines.until("the first reload", ({ length }) => length === 1);
   t.is(current().text, "b");
   file.text = "c";
   clock.advance(10_000);
-  await lines.until("more news", ({ length }) => length === 2);
+  await lines.until("the second reload", ({ length }) => length === 2);
   t.is(current().text, "c");
   t.deepEqual([...new Set(lines.items)], ["the files changed and were reloaded"]);
 });
 
-test("what cannot be used is told once, and what was before still counts", async (t) => {
+test("an unusable file is logged once, and the previous value stays in effect", async (t) => {
   const { lines, file, read, reader, hangUp } = daemon();
-  const taken = new Collector<string>();
-  const current = await readAgain({ what: "the files", read, known: { text: "a" }, onChange: ({ text }) => taken.add(text) }, reader);
-  t.is(file.reads, 0, "they were read already");
+  const changes = new Collector<string>();
+  const current = await readAgain({ what: "the files", read, known: { text: "a" }, onChange: ({ text }) => changes.add(text) }, reader);
+  t.is(file.reads, 0, "the initial value was provided, so the file is not read");
   file.text = new Error("they are empty");
   for (let i = 0; i < 3; i += 1) hangUp();
   await lines.until("a warning", ({ length }) => length === 1);
   t.is(current().text, "a");
   file.text = "b";
   hangUp();
-  await taken.until("the news", ({ length }) => length === 1);
+  await changes.until("the new value", ({ length }) => length === 1);
   t.is(current().text, "b");
   t.deepEqual(lines.items, [
     "the files changed and cannot be used, so the previous version stays in effect: they are empty",

@@ -11,12 +11,12 @@ import { mesosFlags } from "../../../src/config/mesos-flags.ts";
 const folder = mkdtempSync(join(tmpdir(), "mesarch-zk-"));
 test.after.always(() => rmSync(folder, { recursive: true }));
 
-const given = (zk: string) => compile(masterOptions, { flags: { zk } }, checkMaster);
+const configWith = (zk: string) => compile(masterOptions, { flags: { zk } }, checkMaster);
 
-test("the URL may be in a file, where nobody sees it who lists processes", async (t) => {
+test("the ZooKeeper URL can be read from a file, which keeps it out of the process list", async (t) => {
   const path = join(folder, "zk");
   writeFileSync(path, "zk://user:secret@h:1/mesos\n");
-  const { values } = given(pathToFileURL(path).href);
+  const { values } = configWith(pathToFileURL(path).href);
   t.deepEqual(await zooKeeperAccess(values), { servers: ["h:1"], path: "/mesos", credentials: "user:secret" });
   writeFileSync(path, "h:1/mesos");
   await t.throwsAsync(zooKeeperAccess(values), { code: "invalid", message: /zk: .*zk cannot be used: a ZooKeeper URL must have the form/ });
@@ -25,17 +25,17 @@ test("the URL may be in a file, where nobody sees it who lists processes", async
   t.is(await zooKeeperAccess({ zk: undefined }), undefined);
 });
 
-test("credentials are not printed with the other options, nor told to clients", (t) => {
-  const config = given("zk://user:secret@h:1/mesos");
+test("credentials are omitted from the printed options and from the flags reported to clients", (t) => {
+  const config = configWith("zk://user:secret@h:1/mesos");
   t.regex(describe(masterOptions, config).join("\n"), /^zk = zk:\/\/h:1\/mesos /m);
   t.is(mesosFlags(config.values).find(({ name }) => name === "zk")?.value, "zk://h:1/mesos");
 });
 
-test("a master without an HTTP API has nothing to publish", (t) => {
+test("--zk is rejected if the master's HTTP API is disabled", (t) => {
   t.throws(() => compile(masterOptions, { flags: { zk: "zk://h:1/mesos", httpPort: "0" } }, checkMaster), { message: /http-port is 0/ });
 });
 
-test("certificates are read by the same rules as those for etcd, and named by their own options", async (t) => {
+test("ZooKeeper certificates are validated like those for etcd, and errors name the zk options", async (t) => {
   const path = join(folder, "ca.pem");
   writeFileSync(path, "no certificate");
   const { values } = compile(masterOptions, { flags: { zk: "zk://h:1/mesos", zkCa: path } }, checkMaster);

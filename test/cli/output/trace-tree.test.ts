@@ -1,4 +1,4 @@
-/** `mesarch trace`: what the registry knows, in order and with the names of the spans that a collector gets. */
+/** `mesarch trace` prints the registry's timestamps in order, with the span names that are exported to a collector. */
 import test from "ava";
 import { runCli } from "../../../src/cli/program.ts";
 import { LeaderHistory, type OperatorResponse, Tasks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
@@ -40,7 +40,7 @@ const task = (traced: boolean, flags = "01"): OperatorResponse["answer"] => {
   return { $case: "tasks", value: Tasks.fromPartial({ tasks: [{ record, shownState: TaskState.TASK_FAILED }] } as never) };
 };
 
-test("a task's trace is a tree of its spans, with the id under which a collector has it", async (t) => {
+test("a task's trace is printed as a tree of spans, with the trace id for the collector", async (t) => {
   const { code, out, err } = await trace(task(true), "task", "t1");
   t.is(code, 0, err);
   t.deepEqual(
@@ -63,19 +63,19 @@ test("a task's trace is a tree of its spans, with the id under which a collector
   t.like(document.root.children[0].children[1], { name: "mesarch.task.run", startMs: WALL + 40, endMs: WALL + 2_040 });
 });
 
-test("without any collector the registry still knows what became of a task", async (t) => {
+test("a task's timeline is shown from the registry even if it was not traced", async (t) => {
   const { out, err } = await trace(task(false), "task", "t1");
   t.regex(out, /^ +- +mesarch\.accept +- +on agent a\n +0ms +mesarch\.status +- +TASK_RUNNING\n/m);
   t.notRegex(err, /^trace/m);
 });
 
-test("a trace that is not kept is not named: no collector has it", async (t) => {
+test("the id of an unsampled trace is not printed, because no collector has it", async (t) => {
   const { out, err } = await trace(task(true, "00"), "task", "t1");
   t.regex(out, /mesarch\.call ACCEPT/);
   t.notRegex(err, /^trace/m);
 });
 
-test("a task that ended without a word of it has no end that is known", async (t) => {
+test("a task that terminated without a status update has no end time", async (t) => {
   const status = { state: TaskState.TASK_RUNNING, message: "Command started" };
   const times = { runningMs: WALL, states: [{ state: TaskState.TASK_RUNNING, atMs: WALL }] };
   const tasks = [{ record: { status, times }, shownState: TaskState.TASK_GONE_BY_OPERATOR }];
@@ -83,7 +83,7 @@ test("a task that ended without a word of it has no end that is known", async (t
   t.regex(out, /^ *0ms +mesarch\.task\.run +- +TASK_GONE_BY_OPERATOR$/m);
 });
 
-test("a change of leader is told phase by phase, by its epoch", async (t) => {
+test("a failover is selected by its epoch and shown phase by phase", async (t) => {
   const phases = { detectedMs: 5, deposedMs: 60, electedMs: 61, loadedMs: 113, agentsConfirmedMs: 180, firstLaunchMs: 900 };
   const leader = {
     epoch: { generation: 1, revision: 9 },

@@ -1,4 +1,4 @@
-/** How an agent proves who it is. */
+/** An agent's join token and certificate. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
@@ -11,7 +11,7 @@ import { compile } from "../../../src/config/compile.ts";
 import { saveIdentity } from "../../../src/identity/identity-file.ts";
 import { issued } from "../../support/issued.ts";
 
-test("a token to join with is given itself, or in a file by whatever path", async (t) => {
+test("a join token can be given inline, or in a file by an absolute or relative path", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "token-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "token");
@@ -23,26 +23,26 @@ test("a token to join with is given itself, or in a file by whatever path", asyn
   await t.throwsAsync(readToken(join(folder, "none")), { message: /join-token: .*none cannot be read/ });
 });
 
-test("an agent that has joined starts without the file of its token", async (t) => {
+test("an agent that has already joined starts without its token file", async (t) => {
   const workDir = mkdtempSync(join(tmpdir(), "agent-"));
   t.teardown(() => rmSync(workDir, { recursive: true }));
   const { values } = compile(agentOptions, { flags: { workDir, joinToken: join(workDir, "none") } });
-  const reader = { log: { info: () => {}, warn: () => {} }, onHangup: () => {} };
-  await t.throwsAsync(agentSecurity(values, reader), { message: /none cannot be read/ });
+  const reloadContext = { log: { info: () => {}, warn: () => {} }, onHangup: () => {} };
+  await t.throwsAsync(agentSecurity(values, reloadContext), { message: /none cannot be read/ });
   const { key, cert: chain, ca: authorities } = await issued({ kind: "agent", principal: "a1" });
   await saveIdentity(workPaths(workDir).identity, { key, chain, authorities });
-  using security = await agentSecurity(values, reader);
+  using security = await agentSecurity(values, reloadContext);
   t.is(security?.material?.()?.cert, chain);
 });
 
-test("operators can be told that an agent's certificate expires soon", async (t) => {
+test("an agent reports a warning when its certificate expires soon", async (t) => {
   const workDir = mkdtempSync(join(tmpdir(), "agent-"));
   t.teardown(() => rmSync(workDir, { recursive: true }));
   const { key, cert, ca } = await issued({ kind: "agent", principal: "a1" }, Date.now() - 27 * 86_400_000);
   const files = { tlsKey: key, tlsCert: cert, tlsCa: ca };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(workDir, name), text);
   const flags = Object.fromEntries(Object.keys(files).map((name) => [name, join(workDir, name)]));
-  const reader = { log: { info: () => {}, warn: () => {} }, onHangup: () => {} };
-  using security = await agentSecurity(compile(agentOptions, { flags: { workDir, ...flags } }).values, reader);
+  const reloadContext = { log: { info: () => {}, warn: () => {} }, onHangup: () => {} };
+  using security = await agentSecurity(compile(agentOptions, { flags: { workDir, ...flags } }).values, reloadContext);
   t.regex(security!.doubts!().join(), /^the certificate of --tls-cert expires at /);
 });

@@ -1,4 +1,4 @@
-/** Certificates that operators bring themselves. */
+/** Operator-provided certificates. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,19 +12,19 @@ import { makeRequest } from "../../../src/identity/certificates.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-test("a certificate that expires soon is told of in the log and to operators", async (t) => {
+test("a certificate that expires soon causes a warning in the log and for operators", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "tls-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const now = Date.now();
   const authority = await Authority.open(await Authority.next(undefined, "a key file", now), "a key file");
   const { key, request } = await makeRequest();
-  // They are good for 30 days.
+  // Certificates are valid for 30 days.
   const issued = (days: number): Promise<string> => authority.issue(request, { kind: "master", principal: "m1" }, [], now - days * DAY_MS);
   const [tlsCert, tlsKey, tlsCa] = ["cert", "key", "ca"].map((name) => join(folder, name)) as [string, string, string];
   writeFileSync(tlsKey, key);
   writeFileSync(tlsCa, authority.trusted);
   const { values } = compile(masterOptions, { flags: { name: "m1", tlsCert, tlsKey, tlsCa } });
-  for (const [days, doubts] of [
+  for (const [days, expectedWarnings] of [
     [10, 0],
     [27, 1],
   ] as const) {
@@ -32,7 +32,7 @@ test("a certificate that expires soon is told of in the log and to operators", a
     const warnings: string[] = [];
     const log = { info: () => {}, warn: (message: string) => void warnings.push(message) };
     using security = await masterSecurity(values, {}, { log, onHangup: () => {}, clock: { ...backgroundClock, after: () => () => {} } });
-    t.is(warnings.length, doubts, `after ${days} days`);
+    t.is(warnings.length, expectedWarnings, `after ${days} days`);
     t.deepEqual(security!.doubts!(), warnings);
     for (const warning of warnings) t.regex(warning, /^the certificate of --tls-cert expires at /);
   }

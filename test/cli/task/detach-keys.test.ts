@@ -11,7 +11,7 @@ async function typed(...chunks: string[]): Promise<[text: string, isDetached: bo
   return [text, isDetached];
 }
 
-test("Ctrl-P Ctrl-Q ends an attachment, in one piece or two; other keys go through", async (t) => {
+test("Ctrl-P Ctrl-Q detaches, even if split across chunks; other keys pass through", async (t) => {
   t.deepEqual(await typed("ls\x10\x11rest"), ["ls", true]);
   t.deepEqual(await typed("ls", "\x10", "\x11", "rest"), ["ls", true]);
   t.deepEqual(await typed("\x10", "\x10", "a\x10b\x11"), ["\x10\x10a\x10b\x11", false]);

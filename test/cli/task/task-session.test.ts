@@ -15,27 +15,27 @@ function operator(task: Partial<TaskView>, port?: number): OperatorClient {
   return { task: async () => view, agents: async () => [agent] } as unknown as OperatorClient;
 }
 
-test("a task is reached at the HTTP port of its agent, which older masters tell with the agent only", async (t) => {
-  const place = { taskId: "web-1", agent: "10.0.0.7:5052", containerId };
-  t.deepEqual(await placeOf(operator({ agentHttpPort: 5052 }), "web"), place);
-  t.deepEqual(await placeOf(operator({}, 5052), "web"), place);
+test("a task is located at its agent's HTTP port, which older masters report only in the agent list", async (t) => {
+  const location = { taskId: "web-1", agent: "10.0.0.7:5052", containerId };
+  t.deepEqual(await placeOf(operator({ agentHttpPort: 5052 }), "web"), location);
+  t.deepEqual(await placeOf(operator({}, 5052), "web"), location);
 });
 
-test("a task that cannot be reached is told with what is in the way", async (t) => {
+test("locating an unreachable task fails with the reason", async (t) => {
   await t.throwsAsync(placeOf(operator({ shownState: TaskState.TASK_FAILED }), "web"), { message: "task web-1 has ended (TASK_FAILED)" });
   await t.throwsAsync(placeOf(operator({ agentAddress: "" }), "web"), { message: /is not running yet/ });
   await t.throwsAsync(placeOf(operator({ agentHttpPort: 0 }), "web"), { message: /agent S1 has its HTTP API disabled/ });
 });
 
-test("without a terminal here there is none there, which is said before anything runs", async (t) => {
-  const place = { taskId: "web-1", agent: "invalid.invalid:1", containerId };
+test("exec -t fails before anything runs if standard input is not a terminal", async (t) => {
+  const location = { taskId: "web-1", agent: "invalid.invalid:1", containerId };
   await t.throwsAsync(
-    execIn(place, async () => t.fail() as never, { words: ["sh"], interactive: true, tty: true }, memoryIo()),
+    execIn(location, async () => t.fail() as never, { words: ["sh"], interactive: true, tty: true }, memoryIo()),
     { message: /requires standard input to be a terminal/ },
   );
 });
 
-test("an option after the task's id is refused, and not run as the command under the default identity", async (t) => {
+test("an option after the task id is rejected instead of being run as the command under the default identity", async (t) => {
   const [port] = await freePorts(1);
   const { code, err } = await commandHere([`127.0.0.1:${port}`], "task", "exec", "web-1", "--identity", "bob.pem", "--", "id");
   t.is(code, 64);

@@ -13,13 +13,13 @@ import { memoryIo } from "../../support/memory-io.ts";
 
 const signal = new AbortController().signal;
 
-/** An agent whose container has used so much, sample by sample; the last one stays. */
+/** Starts a fake agent that returns these samples in order, and then repeats the last one. */
 async function agent(t: ExecutionContext, ...samples: readonly Partial<ResourceStatistics>[]): Promise<number> {
-  let asked = 0;
-  const server = createServer((_, answer) => {
-    const resourceStatistics = samples[Math.min(asked++, samples.length - 1)];
+  let requests = 0;
+  const server = createServer((_, response) => {
+    const resourceStatistics = samples[Math.min(requests++, samples.length - 1)];
     const containers = [{ containerId: { value: "c1" }, resourceStatistics }];
-    answer.end(Response.encode(Response.fromPartial({ type: ResponseType.GET_CONTAINERS, getContainers: { containers } } as never)).finish());
+    response.end(Response.encode(Response.fromPartial({ type: ResponseType.GET_CONTAINERS, getContainers: { containers } } as never)).finish());
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   t.teardown(() => server.closeAllConnections() ?? server.close());
@@ -53,7 +53,7 @@ const FIRST = {
 };
 const SECOND = { ...FIRST, timestamp: 12, cpusUserTimeSecs: 3, cpusSystemTimeSecs: 2, cpusNrPeriods: 30, cpusNrThrottled: 5, diskUsedBytes: 4096n };
 
-test("what tasks use of processors is that between two samples; an agent that cannot be asked leaves only names", async (t) => {
+test("CPU usage is computed from two samples; a task on an unreachable agent is listed without statistics", async (t) => {
   const port = await agent(t, FIRST, SECOND);
   const tasks = [task("web", port), task("lost", 0), task("ended", port, { shownState: TaskState.TASK_FINISHED })];
   using stats = new TaskStats(
@@ -70,7 +70,7 @@ test("what tasks use of processors is that between two samples; an agent that ca
   t.regex(io.err(), /^agent S1 has its HTTP API disabled.+\n$/);
 });
 
-test("a task that is named has to run", async (t) => {
+test("a task that is requested by name must be running", async (t) => {
   using stats = new TaskStats(
     5_000,
     async () => [],
@@ -82,7 +82,7 @@ test("a task that is named has to run", async (t) => {
   });
 });
 
-test("on a terminal each table takes the place of the one before, until the tasks that were named have ended", async (t) => {
+test("on a terminal the table is refreshed in place until the named tasks have terminated", async (t) => {
   const port = await agent(t, FIRST, SECOND);
   const states = [TaskState.TASK_RUNNING, TaskState.TASK_RUNNING, TaskState.TASK_FINISHED];
   using stats = new TaskStats(

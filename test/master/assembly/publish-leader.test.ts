@@ -6,7 +6,7 @@ import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { eventually } from "../../support/eventually.ts";
 import { FakeZooKeeper } from "../../support/fake-zookeeper.ts";
 
-test("a master that is given another ZooKeeper is found there, and not where it was", async (t) => {
+test("a master that is moved to another ZooKeeper is published there and removed from the old one", async (t) => {
   await using before = await FakeZooKeeper.start();
   await using after = await FakeZooKeeper.start();
   const views = new LeaderViews("m1", new ManualClock());
@@ -15,12 +15,12 @@ test("a master that is given another ZooKeeper is found there, and not where it 
   views.clusterIs("c1");
   views.leaderIs({ master: "m1", address: "10.0.0.1:6050", epoch: { generation: 1, revision: 5 }, http });
   const at = (zooKeeper: FakeZooKeeper) => ({ servers: [zooKeeper.address], path: "/mesos" });
-  const isFound = (zooKeeper: FakeZooKeeper) => zooKeeper.children("/mesos").length > 0;
+  const isPublished = (zooKeeper: FakeZooKeeper) => zooKeeper.children("/mesos").length > 0;
   const publication = publishLeader(at(before), http, views, new TelemetryRecorder().log);
-  await eventually("it is found", () => isFound(before));
+  await eventually("the master is published", () => isPublished(before));
   publication.moveTo({ ...at(after), credentials: "user:new" });
-  await eventually("it has moved", () => isFound(after) && !isFound(before));
+  await eventually("the publication has moved", () => isPublished(after) && !isPublished(before));
   t.deepEqual(after.credentials, ["digest user:new"]);
   await publication.stop();
-  t.false(isFound(after));
+  t.false(isPublished(after));
 });

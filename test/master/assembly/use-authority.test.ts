@@ -1,4 +1,4 @@
-/** The cluster's authority while its leader dies or the store is away: there is one, and nobody has a certificate of another. */
+/** Despite leader failures and store outages, the cluster has exactly one CA, and no certificate is issued by any other. */
 import test from "ava";
 import { setTimeout as delay } from "node:timers/promises";
 import { useAuthority } from "../../../src/master/assembly/use-authority.ts";
@@ -11,16 +11,16 @@ import { Masters } from "../../master/masters.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 
 const ADMIN = { kind: "admin", principal: "ann" } as const;
-/** Between two looks: keys are made in other threads meanwhile, which need the processor. */
-const LOOK_MS = 5;
+/** Polling leaves the CPU to the threads that generate keys. */
+const POLL_INTERVAL_MS = 5;
 
-/** Masters that give out certificates; making one takes time in which theirs stands still unless it is let pass. */
+/** Masters that issue certificates. Issuing takes real time, during which their simulated clock stops unless the test advances it. */
 class Issuers extends Masters {
   readonly authorities = new Map<string, ClusterAuthority>();
-  /** All authorities of which a master ever had a certificate. */
+  /** Every CA certificate that any master has had. */
   readonly shown = new Set<string>();
 
-  /** Each begins to give out certificates, in this order. */
+  /** Starts the CA on each of these masters, in order. */
   issue(...names: readonly string[]): void {
     for (const name of names) {
       const { log } = new TelemetryRecorder();
@@ -31,7 +31,7 @@ class Issuers extends Masters {
     }
   }
 
-  /** As the store has it. */
+  /** The authorities in the store. */
   get kept(): Authorities | undefined {
     return MetaRecord.decode(this.server.get("meta")!.value).authorities;
   }
@@ -46,22 +46,22 @@ class Issuers extends Masters {
     };
   }
 
-  /** Lets time pass until it is so. */
-  async until(isSo: () => boolean): Promise<void> {
-    while (!isSo()) {
-      await delay(LOOK_MS);
+  /** Advances simulated time until the condition holds. */
+  async until(condition: () => boolean): Promise<void> {
+    while (!condition()) {
+      await delay(POLL_INTERVAL_MS);
       await this.run(10);
       for (const authority of this.authorities.values()) this.shown.add(authority.material()?.ca ?? "none");
     }
   }
 
-  /** Without letting time pass. */
+  /** Waits for the promise without advancing simulated time. */
   async answer<T>(promise: Promise<T>): Promise<T> {
-    let isOver = false;
-    void promise.finally(() => (isOver = true)).catch(() => {});
-    while (!isOver) {
+    let isSettled = false;
+    void promise.finally(() => (isSettled = true)).catch(() => {});
+    while (!isSettled) {
       await this.calm();
-      await delay(LOOK_MS);
+      await delay(POLL_INTERVAL_MS);
     }
     return promise;
   }
@@ -73,10 +73,10 @@ class Issuers extends Masters {
 }
 
 for (const [what, link] of [
-  ["before the store has it", "hung"],
-  ["before it hears that the store has it", "deaf"],
+  ["before the store commits it", "hung"],
+  ["before the commit is acknowledged", "deaf"],
 ] as const) {
-  test(`a leader hangs as it writes the first authority, ${what}: the next one and all others come to the same`, async (t) => {
+  test(`all masters agree on one CA if the leader hangs while writing the first CA, ${what}`, async (t) => {
     await using masters = new Issuers();
     await masters.start(["m1", "m2", "m3"]);
     let isHanging = false;
@@ -91,12 +91,12 @@ for (const [what, link] of [
     t.is(masters.authorities.get("m1")!.material(), undefined);
     masters.thaw("m1");
     await masters.until(() => masters.authorities.get("m1")!.material() !== undefined);
-    t.is(masters.shown.size, 2, "none, and one");
+    t.is(masters.shown.size, 2, 'only "none" and one CA were observed');
     t.is(masters.kept!.issuers.length, 1);
   });
 }
 
-test("nobody gets a certificate of an authority that the store does not have yet", async (t) => {
+test("no certificate is issued by a CA that is not in the store yet", async (t) => {
   await using masters = new Issuers();
   await masters.start(["m1"]);
   masters.issue("m1");

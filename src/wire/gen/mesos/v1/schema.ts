@@ -2,8 +2,8 @@
 
 /**
  * The fields of each message in the order of their declaration: label, type, name, default, number, and whether it is
- * deprecated. A map has the type of its values; its keys are strings. One text a message costs a start next to nothing: those
- * that are used are read by `src/wire/json/schema.ts`.
+ * deprecated. A map has the type of its values; its keys are strings. Each message is one string, which costs almost nothing at
+ * startup: `src/wire/json/schema.ts` parses only the messages that are used.
  */
 export const messages: Readonly<Record<string, string>> = {
   "mesos.v1.FrameworkID": "required string value 1",
