@@ -93,7 +93,7 @@ export class KeptIdentity {
   static #scheduleCheck(reference: WeakRef<KeptIdentity>, clock: Clock, ms: number): void {
     clock.after(ms, () => {
       const instance = reference.deref();
-      if (instance !== undefined) instance.#look();
+      if (instance !== undefined) instance.#check();
     });
   }
 
