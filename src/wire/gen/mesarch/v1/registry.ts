@@ -245,7 +245,7 @@ export interface TraceBaggage {
 export interface RunGrant {
   /** Accounts of the agent's host, as `name` or `name:group`. The run never gets uid 0, whatever these resolve to. */
   users: string[];
-  /** Keys of PRIVILEGES in src/model/privileges.ts. */
+  /** Keys of PRIVILEGES in privileges.ts. */
   privileges: string[];
   /** Kernel names such as CAP_NET_ADMIN, or CAP_ALL. */
   capabilities: string[];
