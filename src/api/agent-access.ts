@@ -1,4 +1,4 @@
-/** Who may do what with an agent, for all of its doors. */
+/** Authorizes calls to an agent, for both its HTTP server and its gRPC server. */
 import { MesarchError } from "../base/errors.ts";
 import { ENDPOINTS } from "../core/authorization/acls.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
@@ -9,9 +9,9 @@ import { PermittedAgent } from "./permitted-agent.ts";
 
 export interface AgentAccessOptions {
   readonly policy: Policy;
-  /** Undefined while it starts. */
+  /** Returns undefined while the agent is starting. */
   readonly facts: () => AgentFacts | undefined;
-  /** The run that a launch is part of. */
+  /** Returns the id of the run that a launch belongs to. */
   readonly runOf: (launchId: string) => string;
 }
 
@@ -22,7 +22,7 @@ export class AgentAccess {
     this.#options = options;
   }
 
-  /** `path`: at which they are asked for. Throws if nothing there is for this caller. */
+  /** Returns the agent as this caller may see it. `path` is the requested endpoint; throws if the caller may not use that endpoint. */
   factsFor(caller: Caller, path = ""): AgentFacts | undefined {
     const { facts, policy } = this.#options;
     if (ENDPOINTS.includes(path)) refuse(denial(policy, caller, "viewMetrics", { named: path }));
@@ -30,17 +30,17 @@ export class AgentAccess {
     return found && new PermittedAgent(found, policy, caller);
   }
 
-  /** Rejects if the caller may not read what this launch wrote, or if that is not known yet. */
+  /** Rejects if the caller may not read the logs of this launch, or if the agent cannot decide that yet because it is still starting. */
   async mayReadLog(caller: Caller, launchId: string): Promise<void> {
     const { facts, policy, runOf } = this.#options;
     const found = facts();
-    const about = await found?.sandboxOwnerOf(runOf(launchId));
-    const denied = denial(policy, caller, "accessSandbox", about);
-    if (denied !== undefined && found === undefined) throw new MesarchError("unavailable", "this agent is still looking for its tasks; try again");
-    demand(policy, caller, "accessSandbox", about);
+    const target = await found?.sandboxOwnerOf(runOf(launchId));
+    const denied = denial(policy, caller, "accessSandbox", target);
+    if (denied !== undefined && found === undefined) throw new MesarchError("unavailable", "this agent is still recovering its tasks; try again");
+    demand(policy, caller, "accessSandbox", target);
   }
 
-  /** Throws if the caller may not end this process. */
+  /** Throws if the caller may not run a drill, which crashes or hangs this process. */
   mayDrill(caller: Caller): void {
     refuse(denial(this.#options.policy, caller, "drill"));
   }

@@ -1,4 +1,4 @@
-/** What the calls of an agent's operator API mean, whatever carries them: `mesos.v1.agent` (Mesos 13). */
+/** Implements the agent's operator API, `mesos.v1.agent`, independently of the transport (Mesos 13). */
 import { errorTable, toMesarchError } from "../base/errors.ts";
 import type { ExecutorOnAgent, Standing } from "../core/agent/executors.ts";
 import type { About } from "../core/authorization/policy.ts";
@@ -25,41 +25,41 @@ import { status } from "./status.ts";
 
 export type { ExecutorOnAgent };
 
-/** What only the agent's process knows. */
+/** Information about the agent that its process provides to the API. */
 export interface AgentFacts extends DaemonFacts {
-  /** With its id, once it has one. */
+  /** Includes the agent id once one has been assigned. */
   readonly info: AgentInfo;
   readonly capabilities: readonly AgentInfo_Capability[];
   /** Wall clock, milliseconds. */
   readonly startedAtMs: number;
-  /** Where it is reached: `slave(1)@ip:port`. */
+  /** The agent's address as a libprocess PID: `slave(1)@ip:port`. */
   readonly pid: string;
-  /** By which it reaches the leader; undefined while it obeys none. */
+  /** The hostname at which the agent reaches the leader, or undefined while it has no leader. */
   readonly masterHostname: string | undefined;
-  /** Of the daemon's own lines; undefined: they go elsewhere. */
+  /** The agent's own log file, or undefined if it does not log to a file. */
   readonly logFile: string | undefined;
-  /** Those that run, and those that ended not long ago, oldest first. */
+  /** Returns the running and the recently completed executors, oldest first. */
   executors(): ExecutorOnAgent[];
-  /** Those that have a container now. */
+  /** Returns the executors that currently have a container. */
   containers(): ExecutorOnAgent[];
-  /** To whom the container of a run belongs, and as whom it runs; undefined: nobody knows. */
+  /** Returns the owner and the user of a run's container, or undefined if the run is unknown. */
   ownerOf(run: string): About | undefined;
-  /** The same of its sandbox, which stays for longer. */
+  /** Like `ownerOf`, for the run's sandbox, which outlives the container. */
   sandboxOwnerOf(run: string): Promise<About | undefined>;
-  /** Where its sandbox is found by operators. */
+  /** Returns the path of the executor's sandbox, as shown to operators. */
   directoryOf(executor: ExecutorOnAgent): string;
-  /** Containers that operators launch; undefined where they cannot. */
+  /** Containers launched by operators. Undefined if this agent does not allow them. */
   readonly launched?: LaunchedContainers | undefined;
-  /** Undefined where no task can have one. */
+  /** Undefined if this agent does not support container images. */
   readonly images?: Pick<Images, "prune"> | undefined;
-  /** What the containers of these use, by their ids. Of some nothing may be known. */
+  /** Returns the resource usage of these executors, by container id. Containers without statistics are omitted. */
   usage(executors: readonly ExecutorOnAgent[]): Promise<ReadonlyMap<string, ResourceStatistics>>;
 }
 
 const common = daemonCalls(CallType, ResponseType);
 
-/** What this version does not have, and the calls that need it. */
-const missing: Readonly<Record<string, readonly CallType[]>> = {
+/** Features that this version lacks, and the calls that need each of them. */
+const unsupportedFeatures: Readonly<Record<string, readonly CallType[]>> = {
   "Resource providers": [
     CallType.ADD_RESOURCE_PROVIDER_CONFIG,
     CallType.UPDATE_RESOURCE_PROVIDER_CONFIG,
@@ -75,21 +75,21 @@ export class AgentOperator {
     this.#facts = facts;
   }
 
-  /** `signal`: whoever asked is gone. */
+  /** `signal` aborts when the client disconnects. */
   async call(call: Call, signal: AbortSignal): Promise<AgentOutcome> {
     const malformed = agentCallError(call);
     if (malformed !== undefined) return status(400, malformed);
-    const lacking = Object.keys(missing).find((what) => missing[what]!.includes(call.type!));
-    if (lacking !== undefined) return status(501, `${lacking} are not supported by this version`);
+    const feature = Object.keys(unsupportedFeatures).find((what) => unsupportedFeatures[what]!.includes(call.type!));
+    if (feature !== undefined) return status(501, `${feature} are not supported by this version`);
     try {
       if (call.type === CallType.SET_LOGGING_LEVEL) {
         setVerbosity(this.#facts, call);
         return status(200, "");
       }
       if (call.type === CallType.PRUNE_IMAGES) return await this.#prune(call);
-      const answer = await answerContainerCall(this.#facts.launched, call, signal);
-      if (answer !== undefined) return answer;
-      const response = (await common.get(call.type!)?.(this.#facts, call)) ?? (await this.#own(call));
+      const outcome = await answerContainerCall(this.#facts.launched, call, signal);
+      if (outcome !== undefined) return outcome;
+      const response = (await common.get(call.type!)?.(this.#facts, call)) ?? (await this.#query(call));
       return response === undefined ? status(501, "") : { kind: "response", response };
     } catch (error) {
       const { code, message } = toMesarchError(error);
@@ -98,7 +98,7 @@ export class AgentOperator {
     }
   }
 
-  /** The one call that is a stream; `first` is its first record. `onBegin`: called when it is taken, long before it is answered. */
+  /** Handles the only call with a streamed request; `first` is its first record. `onBegin` runs on acceptance, long before the response. */
   async attachInput(records: AsyncIterator<Call>, first: Call, signal: AbortSignal, onBegin: () => void): Promise<AgentOutcome> {
     const malformed = agentCallError(first);
     return malformed === undefined ? attachInput(this.#facts.launched, records, first, signal, onBegin) : status(400, malformed);
@@ -111,8 +111,8 @@ export class AgentOperator {
     return status(200, "");
   }
 
-  /** Undefined for a call that it does not know. */
-  async #own({ type, getContainers: shown }: Call): Promise<Response | undefined> {
+  /** Handles the queries that are specific to agents. Returns undefined for an unknown call. */
+  async #query({ type, getContainers: options }: Call): Promise<Response | undefined> {
     const facts = this.#facts;
     switch (type) {
       case CallType.GET_STATE: {
@@ -127,7 +127,7 @@ export class AgentOperator {
       case CallType.GET_FRAMEWORKS:
         return { type: ResponseType.GET_FRAMEWORKS, getFrameworks: frameworks(facts.executors()) };
       case CallType.GET_CONTAINERS:
-        return { type: ResponseType.GET_CONTAINERS, getContainers: await containers(facts, shown) };
+        return { type: ResponseType.GET_CONTAINERS, getContainers: await containers(facts, options) };
       case CallType.GET_AGENT:
         return { type: ResponseType.GET_AGENT, getAgent: { agentInfo: facts.info } };
       case CallType.GET_OPERATIONS:
@@ -142,18 +142,18 @@ export class AgentOperator {
 
 function tasks(executors: readonly ExecutorOnAgent[]): Tasks {
   const all = executors.flatMap((executor) => executor.tasks);
-  const that = (wanted: Standing): Task[] => all.flatMap(({ standing, task }) => (standing === wanted ? [task] : []));
+  const inCategory = (wanted: Standing): Task[] => all.flatMap(({ standing, task }) => (standing === wanted ? [task] : []));
   return {
     pendingTasks: [],
-    queuedTasks: that("queued"),
-    launchedTasks: that("launched"),
-    terminatedTasks: that("terminated"),
-    completedTasks: that("completed"),
+    queuedTasks: inCategory("queued"),
+    launchedTasks: inCategory("launched"),
+    terminatedTasks: inCategory("terminated"),
+    completedTasks: inCategory("completed"),
   };
 }
 
 function infos(executors: readonly ExecutorOnAgent[]): Executors {
-  const [present, over] = bothOf(executors).map((each) => each.map(({ info }) => ({ executorInfo: info })));
+  const [present, over] = partitionByCompletion(executors).map((each) => each.map(({ info }) => ({ executorInfo: info })));
   return { executors: present!, completedExecutors: over! };
 }
 
@@ -163,12 +163,12 @@ function frameworks(executors: readonly ExecutorOnAgent[]): Frameworks {
 }
 
 async function containers(facts: AgentFacts, { showNested = false, showStandalone = false }: GetContainers = {}): Promise<Containers> {
-  const alive = facts.containers().flatMap((executor) => [ofItself(executor), ...(showNested ? ofGroup(executor) : [])]);
+  const alive = facts.containers().flatMap((executor) => [withOwnContainerStatus(executor), ...(showNested ? groupContainers(executor) : [])]);
   const usage = await facts.usage(alive);
   const launched = (await facts.launched?.list()) ?? [];
-  // As in Mesos, what lies in one of its own is nested.
+  // As in Mesos, a container inside a standalone container counts as nested.
   const others = launched.filter(({ isStandalone }) => (isStandalone ? showStandalone : showNested));
-  const ofTasks = alive.map(({ framework, info, containerId, containerStatus }) => ({
+  const taskContainers = alive.map(({ framework, info, containerId, containerStatus }) => ({
     frameworkId: framework.id,
     executorId: info.executorId,
     executorName: info.name,
@@ -178,7 +178,7 @@ async function containers(facts: AgentFacts, { showNested = false, showStandalon
   }));
   return {
     containers: [
-      ...ofTasks,
+      ...taskContainers,
       ...others.map(({ name, pid, usage: resourceStatistics }) => ({
         containerId: containerIdOf(name),
         containerStatus: { containerId: containerIdOf(name), networkInfos: [], ...(pid !== undefined && { executorPid: pid }) },
@@ -188,15 +188,15 @@ async function containers(facts: AgentFacts, { showNested = false, showStandalon
   };
 }
 
-/** What is known of the container of an executor without a process was told of one of its tasks. */
-function ofItself(executor: ExecutorOnAgent): ExecutorOnAgent {
+/** An executor without a process carries the container status of one of its tasks. Replaces that task's container id and drops its pid. */
+function withOwnContainerStatus(executor: ExecutorOnAgent): ExecutorOnAgent {
   const { containerId, containerStatus } = executor;
   if (containerStatus?.containerId?.parent === undefined) return executor;
   return { ...executor, containerStatus: { ...containerStatus, containerId: { value: containerId }, executorPid: undefined } };
 }
 
-/** The containers of tasks in a group, which lie in that of their executor. One with a command launches its own by this API. */
-function ofGroup(executor: ExecutorOnAgent): ExecutorOnAgent[] {
+/** Returns the containers of a group's tasks, nested in their executor's. An executor with a command launches its own through this API. */
+function groupContainers(executor: ExecutorOnAgent): ExecutorOnAgent[] {
   if (executor.info.command !== undefined) return [];
   return executor.tasks.flatMap((each) => {
     const { statuses, resources } = each.task;
@@ -207,8 +207,8 @@ function ofGroup(executor: ExecutorOnAgent): ExecutorOnAgent[] {
   });
 }
 
-/** Those that are there, and those that are over. */
-function bothOf(executors: readonly ExecutorOnAgent[]): readonly [ExecutorOnAgent[], ExecutorOnAgent[]] {
+/** Splits executors into active and completed ones. */
+function partitionByCompletion(executors: readonly ExecutorOnAgent[]): readonly [ExecutorOnAgent[], ExecutorOnAgent[]] {
   return [executors.filter(({ isOver }) => !isOver), executors.filter(({ isOver }) => isOver)];
 }
 
@@ -218,10 +218,10 @@ export interface FrameworkOnAgent {
   readonly completedExecutors: readonly ExecutorOnAgent[];
 }
 
-/** A framework without an executor is over, as far as an agent knows. */
+/** Groups executors by framework. On an agent, a framework without an active executor counts as completed. */
 export function frameworksOf(executors: readonly ExecutorOnAgent[]): { readonly present: FrameworkOnAgent[]; readonly over: FrameworkOnAgent[] } {
   const all = [...Map.groupBy(executors, ({ framework }) => framework.id?.value ?? "").values()].map((own) => {
-    const [present, over] = bothOf(own);
+    const [present, over] = partitionByCompletion(own);
     return { info: own.at(-1)!.framework, executors: present, completedExecutors: over };
   });
   return { present: all.filter((each) => each.executors.length > 0), over: all.filter((each) => each.executors.length === 0) };

@@ -1,10 +1,10 @@
 import type { ProcessIO, Response } from "../wire/gen/mesos/v1/agent/agent.ts";
 import type { StatusOutcome } from "./status.ts";
 
-/** What comes of a call to an agent. */
+/** The result of a call to an agent. */
 export type AgentOutcome =
-  /** Done, or refused: an HTTP status and a text. */
+  /** Success or rejection, as an HTTP status and a message. */
   | StatusOutcome
   | { readonly kind: "response"; readonly response: Response }
-  /** An answer that goes on. */
+  /** A streamed response. */
   | { readonly kind: "output"; readonly output: AsyncIterable<ProcessIO> };

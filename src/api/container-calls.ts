@@ -1,4 +1,4 @@
-/** Calls to an agent about containers: launched by operators, waited for, ended, and talked to (Mesos 13.2). */
+/** The agent calls with which operators launch, wait for, kill, remove and attach to containers (Mesos 13.2). */
 import { onAbort, withDeadline } from "../async/abort.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
 import { type ErrorCode, errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
@@ -22,30 +22,30 @@ import { status } from "./status.ts";
 
 const NOT_ALLOWED = "Operators may not use the containers of this agent: see --allow-exec";
 const SIGKILL = 9;
-const SIGNALS = 64;
+const MAX_SIGNAL = 64;
 
-/** Where Mesos has another status for a trouble than the rest of the API. */
-const launching: Partial<Record<ErrorCode, number>> = { refused: 400, unavailable: 400, not_found: 400 };
-const attaching: Partial<Record<ErrorCode, number>> = { unavailable: 500 };
-const removing: Partial<Record<ErrorCode, number>> = { conflict: 500 };
+/** For these errors, Mesos returns a different HTTP status than the rest of the API does. */
+const launchStatuses: Partial<Record<ErrorCode, number>> = { refused: 400, unavailable: 400, not_found: 400 };
+const attachStatuses: Partial<Record<ErrorCode, number>> = { unavailable: 500 };
+const removeStatuses: Partial<Record<ErrorCode, number>> = { conflict: 500 };
 
-/** Of a call that is valid; undefined for one that is about something else. `signal`: whoever asked is gone. */
+/** Handles a validated call. Returns undefined if it is not a container call. `signal` aborts when the client disconnects. */
 export async function answerContainerCall(
   containers: LaunchedContainers | undefined,
   call: Call,
   signal: AbortSignal,
 ): Promise<AgentOutcome | undefined> {
-  const said = containerCall(call);
-  if (said === undefined) return undefined;
+  const payload = containerCall(call);
+  if (payload === undefined) return undefined;
   if (containers === undefined) return status(403, NOT_ALLOWED);
-  const name = containerName(said.containerId!);
+  const name = containerName(payload.containerId!);
   switch (call.type) {
     case CallType.LAUNCH_CONTAINER:
     case CallType.LAUNCH_NESTED_CONTAINER:
-      return withStatus(launching, async () => status((await containers.launch(orderOf(name, said.launch!))) ? 200 : 202, ""));
+      return withStatus(launchStatuses, async () => status((await containers.launch(launchRequestOf(name, payload.launch!))) ? 200 : 202, ""));
     case CallType.LAUNCH_NESTED_CONTAINER_SESSION:
-      return withStatus(launching, async () => {
-        const output = await containers.session(orderOf(name, said.launch!), signal);
+      return withStatus(launchStatuses, async () => {
+        const output = await containers.session(launchRequestOf(name, payload.launch!), signal);
         return output === undefined ? status(202, "") : { kind: "output", output: messagesOf(output) };
       });
     case CallType.WAIT_CONTAINER:
@@ -60,24 +60,24 @@ export async function answerContainerCall(
       return kill(containers, name, (call.killContainer ?? call.killNestedContainer)?.signal ?? SIGKILL);
     case CallType.REMOVE_CONTAINER:
     case CallType.REMOVE_NESTED_CONTAINER:
-      return withStatus(removing, async () => {
+      return withStatus(removeStatuses, async () => {
         await containers.remove(name);
         return status(200, "");
       });
     case CallType.ATTACH_CONTAINER_OUTPUT:
-      return withStatus(attaching, async () => ({ kind: "output", output: messagesOf(await containers.output(name, signal)) }));
+      return withStatus(attachStatuses, async () => ({ kind: "output", output: messagesOf(await containers.output(name, signal)) }));
     default:
       return undefined;
   }
 }
 
-/** Mesos' command line gives up 30 s after it has said all. */
-const LAST_ANSWER_MS = 20_000;
+/** The Mesos CLI gives up 30 s after it has sent its last input. */
+const FINAL_RESPONSE_TIMEOUT_MS = 20_000;
 
 /**
- * A client writes to a container: its first record says to which one. Answered when the records end, which leaves the input to the
- * next who writes; or, when the container's input or the container itself ended first, once all output is sent, as far as clients
- * wait for that. `onBegin`: it may write from now on.
+ * Streams a client's records to the input of the container named in the first record. If the records end with the input still open,
+ * the response is immediate, and another client may attach. If the input was closed or the container ended first, the response follows
+ * the last output, but after a closed input it waits only as long as clients do. `onBegin` is called when the client may start writing.
  */
 export async function attachInput(
   containers: LaunchedContainers | undefined,
@@ -90,31 +90,31 @@ export async function attachInput(
   if (first.attachContainerInput?.type !== InputType.CONTAINER_ID) return status(400, "Expecting 'attach_container_input.type' to be CONTAINER_ID");
   if (containers === undefined) return status(403, NOT_ALLOWED);
   const name = containerName(first.attachContainerInput.containerId!);
-  return withStatus(attaching, async () => {
+  return withStatus(attachStatuses, async () => {
     using input = await containers.input(name);
     onBegin();
-    const over = containers.over(name, signal).then(() => status(200, ""));
-    const pouring = pour(records, input);
-    // What it says after the end is nobody's business.
-    pouring.catch(() => {});
-    const hasEndedInput = await Promise.race([over, pouring]);
+    const containerEnded = containers.over(name, signal).then(() => status(200, ""));
+    const copying = copyInput(records, input);
+    // Errors in records that arrive after the response are ignored.
+    copying.catch(() => {});
+    const hasEndedInput = await Promise.race([containerEnded, copying]);
     if (typeof hasEndedInput === "object") return hasEndedInput;
     if (!hasEndedInput) return status(200, "");
-    using patience = withDeadline(signal, LAST_ANSWER_MS, clock);
-    const late = new Promise<AgentOutcome>((resolve) => void onAbort(patience.signal, () => resolve(status(200, ""))));
-    return await Promise.race([over, late]);
+    using deadline = withDeadline(signal, FINAL_RESPONSE_TIMEOUT_MS, clock);
+    const timedOut = new Promise<AgentOutcome>((resolve) => void onAbort(deadline.signal, () => resolve(status(200, ""))));
+    return await Promise.race([containerEnded, timedOut]);
   });
 }
 
-/** Whether it has ended the input. */
-async function pour(records: AsyncIterator<Call>, input: ContainerInput): Promise<boolean> {
+/** Copies records to the container's input. Resolves to true if the client closed the input. */
+async function copyInput(records: AsyncIterator<Call>, input: ContainerInput): Promise<boolean> {
   let hasEnded = false;
   for (let next = await records.next(); next.done !== true; next = await records.next()) {
     const { data, control } = processIOOf(next.value);
     const size = control?.ttyInfo?.windowSize;
     if (size !== undefined) await input.resize({ rows: size.rows ?? 0, columns: size.columns ?? 0 });
     if (data?.data === undefined || hasEnded) continue;
-    // A terminal has no end: there it is a character.
+    // A terminal cannot be closed this way: its end-of-file is a control character.
     hasEnded = data.data.length === 0 && !input.isTerminal;
     if (hasEnded) input.end();
     else await input.write(data.data);
@@ -122,11 +122,11 @@ async function pour(records: AsyncIterator<Call>, input: ContainerInput): Promis
   return hasEnded;
 }
 
-function processIOOf({ type, attachContainerInput: said }: Call): ProcessIO {
+function processIOOf({ type, attachContainerInput: payload }: Call): ProcessIO {
   const expecting = (field: string, what = "present"): MesarchError => new MesarchError("invalid", `Expecting '${field}' to be ${what}`);
   if (type !== CallType.ATTACH_CONTAINER_INPUT) throw expecting("type", "ATTACH_CONTAINER_INPUT");
-  if (said?.type !== InputType.PROCESS_IO) throw expecting("attach_container_input.type", "PROCESS_IO");
-  const io = said.processIo;
+  if (payload?.type !== InputType.PROCESS_IO) throw expecting("attach_container_input.type", "PROCESS_IO");
+  const io = payload.processIo;
   if (io === undefined) throw expecting("attach_container_input.process_io");
   if (io.type === ProcessIOType.DATA) {
     if (io.data?.type !== DataType.STDIN) throw expecting("process_io.data.type", "STDIN");
@@ -139,12 +139,12 @@ function processIOOf({ type, attachContainerInput: said }: Call): ProcessIO {
 }
 
 async function kill(containers: LaunchedContainers, name: string, signal: number): Promise<AgentOutcome> {
-  if (signal < 1 || signal > SIGNALS) return status(400, `There is no signal ${signal}`);
-  const wasThere = await containers.kill(name, signal);
-  return wasThere ? status(200, "") : status(404, `Container '${name}' cannot be found (or is already killed)`);
+  if (signal < 1 || signal > MAX_SIGNAL) return status(400, `There is no signal ${signal}`);
+  const existed = await containers.kill(name, signal);
+  return existed ? status(200, "") : status(404, `Container '${name}' cannot be found (or is already killed)`);
 }
 
-function orderOf(name: string, { command, container, resources = [], limits = {} }: NonNullable<ContainerCall["launch"]>): ContainerOrder {
+function launchRequestOf(name: string, { command, container, resources = [], limits = {} }: NonNullable<ContainerCall["launch"]>): ContainerOrder {
   return { name, command: command!, container, resources, limits };
 }
 

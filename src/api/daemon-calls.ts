@@ -1,28 +1,28 @@
-/** What masters and agents answer alike to operators who speak Mesos (Mesos 12.1, 13.2). */
+/** The calls of the Mesos operator API that masters and agents handle identically (Mesos 12.1, 13.2). */
 import { MesarchError } from "../base/errors.ts";
 import { exactMillisecondsOf } from "../model/duration.ts";
 import type { VirtualFiles } from "../ports/virtual-files.ts";
 import type { Call, Response } from "../wire/gen/mesos/v1/master/master.ts";
 import type { Flag, Metric, VersionInfo } from "../wire/gen/mesos/v1/mesos.ts";
 
-/** What a process knows of itself. */
+/** Information that a daemon provides about its own process. */
 export interface DaemonFacts {
   readonly version: VersionInfo;
   readonly flags: readonly Flag[];
   readonly files: VirtualFiles;
-  /** How much is logged, 0 being the usual; and for how long it is to be more. */
+  /** The logging level, where 0 is the default. `set` changes it for a limited time. */
   readonly verbosity: { readonly level: number; set(level: number, forMs: number): void };
-  /** As they are now, by their names in Mesos. */
+  /** Returns the current metrics under their Mesos names. */
   metrics(): Metric[];
-  /** Those of this project, as Prometheus reads them. */
+  /** Returns mesarch's own metrics in the Prometheus format. */
   metricsPage(): Promise<string>;
 }
 
-/** The parts of these calls, and of their answers, are the same in `mesos.v1.master` and `mesos.v1.agent`. */
-type Asked = Pick<Call, "setLoggingLevel" | "listFiles" | "readFile">;
-type Said = Pick<Response, "getHealth" | "getFlags" | "getVersion" | "getMetrics" | "getLoggingLevel" | "listFiles" | "readFile">;
+/** These fields of calls and responses are identical in `mesos.v1.master` and `mesos.v1.agent`. */
+type CommonCall = Pick<Call, "setLoggingLevel" | "listFiles" | "readFile">;
+type CommonResponse = Pick<Response, "getHealth" | "getFlags" | "getVersion" | "getMetrics" | "getLoggingLevel" | "listFiles" | "readFile">;
 
-const answers: Readonly<Record<string, (facts: DaemonFacts, call: Asked) => Said | Promise<Said>>> = {
+const handlers: Readonly<Record<string, (facts: DaemonFacts, call: CommonCall) => CommonResponse | Promise<CommonResponse>>> = {
   GET_HEALTH: () => ({ getHealth: { healthy: true } }),
   GET_FLAGS: ({ flags }) => ({ getFlags: { flags: [...flags] } }),
   GET_VERSION: ({ version }) => ({ getVersion: { versionInfo: version } }),
@@ -36,27 +36,27 @@ const answers: Readonly<Record<string, (facts: DaemonFacts, call: Asked) => Said
   },
 };
 
-/** These calls by their numbers, which differ between the two. */
+/** Returns the handlers by call type. The numbers of the types differ between the master's API and the agent's. */
 export function daemonCalls<T extends number>(
   calls: Readonly<Record<string, number>>,
   responses: Readonly<Record<string, T>>,
-): ReadonlyMap<number, (facts: DaemonFacts, call: Asked) => Promise<Said & { readonly type: T }>> {
+): ReadonlyMap<number, (facts: DaemonFacts, call: CommonCall) => Promise<CommonResponse & { readonly type: T }>> {
   return new Map(
-    Object.entries(answers).map(([name, answer]) => [
+    Object.entries(handlers).map(([name, handler]) => [
       calls[name]!,
-      async (facts, call) => ({ type: responses[name]!, ...(await answer(facts, call)) }),
+      async (facts, call) => ({ type: responses[name]!, ...(await handler(facts, call)) }),
     ]),
   );
 }
 
-export function setVerbosity({ verbosity }: DaemonFacts, { setLoggingLevel }: Asked): void {
+export function setVerbosity({ verbosity }: DaemonFacts, { setLoggingLevel }: CommonCall): void {
   const { level, duration } = setLoggingLevel!;
   verbosity.set(level!, exactMillisecondsOf(duration));
 }
 
-/** Of a process that shows none. */
+/** The files of a daemon that exposes none. */
 export const NO_FILES: VirtualFiles = { list: noFile, read: noFile, open: noFile, rootOf: () => undefined, paths: new Map() };
 
 async function noFile(): Promise<never> {
-  throw new MesarchError("not_found", "There are no files to see here");
+  throw new MesarchError("not_found", "This daemon exposes no files");
 }

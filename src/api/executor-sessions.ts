@@ -1,6 +1,6 @@
 /**
- * Executors of this host, whatever carries their words: a stream of events each, and calls. What they say is decided by the
- * agent's machine; this only keeps who is to hear the answer (Mesos 11).
+ * The sessions of this host's executors, independent of the transport: one event stream each, and calls. The agent's state machine
+ * makes the decisions; this module routes its events and replies to the right connection (Mesos 11).
  */
 import { denial } from "../core/authorization/policy.ts";
 import type { Input } from "../core/agent/input.ts";
@@ -17,38 +17,38 @@ import { pools } from "../model/pools.ts";
 
 export interface ExecutorSink {
   event(event: Event): void;
-  /** The last word. `refusal`: there was none before. */
+  /** Ends the stream. `refusal` is set if the subscription was rejected before any event was sent. */
   close(refusal?: Status): void;
   /** Ends the stream as a lost connection would, so that the executor subscribes again. */
   abort(): void;
 }
 
-/** Who speaks for an executor. */
+/** The client that calls on behalf of an executor. */
 export interface Peer {
   readonly caller: Caller;
-  /** It is a process of this host. */
+  /** True if the client is a process on this host. */
   readonly isFromHere: boolean;
 }
 
-/** The run of the executor that a call names. */
+/** Looks up the run of the executor that a call names. */
 type RunOf = (call: Call) => { readonly id: string; readonly hasToken: boolean } | undefined;
 
-type Said = Extract<Output, { kind: "toExecutor" | "closeExecutor" | "executorReply" }>;
+type ExecutorOutput = Extract<Output, { kind: "toExecutor" | "closeExecutor" | "executorReply" }>;
 
 const ACCEPTED: Status = { code: 202, message: "" };
 
 export class ExecutorSessions {
-  /** False: there is no room for it now. */
+  /** Returns false if the mailbox is full. */
   readonly #submit: (input: Input) => boolean;
   readonly #deliver: (input: Input) => void;
   readonly #runOf: RunOf;
   readonly #sinks = new Map<ConnectionId, ExecutorSink>();
-  readonly #unanswered = new Map<number, (answer: Status) => void>();
+  readonly #pendingReplies = new Map<number, (reply: Status) => void>();
   readonly #hasRunWithoutToken: () => boolean;
   readonly #queued = new Shares(limits.mailboxInputs, pools.executorCallsPerConsumer);
-  #last = 0;
+  #lastId = 0;
 
-  /** `runOf`: default: nobody is asked for a token. */
+  /** Without `runOf`, no executor needs a token. */
   constructor(
     submit: (input: Input) => boolean,
     deliver: (input: Input) => void,
@@ -64,13 +64,13 @@ export class ExecutorSessions {
   /** Checks the peer before its call is read. Returns a refusal if it cannot be any executor of this agent. */
   admit({ caller, isFromHere }: Peer): Status | undefined {
     if (caller.kind === "anybody") return isFromHere && this.#hasRunWithoutToken() ? undefined : { code: 401, message: NO_TOKEN };
-    const why = denial({}, caller, "serveExecutor", { owner: caller.principal });
-    return why === undefined ? undefined : { code: 403, message: why };
+    const reason = denial({}, caller, "serveExecutor", { owner: caller.principal });
+    return reason === undefined ? undefined : { code: 403, message: reason };
   }
 
-  /** SUBSCRIBE. Returns what to call when the connection has ended. */
+  /** Handles SUBSCRIBE. Returns a function to call when the connection closes. */
   subscribe(call: Call, sink: ExecutorSink, peer: Peer): () => void {
-    const connection = ++this.#last;
+    const connection = ++this.#lastId;
     this.#sinks.set(connection, sink);
     const denied = this.#denial(call, peer);
     if (denied !== undefined) this.#close(connection, denied);
@@ -80,50 +80,50 @@ export class ExecutorSessions {
     };
   }
 
-  /** Any other call. */
+  /** Handles every call except SUBSCRIBE. */
   call(call: Call, peer: Peer): Promise<Status> {
     const malformed = executorCallError(call);
     if (malformed !== undefined) return Promise.resolve({ code: 400, message: malformed });
-    // Answered before anybody looks who it is, as by Mesos.
+    // As in Mesos, a heartbeat is accepted before the caller is checked.
     if (call.type === CallType.HEARTBEAT) return Promise.resolve(ACCEPTED);
     const denied = this.#denial(call, peer);
     if (denied !== undefined) return Promise.resolve(denied);
     const consumer = consumerOf(peer.caller);
     if (!this.#queued.tryAcquire(consumer)) return Promise.resolve(BUSY);
-    const token = ++this.#last;
+    const token = ++this.#lastId;
     return new Promise((resolve) => {
-      this.#unanswered.set(token, (answer) => {
+      this.#pendingReplies.set(token, (reply) => {
         this.#queued.release(consumer);
-        resolve(answer);
+        resolve(reply);
       });
-      if (!this.#submit({ kind: "executorCall", token, call })) this.#answer(token, BUSY);
+      if (!this.#submit({ kind: "executorCall", token, call })) this.#reply(token, BUSY);
     });
   }
 
-  say(output: Said): void {
-    if (output.kind === "executorReply") return this.#answer(output.token, output);
+  say(output: ExecutorOutput): void {
+    if (output.kind === "executorReply") return this.#reply(output.token, output);
     if (output.kind === "toExecutor") return this.#sinks.get(output.connection)?.event(output.event);
     const { code, message = "" } = output;
     this.#close(output.connection, code === undefined ? undefined : { code, message });
   }
 
-  /** The agent ends: executors go on, and come back to the next one. */
+  /** Called when the agent stops. Executors keep running, and resubscribe when it has restarted. */
   end(): void {
     const sinks = [...this.#sinks.values()];
     this.#sinks.clear();
     for (const sink of sinks) sink.abort();
-    for (const token of [...this.#unanswered.keys()]) this.#answer(token, BUSY);
+    for (const token of [...this.#pendingReplies.keys()]) this.#reply(token, BUSY);
   }
 
-  /** The machine does not check tokens, and may know the executor by the time it takes the call. So an unknown one is refused here. */
+  /** Rejects unknown executors here: the machine does not check tokens, and may know the executor by the time it processes the call. */
   #denial(call: Call, { caller, isFromHere }: Peer): Status | undefined {
     if (caller.kind === undefined) return undefined;
     const run = this.#runOf(call);
     // An executor that was given no token may call without one, from this host.
     if (caller.kind === "anybody") return run?.hasToken === false && isFromHere ? undefined : { code: 401, message: NO_TOKEN };
     if (run === undefined && caller.kind === "executor") return { code: 400, message: "Executor cannot be found" };
-    const why = denial({}, caller, "serveExecutor", { owner: run?.id });
-    return why === undefined ? undefined : { code: 403, message: why };
+    const reason = denial({}, caller, "serveExecutor", { owner: run?.id });
+    return reason === undefined ? undefined : { code: 403, message: reason };
   }
 
   #close(connection: ConnectionId, refusal?: Status): void {
@@ -132,12 +132,12 @@ export class ExecutorSessions {
     sink?.close(refusal);
   }
 
-  #answer(token: number, { code, message }: Status): void {
-    const answer = this.#unanswered.get(token);
-    this.#unanswered.delete(token);
-    answer?.({ code, message });
+  #reply(token: number, { code, message }: Status): void {
+    const reply = this.#pendingReplies.get(token);
+    this.#pendingReplies.delete(token);
+    reply?.({ code, message });
   }
 }
 
 const NO_TOKEN = "This executor must authenticate with the token in MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
-const BUSY: Status = { code: 503, message: "The agent has too much to do, or is ending; try again" };
+const BUSY: Status = { code: 503, message: "The agent is overloaded or shutting down; try again" };

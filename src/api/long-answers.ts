@@ -1,7 +1,7 @@
 /**
- * Answers about the whole cluster, in parts: the leader makes some before they are taken, as each waits for the registry. Who
- * asks the same before the first part is there shares one answer, and while one is given none is begun within the same second
- * (13.9).
+ * Streams responses about the whole cluster in parts. The leader produces a few parts ahead of the readers, because each part waits for
+ * the registry. Identical queries that arrive before the first part share one response. While a response is in progress, the next one
+ * to the same query starts at least a second after it (13.9).
  */
 import { delay } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
@@ -22,12 +22,12 @@ import { pools } from "../model/pools.ts";
 interface Part {
   readonly number: number;
   readonly rows: readonly Row[];
-  /** Undefined: this is the last. */
+  /** Undefined for the last part. */
   readonly next: Promise<Part> | undefined;
 }
 
-/** A part that is not there yet. */
-interface Awaited {
+/** A part that the leader has not produced yet. */
+interface PendingPart {
   readonly number: number;
   readonly promise: Promise<Part>;
   resolve(part: Part): void;
@@ -35,27 +35,27 @@ interface Awaited {
 }
 
 interface Reader {
-  /** What it has taken last; undefined once it is too far behind. */
+  /** The part that this reader took last. Set to undefined when the reader is dropped for lagging. */
   part: Part | undefined;
 }
 
-/** One answer, for everybody who shares it. */
-interface Pass {
+/** One response, shared by all its readers. */
+interface SharedResponse {
   readonly token: Token;
   readonly key: string;
   readonly question: Question;
   readonly caller: Caller;
-  /** The caller that asked first is charged for it. */
+  /** The response counts against the share of the caller that requested it first. */
   readonly consumer: Consumer;
   readonly readers: Set<Reader>;
-  /** Called as soon as the first part is there: what is said after that is news. */
+  /** Called when the first part arrives. Any later event describes a change after the snapshot. */
   readonly onMoment: Set<() => void>;
   readonly first: Promise<Part>;
-  /** The next that is said; undefined once the answer is over. */
-  awaited: Awaited | undefined;
-  /** The last part that the leader was asked for. */
+  /** The next part expected from the leader, or undefined once the response has ended. */
+  awaited: PendingPart | undefined;
+  /** The number of the last part requested from the leader. */
   asked: number;
-  /** Somebody is so far behind that the others wait. */
+  /** True while a lagging reader blocks the others. */
   isHeld: boolean;
   cancelWait: () => void;
 }
@@ -64,11 +64,11 @@ export class LongAnswers {
   readonly #numbers: Numbers;
   readonly #clock: Clock;
   readonly #policy: Policy;
-  readonly #passes = new Map<Token, Pass>();
-  /** By question: of which nothing is there yet. */
-  readonly #open = new Map<string, Pass>();
-  /** By question: the last that was begun, as long as it is not over. */
-  readonly #begun = new Map<string, { readonly pass: Pass; readonly at: number }>();
+  readonly #responses = new Map<Token, SharedResponse>();
+  /** Responses that have no first part yet and can still be joined, by query key. */
+  readonly #joinable = new Map<string, SharedResponse>();
+  /** The most recently started response for each query key, until it ends. */
+  readonly #started = new Map<string, { readonly pass: SharedResponse; readonly at: number }>();
   readonly #shares = new Shares(limits.mailboxInputs, pools.longAnswersPerConsumer);
   #leadership: LeadershipAccess | undefined;
 
@@ -82,11 +82,11 @@ export class LongAnswers {
     this.#leadership = leadership;
   }
 
-  /** All break off: the rest is nobody's to tell any more. */
+  /** Fails all responses in progress, because the machine that produced them is gone. */
   cut(): void {
-    this.#open.clear();
-    for (const pass of [...this.#passes.values()])
-      this.#fail(pass, new MesarchError("unavailable", "the leader changed while it answered; ask again"));
+    this.#joinable.clear();
+    for (const response of [...this.#responses.values()])
+      this.#fail(response, new MesarchError("unavailable", "the leader changed during the response; try again"));
   }
 
   end(): void {
@@ -95,61 +95,61 @@ export class LongAnswers {
   }
 
   /**
-   * Rows in parts, some of them empty; throws where the answer breaks off.
+   * Yields the rows in parts, some of which may be empty. Throws if the response is interrupted.
    *
-   * @param onMoment called when the first part is there, before anything else is said.
+   * @param onSnapshot called when the first part arrives, before any later output of the leader is handled.
    */
-  async *ask(question: Question, caller: Caller, onMoment?: () => void): AsyncGenerator<readonly Row[], void> {
-    const pass = this.#join(question, caller);
-    if (onMoment !== undefined) pass.onMoment.add(onMoment);
+  async *ask(query: Question, caller: Caller, onSnapshot?: () => void): AsyncGenerator<readonly Row[], void> {
+    const response = this.#join(query, caller);
+    if (onSnapshot !== undefined) response.onMoment.add(onSnapshot);
     const reader: Reader = { part: undefined };
-    pass.readers.add(reader);
+    response.readers.add(reader);
     try {
-      reader.part = await pass.first;
+      reader.part = await response.first;
       for (;;) {
         yield toldTo(this.#policy, caller, reader.part.rows);
-        // Nothing else holds on to what it has not taken.
+        // A dropped reader loses its reference, so that its unread parts can be garbage collected.
         if (reader.part === undefined)
-          throw new MesarchError("exhausted", "the answer was read too slowly, and others wait for the rest of it; ask again");
+          throw new MesarchError("exhausted", "the response was read too slowly and delayed other clients that share it; try again");
         const { number, next }: Part = reader.part;
         if (next === undefined) return;
-        this.#goOn(pass);
-        // However much is there already, a part is not all that its master has to do.
-        if (pass.awaited?.number !== number + 1) await delay(limits.answerPauseMs, undefined, this.#clock);
+        this.#requestMore(response);
+        // Pause between parts that are already available, so that the master has time for other work.
+        if (response.awaited?.number !== number + 1) await delay(limits.answerPauseMs, undefined, this.#clock);
         reader.part = await next;
       }
     } finally {
-      pass.readers.delete(reader);
-      if (onMoment !== undefined) pass.onMoment.delete(onMoment);
-      if (pass.readers.size === 0) this.#over(pass);
-      else this.#goOn(pass);
+      response.readers.delete(reader);
+      if (onSnapshot !== undefined) response.onMoment.delete(onSnapshot);
+      if (response.readers.size === 0) this.#cancel(response);
+      else this.#requestMore(response);
     }
   }
 
   say({ token, rows, isAll }: Extract<Output, { kind: "rows" }>): void {
-    const pass = this.#passes.get(token);
-    const awaited = pass?.awaited;
-    if (pass === undefined || awaited === undefined) return;
+    const response = this.#responses.get(token);
+    const awaited = response?.awaited;
+    if (response === undefined || awaited === undefined) return;
     if (awaited.number === 0) {
-      this.#open.delete(pass.key);
-      for (const callback of pass.onMoment) callback();
+      this.#joinable.delete(response.key);
+      for (const callback of response.onMoment) callback();
     }
-    pass.awaited = isAll ? undefined : awaitedPart(awaited.number + 1);
-    awaited.resolve({ number: awaited.number, rows, next: pass.awaited?.promise });
-    if (isAll) this.#ended(pass);
+    response.awaited = isAll ? undefined : pendingPart(awaited.number + 1);
+    awaited.resolve({ number: awaited.number, rows, next: response.awaited?.promise });
+    if (isAll) this.#cleanUp(response);
   }
 
-  #join(question: Question, caller: Caller): Pass {
-    const key = `${JSON.stringify(question)}${sightKey(this.#policy, caller)}`;
-    const open = this.#open.get(key);
-    if (open !== undefined) return open;
+  #join(query: Question, caller: Caller): SharedResponse {
+    const key = `${JSON.stringify(query)}${sightKey(this.#policy, caller)}`;
+    const joinable = this.#joinable.get(key);
+    if (joinable !== undefined) return joinable;
     const consumer = consumerOf(caller);
     if (!this.#shares.tryAcquire(consumer)) throw new MesarchError("unavailable", "this caller is reading too many responses at once; try again");
-    const awaited = awaitedPart(0);
-    const pass: Pass = {
+    const awaited = pendingPart(0);
+    const response: SharedResponse = {
       token: this.#numbers.take(),
       key,
-      question,
+      question: query,
       caller,
       consumer,
       readers: new Set(),
@@ -160,72 +160,72 @@ export class LongAnswers {
       isHeld: false,
       cancelWait: () => {},
     };
-    this.#passes.set(pass.token, pass);
-    this.#open.set(key, pass);
-    const last = this.#begun.get(key);
-    if (last === undefined) this.#begin(pass);
-    else pass.cancelWait = this.#clock.after(last.at + limits.sameAnswerMs - this.#clock.now(), () => this.#begin(pass));
-    return pass;
+    this.#responses.set(response.token, response);
+    this.#joinable.set(key, response);
+    const last = this.#started.get(key);
+    if (last === undefined) this.#begin(response);
+    else response.cancelWait = this.#clock.after(last.at + limits.sameAnswerMs - this.#clock.now(), () => this.#begin(response));
+    return response;
   }
 
-  #begin(pass: Pass): void {
-    pass.cancelWait();
-    const { token, caller, question } = pass;
-    this.#begun.set(pass.key, { pass, at: this.#clock.now() });
-    if (this.#leadership?.submit({ kind: "rowsWanted", token, caller: plainCaller(caller), question }) === true) return;
-    this.#fail(pass, new MesarchError("unavailable", "the master is overloaded or handing over leadership; try again"));
+  #begin(response: SharedResponse): void {
+    response.cancelWait();
+    const { token, caller, question: query } = response;
+    this.#started.set(response.key, { pass: response, at: this.#clock.now() });
+    if (this.#leadership?.submit({ kind: "rowsWanted", token, caller: plainCaller(caller), question: query }) === true) return;
+    this.#fail(response, new MesarchError("unavailable", "the master is overloaded or handing over leadership; try again"));
   }
 
-  /** Asks for what the first of the readers could do with, but for a while not for more than the last of them keeps up with. */
-  #goOn(pass: Pass): void {
-    const taken = takenOf(pass);
-    const wanted = Math.max(...taken) + 1 + limits.answerAhead;
-    const upTo = Math.min(wanted, Math.min(...taken) + limits.answerLag);
-    for (; pass.asked < upTo && this.#passes.has(pass.token); pass.asked++)
-      this.#leadership?.deliver({ kind: "rowsTaken", token: pass.token, isEnough: false });
-    if (pass.isHeld || pass.asked >= wanted || !this.#passes.has(pass.token)) return;
-    pass.isHeld = true;
-    pass.cancelWait = this.#clock.after(limits.answerPatienceMs, () => {
-      pass.isHeld = false;
-      // Of those who are still there: who is alone by now holds up nobody.
-      const enough = Math.max(...takenOf(pass)) - limits.answerLag / 2;
-      for (const reader of pass.readers) if ((reader.part?.number ?? Infinity) < enough) reader.part = undefined;
-      this.#goOn(pass);
+  /** Flow control: requests parts ahead of the fastest reader. The slowest reader limits this until a timeout drops it. */
+  #requestMore(response: SharedResponse): void {
+    const positions = readerPositions(response);
+    const wanted = Math.max(...positions) + 1 + limits.answerAhead;
+    const upTo = Math.min(wanted, Math.min(...positions) + limits.answerLag);
+    for (; response.asked < upTo && this.#responses.has(response.token); response.asked++)
+      this.#leadership?.deliver({ kind: "rowsTaken", token: response.token, isEnough: false });
+    if (response.isHeld || response.asked >= wanted || !this.#responses.has(response.token)) return;
+    response.isHeld = true;
+    response.cancelWait = this.#clock.after(limits.answerPatienceMs, () => {
+      response.isHeld = false;
+      // Compare with the readers that remain: a reader that is alone by now blocks no other.
+      const minPosition = Math.max(...readerPositions(response)) - limits.answerLag / 2;
+      for (const reader of response.readers) if ((reader.part?.number ?? Infinity) < minPosition) reader.part = undefined;
+      this.#requestMore(response);
     });
   }
 
-  #fail(pass: Pass, error: MesarchError): void {
-    pass.awaited?.reject(error);
-    pass.awaited = undefined;
-    this.#ended(pass);
+  #fail(response: SharedResponse, error: MesarchError): void {
+    response.awaited?.reject(error);
+    response.awaited = undefined;
+    this.#cleanUp(response);
   }
 
-  /** Nobody reads it any more. */
-  #over(pass: Pass): void {
-    if (!this.#passes.has(pass.token)) return;
-    this.#leadership?.deliver({ kind: "rowsTaken", token: pass.token, isEnough: true });
-    this.#ended(pass);
+  /** Cancels a response that has no readers left. */
+  #cancel(response: SharedResponse): void {
+    if (!this.#responses.has(response.token)) return;
+    this.#leadership?.deliver({ kind: "rowsTaken", token: response.token, isEnough: true });
+    this.#cleanUp(response);
   }
 
-  #ended(pass: Pass): void {
-    pass.cancelWait();
-    if (this.#passes.delete(pass.token)) this.#shares.release(pass.consumer);
-    if (this.#open.get(pass.key) === pass) this.#open.delete(pass.key);
-    if (this.#begun.get(pass.key)?.pass !== pass) return;
-    this.#begun.delete(pass.key);
-    const waiting = this.#open.get(pass.key);
+  #cleanUp(response: SharedResponse): void {
+    response.cancelWait();
+    if (this.#responses.delete(response.token)) this.#shares.release(response.consumer);
+    if (this.#joinable.get(response.key) === response) this.#joinable.delete(response.key);
+    if (this.#started.get(response.key)?.pass !== response) return;
+    this.#started.delete(response.key);
+    const waiting = this.#joinable.get(response.key);
     if (waiting !== undefined && this.#leadership !== undefined) this.#begin(waiting);
   }
 }
 
-/** What each reader has taken last. */
-function takenOf({ readers }: Pass): number[] {
+/** Returns the number of the part that each reader took last. */
+function readerPositions({ readers }: SharedResponse): number[] {
   return [...readers].flatMap(({ part }) => part?.number ?? []);
 }
 
-function awaitedPart(number: number): Awaited {
+function pendingPart(number: number): PendingPart {
   const { promise, resolve, reject } = Promise.withResolvers<Part>();
-  // Whoever asked may have left.
+  // All readers may have left, so a rejection may have no handler.
   promise.catch(() => {});
   return { number, promise, resolve, reject };
 }

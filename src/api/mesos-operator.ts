@@ -1,4 +1,4 @@
-/** What the calls of Mesos' operator API mean, whatever carries them: `mesos.v1.master` (Mesos 12). */
+/** Implements the Mesos operator API, `mesos.v1.master`, independently of the transport (Mesos 12). */
 import type { Clock } from "../async/clock.ts";
 import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
@@ -34,7 +34,7 @@ import { consumerOf } from "../model/consumer.ts";
 
 export type { ListOf, Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/questions.ts";
 
-/** What only the master's process knows. */
+/** Information about the master that its process provides to the API. */
 export interface MesosFacts extends DaemonFacts {
   master(): Response_GetMaster;
   /** With a `caller`, also the metrics of the frameworks and roles that it may see. */
@@ -44,16 +44,16 @@ export interface MesosFacts extends DaemonFacts {
 const common = daemonCalls(CallType, ResponseType);
 
 export type OperatorOutcome =
-  /** Done, or refused: an HTTP status and a text. */
+  /** Success or rejection, as an HTTP status and a message. */
   | StatusOutcome
-  /** 200: messages that merge into the answer, by the rules of protobuf. It throws where the answer breaks off. */
+  /** Status 200. The parts form the response when merged by protobuf's rules. Iteration throws if the response is interrupted. */
   | { readonly kind: "response"; readonly parts: AsyncIterable<Response> }
   | { readonly kind: "notLeading" };
 
 export interface MesosEventSink {
-  /** SUBSCRIBED comes first, in parts that merge into one event; what comes after it ends it. */
+  /** SUBSCRIBED comes first, in parts that merge into one event. The first event of another type marks its end. */
   send(event: Event): void;
-  /** Calls back once, when everything is sent and the peer takes more. */
+  /** Calls back once, when everything has been sent and the peer can accept more. */
   whenIdle(callback: () => void): void;
   close(): void;
   /** Ends the stream as a lost connection would, so that the client subscribes again. */
@@ -64,14 +64,14 @@ interface Subscriber {
   readonly sink: MesosEventSink;
   readonly caller: Caller;
   readonly consumer: Consumer;
-  /** Events that wait for the end of its snapshot; undefined before it has begun, and once all of it is sent. */
+  /** Events buffered while the snapshot is being sent. Undefined before the snapshot starts and after it has been sent. */
   held: Event[] | undefined;
   isLive: boolean;
   leave: () => void;
 }
 
 const names = new Map<number | undefined, string>(Object.entries(CallType).map(([name, type]) => [type, name]));
-const questions: ReadonlyMap<number, Asked> = new Map<number, Asked>([
+const queries: ReadonlyMap<number, Asked> = new Map<number, Asked>([
   [CallType.GET_STATE, "state"],
   [CallType.GET_TASKS, "tasks"],
   [CallType.GET_EXECUTORS, "executors"],
@@ -81,7 +81,7 @@ const questions: ReadonlyMap<number, Asked> = new Map<number, Asked>([
   [CallType.GET_WEIGHTS, "weights"],
 ]);
 
-const orders: ReadonlySet<number> = new Set([
+const commands: ReadonlySet<number> = new Set([
   CallType.TEARDOWN,
   CallType.MARK_AGENT_GONE,
   CallType.DEACTIVATE_AGENT,
@@ -89,8 +89,8 @@ const orders: ReadonlySet<number> = new Set([
   CallType.UPDATE_WEIGHTS,
 ]);
 
-/** What these calls need, and this version does not have. */
-const missing: ReadonlyMap<number, string> = new Map<number, string>([
+/** Calls that need a feature that this version lacks, with the name of that feature. */
+const unsupportedFeatures: ReadonlyMap<number, string> = new Map<number, string>([
   [CallType.RESERVE_RESOURCES, "Dynamic reservations"],
   [CallType.UNRESERVE_RESOURCES, "Dynamic reservations"],
   [CallType.CREATE_VOLUMES, "Persistent volumes"],
@@ -106,14 +106,14 @@ const missing: ReadonlyMap<number, string> = new Map<number, string>([
   [CallType.DRAIN_AGENT, "Draining agents"],
 ]);
 
-/** Why a call cannot be done; undefined for those that can. */
+/** Returns the error message for an unsupported call, or undefined if the call is supported. */
 export function unsupported(type: number): string | undefined {
-  const lacking = missing.get(type);
-  return lacking === undefined ? undefined : `${lacking} are not supported by this version`;
+  const feature = unsupportedFeatures.get(type);
+  return feature === undefined ? undefined : `${feature} are not supported by this version`;
 }
 
-/** Of what there is none: answered as by a Mesos that has none. */
-const none: ReadonlyMap<number, Response> = new Map<number, Response>([
+/** Queries about unsupported features get the response of a Mesos cluster that does not use those features. */
+const emptyResponses: ReadonlyMap<number, Response> = new Map<number, Response>([
   [CallType.GET_OPERATIONS, { type: ResponseType.GET_OPERATIONS, getOperations: { operations: [] } }],
   [CallType.GET_QUOTA, { type: ResponseType.GET_QUOTA, getQuota: { status: { infos: [], configs: [] } } }],
   [CallType.GET_MAINTENANCE_SCHEDULE, { type: ResponseType.GET_MAINTENANCE_SCHEDULE, getMaintenanceSchedule: { schedule: { windows: [] } } }],
@@ -130,9 +130,9 @@ export class MesosOperator {
   readonly #policy: Policy;
   readonly #heartbeatMs: number;
   readonly #telemetry: Telemetry;
-  readonly #answers: LongAnswers;
+  readonly #responses: LongAnswers;
   readonly #pending = new Map<Token, (outcome: OperatorOutcome) => void>();
-  /** The one that came first is first. */
+  /** Oldest first. */
   readonly #subscribers = new Set<Subscriber>();
   readonly #byConsumer = new Groups<Subscriber>();
   readonly #streams = new Shares(limits.operatorStreams);
@@ -146,30 +146,30 @@ export class MesosOperator {
     this.#facts = facts;
     this.#heartbeatMs = heartbeatMs;
     this.#telemetry = telemetry;
-    this.#answers = new LongAnswers(numbers, clock, policy);
+    this.#responses = new LongAnswers(numbers, clock, policy);
   }
 
   begin(leadership: LeadershipAccess): void {
     this.#leadership = leadership;
-    this.#answers.begin(leadership);
+    this.#responses.begin(leadership);
   }
 
   end(): void {
     this.#leadership = undefined;
-    this.#answers.end();
-    this.#cut();
+    this.#responses.end();
+    this.#interruptAll();
   }
 
-  /** The leadership goes on with a fresh machine (3.5). */
+  /** Interrupts all calls and streams when the leadership continues with a rebuilt machine (3.5). */
   cut(): void {
-    this.#answers.cut();
-    this.#cut();
+    this.#responses.cut();
+    this.#interruptAll();
   }
 
-  /** Any call but SUBSCRIBE. */
+  /** Handles every call except SUBSCRIBE. */
   async call(call: Call, caller: EdgeCaller, origin = NO_ORIGIN): Promise<OperatorOutcome> {
     const outcome = await this.#outcome(call, caller, origin);
-    const isChange = orders.has(call.type!) || call.type === CallType.SET_LOGGING_LEVEL;
+    const isChange = commands.has(call.type!) || call.type === CallType.SET_LOGGING_LEVEL;
     if (outcome.kind === "status" && (isChange || outcome.code === 403)) {
       const { type, ...parts } = call;
       caller.audit?.(names.get(type) ?? "", parts, outcome.code, outcome.message);
@@ -184,17 +184,17 @@ export class MesosOperator {
     const type = call.type!;
     const denied = this.#denial(call, caller);
     if (denied !== undefined) return status(403, denied);
-    const lacking = unsupported(type);
-    if (lacking !== undefined) return status(501, lacking);
+    const feature = unsupported(type);
+    if (feature !== undefined) return status(501, feature);
     try {
-      if (orders.has(type)) return await this.#traced(call, origin, () => this.#order(call, caller));
+      if (commands.has(type)) return await this.#traced(call, origin, () => this.#submitCommand(call, caller));
       if (type === CallType.SET_LOGGING_LEVEL) {
         setVerbosity(this.factsFor(caller), call);
         return status(200, "");
       }
-      const asked = questions.get(type);
-      if (asked !== undefined) return { kind: "response", parts: await begun(this.#parts(asked, caller)) };
-      const response = none.get(type) ?? (await this.#own(call, caller));
+      const queryKind = queries.get(type);
+      if (queryKind !== undefined) return { kind: "response", parts: await withFirstPart(this.#parts(queryKind, caller)) };
+      const response = emptyResponses.get(type) ?? (await this.#localResponse(call, caller));
       return response === undefined ? status(501, "") : { kind: "response", parts: only(response) };
     } catch (error) {
       const { code, message } = toMesarchError(error);
@@ -203,10 +203,10 @@ export class MesosOperator {
     }
   }
 
-  async #traced(call: Call, origin: Origin, order: () => Promise<OperatorOutcome>): Promise<OperatorOutcome> {
+  async #traced(call: Call, origin: Origin, command: () => Promise<OperatorOutcome>): Promise<OperatorOutcome> {
     const span = beginCall(this.#telemetry, `mesos.v1.master.Call/${names.get(call.type)}`, origin);
     try {
-      const outcome = await order();
+      const outcome = await command();
       if (outcome.kind === "status") endCall(span, outcome.code, outcome.message);
       else span.end();
       return outcome;
@@ -216,35 +216,35 @@ export class MesosOperator {
     }
   }
 
-  /** Rows for whoever does not speak in these messages. Throws when this master does not lead, and where the answer breaks off. */
-  async rows(question: Question, caller: Caller): Promise<AsyncIterable<readonly Row[]>> {
+  /** Returns raw rows, for endpoints with another format. Throws if this master is not the leader, or if the response is interrupted. */
+  async rows(query: Question, caller: Caller): Promise<AsyncIterable<readonly Row[]>> {
     refuse(denial(this.#policy, caller, "viewCluster"));
     if (this.#leadership === undefined) throw new MesarchError("no_leader", "this master is not the leader");
-    return begun(this.#answers.ask(question, caller));
+    return withFirstPart(this.#responses.ask(query, caller));
   }
 
-  /** What this process tells of itself to somebody. */
+  /** Returns the information about this process, restricted to what the caller may see. */
   factsFor(caller: Caller): DaemonFacts {
     const authorize: Ask = (action, about) => demand(this.#policy, caller, action, about);
     return new PermittedDaemon(this.#facts, authorize, undefined, () => this.#facts.metrics(caller));
   }
 
-  /** Throws if the caller may see nothing of the cluster. */
+  /** Throws if the caller may not view the cluster at all. */
   admitViewer(caller: Caller): void {
     refuse(denial(this.#policy, caller, "viewCluster"));
   }
 
-  /** What only this process knows of the master. */
+  /** The information about this process, without any permission checks. */
   get facts(): MesosFacts {
     return this.#facts;
   }
 
-  /** Returns what ends the subscription. Throws when this master does not lead. */
+  /** Returns a function that ends the subscription. Throws if this master is not the leader. */
   subscribe(sink: MesosEventSink, caller: Caller): () => void {
     refuse(denial(this.#policy, caller, "viewCluster"));
     if (this.#leadership === undefined) throw new MesarchError("no_leader", "this master is not the leader");
     const consumer = consumerOf(caller);
-    // As in Mesos the oldest stream makes room, but only one of the same caller.
+    // As in Mesos, the oldest stream is closed to make room, but only a stream of the same caller.
     while (!this.#streams.tryAcquire(consumer)) {
       const oldest = this.#byConsumer.oldestOf(consumer.key);
       if (oldest === undefined) throw new MesarchError("exhausted", "too many event streams are open");
@@ -254,41 +254,41 @@ export class MesosOperator {
     this.#subscribers.add(subscriber);
     this.#byConsumer.add(consumer.key, subscriber);
     if (this.#subscribers.size === 1) {
-      // Before the snapshot, so that nothing lies between.
+      // Enable events before the snapshot is taken, so that no change is missed.
       this.#leadership.deliver({ kind: "watched", on: true, mesos: true });
-      this.#beat();
+      this.#scheduleHeartbeat();
     }
-    void this.#tellAll(subscriber, caller).catch(() => this.#abort(subscriber));
+    void this.#sendSnapshot(subscriber, caller).catch(() => this.#abort(subscriber));
     return () => this.#remove(subscriber);
   }
 
-  /** Subscribers of events. */
+  /** The number of event subscribers. */
   get subscribed(): number {
     return this.#subscribers.size;
   }
 
   say(output: Extract<Output, { kind: "mesosAnswer" | "mesosEvent" | "rows" }>): void {
-    if (output.kind === "rows") return this.#answers.say(output);
+    if (output.kind === "rows") return this.#responses.say(output);
     if (output.kind === "mesosAnswer") {
       const resolve = this.#pending.get(output.token);
       this.#pending.delete(output.token);
       return resolve?.(status(output.code, output.message));
     }
     for (const subscriber of this.#subscribers) {
-      if (sees(this.#policy, subscriber.caller, output.seen)) this.#tell(subscriber, eventFor(this.#policy, subscriber.caller, output.event));
+      if (sees(this.#policy, subscriber.caller, output.seen)) this.#send(subscriber, eventFor(this.#policy, subscriber.caller, output.event));
     }
   }
 
-  #tell(subscriber: Subscriber, event: Event): void {
+  #send(subscriber: Subscriber, event: Event): void {
     if (subscriber.isLive) return subscriber.sink.send(event);
     if (subscriber.held !== undefined && subscriber.held.push(event) > limits.heldEvents) this.#abort(subscriber);
   }
 
-  /** The snapshot, then what was said since, and from then on what is said. */
-  async #tellAll(subscriber: Subscriber, caller: Caller): Promise<void> {
+  /** Sends the snapshot, then the events buffered meanwhile, and then switches the subscriber to live events. */
+  async #sendSnapshot(subscriber: Subscriber, caller: Caller): Promise<void> {
     const { sink } = subscriber;
     const heartbeatIntervalSeconds = this.#heartbeatMs / 1000;
-    for await (const rows of this.#answers.ask({ about: "snapshot" }, caller, () => void (subscriber.held = []))) {
+    for await (const rows of this.#responses.ask({ about: "snapshot" }, caller, () => void (subscriber.held = []))) {
       if (!this.#subscribers.has(subscriber)) return;
       sink.send({ type: EventType.SUBSCRIBED, subscribed: { getState: responseOf("state", rows).getState, heartbeatIntervalSeconds } });
       await new Promise<void>((resolve) => {
@@ -303,14 +303,14 @@ export class MesosOperator {
     subscriber.isLive = true;
   }
 
-  #beat(): void {
+  #scheduleHeartbeat(): void {
     this.#cancelHeartbeat = this.#clock.after(this.#heartbeatMs, () => {
       for (const { sink, isLive } of this.#subscribers) if (isLive) sink.send({ type: EventType.HEARTBEAT });
-      this.#beat();
+      this.#scheduleHeartbeat();
     });
   }
 
-  #cut(): void {
+  #interruptAll(): void {
     for (const resolve of this.#pending.values()) resolve(status(503, "The leader changed before the call was answered; it may have taken effect"));
     this.#pending.clear();
     for (const subscriber of [...this.#subscribers]) this.#abort(subscriber);
@@ -335,13 +335,13 @@ export class MesosOperator {
     return true;
   }
 
-  /** Whose order it may be is the leader's to decide, and so is what of an answer is whose to see. */
+  /** Commands are authorized later by the leader, and daemon calls by `PermittedDaemon`. The leader also filters the rows of a response. */
   #denial({ type }: Call, caller: Caller): string | undefined {
-    const isAskedLater = orders.has(type!) || common.has(type!) || type === CallType.SET_LOGGING_LEVEL;
-    return isAskedLater ? undefined : denial(this.#policy, caller, "viewCluster");
+    const isCheckedLater = commands.has(type!) || common.has(type!) || type === CallType.SET_LOGGING_LEVEL;
+    return isCheckedLater ? undefined : denial(this.#policy, caller, "viewCluster");
   }
 
-  #order(call: Call, caller: Caller): Promise<OperatorOutcome> {
+  #submitCommand(call: Call, caller: Caller): Promise<OperatorOutcome> {
     const token = this.#numbers.take();
     const { promise, resolve } = Promise.withResolvers<OperatorOutcome>();
     this.#pending.set(token, resolve);
@@ -350,21 +350,21 @@ export class MesosOperator {
     throw new MesarchError("unavailable", "The master is overloaded or handing over leadership; try again");
   }
 
-  async *#parts(asked: Asked, caller: Caller): AsyncGenerator<Response, void> {
-    for await (const rows of this.#answers.ask({ about: asked }, caller)) yield responseOf(asked, rows);
+  async *#parts(queryKind: Asked, caller: Caller): AsyncGenerator<Response, void> {
+    for await (const rows of this.#responses.ask({ about: queryKind }, caller)) yield responseOf(queryKind, rows);
   }
 
-  /** What this process answers by itself; undefined for a call that it does not know. */
-  async #own(call: Call, caller: Caller): Promise<Response | undefined> {
+  /** Handles the calls that need no cluster state. Returns undefined for an unknown call. */
+  async #localResponse(call: Call, caller: Caller): Promise<Response | undefined> {
     if (call.type !== CallType.GET_MASTER) return common.get(call.type!)?.(this.factsFor(caller), call);
-    // Only who can still write may say that it leads.
-    await this.#answers.ask({ about: "leadership" }, caller).next();
+    // A master may report itself as the leader only after confirming that it can still write to the registry.
+    await this.#responses.ask({ about: "leadership" }, caller).next();
     return { type: ResponseType.GET_MASTER, getMaster: this.#facts.master() };
   }
 }
 
-/** With its first part there: what cannot be answered at all is refused before anything is said. */
-async function begun<T>(parts: AsyncGenerator<T, void>): Promise<AsyncIterable<T>> {
+/** Waits for the first part, so that a query that fails immediately is rejected before any of the response is sent. */
+async function withFirstPart<T>(parts: AsyncGenerator<T, void>): Promise<AsyncIterable<T>> {
   let first: IteratorResult<T, void> | undefined = await parts.next();
   const next = async (): Promise<IteratorResult<T, void>> => {
     const taken = first;

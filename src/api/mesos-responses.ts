@@ -1,4 +1,4 @@
-/** Rows of an answer as the `Response` of Mesos' operator API that has them: parts of one answer merge into the whole. */
+/** Converts rows to a `Response` of the Mesos operator API. The responses for the parts of one query merge into the full response. */
 import { memoized } from "../base/memoized.ts";
 import type { ListOf, Row } from "../core/views/mesos/questions.ts";
 import { Response_Type as ResponseType, type Response } from "../wire/gen/mesos/v1/master/master.ts";
@@ -7,9 +7,9 @@ export type Asked = "state" | "tasks" | "executors" | "frameworks" | "agents" | 
 
 type Lists = { readonly [L in keyof ListOf]: ListOf[L][] };
 
-/** The same message for all who share the rows, so that it is also encoded once. */
-export function responseOf(about: Asked, rows: readonly Row[]): Response {
-  return made[about](rows);
+/** Memoized: readers that share the rows get the same message object, so it is also encoded only once. */
+export function responseOf(kind: Asked, rows: readonly Row[]): Response {
+  return memoizedMessages[kind](rows);
 }
 
 function listsOf(rows: readonly Row[]): Lists {
@@ -58,11 +58,11 @@ function frameworks(lists: Lists) {
   return { frameworks: present, completedFrameworks, recoveredFrameworks: [] };
 }
 
-/** All members are there at once after a failover: none is only recovered. */
+/** A new leader knows all registered agents immediately, so no agent is ever merely "recovered". */
 function agents(lists: Lists) {
   return { agents: lists.agents, recoveredAgents: [] };
 }
 
-const made = Object.fromEntries(
-  Object.entries(messages).map(([about, message]) => [about, memoized((rows: readonly Row[]) => message(listsOf(rows)))]),
+const memoizedMessages = Object.fromEntries(
+  Object.entries(messages).map(([kind, message]) => [kind, memoized((rows: readonly Row[]) => message(listsOf(rows)))]),
 ) as { readonly [A in Asked]: (rows: readonly Row[]) => Response };

@@ -1,4 +1,4 @@
-/** What the edge decides by itself of who may do what; the rest is decided where it is known what it is about. */
+/** Permission checks in the API layer. Checks that depend on the target of a call are made where that target is known. */
 import { MesarchError } from "../base/errors.ts";
 import { memoized } from "../base/memoized.ts";
 import { type About, denial, type Policy } from "../core/authorization/policy.ts";
@@ -8,43 +8,43 @@ import { withoutSecrets } from "../core/views/without-secrets.ts";
 import type { Caller, EdgeCaller } from "../model/caller.ts";
 import { NAMELESS } from "../model/nameless.ts";
 
-/** Whoever asks may not do that. */
+/** The caller lacks a permission. */
 export class Denied extends MesarchError {
-  constructor(why: string) {
-    super("refused", why);
+  constructor(reason: string) {
+    super("refused", reason);
   }
 }
 
-/** Throws if there is a reason. */
-export function refuse(why: string | undefined): void {
-  if (why !== undefined) throw new Denied(why);
+/** Throws `Denied` if a denial reason is given. */
+export function refuse(reason: string | undefined): void {
+  if (reason !== undefined) throw new Denied(reason);
 }
 
-/** Throws if the caller may not open a connection for this. */
-export function admit(policy: Policy, caller: EdgeCaller, action: Action, about?: About): void {
-  const why = denial(policy, caller, action, about);
-  if (why !== undefined && caller.kind === "anybody") throw new MesarchError("unauthenticated", NAMELESS.message, { remedy: NAMELESS.remedy });
-  demand(policy, caller, action, about);
+/** Throws if the caller may not open a connection for this action. A denied caller without credentials gets `unauthenticated`. */
+export function admit(policy: Policy, caller: EdgeCaller, action: Action, target?: About): void {
+  const reason = denial(policy, caller, action, target);
+  if (reason !== undefined && caller.kind === "anybody") throw new MesarchError("unauthenticated", NAMELESS.message, { remedy: NAMELESS.remedy });
+  demand(policy, caller, action, target);
 }
 
 /** Throws if the caller may not do this. Otherwise its request ends as soon as reloaded ACLs forbid it (1.7). */
-export function demand(policy: Policy, caller: EdgeCaller, action: Action, about?: About): void {
-  refuse(denial(policy, caller, action, about));
+export function demand(policy: Policy, caller: EdgeCaller, action: Action, target?: About): void {
+  refuse(denial(policy, caller, action, target));
   let { acls } = policy;
   if (acls === undefined) return;
   let message: string | undefined;
   caller.keepChecking?.(() => {
-    if (policy.acls !== acls) message = denial(policy, caller, action, about);
+    if (policy.acls !== acls) message = denial(policy, caller, action, target);
     acls = policy.acls;
     return message === undefined ? undefined : { code: "refused", message };
   });
 }
 
-const secretless = memoized(withoutSecrets<object>);
+const redacted = memoized(withoutSecrets<object>);
 
-/** As somebody is told it: what tasks are given that may be secret is for admins, where anybody is asked who it is. */
+/** Removes the potentially secret parts of tasks from a message, unless the caller is an admin or authentication is disabled. */
 export function toldTo<T extends object>(policy: Policy, caller: Caller, message: T): T {
-  return denial(policy, caller, "dumpSecrets") === undefined ? message : (secretless(message) as T);
+  return denial(policy, caller, "dumpSecrets") === undefined ? message : (redacted(message) as T);
 }
 
 /** Redacts an event for a subscriber: secrets, and in an event about an agent the resources of roles that it may not view. */
@@ -55,7 +55,7 @@ export function eventFor<T extends object>(policy: Policy, caller: Caller, event
   return withVisibleResources(event, { isWhole: false, role });
 }
 
-/** Undefined: whoever asks may not have it. */
+/** Returns the result of `read`, or undefined if the caller is denied access. */
 export function ifPermitted<T>(read: () => T): T | undefined {
   try {
     return read();

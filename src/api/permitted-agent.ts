@@ -1,6 +1,6 @@
 /**
- * An agent as one caller may see and use it, whatever carries the calls: sandboxes, containers and tasks belong to the principal
- * of their framework.
+ * Restricts an agent to what one caller may see and use, independently of the transport. Sandboxes, containers and tasks belong to the
+ * principal of their framework.
  */
 import { basename } from "node:path";
 import { type About, denial, type Policy } from "../core/authorization/policy.ts";
@@ -17,36 +17,36 @@ export class PermittedAgent extends PermittedDaemon implements AgentFacts {
   readonly launched: LaunchedContainers | undefined;
   readonly images: AgentFacts["images"];
   readonly #facts: AgentFacts;
-  readonly #ask: Ask;
+  readonly #authorize: Ask;
   readonly #policy: Policy;
   readonly #caller: Caller;
-  readonly #may: (action: Action, about: About) => boolean;
+  readonly #may: (action: Action, target: About) => boolean;
 
   constructor(facts: AgentFacts, policy: Policy, caller: Caller) {
-    const ask: Ask = (action, about) => demand(policy, caller, action, about);
-    super(facts, ask, async (path) => {
+    const authorize: Ask = (action, target) => demand(policy, caller, action, target);
+    super(facts, authorize, async (path) => {
       const root = facts.files.rootOf(path);
-      if (root !== undefined && root === facts.logFile) ask("viewLog");
-      // A sandbox is called like its run.
-      else ask("accessSandbox", root === undefined ? {} : await facts.sandboxOwnerOf(basename(root)));
+      if (root !== undefined && root === facts.logFile) authorize("viewLog");
+      // A sandbox directory is named after its run.
+      else authorize("accessSandbox", root === undefined ? {} : await facts.sandboxOwnerOf(basename(root)));
     });
     this.#facts = facts;
-    this.#ask = ask;
+    this.#authorize = authorize;
     this.#policy = policy;
     this.#caller = caller;
-    this.#may = (action, about) => denial(policy, caller, action, about) === undefined;
+    this.#may = (action, target) => denial(policy, caller, action, target) === undefined;
     const { launched, images } = facts;
     this.launched = launched && new PermittedContainers(launched, { policy, caller, ownerOf: (run) => facts.ownerOf(run) });
     this.images = images && {
       prune: (excluded) => {
-        ask("pruneImages");
+        authorize("pruneImages");
         return images.prune(excluded);
       },
     };
   }
 
   get info(): AgentFacts["info"] {
-    this.#ask("viewCluster");
+    this.#authorize("viewCluster");
     return withVisibleResources(this.#facts.info, { isWhole: false, role: (name) => this.#may("viewRole", { roles: [name] }) });
   }
 
@@ -79,18 +79,18 @@ export class PermittedAgent extends PermittedDaemon implements AgentFacts {
   }
 
   executors(): ExecutorOnAgent[] {
-    this.#ask("viewCluster");
+    this.#authorize("viewCluster");
     return this.#facts.executors().flatMap((executor) => {
-      const about = aboutExecutor(executor);
-      if (!this.#may("viewFramework", about) || !this.#may("viewExecutor", about)) return [];
-      const tasks = executor.tasks.filter(({ task }) => this.#may("viewTask", { ...about, user: task.user || about.user }));
+      const target = executorTarget(executor);
+      if (!this.#may("viewFramework", target) || !this.#may("viewExecutor", target)) return [];
+      const tasks = executor.tasks.filter(({ task }) => this.#may("viewTask", { ...target, user: task.user || target.user }));
       return [toldTo(this.#policy, this.#caller, tasks.length === executor.tasks.length ? executor : { ...executor, tasks })];
     });
   }
 
   containers(): ExecutorOnAgent[] {
-    this.#ask("viewCluster");
-    return this.#facts.containers().filter((executor) => this.#may("viewContainer", aboutExecutor(executor)));
+    this.#authorize("viewCluster");
+    return this.#facts.containers().filter((executor) => this.#may("viewContainer", executorTarget(executor)));
   }
 
   directoryOf(executor: ExecutorOnAgent): string {
@@ -102,6 +102,6 @@ export class PermittedAgent extends PermittedDaemon implements AgentFacts {
   }
 }
 
-function aboutExecutor({ framework, info, role }: ExecutorOnAgent): About {
+function executorTarget({ framework, info, role }: ExecutorOnAgent): About {
   return { owner: framework.principal, roles: [role], user: info.command?.user || framework.user };
 }

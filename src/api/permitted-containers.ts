@@ -1,4 +1,4 @@
-/** Containers of an agent as one caller may use them, by the names that Mesos' ACLs have for that. */
+/** Restricts an agent's containers to what one caller may use. The actions correspond to those in Mesos' ACLs. */
 import { type About, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import type { Caller } from "../model/caller.ts";
@@ -7,68 +7,68 @@ import type { ContainerEnd, ContainerInput, ContainerOrder, ContainerSeen, Launc
 import type { RunOutput } from "../ports/open-runs.ts";
 import { demand } from "./permission.ts";
 
-interface Asker {
+interface CallerContext {
   readonly policy: Policy;
   readonly caller: Caller;
-  /** To whom the run of a task belongs, and as whom it runs. */
+  /** Returns the owner and the user of a task's run. */
   readonly ownerOf: (run: string) => About | undefined;
 }
 
 export class PermittedContainers implements LaunchedContainers {
   readonly #containers: LaunchedContainers;
-  readonly #asker: Asker;
+  readonly #context: CallerContext;
 
-  constructor(containers: LaunchedContainers, asker: Asker) {
+  constructor(containers: LaunchedContainers, context: CallerContext) {
     this.#containers = containers;
-    this.#asker = asker;
+    this.#context = context;
   }
 
-  async launch(order: ContainerOrder): Promise<boolean> {
-    this.#askToLaunch(order, "launchContainer", "launchContainerAs");
-    return this.#containers.launch(this.#bound(order));
+  async launch(request: ContainerOrder): Promise<boolean> {
+    this.#authorizeLaunch(request, "launchContainer", "launchContainerAs");
+    return this.#containers.launch(this.#withShare(request));
   }
 
-  async session(order: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
-    this.#askToLaunch(order, "startSession", "startSessionAs");
-    return this.#containers.session(this.#bound(order), signal);
+  async session(request: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
+    this.#authorizeLaunch(request, "startSession", "startSessionAs");
+    return this.#containers.session(this.#withShare(request), signal);
   }
 
   async wait(name: string, signal: AbortSignal): Promise<ContainerEnd> {
-    this.#ask(name, "waitContainer", "waitStandalone");
+    this.#authorize(name, "waitContainer", "waitStandalone");
     return this.#containers.wait(name, signal);
   }
 
   async kill(name: string, signal: number): Promise<boolean> {
-    const { isTask } = this.#ask(name, "killContainer", "killStandalone");
-    if (isTask) this.#ask(name, "killTask");
+    const { isTask } = this.#authorize(name, "killContainer", "killStandalone");
+    if (isTask) this.#authorize(name, "killTask");
     return this.#containers.kill(name, signal);
   }
 
   async remove(name: string): Promise<void> {
-    this.#ask(name, "removeContainer", "removeStandalone");
+    this.#authorize(name, "removeContainer", "removeStandalone");
     return this.#containers.remove(name);
   }
 
   async list(): Promise<ContainerSeen[]> {
-    const { policy, caller } = this.#asker;
-    const seen = await this.#containers.list();
-    return seen.filter(
+    const { policy, caller } = this.#context;
+    const containers = await this.#containers.list();
+    return containers.filter(
       ({ name }) => denial(policy, caller, ...this.#permission(this.#containers.placeOf(name), "viewContainer", "viewStandalone")) === undefined,
     );
   }
 
   async input(name: string): Promise<ContainerInput> {
-    this.#askToJoin(name, "attachInput");
+    this.#authorizeAttach(name, "attachInput");
     return this.#containers.input(name);
   }
 
   async output(name: string, signal: AbortSignal): Promise<AsyncIterable<RunOutput>> {
-    this.#askToJoin(name, "attachOutput");
+    this.#authorizeAttach(name, "attachOutput");
     return this.#containers.output(name, signal);
   }
 
   async over(name: string, signal: AbortSignal): Promise<void> {
-    this.#ask(name, "attachInput");
+    this.#authorize(name, "attachInput");
     return this.#containers.over(name, signal);
   }
 
@@ -81,58 +81,58 @@ export class PermittedContainers implements LaunchedContainers {
   }
 
   /** All frameworks and executors of one principal have one share, outside the room that is reserved for operators and admins (13.17). */
-  #bound(order: ContainerOrder): ContainerOrder {
-    const { caller, ownerOf } = this.#asker;
-    if (caller.kind === undefined) return order;
-    if (caller.kind !== "framework" && caller.kind !== "executor") return { ...order, consumer: consumerOf(caller) };
-    const { task } = this.#containers.placeOf(order.name);
+  #withShare(request: ContainerOrder): ContainerOrder {
+    const { caller, ownerOf } = this.#context;
+    if (caller.kind === undefined) return request;
+    if (caller.kind !== "framework" && caller.kind !== "executor") return { ...request, consumer: consumerOf(caller) };
+    const { task } = this.#containers.placeOf(request.name);
     const owner = caller.kind === "framework" ? caller.principal : task && ownerOf(task)?.owner;
-    return { ...order, isBoundByGrant: true, consumer: { key: owner ? `tasks of ${owner}` : consumerOf(caller).key, tier: "node" } };
+    return { ...request, isBoundByGrant: true, consumer: { key: owner ? `tasks of ${owner}` : consumerOf(caller).key, tier: "node" } };
   }
 
-  /** `otherwise`: what it is called where the container belongs to no task. One that nobody knows is not found by whoever asks. */
-  #ask(name: string, action: Action, otherwise?: Action): Place {
+  /** `otherwise` is the action for a container outside any task. An unknown container is not checked: every caller gets "not found". */
+  #authorize(name: string, action: Action, otherwise?: Action): Place {
     const place = this.#containers.placeOf(name);
-    if (place.isKnown) demand(this.#asker.policy, this.#asker.caller, ...this.#permission(place, action, otherwise));
+    if (place.isKnown) demand(this.#context.policy, this.#context.caller, ...this.#permission(place, action, otherwise));
     return place;
   }
 
   #permission({ task }: Place, action: Action, otherwise = action, user?: string): [Action, About] {
-    return task === undefined ? [otherwise, { user }] : [action, this.#about(task)];
+    return task === undefined ? [otherwise, { user }] : [action, this.#targetOf(task)];
   }
 
-  /** To an executor belongs what lies in its container. */
-  #about(task: string): About {
-    const { caller, ownerOf } = this.#asker;
-    const about = ownerOf(task) ?? {};
-    return caller.kind === "executor" ? { ...about, owner: task } : about;
+  /** An executor owns everything inside its own container. */
+  #targetOf(task: string): About {
+    const { caller, ownerOf } = this.#context;
+    const target = ownerOf(task) ?? {};
+    return caller.kind === "executor" ? { ...target, owner: task } : target;
   }
 
-  /** Whoever may launch something in a task may do so as the task's user; as another one only if that is listed. */
-  #askToLaunch({ name, command }: ContainerOrder, action: Action, as: Action): void {
-    const { policy, caller } = this.#asker;
+  /** A caller that may launch a container in a task may run it as the task's user. Any other user must be listed for that caller. */
+  #authorizeLaunch({ name, command }: ContainerOrder, action: Action, as: Action): void {
+    const { policy, caller } = this.#context;
     const place = this.#containers.placeOf(name);
     demand(policy, caller, ...this.#permission(place, action, "launchStandalone", command.user));
     if (place.task === undefined) return;
-    // An ACL may be about all users, those included that are not named.
+    // An ACL may apply to any user, so it is checked even if the command names none.
     if (this.#hasAcls) demand(policy, caller, as, { user: command.user || undefined });
-    else this.#askAs(place.task, as, command.user || place.user);
+    else this.#authorizeUser(place.task, as, command.user || place.user);
   }
 
-  /** What lies in a task may run as another user than the task itself. */
-  #askToJoin(name: string, action: Action): void {
-    const { task, user } = this.#ask(name, action);
-    if (task !== undefined && !this.#hasAcls) this.#askAs(task, "startSessionAs", user);
+  /** A nested container may run as a different user than its task. Attaching to it then needs the permission for that user. */
+  #authorizeAttach(name: string, action: Action): void {
+    const { task, user } = this.#authorize(name, action);
+    if (task !== undefined && !this.#hasAcls) this.#authorizeUser(task, "startSessionAs", user);
   }
 
-  /** On executors they do not decide. */
+  /** ACLs do not apply to executors. */
   get #hasAcls(): boolean {
-    const { policy, caller } = this.#asker;
+    const { policy, caller } = this.#context;
     return policy.acls !== undefined && caller.kind !== "executor";
   }
 
-  #askAs(task: string, as: Action, user: string | undefined): void {
-    const { policy, caller } = this.#asker;
-    if (user !== undefined && user !== this.#about(task).user) demand(policy, caller, as, { user });
+  #authorizeUser(task: string, as: Action, user: string | undefined): void {
+    const { policy, caller } = this.#context;
+    if (user !== undefined && user !== this.#targetOf(task).user) demand(policy, caller, as, { user });
   }
 }

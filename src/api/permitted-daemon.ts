@@ -1,14 +1,14 @@
-/** What a process tells of itself to one caller: whatever that may not read or change throws `refused`. */
+/** Restricts the information about a daemon to one caller. Reading or changing anything without permission throws `refused`. */
 import type { About } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import type { VirtualFiles } from "../ports/virtual-files.ts";
 import type { DaemonFacts } from "./daemon-calls.ts";
 
-/** Throws if the caller may not do it. */
-export type Ask = (action: Action, about?: About) => void;
+/** Throws if the caller may not perform the action. */
+export type Ask = (action: Action, target?: About) => void;
 
-/** The same of a file, by its path. */
-type AskFor = (path: string) => void | Promise<void>;
+/** Throws if the caller may not read the file at this path. */
+type AuthorizeFile = (path: string) => void | Promise<void>;
 
 export const SNAPSHOT = "/metrics/snapshot";
 
@@ -16,22 +16,27 @@ export class PermittedDaemon implements DaemonFacts {
   readonly files: VirtualFiles;
   readonly verbosity: DaemonFacts["verbosity"];
   readonly #facts: DaemonFacts;
-  readonly #ask: Ask;
+  readonly #authorize: Ask;
   readonly #metrics: DaemonFacts["metrics"];
 
-  /** `askFor`: default: all files are logs. `metrics`: those that this caller may see; default: all. */
-  constructor(facts: DaemonFacts, ask: Ask, askFor: AskFor = () => ask("viewLog"), metrics: DaemonFacts["metrics"] = () => facts.metrics()) {
+  /** By default, `authorizeFile` treats every file as a log. `metrics` returns the metrics that this caller may see, by default all. */
+  constructor(
+    facts: DaemonFacts,
+    authorize: Ask,
+    authorizeFile: AuthorizeFile = () => authorize("viewLog"),
+    metrics: DaemonFacts["metrics"] = () => facts.metrics(),
+  ) {
     this.#metrics = metrics;
     this.#facts = facts;
-    this.#ask = ask;
-    this.files = permittedFiles(facts.files, ask, askFor);
+    this.#authorize = authorize;
+    this.files = permittedFiles(facts.files, authorize, authorizeFile);
     this.verbosity = {
       get level() {
-        ask("viewCluster");
+        authorize("viewCluster");
         return facts.verbosity.level;
       },
       set(level, forMs) {
-        ask("setLogLevel", { named: String(level) });
+        authorize("setLogLevel", { named: String(level) });
         facts.verbosity.set(level, forMs);
       },
     };
@@ -42,38 +47,38 @@ export class PermittedDaemon implements DaemonFacts {
   }
 
   get flags(): DaemonFacts["flags"] {
-    this.#ask("viewFlags");
+    this.#authorize("viewFlags");
     return this.#facts.flags;
   }
 
   metrics(): ReturnType<DaemonFacts["metrics"]> {
-    this.#ask("viewMetrics", { named: SNAPSHOT });
+    this.#authorize("viewMetrics", { named: SNAPSHOT });
     return this.#metrics();
   }
 
   async metricsPage(): Promise<string> {
-    this.#ask("viewMetrics", { named: SNAPSHOT });
+    this.#authorize("viewMetrics", { named: SNAPSHOT });
     return this.#facts.metricsPage();
   }
 }
 
-function permittedFiles(files: VirtualFiles, ask: Ask, askFor: AskFor): VirtualFiles {
+function permittedFiles(files: VirtualFiles, authorize: Ask, authorizeFile: AuthorizeFile): VirtualFiles {
   return {
     rootOf: (path) => files.rootOf(path),
     async list(path) {
-      await askFor(path);
+      await authorizeFile(path);
       return files.list(path);
     },
     async read(path, offset, length) {
-      await askFor(path);
+      await authorizeFile(path);
       return files.read(path, offset, length);
     },
     async open(path) {
-      await askFor(path);
+      await authorizeFile(path);
       return files.open(path);
     },
     get paths() {
-      ask("viewMetrics", { named: "/files/debug" });
+      authorize("viewMetrics", { named: "/files/debug" });
       return files.paths;
     },
   };

@@ -1,4 +1,4 @@
-/** How a call ended, whatever carried it. */
+/** The result of a call, independent of the transport. */
 export interface Status {
   /** An HTTP status code. */
   readonly code: number;

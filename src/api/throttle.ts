@@ -1,6 +1,6 @@
 /**
- * Calls of frameworks at the rate that their principal has (Mesos 20.3). Whoever calls more often waits in a lane of its own, as
- * far as the lane has room, and so holds up nobody else.
+ * Limits the rate of framework calls per principal (Mesos 20.3). Calls above the rate wait in the principal's own bounded queue, its
+ * lane, so they do not delay other principals.
  */
 import type { Clock } from "../async/clock.ts";
 import { FairQueue } from "../base/fair-queue.ts";
@@ -9,7 +9,7 @@ import { limits } from "../model/limits.ts";
 import type { Rate, RateLimits } from "../model/rate-limits.ts";
 import { type Consumer, Shares } from "../base/shares.ts";
 
-interface Waiting {
+interface QueuedCall {
   readonly principal: string;
   readonly bytes: number;
   readonly begin: () => void;
@@ -25,7 +25,7 @@ export class Throttle {
     this.change(rates);
   }
 
-  /** Who waits by the rates of before begins at once: at most as many as may wait. */
+  /** Replaces the rates. Calls queued under the old rates start immediately; the queue capacities bound that burst. */
   change({ byPrincipal, others }: RateLimits): void {
     const before = this.#all();
     const lane = (rate: Rate | undefined): Lane | undefined => rate && new Lane(rate, this.#clock);
@@ -34,19 +34,19 @@ export class Throttle {
     for (const each of before) each.release();
   }
 
-  /** Calls `begin` when it is its turn, perhaps at once. Returns why it never will be, if too much waits. */
+  /** Calls `begin` when the rate allows, possibly immediately. If the queue is full, drops the call and returns the reason. */
   pass(principal: string, bytes: number, begin: () => void): string | undefined {
     const isListed = this.#lanes.has(principal);
     const lane = isListed ? this.#lanes.get(principal) : this.#others;
     if (lane === undefined) begin();
     else if (!lane.pass({ principal, bytes, begin })) {
-      const who = isListed ? `principal '${printable(principal)}'` : "all frameworks without their own rate limit";
-      return `${who} may make ${lane.rate.perSecond} calls per second (--rate-limits), and too many are already queued (${lane.waiting}); call less often`;
+      const subject = isListed ? `principal '${printable(principal)}'` : "all frameworks without their own rate limit";
+      return `${subject} may make ${lane.rate.perSecond} calls per second (--rate-limits), and too many are already queued (${lane.waiting}); call less often`;
     }
     return undefined;
   }
 
-  /** Forgets all that wait. */
+  /** Drops all queued calls. */
   clear(): void {
     for (const lane of this.#all()) lane.clear();
   }
@@ -57,7 +57,7 @@ export class Throttle {
 }
 
 /** A principal alone may fill the capacity that `--rate-limits` gives its lane. */
-function consumerIn({ principal }: Waiting): Consumer {
+function consumerIn({ principal }: QueuedCall): Consumer {
   return { key: principal, tier: "open" };
 }
 
@@ -65,10 +65,10 @@ class Lane {
   readonly rate: Rate;
   readonly #clock: Clock;
   /** Principals without a rate of their own share a lane. They take turns in it, and have a share of its queue each (13.17). */
-  readonly #waiting = new FairQueue<Waiting>();
+  readonly #waiting = new FairQueue<QueuedCall>();
   readonly #calls: Shares;
   readonly #bytes = new Shares(limits.throttledBytes);
-  /** When the next one may begin. */
+  /** The earliest time at which the next call may start. */
   #next = -Infinity;
   #cancel: () => void = () => {};
 
@@ -82,7 +82,7 @@ class Lane {
     return this.#calls.used;
   }
 
-  pass(call: Waiting): boolean {
+  pass(call: QueuedCall): boolean {
     const now = this.#clock.now();
     if (this.waiting === 0 && now >= this.#next) {
       this.#next = now + 1_000 / this.rate.perSecond;
@@ -110,7 +110,7 @@ class Lane {
     while (this.waiting > 0) this.#take();
   }
 
-  #take(): Waiting {
+  #take(): QueuedCall {
     const call = this.#waiting.take()!;
     this.#calls.release(consumerIn(call));
     this.#bytes.release(consumerIn(call), Math.ceil(call.bytes));
@@ -119,11 +119,11 @@ class Lane {
 
   #wait(): void {
     this.#cancel();
-    this.#cancel = this.#clock.after(this.#next - this.#clock.now(), () => this.#goOn());
+    this.#cancel = this.#clock.after(this.#next - this.#clock.now(), () => this.#startDueCalls());
   }
 
-  /** Timers are slower than some rates: then several are due. */
-  #goOn(): void {
+  /** At high rates the timer fires less often than calls become due, so several calls may start here. */
+  #startDueCalls(): void {
     const now = this.#clock.now();
     while (this.waiting > 0 && this.#next <= now) {
       const { begin } = this.#take();

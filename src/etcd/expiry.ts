@@ -1,12 +1,12 @@
-/** Certificates that are about to expire, told while there is time to renew them. */
+/** Warns about certificates that will expire soon, while there is still time to renew them. */
 import { X509Certificate } from "node:crypto";
 import { certificatesIn } from "../base/pem.ts";
 import type { EtcdTls } from "./options.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
-/** Who renews by itself does so with a third of the lifetime left: with less than a fifth it has failed. */
-const SHARE_LEFT = 0.2;
-const LEFT_MAX_MS = 30 * DAY_MS;
+/** Automatic renewal happens with a third of the lifetime left, so less than a fifth means that it has failed. */
+const WARNING_FRACTION = 0.2;
+const MAX_WARNING_MS = 30 * DAY_MS;
 
 interface Validity {
   readonly option: string;
@@ -15,16 +15,16 @@ interface Validity {
 }
 
 /**
- * How long these last, which come from the files of `--<whose>-ca` and `--<whose>-cert`. Of authorities the one that lasts longest
- * counts, since a file may keep old ones.
+ * Returns the validity periods of the certificates from `--<prefix>-ca` and `--<prefix>-cert`. Among the authorities, the one that
+ * expires last counts, because the file may still contain old ones.
  */
-export function validities({ ca, certificate }: EtcdTls, whose = "etcd"): Validity[] {
-  const ofAuthorities = read(ca).toSorted((a, b) => b.to - a.to)[0];
+export function validities({ ca, certificate }: EtcdTls, prefix = "etcd"): Validity[] {
+  const authority = read(ca).toSorted((a, b) => b.to - a.to)[0];
   const own = certificate && read(certificate)[0];
-  return [...(ofAuthorities ? [{ option: `${whose}-ca`, ...ofAuthorities }] : []), ...(own ? [{ option: `${whose}-cert`, ...own }] : [])];
+  return [...(authority ? [{ option: `${prefix}-ca`, ...authority }] : []), ...(own ? [{ option: `${prefix}-cert`, ...own }] : [])];
 }
 
-/** `now` in milliseconds of the wall clock. */
+/** Returns a warning for each certificate that has expired or will soon. `now` is wall-clock time in milliseconds. */
 export function expiryDoubts(all: readonly Validity[], now: number): string[] {
   return all.flatMap((each) => {
     const expiry = expiryOf(each, now);
@@ -32,9 +32,9 @@ export function expiryDoubts(all: readonly Validity[], now: number): string[] {
   });
 }
 
-/** "expires at …"; undefined while there is time. */
+/** Returns "expires at …" or "expired at …", or undefined if it is too early to warn. */
 export function expiryOf({ from, to }: Pick<Validity, "from" | "to">, now: number): string | undefined {
-  if (to - now > Math.min(LEFT_MAX_MS, (to - from) * SHARE_LEFT)) return undefined;
+  if (to - now > Math.min(MAX_WARNING_MS, (to - from) * WARNING_FRACTION)) return undefined;
   const at = new Date(to)
     .toISOString()
     .replace(/:\d\d\.\d+Z$/, " UTC")

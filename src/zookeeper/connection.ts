@@ -1,4 +1,4 @@
-/** One connection to one server, and the session it serves. Whatever goes wrong ends it; nothing is repeated here. */
+/** A connection to one ZooKeeper server, with its session. Any failure closes the connection; retries are up to the caller. */
 import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import { onAbort, withDeadline } from "../async/abort.ts";
@@ -23,25 +23,25 @@ import {
 export interface ConnectionOptions {
   /** host:port */
   readonly server: string;
-  /** `user:password`; undefined: none. */
+  /** `user:password`, or undefined to connect without authentication. */
   readonly credentials?: string | undefined;
   readonly tls?: ClientTls | undefined;
-  /** Wish for a new session; servers have bounds of their own. */
+  /** The requested timeout of a new session. Servers adjust it to their own bounds. */
   readonly timeoutMs: number;
   readonly clock: Clock;
 }
 
-/** The server no longer knows the session: begin another one. */
+/** The server no longer knows the session, so the caller must start a new one. */
 export class SessionExpired extends Error {
   override readonly name = "SessionExpired";
 }
 
-/** A server that has not welcomed us by then is left for the next. */
-const OPEN_MS = 2_000;
-/** Whoever ends a session waits so long for the server to see it. */
-const FAREWELL_MS = 200;
+/** The timeout of the handshake, after which the caller tries the next server. */
+const HANDSHAKE_TIMEOUT_MS = 2_000;
+/** How long to wait for the server to confirm that the session is closed. */
+const CLOSE_TIMEOUT_MS = 200;
 
-interface Waiting {
+interface PendingRequest {
   readonly number: number;
   readonly answer: (code: number, body: JuteReader) => void;
   readonly fail: (error: Error) => void;
@@ -51,21 +51,21 @@ export class Connection implements Disposable {
   readonly #clock: Clock;
   readonly #socket: Socket;
   readonly #frames = new Frames();
-  readonly #waiting: Waiting[] = [];
-  readonly #over = new AbortController();
-  readonly #welcome = Promise.withResolvers<void>();
+  readonly #pending: PendingRequest[] = [];
+  readonly #closed = new AbortController();
+  readonly #handshake = Promise.withResolvers<void>();
   #session: Session | undefined;
   #next = 1;
-  #heardAt: number;
+  #lastReceivedAt: number;
   #stopPings: () => void = () => {};
-  /** What was listed has changed. */
+  /** Called when a watch fires, that is, when the listed children have changed. */
   onEvent: () => void = () => {};
 
   private constructor(options: ConnectionOptions, earlier: Session | undefined) {
     this.#clock = options.clock;
-    this.#heardAt = this.#clock.now();
-    this.#socket = opened(options);
-    this.#socket.on("data", (chunk: Buffer) => this.#heard(chunk));
+    this.#lastReceivedAt = this.#clock.now();
+    this.#socket = openSocket(options);
+    this.#socket.on("data", (chunk: Buffer) => this.#onData(chunk));
     this.#socket.on("error", (error) => this.#fail(error));
     this.#socket.on("close", () => this.#fail(new Error("the server closed the connection")));
     this.#send(hello(earlier, options.timeoutMs));
@@ -73,18 +73,18 @@ export class Connection implements Disposable {
   }
 
   /**
-   * @param earlier session to go on with.
-   * @throws SessionExpired if that is over, or else what stands in the way.
+   * @param earlier the session to resume.
+   * @throws SessionExpired if that session has expired, or the error that prevented the connection.
    */
   static async open(options: ConnectionOptions, earlier: Session | undefined, signal: AbortSignal): Promise<Connection> {
     const connection = new Connection(options, earlier);
-    using patience = withDeadline(signal, OPEN_MS, options.clock);
-    const stopListening = onAbort(patience.signal, () => connection.#fail(patience.signal.reason as Error));
+    using deadline = withDeadline(signal, HANDSHAKE_TIMEOUT_MS, options.clock);
+    const stopListening = onAbort(deadline.signal, () => connection.#fail(deadline.signal.reason as Error));
     try {
-      await connection.#welcome.promise;
+      await connection.#handshake.promise;
       return connection;
     } catch (error) {
-      throw earlier === undefined && error instanceof SessionExpired ? new Error("the server begins no session") : error;
+      throw earlier === undefined && error instanceof SessionExpired ? new Error("the server refused to create a session") : error;
     } finally {
       stopListening();
     }
@@ -94,35 +94,35 @@ export class Connection implements Disposable {
     return this.#session!;
   }
 
-  /** Fires when the connection is over, with the reason. */
+  /** Aborts when the connection closes, with the cause as its reason. */
   get over(): AbortSignal {
-    return this.#over.signal;
+    return this.#closed.signal;
   }
 
-  /** Calls are answered in their order. Rejects with `ZooKeeperRefusal`, or with the connection's end: then it may have been done. */
+  /** Replies arrive in request order. Rejects with `ZooKeeperError`, or with the connection's error, in which case the outcome is unknown. */
   call<T>(call: Call<T>): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
-    if (this.#over.signal.aborted) reject(this.#over.signal.reason);
+    if (this.#closed.signal.aborted) reject(this.#closed.signal.reason);
     else {
       const number = this.#next++;
-      const answer = (code: number, body: JuteReader): void =>
+      const reply = (code: number, body: JuteReader): void =>
         code === 0 ? resolve(call.read(body)) : reject(new ZooKeeperRefusal(code, "a request was refused"));
-      this.#waiting.push({ number, answer, fail: reject });
+      this.#pending.push({ number, answer: reply, fail: reject });
       this.#send(request(call, number));
     }
     return promise;
   }
 
-  /** Ends the session with all that was published in it. */
+  /** Closes the session, which deletes its ephemeral nodes. */
   async endSession(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const cancel = this.#clock.after(FAREWELL_MS, resolve);
+    const cancel = this.#clock.after(CLOSE_TIMEOUT_MS, resolve);
     await Promise.race([this.call(closeSession).catch(() => {}), promise]);
     cancel();
     this[Symbol.dispose]();
   }
 
-  /** The session goes on until it expires. */
+  /** Closes only the connection. The session remains until it expires. */
   [Symbol.dispose](): void {
     this.#fail(new Error("the connection was closed"));
   }
@@ -131,27 +131,28 @@ export class Connection implements Disposable {
     this.#socket.write(framed(message));
   }
 
-  #heard(chunk: Buffer): void {
-    this.#heardAt = this.#clock.now();
+  #onData(chunk: Buffer): void {
+    this.#lastReceivedAt = this.#clock.now();
     try {
       for (const frame of this.#frames.push(chunk)) {
-        if (this.#over.signal.aborted) return;
-        if (this.#session === undefined) this.#welcomed(readWelcome(frame));
-        else this.#answered(readAnswer(frame));
+        if (this.#closed.signal.aborted) return;
+        if (this.#session === undefined) this.#onHandshake(readWelcome(frame));
+        else this.#onReply(readAnswer(frame));
       }
     } catch (error) {
       this.#fail(error as Error);
     }
   }
 
-  #welcomed(session: Session | undefined): void {
+  #onHandshake(session: Session | undefined): void {
     if (session === undefined) throw new SessionExpired("the session has expired");
     this.#session = session;
-    this.#welcome.resolve();
+    this.#handshake.resolve();
     const third = session.timeoutMs / 3;
     const next = (): void => {
       this.#stopPings = this.#clock.after(third, () => {
-        if (this.#clock.now() - this.#heardAt > 2 * third) return this.#fail(new Error(`the server has been silent for ${Math.round(2 * third)} ms`));
+        if (this.#clock.now() - this.#lastReceivedAt > 2 * third)
+          return this.#fail(new Error(`the server has been silent for ${Math.round(2 * third)} ms`));
         this.#send(ping);
         next();
       });
@@ -159,33 +160,33 @@ export class Connection implements Disposable {
     next();
   }
 
-  #answered(answer: Answer): void {
-    if (answer.kind === "event") return this.onEvent();
-    if (answer.kind === "auth" && answer.code !== 0) throw new ZooKeeperRefusal(answer.code, "the credentials were refused");
-    if (answer.kind !== "answer") return;
-    const waiting = this.#waiting.shift();
-    if (waiting?.number !== answer.number) throw new Malformed(`an answer to request ${answer.number}, and ${waiting?.number ?? "none"} was next`);
+  #onReply(reply: Answer): void {
+    if (reply.kind === "event") return this.onEvent();
+    if (reply.kind === "auth" && reply.code !== 0) throw new ZooKeeperRefusal(reply.code, "the credentials were refused");
+    if (reply.kind !== "answer") return;
+    const pending = this.#pending.shift();
+    if (pending?.number !== reply.number) throw new Malformed(`got a reply to request ${reply.number}, but expected ${pending?.number ?? "none"}`);
     try {
-      waiting.answer(answer.code, answer.body);
+      pending.answer(reply.code, reply.body);
     } catch (error) {
-      waiting.fail(error as Error);
-      // A refusal within an answer is no fault of the connection.
+      pending.fail(error as Error);
+      // An error code inside a reply fails only that request, not the connection.
       if (!(error instanceof ZooKeeperRefusal)) throw error;
     }
   }
 
-  /** The first reason counts. */
+  /** Closes the connection. Only the first error is reported. */
   #fail(error: Error): void {
-    if (this.#over.signal.aborted) return;
-    this.#over.abort(error);
+    if (this.#closed.signal.aborted) return;
+    this.#closed.abort(error);
     this.#stopPings();
     this.#socket.destroy();
-    this.#welcome.reject(error);
-    for (const { fail } of this.#waiting.splice(0)) fail(error);
+    this.#handshake.reject(error);
+    for (const { fail } of this.#pending.splice(0)) fail(error);
   }
 }
 
-function opened({ server, tls }: ConnectionOptions): Socket {
+function openSocket({ server, tls }: ConnectionOptions): Socket {
   const to = { ...parseHostPort(server)!, noDelay: true };
   if (tls === undefined) return connect(to);
   const [ca, cert, key] = [tls.ca, tls.certificate, tls.key].map((pem) => pem && Buffer.from(pem));

@@ -1,9 +1,9 @@
-/** The encoding of ZooKeeper's messages: numbers in network order; texts, bytes and whole messages behind their length. */
+/** Jute, the encoding of ZooKeeper's messages: numbers are big-endian, and strings, byte arrays and whole messages are length-prefixed. */
 
-/** A longer message is refused, as servers refuse one by default. */
+/** Longer messages are rejected, as ZooKeeper servers do by default. */
 export const MAX_FRAME_BYTES = 1024 * 1024;
 
-/** What came is not what ZooKeeper says. */
+/** The received data is not a valid ZooKeeper message. */
 export class Malformed extends Error {
   readonly code = "malformed";
 }
@@ -35,7 +35,7 @@ export class JuteWriter {
     return this.bytes(Buffer.from(value));
   }
 
-  /** As it is, without its length. */
+  /** Appends bytes without a length prefix. */
   raw(value: Uint8Array): this {
     return this.#add(value);
   }
@@ -50,18 +50,18 @@ export class JuteWriter {
   }
 }
 
-/** Every method throws `Malformed` where the message ends too early. */
+/** Every method throws `Malformed` if the message is truncated. */
 export class JuteReader {
   readonly #bytes: Buffer;
-  #at = 0;
+  #offset = 0;
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
   }
 
-  /** Bytes that are not read yet. */
+  /** The number of unread bytes. */
   get left(): number {
-    return this.#bytes.length - this.#at;
+    return this.#bytes.length - this.#offset;
   }
 
   int(): number {
@@ -76,7 +76,7 @@ export class JuteReader {
     return this.#take(1)[0] !== 0;
   }
 
-  /** A view; null, which has the length -1, is empty. */
+  /** Returns a view, not a copy. Null, which is encoded as length -1, gives an empty buffer. */
   bytes(): Buffer {
     return this.#take(Math.max(0, this.int()));
   }
@@ -88,8 +88,8 @@ export class JuteReader {
   list<T>(read: () => T): T[] {
     const items: T[] = [];
     for (let count = this.int(); count > 0; count -= 1) {
-      // Items of no bytes would let a short message make a list without end.
-      if (this.left === 0) throw new Malformed("a list is shorter than it says");
+      // Without this check, zero-length items would let a short message produce a huge list.
+      if (this.left === 0) throw new Malformed("a list has fewer items than its declared length");
       items.push(read());
     }
     return items;
@@ -97,8 +97,8 @@ export class JuteReader {
 
   #take(length: number): Buffer {
     if (length > this.left) throw new Malformed(`a message ends ${length - this.left} bytes too early`);
-    this.#at += length;
-    return this.#bytes.subarray(this.#at - length, this.#at);
+    this.#offset += length;
+    return this.#bytes.subarray(this.#offset - length, this.#offset);
   }
 }
 
@@ -106,26 +106,26 @@ export function framed(message: Uint8Array): Buffer {
   return new JuteWriter().bytes(message).end();
 }
 
-/** Makes messages of a stream of bytes, however it is cut. */
+/** Splits a byte stream into length-prefixed messages, regardless of chunk boundaries. */
 export class Frames {
   #chunks: Buffer[] = [];
   #bytes = 0;
-  /** As many bytes as there must be before it is worth a look. */
-  #wanted = 4;
+  /** The number of buffered bytes needed before parsing can make progress. */
+  #needed = 4;
 
-  /** Throws `Malformed` for a length that no message has. */
+  /** Yields the completed messages. Throws `Malformed` for an invalid length. */
   *push(chunk: Buffer): Generator<Buffer, void, void> {
     this.#chunks.push(chunk);
     this.#bytes += chunk.length;
-    if (this.#bytes < this.#wanted) return;
+    if (this.#bytes < this.#needed) return;
     let rest = Buffer.concat(this.#chunks);
     for (;;) {
       const length = rest.length < 4 ? 0 : rest.readInt32BE();
-      if (length < 0 || length > MAX_FRAME_BYTES) throw new Malformed(`a message of ${length} bytes`);
-      this.#wanted = 4 + length;
-      if (rest.length < this.#wanted) break;
-      const frame = rest.subarray(4, this.#wanted);
-      rest = rest.subarray(this.#wanted);
+      if (length < 0 || length > MAX_FRAME_BYTES) throw new Malformed(`invalid message length: ${length} bytes`);
+      this.#needed = 4 + length;
+      if (rest.length < this.#needed) break;
+      const frame = rest.subarray(4, this.#needed);
+      rest = rest.subarray(this.#needed);
       yield frame;
     }
     this.#chunks = [rest];

@@ -1,14 +1,14 @@
-/** What is said to a ZooKeeper server and what it answers: as much of its protocol as publishing takes. */
+/** The subset of the ZooKeeper wire protocol that is needed to publish masters. */
 import { JuteReader, JuteWriter } from "./jute.ts";
 
-/** A request, and how the body of its answer is read. */
+/** A request, with a decoder for the body of its reply. */
 export interface Call<T> {
   readonly type: number;
   readonly body: Buffer;
-  readonly read: (answer: JuteReader) => T;
+  readonly read: (reply: JuteReader) => T;
 }
 
-/** A session outlives its connections: whoever names it goes on with it, and keeps its ephemeral nodes. */
+/** A session outlives its connections. A client that presents the id and password resumes it and keeps its ephemeral nodes. */
 export interface Session {
   readonly id: bigint;
   readonly password: Buffer;
@@ -17,27 +17,27 @@ export interface Session {
 
 export interface Node {
   readonly data: string;
-  /** The session that an ephemeral node ends with; 0 for a node that stays. */
+  /** The id of the session that owns an ephemeral node, or 0 for a persistent node. */
   readonly owner: bigint;
 }
 
-/** Who may do what with a node: everybody everything; or only its creators, by their credentials, and everybody may read. */
+/** A node's ACL. "open" allows everything to everyone. "creators" lets everyone read, but needs the creator's credentials for changes. */
 export type Access = "open" | "creators";
 
 const types = { create: 1, delete: 2, getData: 4, getChildren: 8, ping: 11, multi: 14, auth: 100, closeSession: -11 };
 
-/** In place of a request's number. */
-const numbers = { event: -1, ping: -2, auth: -4 };
+/** Reserved values of the request number (xid). */
+const reservedXids = { event: -1, ping: -2, auth: -4 };
 
-/** The node stays; or it ends with the session, and the next number is appended to its name. */
+/** Create modes: a folder is persistent; a member is ephemeral and sequential, so a sequence number is appended to its name. */
 const modes = { folder: 0, member: 3 };
 
-/** What a server refused, by its code. */
+/** An error code returned by a server. */
 export class ZooKeeperRefusal extends Error {
   readonly code: number;
 
   constructor(code: number, what: string) {
-    super(`${what}: ${meanings[code] ?? "no reason is known"} (code ${code})`);
+    super(`${what}: ${errorMessages[code] ?? "unknown error"} (code ${code})`);
     this.name = "ZooKeeperRefusal";
     this.code = code;
   }
@@ -46,7 +46,7 @@ export class ZooKeeperRefusal extends Error {
 export const NO_NODE = -101;
 export const NODE_EXISTS = -110;
 
-const meanings: Readonly<Record<number, string>> = {
+const errorMessages: Readonly<Record<number, string>> = {
   [NO_NODE]: "there is no such node",
   [NODE_EXISTS]: "the node exists already",
   [-8]: "the path is not valid",
@@ -59,45 +59,45 @@ const meanings: Readonly<Record<number, string>> = {
   [-124]: "the server requires SASL",
 };
 
-/** The first message of a connection. The server goes on with the session, or begins one of about this length. */
+/** The first message of a connection. The server resumes the session, or creates one with approximately this timeout. */
 export function hello(session: Session | undefined, timeoutMs: number): Buffer {
   const writer = new JuteWriter().int(0);
-  // The newest change that was seen: a store that was emptied would refuse whoever has seen a later one.
+  // The last zxid seen is always 0, because a server whose data was wiped would reject a client that has seen a later one.
   writer.long(0n);
   writer.int(timeoutMs).long(session?.id ?? 0n);
   return writer.bytes(session?.password ?? Buffer.alloc(16)).end();
 }
 
-/** Undefined: the session that was named has expired. */
+/** Returns undefined if the session to resume has expired. */
 export function readWelcome(message: Buffer): Session | undefined {
   const reader = new JuteReader(message);
   reader.int();
   const timeoutMs = reader.int();
   const id = reader.long();
-  // A copy: a view would keep all that came with it.
+  // Copy the password, because a view would retain the whole receive buffer.
   const password = Buffer.from(reader.bytes());
   return timeoutMs > 0 ? { id, password, timeoutMs } : undefined;
 }
 
-/** `number`: returned with the answer. */
+/** The server echoes `number` in its reply. */
 export function request({ type, body }: Pick<Call<unknown>, "type" | "body">, number: number): Buffer {
   return new JuteWriter().int(number).int(type).raw(body).end();
 }
 
-export const ping = new JuteWriter().int(numbers.ping).int(types.ping).end();
+export const ping = new JuteWriter().int(reservedXids.ping).int(types.ping).end();
 
-/** `user:password`. */
+/** `credentials` has the form `user:password`. */
 export function authenticate(credentials: string): Buffer {
-  return new JuteWriter().int(numbers.auth).int(types.auth).int(0).text("digest").text(credentials).end();
+  return new JuteWriter().int(reservedXids.auth).int(types.auth).int(0).text("digest").text(credentials).end();
 }
 
 /** Ends the session, and its ephemeral nodes with it. */
 export const closeSession: Call<void> = { type: types.closeSession, body: Buffer.alloc(0), read: () => {} };
 
-/** Names only. The next change of the list is told as an event, once. */
+/** Lists the names of the children, and sets a one-time watch that reports the next change as an event. */
 export function getChildren(path: string): Call<string[]> {
   const body = new JuteWriter().text(path).bool(true).end();
-  return { type: types.getChildren, body, read: (answer) => answer.list(() => answer.text()) };
+  return { type: types.getChildren, body, read: (reply) => reply.list(() => reply.text()) };
 }
 
 export function getNode(path: string): Call<Node> {
@@ -105,12 +105,12 @@ export function getNode(path: string): Call<Node> {
   return {
     type: types.getData,
     body,
-    read: (answer) => {
-      const data = answer.text();
-      // Two revisions, two times, three versions.
-      for (let longs = 4; longs > 0; longs -= 1) answer.long();
-      for (let ints = 3; ints > 0; ints -= 1) answer.int();
-      return { data, owner: answer.long() };
+    read: (reply) => {
+      const data = reply.text();
+      // Skip the start of the Stat structure: two zxids, two timestamps and three versions.
+      for (let longs = 4; longs > 0; longs -= 1) reply.long();
+      for (let ints = 3; ints > 0; ints -= 1) reply.int();
+      return { data, owner: reply.long() };
     },
   };
 }
@@ -129,38 +129,38 @@ export function create(kind: keyof typeof modes, path: string, data: string, acc
   return { type: types.create, body: writer.int(modes[kind]).end(), read: () => {} };
 }
 
-/** All of them or, if one cannot be removed, none. */
+/** Deletes the nodes atomically: if one cannot be deleted, none is. */
 export function remove(paths: readonly string[]): Call<void> {
   const writer = new JuteWriter();
-  // Whatever their version.
+  // Version -1 matches any version.
   for (const path of paths) writer.int(types.delete).bool(false).int(-1).text(path).int(-1);
   const body = writer.int(-1).bool(true).int(-1).end();
   return { type: types.multi, body, read: readRemoval };
 }
 
-/** Every part that was refused, or not tried because of another, has a code of its own. */
-function readRemoval(answer: JuteReader): void {
+/** Each operation that failed, or was skipped because another one failed, has its own error code. */
+function readRemoval(reply: JuteReader): void {
   const codes: number[] = [];
   for (;;) {
-    const [type, isEnd] = [answer.int(), answer.bool(), answer.int()];
+    const [type, isEnd] = [reply.int(), reply.bool(), reply.int()];
     if (isEnd) break;
-    if (type !== types.delete) codes.push(answer.int());
+    if (type !== types.delete) codes.push(reply.int());
   }
-  const refused = codes.find((code) => code !== 0 && code !== NOT_TRIED);
-  if (refused !== undefined) throw new ZooKeeperRefusal(refused, "removing nodes was refused");
+  const failedCode = codes.find((code) => code !== 0 && code !== NOT_TRIED);
+  if (failedCode !== undefined) throw new ZooKeeperRefusal(failedCode, "removing nodes was refused");
 }
 
-/** RUNTIMEINCONSISTENCY, of what comes after the part that was refused. */
+/** RUNTIMEINCONSISTENCY, the code of the operations after the one that failed. */
 const NOT_TRIED = -2;
 
 /** Read, write, create, delete, administer. */
 const ALL = 0x1f;
 const READ = 1;
 
-/** What comes after the welcome. */
+/** A message from the server after the handshake. */
 export type Answer =
   | { readonly kind: "answer"; readonly number: number; readonly code: number; readonly body: JuteReader }
-  /** What was asked to be told has changed. */
+  /** A watch has fired. */
   | { readonly kind: "event" }
   | { readonly kind: "ping" }
   | { readonly kind: "auth"; readonly code: number };
@@ -170,8 +170,8 @@ export function readAnswer(message: Buffer): Answer {
   const number = body.int();
   body.long();
   const code = body.int();
-  if (number === numbers.event) return { kind: "event" };
-  if (number === numbers.ping) return { kind: "ping" };
-  if (number === numbers.auth) return { kind: "auth", code };
+  if (number === reservedXids.event) return { kind: "event" };
+  if (number === reservedXids.ping) return { kind: "ping" };
+  if (number === reservedXids.auth) return { kind: "auth", code };
   return { kind: "answer", number, code, body };
 }

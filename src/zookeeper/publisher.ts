@@ -1,6 +1,6 @@
 /**
- * Tells clients that know nothing but ZooKeeper who leads, the way Mesos does. The election never depends on it: whatever
- * ZooKeeper does, no master waits for this.
+ * Publishes the leader in ZooKeeper as Mesos does, for clients that can only discover it there. The election does not depend on
+ * ZooKeeper, and no master ever waits for the publication.
  */
 import { abortable, anySignal, delay, withDeadline } from "../async/abort.ts";
 import { backoff } from "../async/backoff.ts";
@@ -28,48 +28,48 @@ export interface PublisherOptions {
   readonly log: Logger;
 }
 
-/** What this master knows of its cluster. */
+/** This master's view of its cluster. */
 export interface Standing {
-  /** Empty while it is not known. */
+  /** Empty until the id is known. */
   readonly clusterId: string;
-  /** Undefined while nobody leads, or nobody who has an HTTP API. */
+  /** Undefined if there is no leader, or if the leader has no HTTP API. */
   readonly leader?: (Leader & { readonly http: Address }) | undefined;
 }
 
-/** As in Mesos. What a dead master leaves behind is removed sooner, by the next leader. */
-const SESSION_MS = 10_000;
-/** A wrong order is left to the leader for this long. */
-const PATIENCE_MS = 1_000;
-/** From one look to the next, whatever goes on there. */
-const CALM_MS = 50;
-/** Longest wait of a master that stops for the next leader to be published. */
-const FAREWELL_MS = 500;
-/** Others may change it all the time; it takes two changes to put a leader first. */
-const MAX_LOOKS = 5;
-/** What was refused is not tried again before this. */
-const REFUSED_MS = 5_000;
+/** The same as in Mesos. The next leader removes the nodes of a dead master before its session expires. */
+const SESSION_TIMEOUT_MS = 10_000;
+/** A standby gives the leader this long to correct a wrong order. */
+const LEADER_GRACE_MS = 1_000;
+/** The minimum interval between two checks, however often the nodes change. */
+const MIN_CHECK_INTERVAL_MS = 50;
+/** The longest time that a stopping master waits for the next leader to be published. */
+const SUCCESSOR_TIMEOUT_MS = 500;
+/** Bounds one reconciliation, because other masters may keep changing the nodes. Putting a leader first takes two changes. */
+const MAX_ROUNDS = 5;
+/** The delay before a rejected request is retried. */
+const RETRY_DELAY_MS = 5_000;
 
 export class Publisher {
   readonly #options: PublisherOptions;
-  readonly #news: Nudge;
-  #standing: Standing = { clusterId: "" };
-  readonly #troubles: Troubles;
-  /** Between attempts, since one succeeded. */
-  #pauses: Iterator<number, never>;
+  readonly #wakeup: Nudge;
+  #view: Standing = { clusterId: "" };
+  readonly #errors: Troubles;
+  /** The backoff delays between connection attempts. Reset after each success. */
+  #backoff: Iterator<number, never>;
 
   constructor(options: PublisherOptions) {
     this.#options = options;
-    this.#troubles = new Troubles(options);
-    this.#news = new Nudge(options.clock);
-    this.#pauses = this.#pausing();
+    this.#errors = new Troubles(options);
+    this.#wakeup = new Nudge(options.clock);
+    this.#backoff = this.#newBackoff();
   }
 
-  know(standing: Standing): void {
-    this.#standing = standing;
-    this.#news.give();
+  know(view: Standing): void {
+    this.#view = view;
+    this.#wakeup.give();
   }
 
-  /** Publishes until the signal fires; then this master disappears from ZooKeeper. Never rejects. */
+  /** Publishes until the signal aborts, and then removes this master from ZooKeeper. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#options;
     const { servers, credentials, tls } = this.#options.url;
@@ -78,77 +78,77 @@ export class Publisher {
     for (let turn = Math.floor(random.uniform() * servers.length); !signal.aborted; turn += 1) {
       const server = servers[turn % servers.length]!;
       try {
-        using connection = await Connection.open({ server, credentials, tls, timeoutMs: SESSION_MS, clock }, session, signal);
+        using connection = await Connection.open({ server, credentials, tls, timeoutMs: SESSION_TIMEOUT_MS, clock }, session, signal);
         session = connection.session;
-        await this.#tend(connection, signal);
+        await this.#maintain(connection, signal);
       } catch (error) {
         if (signal.aborted) return;
         if (error instanceof SessionExpired) session = undefined;
         else {
-          this.#troubles.serverFailed(server, error);
+          this.#errors.serverFailed(server, error);
           failures += 1;
-          // Each of them may be the one that works.
-          if (failures % servers.length === 0) await delay(this.#pauses.next().value, signal, clock).catch(() => {});
+          // Back off only after all servers have been tried, because any of them may work.
+          if (failures % servers.length === 0) await delay(this.#backoff.next().value, signal, clock).catch(() => {});
         }
       }
     }
   }
 
-  /** Keeps the order right for as long as the connection lasts; ends the session when the signal fires. */
-  async #tend(connection: Connection, signal: AbortSignal): Promise<void> {
+  /** Keeps the order of the nodes correct while the connection lasts. Closes the session when the signal aborts. */
+  async #maintain(connection: Connection, signal: AbortSignal): Promise<void> {
     const { clock, url } = this.#options;
-    // Credentials are there to keep others from changing what all may read.
+    // With credentials, everyone may still read the nodes, but only masters may change them.
     const folder = new Folder(connection, url.path, url.credentials === undefined ? "open" : "creators");
-    connection.onEvent = () => this.#news.give();
+    connection.onEvent = () => this.#wakeup.give();
     using either = anySignal([signal, connection.over]);
     let wrongSince = Infinity;
     while (!either.signal.aborted) {
-      let pause = REFUSED_MS;
+      let pause = RETRY_DELAY_MS;
       try {
-        const state = await abortable(this.#settle(folder, clock.now() - wrongSince >= PATIENCE_MS), either.signal);
+        const state = await abortable(this.#reconcile(folder, clock.now() - wrongSince >= LEADER_GRACE_MS), either.signal);
         wrongSince = state === "right" ? Infinity : Math.min(wrongSince, clock.now());
-        pause = wrongSince + PATIENCE_MS - clock.now();
-        this.#troubles.areOver();
-        this.#pauses = this.#pausing();
+        pause = wrongSince + LEADER_GRACE_MS - clock.now();
+        this.#errors.areOver();
+        this.#backoff = this.#newBackoff();
       } catch (error) {
         if (either.signal.aborted) break;
-        this.#troubles.refused(error);
+        this.#errors.refused(error);
       }
-      await delay(CALM_MS, either.signal, clock).catch(() => {});
-      await this.#news.wait(pause, either.signal);
+      await delay(MIN_CHECK_INTERVAL_MS, either.signal, clock).catch(() => {});
+      await this.#wakeup.wait(pause, either.signal);
     }
     if (!signal.aborted) throw connection.over.reason;
-    await this.#untilFollowed(folder).catch(() => {});
+    await this.#waitForSuccessor(folder).catch(() => {});
     await connection.endSession();
   }
 
-  /** Whoever led leaves once the next leader stands before it: until then clients would be sent to whichever master is next in line. */
-  async #untilFollowed(folder: Folder): Promise<void> {
+  /** A stopping leader keeps its node until its successor is first. Otherwise clients would follow whichever standby is next in line. */
+  async #waitForSuccessor(folder: Folder): Promise<void> {
     const { clock } = this.#options;
-    using deadline = withDeadline(undefined, FAREWELL_MS, clock);
-    for (const { signal } = deadline; ; await delay(CALM_MS, signal, clock)) {
-      const members = await abortable(folder.members(this.#standing.clusterId), signal);
+    using deadline = withDeadline(undefined, SUCCESSOR_TIMEOUT_MS, clock);
+    for (const { signal } = deadline; ; await delay(MIN_CHECK_INTERVAL_MS, signal, clock)) {
+      const members = await abortable(folder.members(this.#view.clusterId), signal);
       if (members?.[0]?.isOwn === false || members?.every(({ isOwn }) => isOwn) === true) return;
     }
   }
 
-  /** Compares what is there with what this master knows, and corrects it, one change after the other. */
-  async #settle(folder: Folder, hasWaited: boolean): Promise<"right" | "wait"> {
-    for (let looks = 0; looks < MAX_LOOKS; looks += 1) {
-      const standing = this.#standing;
-      const members = await folder.members(standing.clusterId);
+  /** Compares the nodes with this master's view of the cluster, and corrects them one change at a time. */
+  async #reconcile(folder: Folder, hasWaited: boolean): Promise<"right" | "wait"> {
+    for (let round = 0; round < MAX_ROUNDS; round += 1) {
+      const view = this.#view;
+      const members = await folder.members(view.clusterId);
       if (members === undefined) continue;
       const [first] = members;
-      if (standing.clusterId !== "" && first !== undefined && first.epoch === undefined) this.#troubles.strangerLeads(first.name);
-      const finding = review(members, standing.leader, hasWaited);
-      if (typeof finding === "string") return finding;
-      if ("remove" in finding) await folder.remove(finding.remove);
-      else await folder.add(this.#describe(finding.add, standing));
+      if (view.clusterId !== "" && first !== undefined && first.epoch === undefined) this.#errors.strangerLeads(first.name);
+      const action = review(members, view.leader, hasWaited);
+      if (typeof action === "string") return action;
+      if ("remove" in action) await folder.remove(action.remove);
+      else await folder.add(this.#describe(action.add, view));
     }
     return "wait";
   }
 
-  #pausing(): Iterator<number, never> {
+  #newBackoff(): Iterator<number, never> {
     return backoff({ baseMs: 100, maxMs: 2_000, random: () => this.#options.random.uniform() });
   }
 

@@ -1,19 +1,19 @@
-/** How long the allocator's runs took, and waited for their turn, as Mesos tells it. */
+/** The durations and queueing delays of allocation runs, reported as Mesos metrics. */
 import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 
 export class AllocationTimes {
-  readonly #took = new DurationWindow();
-  readonly #waited = new DurationWindow();
+  readonly #durations = new DurationWindow();
+  readonly #latencies = new DurationWindow();
 
-  /** In milliseconds. */
-  add(took: number, waited: number): void {
-    this.#took.add(took);
-    this.#waited.add(waited);
+  /** Both values are in milliseconds. */
+  add(duration: number, latency: number): void {
+    this.#durations.add(duration);
+    this.#latencies.add(latency);
   }
 
   *[Symbol.iterator](): Iterator<readonly [name: string, value: number]> {
-    yield ["allocator/mesos/allocation_runs", this.#took.total];
-    yield* this.#took.metrics("allocator/mesos/allocation_run_ms");
-    yield* this.#waited.metrics("allocator/mesos/allocation_run_latency_ms");
+    yield ["allocator/mesos/allocation_runs", this.#durations.total];
+    yield* this.#durations.metrics("allocator/mesos/allocation_run_ms");
+    yield* this.#latencies.metrics("allocator/mesos/allocation_run_latency_ms");
   }
 }

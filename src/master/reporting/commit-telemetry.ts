@@ -1,4 +1,4 @@
-/** What telemetry tells of a committed batch: its launches, with the registry's part of their traces, its kills, updates and ends. */
+/** Reports a committed batch to telemetry: its launches, with a commit span in their traces, and its kills, updates and task ends. */
 import { type Epoch, epochText } from "../../base/epoch.ts";
 import type { Change } from "../../core/registry/change.ts";
 import { isExecutor } from "../../core/registry/tables.ts";
@@ -9,7 +9,7 @@ import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { traceEnd, type UpdateTraces } from "./task-traces.ts";
 
-/** Times: milliseconds since 1970. */
+/** `from` and `to` are milliseconds since 1970. */
 export interface Commit {
   readonly from: number;
   readonly to: number;
@@ -17,13 +17,13 @@ export interface Commit {
   readonly epoch: Epoch;
 }
 
-/** Without exporters, and above the level "debug", this is a look at each row's kind. */
+/** Without exporters and without debug logging, this only checks the kind of each row. */
 export function tellCommit(telemetry: Telemetry, writes: readonly Change[], commit: Commit, updates: UpdateTraces | undefined): void {
   const debugging = telemetry.log.level === "debug";
   const traces = new Set<string>();
   let launches = 0;
   for (const change of writes) {
-    // Such a task has no other row that says how it ended: that follows from its agent's (4.1).
+    // No other row records the end of such a task, because its state is derived from that of its agent (4.1).
     if (telemetry.enabled && change.table === "history" && change.record?.task?.state === TaskState.TASK_GONE_BY_OPERATOR) {
       traceEnd(telemetry, change.record.task);
     }
@@ -42,12 +42,12 @@ export function tellCommit(telemetry: Telemetry, writes: readonly Change[], comm
   if (traces.size > 0) traceCommit(telemetry, [...traces], writes.length, commit);
 }
 
-/** As the launch wrote it: whatever is written of a task later tells of an update or a kill. */
+/** Returns true for the row as written by the launch. Every later write of a task records an update or a kill. */
 function isNew({ state, seq, kill }: TaskRecord): boolean {
   return state === TaskState.TASK_STAGING && seq === 0 && kill === undefined;
 }
 
-/** Part of the first trace that is kept, and linked to the others. */
+/** Records the commit span in the first sampled trace, with links to the other sampled traces. */
 function traceCommit(telemetry: Telemetry, traces: readonly string[], rows: number, { from, to, revision, epoch }: Commit): void {
   const [parent, ...links] = traces.filter(isSampled);
   if (parent === undefined) return;

@@ -1,4 +1,4 @@
-/** The metrics of a master under the names that Mesos has for them; of the cluster only the leader tells. */
+/** The metrics of a master under their Mesos names. Only the leader reports values for the cluster. */
 import type { MasterState } from "../../core/master/state/state.ts";
 import { count } from "../../core/registry/count.ts";
 import { messageNames } from "../../core/master/state/tallies.ts";
@@ -10,12 +10,12 @@ import { type HostLoad, hostMetrics } from "../../telemetry/metrics/host.ts";
 import { AllocationTimes } from "./allocation-times.ts";
 
 export interface MetricSources {
-  /** Of the leader; absent on a standby. */
+  /** Undefined on a standby. */
   readonly state: Readonly<MasterState> | undefined;
   readonly host: HostLoad;
   readonly waiting: number;
   readonly subscribers: number;
-  /** Of the leader. */
+  /** Only the leader has these. */
   readonly allocationTimes?: AllocationTimes | undefined;
   /** The leader's writes to the registry. */
   readonly commitTimes?: DurationWindow | undefined;
@@ -24,7 +24,7 @@ export interface MetricSources {
 }
 
 const RESOURCES = ["cpus", "gpus", "mem", "disk"];
-/** Of which Mesos' allocator tells. */
+/** The resources for which the Mesos allocator has metrics. */
 const ALLOCATED = ["cpus", "mem", "disk"];
 
 const ACTIVE_STATES = {
@@ -47,11 +47,11 @@ const FINAL_STATES = {
 };
 
 /**
- * What never happens here. Exporters read some metrics together, and none of them if one is missing: agents do not sign off, and are
- * not told to end because they were silent; whatever waits for the leader counts as messages, and the allocator has no queue of its own.
+ * Metrics that are always 0. Exporters read metrics in groups, and skip a whole group if one is missing. Agents do not unregister, and are
+ * not shut down for being unresponsive. Everything in the leader's queue counts as a message, and the allocator has no queue of its own.
  * Standbys redirect calls instead of dropping them, there are no operations, and some messages exist only in Mesos' v0 protocol.
  */
-const NEVER = [
+const ALWAYS_ZERO = [
   "master/dropped_messages",
   "master/messages_authenticate",
   "master/messages_deactivate_framework",
@@ -89,7 +89,7 @@ export function mesosMetrics(sources: MetricSources): Map<string, number> {
     ["registrar/log/recovered", loadMs === undefined ? 0 : 1],
     ...allocationTimes,
     ...allocated(state),
-    ...NEVER.map((name) => [name, 0] as const),
+    ...ALWAYS_ZERO.map((name) => [name, 0] as const),
     ...hostMetrics(host),
   ]);
 }
@@ -118,11 +118,11 @@ function* agents(state: MetricSources["state"]): Metrics {
 
 function* frameworks(state: MetricSources["state"]): Metrics {
   const connected = state?.subscriptions.byFramework.size ?? 0;
-  const away = (state?.tables.frameworks.present.size ?? 0) - connected;
+  const disconnected = (state?.tables.frameworks.present.size ?? 0) - connected;
   yield ["master/frameworks_active", connected];
   yield ["master/frameworks_connected", connected];
-  yield ["master/frameworks_inactive", away];
-  yield ["master/frameworks_disconnected", away];
+  yield ["master/frameworks_inactive", disconnected];
+  yield ["master/frameworks_disconnected", disconnected];
 }
 
 function* tasks(state: MetricSources["state"]): Metrics {

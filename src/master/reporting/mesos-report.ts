@@ -1,4 +1,4 @@
-/** What the master's process tells of itself to operators who speak Mesos. */
+/** Provides the information about the master's process to the Mesos operator API. */
 import { NO_FILES } from "../../api/daemon-calls.ts";
 import type { MesosFacts } from "../../api/mesos-operator.ts";
 import type { Clock } from "../../async/clock.ts";
@@ -16,11 +16,11 @@ import type { LeaderLoop } from "../leading/leader-loop.ts";
 import { frameworkMetrics } from "./framework-metrics.ts";
 import { mesosMetrics } from "./mesos-metrics.ts";
 
-/** What whoever started the process knows. */
+/** Information supplied by the code that starts the master. */
 export interface OwnFacts {
   readonly flags: readonly Flag[];
   readonly files: VirtualFiles;
-  /** When it was built, as far as that is known. */
+  /** Build information, as far as it is known. */
   readonly build: Omit<VersionInfo, "version">;
 }
 

@@ -1,4 +1,4 @@
-/** The spans of single tasks that a leader writes: how each ended, from what its row says, and the way of each update. */
+/** The leader's spans for individual tasks: one for each ended task, built from its row, and one for the delivery of each update. */
 import { isTerminal, stateName } from "../../model/task-state.ts";
 import { EXIT_STATUS_LABEL } from "../../model/labels.ts";
 import type { Output } from "../../core/master/step/output.ts";
@@ -9,56 +9,58 @@ import type { TaskUpdate } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState, type TaskStatus, TaskStatus_Reason as Reason, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";
 
-/** Ends that somebody wanted. */
-const GOOD: ReadonlySet<number | undefined> = new Set([TaskState.TASK_FINISHED, TaskState.TASK_KILLED]);
+/** Terminal states that do not mark the span as failed. */
+const SUCCESSFUL_STATES: ReadonlySet<number | undefined> = new Set([TaskState.TASK_FINISHED, TaskState.TASK_KILLED]);
 const REASONS = new Map<number, string>(Object.entries(Reason).map(([name, reason]) => [reason, name]));
-/** Updates on their way at a time; the oldest is told as it stands then. */
-const MOST_UPDATES = 10_000;
+/** The maximum number of updates tracked at once. Beyond it, the span of the oldest is ended as unacknowledged. */
+const MAX_UPDATES = 10_000;
 const UUID_BYTES = 16;
 
 /**
- * The life of a task that is over: from when it ran first, without length if it never did. Whoever writes it writes the same
- * span, so that the next leader can where this one may have died with it (5.7).
+ * Records the span of an ended task. It starts when the task first ran, and has zero length if the task never did. The span depends
+ * only on the row, so the next leader can write the identical span if this one may have died before exporting it (5.7).
  */
 export function traceEnd(telemetry: Telemetry, record: TaskRecord): void {
   const context = parseTraceparent(record.traceparent);
   if (context?.sampled !== true || isExecutor(record)) return;
   const { launchId, status = {}, past, runningSince } = record;
-  // Its agent was lost before it could tell the end that it knew, or an older master kept the row.
+  // The agent was lost before it could deliver the terminal update, or an older master wrote the row.
   if (status.state !== record.state) return;
   const ended = status.timestamp ?? 0;
   const began = runningSince ?? past?.states.find(({ state }) => state === TaskState.TASK_RUNNING)?.timestamp ?? ended;
   const identity = formatTraceparent({ ...context, spanId: launchId.slice(-16) });
-  tellEnd(telemetry, { parent: record.traceparent, identity, attributes: namesOf(record) }, { ...status, state: record.state as TaskState }, [
-    began * 1000,
-    ended * 1000,
-  ]);
+  recordRunSpan(
+    telemetry,
+    { parent: record.traceparent, identity, attributes: idAttributes(record) },
+    { ...status, state: record.state as TaskState },
+    [began * 1000, ended * 1000],
+  );
 }
 
-/** Of an ACCEPT: tasks that the leader refused have no row, and nobody else knows of them. */
-export function traceRefusedTasks(telemetry: Telemetry, words: readonly Output[], traceparent: string, at: number): void {
+/** Records a span for each task of an ACCEPT that the leader rejected. Such tasks have no row, so nothing else would trace them. */
+export function traceRefusedTasks(telemetry: Telemetry, outputs: readonly Output[], traceparent: string, at: number): void {
   if (!isSampled(traceparent)) return;
-  for (const word of words) {
-    const status = word.kind === "event" ? word.event.update?.status : undefined;
+  for (const output of outputs) {
+    const status = output.kind === "event" ? output.event.update?.status : undefined;
     if (status?.source !== Source.SOURCE_MASTER || status.reason === Reason.REASON_RECONCILIATION || !isTerminal(status.state)) continue;
     const attributes = { "mesos.task.id": status.taskId?.value, "mesos.agent.id": status.agentId?.value };
-    tellEnd(telemetry, { parent: traceparent, attributes }, status, [at, at]);
+    recordRunSpan(telemetry, { parent: traceparent, attributes }, status, [at, at]);
   }
 }
 
-function namesOf({ info, frameworkId, agentId, launchId }: TaskRecord): Attributes {
+function idAttributes({ info, frameworkId, agentId, launchId }: TaskRecord): Attributes {
   return { "mesos.task.id": info?.taskId?.value, "mesos.framework.id": frameworkId, "mesos.agent.id": agentId, "mesarch.launch.id": launchId };
 }
 
-interface Whose {
+interface SpanIdentity {
   readonly parent: string;
   readonly identity?: string;
   readonly attributes: Attributes;
 }
 
-function tellEnd(
+function recordRunSpan(
   telemetry: Telemetry,
-  { attributes, ...ids }: Whose,
+  { attributes, ...ids }: SpanIdentity,
   { state, reason, message, labels }: TaskStatus,
   [began, ended]: readonly [number, number],
 ): void {
@@ -73,12 +75,12 @@ function tellEnd(
       ...(exit !== undefined && { "process.exit.code": Number(exit) }),
     },
   });
-  if (GOOD.has(state)) span.end(undefined, ended);
+  if (SUCCESSFUL_STATES.has(state)) span.end(undefined, ended);
   else span.fail(failure(stateName(state), message || stateName(state)), ended);
 }
 
-/** Not the update itself, which may carry much, and whose framework may be away for long. */
-interface Underway {
+/** An update being delivered. The update itself is not retained: it may be large, and its framework may stay disconnected for long. */
+interface InFlightUpdate {
   readonly parent: string;
   readonly attributes: Attributes;
   readonly receivedAt: number;
@@ -88,8 +90,8 @@ interface Underway {
 }
 
 /**
- * Updates from their arrival at the leader until their framework has acknowledged them. Each is one span, written when that
- * is over or with the leadership: the agent then says it again, to the next leader.
+ * Traces each update from its arrival at the leader until its framework acknowledges it. The span is written on acknowledgement, or
+ * when the leadership ends, in which case the agent resends the update to the next leader.
  */
 export class UpdateTraces {
   readonly #telemetry: Telemetry;
@@ -97,9 +99,9 @@ export class UpdateTraces {
   readonly #wall: () => number;
   readonly #epoch: string;
   /** By uuid, oldest first. */
-  readonly #underway = new Map<string, Underway>();
+  readonly #inFlight = new Map<string, InFlightUpdate>();
 
-  /** `wall`: milliseconds since 1970. */
+  /** `wall` returns milliseconds since 1970. */
   constructor(telemetry: Telemetry, tables: Tables, wall: () => number, epoch: string) {
     this.#telemetry = telemetry;
     this.#tables = tables;
@@ -110,44 +112,44 @@ export class UpdateTraces {
   received(update: TaskUpdate): void {
     const uuid = keyOf(update.status?.uuid);
     if (uuid === "" || !isSampled(update.traceparent)) return;
-    const known = this.#underway.get(uuid);
+    const known = this.#inFlight.get(uuid);
     if (known !== undefined) return void (known.repeats += 1);
     const row = this.#tables.tasks.get(update.launchId);
     if (row === undefined || isExecutor(row)) return;
-    const attributes = { ...namesOf(row), "mesarch.epoch": this.#epoch, "mesos.task.state": stateName(update.status?.state) };
+    const attributes = { ...idAttributes(row), "mesarch.epoch": this.#epoch, "mesos.task.state": stateName(update.status?.state) };
     const { traceparent: parent } = update;
-    this.#underway.set(uuid, { parent, attributes, receivedAt: this.#wall(), repeats: 0, durableAt: undefined, givenAt: undefined });
-    if (this.#underway.size <= MOST_UPDATES) return;
-    const [oldest] = this.#underway.keys();
-    this.#over(oldest!, false);
+    this.#inFlight.set(uuid, { parent, attributes, receivedAt: this.#wall(), repeats: 0, durableAt: undefined, givenAt: undefined });
+    if (this.#inFlight.size <= MAX_UPDATES) return;
+    const [oldest] = this.#inFlight.keys();
+    this.#endSpan(oldest!, false);
   }
 
-  /** The row says it now. */
+  /** Records that the task's row with this update has been committed. */
   durable({ uuid }: TaskRecord, at: number): void {
-    const update = this.#underway.get(keyOf(uuid));
+    const update = this.#inFlight.get(keyOf(uuid));
     if (update !== undefined) update.durableAt ??= at;
   }
 
-  /** What the leader says: updates to frameworks, and acknowledgements to agents. */
-  said(word: Output): void {
-    if (word.kind === "event" && word.event.update !== undefined) {
-      const update = this.#underway.get(keyOf(word.event.update.status?.uuid));
+  /** Observes the leader's output: updates sent to frameworks, and acknowledgements sent to agents. */
+  said(output: Output): void {
+    if (output.kind === "event" && output.event.update !== undefined) {
+      const update = this.#inFlight.get(keyOf(output.event.update.status?.uuid));
       if (update !== undefined) update.givenAt ??= this.#wall();
-    } else if (word.kind === "agent" && word.message.body?.$case === "acknowledge") {
-      this.#over(keyOf(word.message.body.value.uuid), true);
+    } else if (output.kind === "agent" && output.message.body?.$case === "acknowledge") {
+      this.#endSpan(keyOf(output.message.body.value.uuid), true);
     }
   }
 
-  /** The leadership is over. */
+  /** Ends all open spans when the leadership ends. */
   close(): void {
-    for (const uuid of this.#underway.keys()) this.#over(uuid, false);
+    for (const uuid of this.#inFlight.keys()) this.#endSpan(uuid, false);
   }
 
-  #over(uuid: string, isAcknowledged: boolean): void {
-    const underway = this.#underway.get(uuid);
-    if (underway === undefined) return;
-    this.#underway.delete(uuid);
-    const { parent, attributes, receivedAt, repeats, durableAt, givenAt } = underway;
+  #endSpan(uuid: string, isAcknowledged: boolean): void {
+    const inFlight = this.#inFlight.get(uuid);
+    if (inFlight === undefined) return;
+    this.#inFlight.delete(uuid);
+    const { parent, attributes, receivedAt, repeats, durableAt, givenAt: sentAt } = inFlight;
     const span = this.#telemetry.startSpan("mesarch.update", {
       parent,
       startTime: receivedAt,
@@ -158,12 +160,12 @@ export class UpdateTraces {
       },
     });
     if (durableAt !== undefined) span.event("durable", durableAt);
-    if (givenAt !== undefined) span.event("given", givenAt);
-    span.end(undefined, isAcknowledged ? this.#wall() : (givenAt ?? durableAt ?? receivedAt));
+    if (sentAt !== undefined) span.event("given", sentAt);
+    span.end(undefined, isAcknowledged ? this.#wall() : (sentAt ?? durableAt ?? receivedAt));
   }
 }
 
-/** One character for each byte: cheaper than digits. Empty for what is no uuid, which nobody has checked yet. */
+/** Uses one character per byte, which is cheaper than hex. The uuid has not been validated yet; an invalid one gives an empty key. */
 function keyOf(uuid: Uint8Array | undefined): string {
   return uuid?.length === UUID_BYTES ? String.fromCharCode(...uuid) : "";
 }

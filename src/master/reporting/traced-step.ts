@@ -1,6 +1,6 @@
 /**
- * The spans of a call that may launch: what all that follows hangs from. They end with the decision, and say nothing that is
- * not in the row of the launch then, so that the next leader writes the same ones when this one dies with them (5.7).
+ * The spans of an ACCEPT call, which are the ancestors of all later spans of its tasks. They end with the decision and contain only data
+ * from the row of the launch, so the next leader can write identical spans if this one dies before exporting them (5.7).
  */
 import type { Input } from "../../core/master/step/input.ts";
 import type { MasterMachine } from "../../core/master/machine.ts";
@@ -12,13 +12,13 @@ import type { CallSpan, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts
 import { type Call, Call_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { traceRefusedTasks } from "./task-traces.ts";
 
-/** Of the decision's span among the relatives of the call's. */
+/** The argument of `relativeOf` that derives the id of the decision span from the id of the call span, and back. */
 const DECISION = 128;
-const CALLED: Attributes = { "rpc.system.name": "mesos", "rpc.method": "mesos.v1.scheduler.Call/ACCEPT" };
-const ANSWERED: Attributes = { "http.response.status_code": 202 };
-const REFUSED = 400;
+const CALL_ATTRIBUTES: Attributes = { "rpc.system.name": "mesos", "rpc.method": "mesos.v1.scheduler.Call/ACCEPT" };
+const ACCEPTED_ATTRIBUTES: Attributes = { "http.response.status_code": 202 };
+const FIRST_ERROR_STATUS = 400;
 
-/** `wall`: milliseconds since 1970. */
+/** Runs one step of the machine, and traces it if it handles an ACCEPT. `wall` is milliseconds since 1970. */
 export function tracedStep(telemetry: Telemetry, machine: MasterMachine, input: Input, now: number, wall: number): Step {
   if (!telemetry.enabled) return machine.step(input, now);
   if (input.kind === "acceptRest") {
@@ -36,7 +36,7 @@ function tracedAccept(telemetry: Telemetry, machine: MasterMachine, input: Extra
   const traceparent = relativeOf(span.traceparent ?? "", DECISION);
   if (!isSampled(traceparent)) return machine.step({ ...input, traceparent }, now);
   const { count, first } = tasksOf(call);
-  const told: CallSpan = {
+  const callSpan: CallSpan = {
     parentId: parseTraceparent(parent)?.spanId ?? "",
     receivedUs,
     waitedUs: Math.max(0, Math.round((wall - receivedAt) * 1000)),
@@ -44,26 +44,26 @@ function tracedAccept(telemetry: Telemetry, machine: MasterMachine, input: Extra
     tasks: count,
   };
   const agentId = machine.state.offers.get(call.accept?.offerIds[0]?.value ?? "")?.agentId;
-  const attributes = attributesOf(told, call.frameworkId?.value, agentId, first);
+  const attributes = attributesOf(callSpan, call.frameworkId?.value, agentId, first);
   try {
-    const step = machine.step({ ...input, traceparent, callSpan: told }, now);
-    const reply = step.words.find((word) => word.kind === "reply" && word.token === token);
-    if (reply?.kind === "reply" && reply.code >= REFUSED) {
+    const step = machine.step({ ...input, traceparent, callSpan }, now);
+    const reply = step.words.find((output) => output.kind === "reply" && output.token === token);
+    if (reply?.kind === "reply" && reply.code >= FIRST_ERROR_STATUS) {
       span.set(attributes);
-      refuse(span, reply.code, reply.message, decidedAt(told));
+      refuse(span, reply.code, reply.message, decidedAt(callSpan));
     } else {
-      end(telemetry, span, traceparent, told, attributes);
+      end(telemetry, span, traceparent, callSpan, attributes);
     }
-    traceRefusedTasks(telemetry, step.words, traceparent, decidedAt(told));
+    traceRefusedTasks(telemetry, step.words, traceparent, decidedAt(callSpan));
     return step;
   } catch (error) {
     span.set(attributes);
-    span.fail(error, decidedAt(told));
+    span.fail(error, decidedAt(callSpan));
     throw error;
   }
 }
 
-/** Writes the spans of the call that launched this task, as whoever decided it did. */
+/** Writes the spans of the call that launched this task again, identical to those of the leader that decided it. */
 export function tellCallAgain(telemetry: Telemetry, { frameworkId, traceparent, call, agentId, info }: TaskRecord): void {
   const context = parseTraceparent(traceparent);
   if (call === undefined || context === undefined) return;
@@ -73,13 +73,13 @@ export function tellCallAgain(telemetry: Telemetry, { frameworkId, traceparent, 
   end(telemetry, span, traceparent, call, attributes);
 }
 
-/** Ends the span of a call that was refused, whoever refused it. */
+/** Ends the span of a rejected call, whichever layer rejected it. */
 export function refuse(span: Span, code: number, message: string, at?: number): void {
   span.set({ "http.response.status_code": code });
   span.fail(failure(String(code), message), at);
 }
 
-/** `task`: the first one, which names the call only if it is the only one. */
+/** `task` is the id of the call's first task. It becomes an attribute only if the call has no other task. */
 function attributesOf({ epoch, tasks }: CallSpan, frameworkId: string | undefined, agentId: string | undefined, task: string | undefined): Attributes {
   return {
     "mesos.framework.id": frameworkId,
@@ -91,14 +91,14 @@ function attributesOf({ epoch, tasks }: CallSpan, frameworkId: string | undefine
 }
 
 function begin(telemetry: Telemetry, receivedUs: number, ids: Pick<SpanOptions, "parent" | "identity">): Span {
-  return telemetry.startSpan("mesarch.call ACCEPT", { ...ids, startTime: receivedUs / 1000, attributes: CALLED });
+  return telemetry.startSpan("mesarch.call ACCEPT", { ...ids, startTime: receivedUs / 1000, attributes: CALL_ATTRIBUTES });
 }
 
-/** `identity`: of the decision. */
+/** `identity` is the traceparent of the decision span. */
 function end(telemetry: Telemetry, span: Span, identity: string, call: CallSpan, attributes: Attributes): void {
   const at = decidedAt(call);
   span.set(attributes);
-  span.end(ANSWERED, at);
+  span.end(ACCEPTED_ATTRIBUTES, at);
   telemetry.startSpan("mesarch.accept", { parent: span.traceparent, identity, startTime: at, attributes }).end(undefined, at);
 }
 
