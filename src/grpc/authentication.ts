@@ -1,4 +1,4 @@
-/** Finds out who makes a call before anything of it is handled. */
+/** Authenticates each gRPC call before its handler runs. */
 import {
   type Metadata,
   ResponderBuilder,
@@ -21,26 +21,26 @@ import { endWithError, type EndingStream, http2StreamOf } from "./end-stream.ts"
 import { toStatus } from "./status.ts";
 import { withAddress } from "../model/consumer.ts";
 
-/** What the interceptor and the handler of a call have in common is its metadata. */
+/** Keyed by metadata, the only object that the interceptor and the handler of a call share. */
 const callers = new WeakMap<Metadata, EdgeCaller>();
 
-type Asked = { readonly metadata: Metadata };
+type WithMetadata = { readonly metadata: Metadata };
 
-/** Of a call that a server with `authenticating` took. Throws `unauthenticated` where who calls should have said who it is. */
-export function callerOf(call: Asked): EdgeCaller {
+/** Returns the caller that `authenticationInterceptor` identified. Throws `unauthenticated` if required credentials are missing. */
+export function callerOf(call: WithMetadata): EdgeCaller {
   const caller = anybodyOf(call);
   if (caller.kind === "anybody") throw new MesarchError("unauthenticated", NAMELESS.message, { remedy: NAMELESS.remedy });
   return caller;
 }
 
-/** The same for what strangers may be allowed. */
-export function anybodyOf({ metadata }: Asked): EdgeCaller {
+/** Like `requireCaller`, for calls that unauthenticated callers may be allowed to make. */
+export function anybodyOf({ metadata }: WithMetadata): EdgeCaller {
   const caller = callers.get(metadata);
-  assert(caller !== undefined, "nobody asked who makes a call");
+  assert(caller !== undefined, "the call has not been authenticated");
   return caller;
 }
 
-type OpenStream = Asked & EndingStream & { once(event: "cancelled", listener: () => void): unknown; getPath(): string };
+type OpenStream = WithMetadata & EndingStream & { once(event: "cancelled", listener: () => void): unknown; getPath(): string };
 
 /** Ends the stream with the reason once its caller has lost access (1.7). */
 export function endOnLostAccess(stream: OpenStream): void {
@@ -73,35 +73,35 @@ function retireConnection(stream: object): void {
   setImmediate(() => session?.close());
 }
 
-/** `port`: through which its connection came, if that takes TLS. */
+/** `port` returns the TLS port that accepted the connection, or undefined if the server does not use TLS. */
 export const authenticating =
   ({ callerOf: find, audit }: Pick<DoorSecurity, "callerOf" | "audit">, port: () => SecurePort | undefined): ServerInterceptor =>
   ({ path }, call) => {
-    let isOver = false;
-    /** For a refusal that no call has told by itself. */
-    let told = audit?.(STRANGER, call.getPeer());
-    const tellRefusal = ({ code, details }: Pick<Partial<StatusObject>, "code" | "details">): void => {
-      const isNameless = code === status.UNAUTHENTICATED;
-      if (isNameless || code === status.PERMISSION_DENIED) told?.(path, undefined, isNameless ? 401 : 403, details);
+    let isCancelled = false;
+    /** Audits a denial, unless the handler has already written an audit entry for the call. */
+    let fallbackAudit = audit?.(STRANGER, call.getPeer());
+    const auditDenial = ({ code, details }: Pick<Partial<StatusObject>, "code" | "details">): void => {
+      const isUnauthenticated = code === status.UNAUTHENTICATED;
+      if (isUnauthenticated || code === status.PERMISSION_DENIED) fallbackAudit?.(path, undefined, isUnauthenticated ? 401 : 403, details);
     };
     const refuse = (error: unknown): void => {
-      if (isOver) return;
-      const said = toStatus(error);
-      tellRefusal(said);
-      call.sendStatus(said as StatusObject);
+      if (isCancelled) return;
+      const callStatus = toStatus(error);
+      auditDenial(callStatus);
+      call.sendStatus(callStatus as StatusObject);
     };
     const listener = new ServerListenerBuilder()
       .withOnReceiveMetadata((metadata, next) => {
         const admit = (identified: EdgeCaller): void => {
           const caller = withAddress(identified, call.getPeer());
           if (caller.kind !== "anybody") port()?.identified(call.getPeer());
-          const own = (told = audit?.(caller, call.getPeer()));
-          const tell: Audit = (...of) => {
-            told = undefined;
-            own!(...of);
+          const callerAudit = (fallbackAudit = audit?.(caller, call.getPeer()));
+          const auditFromHandler: Audit = (...args) => {
+            fallbackAudit = undefined;
+            callerAudit!(...args);
           };
-          callers.set(metadata, forRequest(own === undefined ? caller : { ...caller, audit: tell }));
-          if (!isOver) next(metadata);
+          callers.set(metadata, forRequest(callerAudit === undefined ? caller : { ...caller, audit: auditFromHandler }));
+          if (!isCancelled) next(metadata);
         };
         const [authorization] = metadata.get("authorization").map(String);
         const certificate = call.getAuthContext().sslPeerCertificate;
@@ -117,13 +117,13 @@ export const authenticating =
           refuse(error);
         }
       })
-      .withOnCancel(() => void (isOver = true))
+      .withOnCancel(() => void (isCancelled = true))
       .build();
     const responder = new ResponderBuilder()
       .withStart((next) => next(listener))
-      .withSendStatus((said, next) => {
-        tellRefusal(said);
-        next(said);
+      .withSendStatus((callStatus, next) => {
+        auditDenial(callStatus);
+        next(callStatus);
       });
     return new ServerInterceptingCall(call, responder.build());
   };

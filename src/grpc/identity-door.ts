@@ -1,4 +1,4 @@
-/** Certificates and tokens over gRPC. */
+/** The gRPC service that issues certificates and tokens. */
 import type { Server, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { MesarchError } from "../base/errors.ts";
 import type { Identities } from "../ports/identities.ts";
@@ -24,48 +24,48 @@ const bounded = {
 
 const changes = new Map<number, string>(Object.entries(Change).map(([name, change]) => [change, name]));
 
-/** `identities`: undefined where this master has no key file. */
+/** `identities` is undefined if this master has no key file. */
 export function serveIdentities(server: Server, identities: Identities | undefined): void {
-  const need = (): Identities => {
+  const requireIdentities = (): Identities => {
     if (identities !== undefined) return identities;
-    throw new MesarchError("refused", "this cluster gives out no certificates and tokens", { remedy: "Start its masters with --authority-key." });
+    throw new MesarchError("refused", "this cluster issues no certificates or tokens", { remedy: "Start its masters with --authority-key." });
   };
   const service: IdentityServiceServer = {
-    enroll: (call, answer) => {
+    enroll: (call, callback) => {
       const host = call
         .getPeer()
         .replace(/:\d+$/, "")
         .replace(/^::ffff:/, "");
-      answered(async () => {
+      respondWith(async () => {
         const caller = callerOf(call);
-        const given = await need().enroll(caller, call.request.request, host);
+        const response = await requireIdentities().enroll(caller, call.request.request, host);
         caller.audit?.("enroll", undefined, 200);
-        return given;
-      }, answer);
+        return response;
+      }, callback);
     },
-    createToken: (call, answer) => {
-      answered(async () => {
+    createToken: (call, callback) => {
+      respondWith(async () => {
         const caller = callerOf(call);
-        const token = await need().createToken(caller, call.request.grant, call.request.lifeMs);
+        const token = await requireIdentities().createToken(caller, call.request.grant, call.request.lifeMs);
         caller.audit?.("create token", call.request, 200);
         return { token };
-      }, answer);
+      }, callback);
     },
-    changeAuthority: (call, answer) => {
-      answered(async () => {
+    changeAuthority: (call, callback) => {
+      respondWith(async () => {
         const caller = callerOf(call);
-        await need().change(caller, call.request.change);
+        await requireIdentities().change(caller, call.request.change);
         caller.audit?.("change authority", { change: changes.get(call.request.change) }, 200);
         return {};
-      }, answer);
+      }, callback);
     },
   };
   server.addService(bounded, service as unknown as UntypedServiceImplementation);
 }
 
-function answered<T>(act: () => Promise<T>, answer: (error: ReturnType<typeof toStatus> | null, value?: T) => void): void {
-  act().then(
-    (value) => answer(null, value),
-    (error: unknown) => answer(toStatus(error)),
+function respondWith<T>(handle: () => Promise<T>, callback: (error: ReturnType<typeof toStatus> | null, value?: T) => void): void {
+  handle().then(
+    (value) => callback(null, value),
+    (error: unknown) => callback(toStatus(error)),
   );
 }

@@ -1,4 +1,4 @@
-/** Mesos' operator API over gRPC: each call has a stream of its own, which is written as fast as it is read. */
+/** The Mesos operator API over gRPC. Each call has its own response stream, which is written with backpressure. */
 import type { ServerWritableStream } from "@grpc/grpc-js";
 import { originOf } from "../api/call-traces.ts";
 import type { MesosOperator, OperatorOutcome } from "../api/mesos-operator.ts";
@@ -21,9 +21,9 @@ export const mesosOperatorCall = {
 
 export type MesosOperatorStream = ServerWritableStream<Call, Buffer>;
 
-const GOOD: MesosOperatorItem = { item: { $case: "status", value: { code: 200, message: "" } } };
+const OK_STATUS: MesosOperatorItem = { item: { $case: "status", value: { code: 200, message: "" } } };
 
-/** Resolves when all is written, or the caller has left. */
+/** Resolves when the whole response is written or the caller has disconnected. */
 export async function serveMesosCall(stream: MesosOperatorStream, operator: MesosOperator): Promise<void> {
   endOnLostAccess(stream);
   if (stream.request.type === CallType.SUBSCRIBE) return subscribe(stream, operator);
@@ -39,13 +39,13 @@ export async function serveMesosCall(stream: MesosOperatorStream, operator: Meso
 }
 
 async function writeAll(stream: MesosOperatorStream, { parts }: Extract<OperatorOutcome, { kind: "response" }>): Promise<void> {
-  const left = Promise.withResolvers<void>();
-  for (const event of ["cancelled", "close", "error"] as const) stream.once(event, () => left.resolve());
-  stream.write(encoded(GOOD));
+  const disconnected = Promise.withResolvers<void>();
+  for (const event of ["cancelled", "close", "error"] as const) stream.once(event, () => disconnected.resolve());
+  stream.write(encoded(OK_STATUS));
   for await (const value of parts) {
     if (stream.destroyed || stream.cancelled) return;
     if (stream.write(encoded({ item: { $case: "response", value } }))) continue;
-    await Promise.race([left.promise, new Promise((resolve) => stream.once("drain", resolve))]);
+    await Promise.race([disconnected.promise, new Promise((resolve) => stream.once("drain", resolve))]);
   }
 }
 
@@ -59,7 +59,7 @@ function subscribe(stream: MesosOperatorStream, operator: MesosOperator): void {
     outbox.flush();
     stream.end();
   };
-  const leave = operator.subscribe(
+  const unsubscribe = operator.subscribe(
     {
       send: (event) => void outbox.push({ bytes: encodedEvent(event) }),
       whenIdle: (callback) => outbox.whenIdle(callback),
@@ -69,15 +69,15 @@ function subscribe(stream: MesosOperatorStream, operator: MesosOperator): void {
     },
     callerOf(stream),
   );
-  outbox.push({ bytes: encoded(GOOD) });
+  outbox.push({ bytes: encoded(OK_STATUS) });
   const end = (): void => {
-    leave();
+    unsubscribe();
     outbox.close();
   };
   for (const event of ["cancelled", "close", "error"] as const) stream.once(event, end);
 }
 
-/** Once for all who are told it. */
+/** Encodes each event once for all subscribers. */
 const encodedEvent = memoized((event: Event) => encoded({ item: { $case: "event", value: event } }));
 
 function encoded(item: MesosOperatorItem): Buffer {

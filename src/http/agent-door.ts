@@ -1,4 +1,4 @@
-/** What an agent serves over HTTP. */
+/** The agent's HTTP server and its routes. */
 import { type AgentFacts, AgentOperator } from "../api/agent-operator.ts";
 import type { Caller } from "../model/caller.ts";
 import type { HostPort } from "../model/host-port.ts";
@@ -14,7 +14,7 @@ import { answerJson } from "./legacy/json.ts";
 import { Refusal } from "./refusal.ts";
 import { type HttpServer, openHttpServer, type Route } from "./server.ts";
 
-/** Its name in paths. */
+/** The agent's name as an optional path prefix. */
 const DAEMON = "slave(1)";
 
 interface AgentRoute {
@@ -25,7 +25,7 @@ interface AgentRoute {
 
 const routes: readonly AgentRoute[] = [
   { path: "/api/v1", answer: call },
-  // None are ever pending: what takes time here is a state of the task.
+  // The list is always empty: slow operations are reported as task states.
   { path: "/containerizer/debug", answer: (exchange) => answerJson(exchange, '{"pending":[]}') },
   { path: "/containers", answer: containers },
   { path: "/monitor/statistics", answer: statistics },
@@ -34,13 +34,13 @@ const routes: readonly AgentRoute[] = [
 ];
 
 export interface AgentHttpOptions {
-  /** Port 0 takes a free one. */
+  /** Port 0 selects a free port. */
   readonly listen: HostPort;
-  /** By which others reach it. */
+  /** The advertised host name. */
   readonly hostname: string;
   readonly log: Logger;
   readonly security?: DoorSecurity | undefined;
-  /** Present once the agent has recovered what earlier processes left; requests before that are refused. */
+  /** Returns undefined until the agent has finished recovery. Requests are rejected until then. */
   readonly facts: (caller: Caller, path: string) => AgentFacts | undefined;
   readonly executors: () => ExecutorSessions | undefined;
 }
@@ -56,7 +56,7 @@ export function openAgentHttp({ listen, hostname, log, security, facts, executor
   return openHttpServer({ listen, hostname, daemon: DAEMON, routes: [healthRoute, executorRoute({ executors, log }), ...bound], log, security });
 }
 
-/** For executors alone, which find it whatever port the agent has. */
+/** Serves only the executor API, on a Unix domain socket whose path does not depend on the agent's port. */
 export function openExecutorSocket(path: string, options: Pick<AgentHttpOptions, "log" | "security" | "executors">): Promise<HttpServer> {
   return openHttpServer({ ...options, listen: { path }, hostname: "", daemon: DAEMON, routes: [executorRoute(options)] });
 }
@@ -71,6 +71,6 @@ function recovered<T>(part: T | undefined): T {
 }
 
 async function call(exchange: Exchange, facts: AgentFacts): Promise<void> {
-  if (exchange.method !== "POST") throw new Refusal(405, "This takes POST only", { Allow: "POST" });
+  if (exchange.method !== "POST") throw new Refusal(405, "Only POST is allowed", { Allow: "POST" });
   await agentCall(exchange, new AgentOperator(facts));
 }

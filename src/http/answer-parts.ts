@@ -1,4 +1,4 @@
-/** Answers of operator APIs: messages that merge into one, in the form that was asked for. */
+/** Encodes a response of an operator API, in the requested format, from partial messages that merge into one. */
 import { memoized } from "../base/memoized.ts";
 import { encoded } from "../wire/encoded.ts";
 import { encodeJson } from "../wire/json/index.ts";
@@ -6,10 +6,10 @@ import { JsonParts, type ListIn } from "./json-parts.ts";
 import { JSON_TYPE, type MessageForm } from "./media-types.ts";
 import type { Codec } from "./messages.ts";
 
-/** How the parts of an answer are written. */
+/** Encodes the parts of one response. */
 export type WriteParts<R> = (form: MessageForm, parts: AsyncIterable<R>) => AsyncIterable<string | Uint8Array>;
 
-/** @param lists of the answers that are lists, by their types. */
+/** @param lists The list fields of each response type that has any. */
 export function partsWriter<R extends { readonly type?: number | undefined }>(
   codec: Codec<R>,
   types: Readonly<Record<string, number>>,
@@ -18,7 +18,7 @@ export function partsWriter<R extends { readonly type?: number | undefined }>(
   const names = new Map<number | undefined, string>(Object.entries(types).map(([name, type]) => [type, name]));
   const bytesOf = memoized((part: R) => encoded(codec, part));
 
-  /** One after the other they are the merged message. */
+  /** Concatenated protobuf messages decode as the merged message. */
   async function* asProtobuf(parts: AsyncIterable<R>): AsyncGenerator<Uint8Array, void> {
     for await (const part of parts) yield bytesOf(part);
   }
@@ -26,10 +26,10 @@ export function partsWriter<R extends { readonly type?: number | undefined }>(
   async function* asJson(parts: AsyncIterable<R>): AsyncGenerator<string | Uint8Array, void> {
     let writer: JsonParts<R> | undefined;
     for await (const part of parts) {
-      const own = lists.get(part.type);
-      if (own === undefined) return yield encodeJson(codec, part);
+      const fields = lists.get(part.type);
+      if (fields === undefined) return yield encodeJson(codec, part);
       if (writer === undefined) yield `{"type":"${names.get(part.type)}",`;
-      writer ??= new JsonParts(own);
+      writer ??= new JsonParts(fields);
       yield writer.add(part);
     }
     if (writer !== undefined) yield `${writer.end()}}`;

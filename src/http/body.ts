@@ -9,16 +9,16 @@ import { headerValue } from "./headers.ts";
 import { Refusal, shareExceeded } from "./refusal.ts";
 
 const ENCODINGS: readonly string[] = ["identity", "gzip", "x-gzip"];
-/** Bytes that are copied within a millisecond or two. */
-const JOINED_AT_ONCE = 1024 * 1024;
+/** The number of bytes that can be copied in a millisecond or two. */
+const JOIN_STEP_BYTES = 1024 * 1024;
 const BLOCK_BYTES = 16 * 1024;
 /** The window and buffers of one decompressor. */
 const GUNZIP_BYTES = 64 * 1024;
-/** The rest of the body is not read. */
+/** Closes the connection, because the rest of the body is not read. */
 const CLOSE = { Connection: "close" };
 
 export interface BodyOptions {
-  /** Is charged before memory is allocated. The caller releases it. */
+  /** Charged before memory is allocated. The caller releases it. */
   readonly lease: MemoryLease;
   /** Applies to the decompressed body too. */
   readonly maxBytes: number;
@@ -27,7 +27,7 @@ export interface BodyOptions {
   readonly clock?: Clock;
 }
 
-/** Returns the whole body, decompressed. Throws a refusal if it is too long or too slow, or exceeds the caller's share. */
+/** Returns the whole body, decompressed. Throws an `HttpError` if it is too long or too slow, or exceeds the caller's share. */
 export async function readBody(request: IncomingMessage, { lease, maxBytes, onAccepted, clock = systemClock }: BodyOptions): Promise<Buffer> {
   const encoding = headerValue(request, "content-encoding")?.toLowerCase() ?? "identity";
   if (!ENCODINGS.includes(encoding)) throw new Refusal(415, `Content-Encoding '${encoding}' is not supported: use gzip, or none`);
@@ -38,29 +38,29 @@ export async function readBody(request: IncomingMessage, { lease, maxBytes, onAc
   return encoding === "identity" || bytes.length === 0 ? bytes : gunzip(bytes, lease, maxBytes);
 }
 
-/** Throws a refusal if the bytes exceed the caller's share. */
+/** Throws an `HttpError` if the bytes exceed the caller's share. */
 export function charge(lease: MemoryLease, bytes: number): void {
   if (!lease.tryGrow(bytes)) throw shareExceeded("memory for requests");
 }
 
 function receive(request: IncomingMessage, body: Blocks, clock: Clock): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const take = (chunk: Buffer): void => {
+  const onData = (chunk: Buffer): void => {
     try {
       body.append(chunk);
     } catch (error) {
-      request.off("data", take);
+      request.off("data", onData);
       reject(error);
     }
   };
-  const closed = (): void => void (request.complete || reject(new Refusal(400, "The connection ended within the body", CLOSE)));
-  const cancel = clock.after(limits.requestBodyMs, () => reject(new Refusal(408, "The body of the request did not come in time", CLOSE)));
-  request.on("data", take).once("end", resolve).once("close", closed);
+  const closed = (): void => void (request.complete || reject(new Refusal(400, "The connection closed before the end of the body", CLOSE)));
+  const cancel = clock.after(limits.requestBodyMs, () => reject(new Refusal(408, "Timed out reading the request body", CLOSE)));
+  request.on("data", onData).once("end", resolve).once("close", closed);
   // The connection may have ended while the request waited for its turn.
   if (request.destroyed) reject(new Refusal(400, "The connection ended before the body was read", CLOSE));
   return promise.finally(() => {
     cancel();
-    request.off("data", take).off("end", resolve).off("close", closed);
+    request.off("data", onData).off("end", resolve).off("close", closed);
   });
 }
 
@@ -108,11 +108,11 @@ class Blocks {
     const blocks = this.#blocks.splice(0);
     if (blocks.length === 1) return blocks[0]!.subarray(0, this.#length);
     const body = Buffer.allocUnsafeSlow(this.#length);
-    let [at, pauseAt] = [0, JOINED_AT_ONCE];
+    let [at, pauseAt] = [0, JOIN_STEP_BYTES];
     for (const block of blocks) {
       if (at > pauseAt) {
         await turn();
-        pauseAt = at + JOINED_AT_ONCE;
+        pauseAt = at + JOIN_STEP_BYTES;
       }
       at += block.copy(body, at);
     }

@@ -1,4 +1,4 @@
-/** Connections of a server, and what each client may have of it at once. */
+/** Tracks the connections of a server and enforces the per-client limits. */
 import type { Socket } from "node:net";
 import { peerName } from "../files/silent-peers.ts";
 import { limits } from "../model/limits.ts";
@@ -6,23 +6,23 @@ import { Groups } from "../base/groups.ts";
 import { type Consumer, POOL_FACTOR, Shares } from "../base/shares.ts";
 
 export class Connections {
-  readonly #most: number;
-  /** Connections without a request, by principal or address. Clients may keep one for as long as they like, while there is room. */
+  readonly #maxConnections: number;
+  /** Idle connections by principal or address. They stay open until the server or their owner needs the capacity. */
   readonly #idle = new Groups<Socket>();
-  /** On each of the others, the requests that are not answered yet: what ends them. */
+  /** For each busy connection, the callbacks that end its open requests. */
   readonly #busy = new Map<Socket, Set<() => void>>();
   /** The connections of authenticated callers. */
   readonly #owners = new Map<Socket, Consumer>();
   readonly #shares: Shares;
 
-  /** `most`: for one more, the caller with the most idle connections loses its oldest. */
-  constructor(most: number) {
-    this.#most = most;
-    this.#shares = new Shares(most / POOL_FACTOR);
+  /** At `maxConnections`, a new connection evicts the oldest idle connection of the caller that has the most idle ones. */
+  constructor(maxConnections: number) {
+    this.#maxConnections = maxConnections;
+    this.#shares = new Shares(maxConnections / POOL_FACTOR);
   }
 
   opened(socket: Socket): void {
-    if (this.#idle.size + this.#busy.size >= this.#most) this.#close(this.#idle.oldestOfLargest());
+    if (this.#idle.size + this.#busy.size >= this.#maxConnections) this.#close(this.#idle.oldestOfLargest());
     this.#setIdle(socket);
     socket.once("close", () => {
       const requests = this.#busy.get(socket) ?? [];
@@ -32,12 +32,12 @@ export class Connections {
     });
   }
 
-  /** Whether any waits for an answer, or gets one without end. */
+  /** Whether any connection is waiting for a response or receiving a stream. */
   get areBusy(): boolean {
     return this.#busy.size > 0;
   }
 
-  /** Ends those of peers that are gone. */
+  /** Closes the busy connections of dead peers. */
   endThose(peers: ReadonlySet<string>): void {
     if (peers.size === 0) return;
     for (const socket of [...this.#busy.keys()]) if (peers.has(peerName(socket.remoteAddress ?? "", socket.remotePort ?? 0))) socket.destroy();
@@ -47,7 +47,7 @@ export class Connections {
     return this.#busy.has(socket);
   }
 
-  /** A request came. `end`: called if the connection ends before `answered`. Who sends on without waiting for answers is cut off at some point. */
+  /** Registers a request. `end` is called if the connection closes first. A client that pipelines too many requests is disconnected. */
   begun(socket: Socket, end: () => void): void {
     const requests = this.#busy.get(socket) ?? new Set();
     this.#idle.delete(socket);

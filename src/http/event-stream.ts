@@ -1,4 +1,4 @@
-/** The events of one answer without end, in order. One with much data is written a part in each turn, as others wait meanwhile (13.8). */
+/** Writes the events of a streaming response in order. A large event is written one part per event-loop turn, so that other work can run (13.8). */
 import { type Clock, systemClock } from "../async/clock.ts";
 import { Fifo } from "../async/fifo.ts";
 import { encoded } from "../wire/encoded.ts";
@@ -8,7 +8,7 @@ import { JSON_TYPE, type MessageForm } from "./media-types.ts";
 import type { Codec } from "./messages.ts";
 import type { RecordStream } from "./record-stream.ts";
 
-/** Beyond it an event is not copied together. */
+/** Larger events are not copied into a single buffer. */
 const SHORT_BYTES = 512 * 1024;
 
 export class EventStream<T> {
@@ -16,7 +16,7 @@ export class EventStream<T> {
   readonly #type: Codec<T>;
   readonly #form: MessageForm;
   readonly #clock: Clock;
-  /** What is left of the event that is being written. */
+  /** The remaining parts of the event that is being written. */
   #parts: Iterator<Uint8Array> | undefined;
   readonly #waiting = new Fifo<T>();
   /** How the stream ends once all events are written. */
@@ -34,15 +34,15 @@ export class EventStream<T> {
     const { length, parts } = this.#encoded(event);
     if (length <= SHORT_BYTES) return this.#records.send(encodeRecord([...parts][0]!));
     this.#parts = bytesOf(length, parts);
-    this.#writeOn();
+    this.#writeNextPart();
   }
 
-  /** Ends it after what was sent. */
+  /** Completes the response after the queued events. */
   close(): void {
     this.#end("close");
   }
 
-  /** Closes the connection after what was sent, without completing the response. */
+  /** Closes the connection after the queued events, without completing the response. */
   abort(): void {
     this.#end("abort");
   }
@@ -52,11 +52,11 @@ export class EventStream<T> {
     if (this.#parts === undefined) this.#records[this.#ending]();
   }
 
-  #writeOn(): void {
+  #writeNextPart(): void {
     const { done, value } = this.#parts!.next();
     if (done !== true) {
       this.#records.send(value);
-      this.#clock.after(0, () => this.#writeOn());
+      this.#clock.after(0, () => this.#writeNextPart());
       return;
     }
     this.#parts = undefined;
@@ -71,20 +71,20 @@ export class EventStream<T> {
   }
 }
 
-/** Short parts are put together. */
+/** Yields the length prefix and the parts. Small parts are coalesced. */
 function* bytesOf(length: number, parts: Iterable<string | Uint8Array>): Generator<Uint8Array, void> {
   yield Buffer.from(`${length}\n`);
-  let room = Buffer.allocUnsafeSlow(SHORT_BYTES);
+  let buffer = Buffer.allocUnsafeSlow(SHORT_BYTES);
   let at = 0;
   for (const part of parts) {
-    if (at > 0 && (typeof part !== "string" || at + part.length > room.length)) {
-      yield room.subarray(0, at);
-      room = Buffer.allocUnsafeSlow(SHORT_BYTES);
+    if (at > 0 && (typeof part !== "string" || at + part.length > buffer.length)) {
+      yield buffer.subarray(0, at);
+      buffer = Buffer.allocUnsafeSlow(SHORT_BYTES);
       at = 0;
     }
     if (typeof part !== "string") yield part;
-    else if (part.length > room.length) yield Buffer.from(part, "latin1");
-    else at += room.write(part, at, "latin1");
+    else if (part.length > buffer.length) yield Buffer.from(part, "latin1");
+    else at += buffer.write(part, at, "latin1");
   }
-  if (at > 0) yield room.subarray(0, at);
+  if (at > 0) yield buffer.subarray(0, at);
 }

@@ -1,4 +1,4 @@
-/** One request and its answer, whoever asks and whatever for. */
+/** One HTTP request and its response. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
@@ -28,48 +28,48 @@ import { pools } from "../model/pools.ts";
 
 type Headers = Readonly<Record<string, string>>;
 
-/** For whom a master passes a request on: a grant as text. */
+/** Identifies the original caller of a request that a master relays. The value is a serialized grant. */
 export const CALLER_HEADER = "mesarch-caller";
 
-/** What the exchanges of a server share. */
+/** The resources that all requests of a server share. */
 export interface Shared {
   readonly connections: Connections;
   readonly memory: MemoryPool;
-  /** Responses without end. */
+  /** Streaming responses. */
   readonly streams: Shares;
   /** Requests that hold a file open. */
   readonly files: Shares;
-  /** They come by a socket of this host. */
+  /** Whether the server listens on a Unix domain socket. */
   readonly isUnix: boolean;
 }
 
 export class Exchange {
   readonly method: string;
   readonly target: Target;
-  /** Of the path, what follows its route: "ads" of `/weights/ads`. */
+  /** The part of the path after the route: "ads" in `/weights/ads`. */
   rest = "";
   #caller: EdgeCaller | undefined;
-  #isFromHere = false;
-  /** For a refusal that no call has told by itself. */
-  #audit: Audit | undefined;
+  #isLocalPeer = false;
+  /** Audits a denial, unless the handler has already written an audit entry for the request. */
+  #fallbackAudit: Audit | undefined;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #shared: Shared;
-  /** Tells who waits for it to send the body. */
-  readonly #mayContinue: () => void;
+  /** Sends `100 Continue` if the client is waiting for it. */
+  readonly #sendContinue: () => void;
   #body: Promise<Buffer> | undefined;
   #bodyMemory: MemoryLease | undefined;
-  #isBrokenOff = false;
+  #isAborted = false;
   #isTakenOver = false;
   #hasEnded = false;
   #records: RecordStream | undefined;
-  readonly #onEnd: ((ours: boolean) => void)[] = [];
+  readonly #onEnd: ((byServer: boolean) => void)[] = [];
 
-  constructor(request: IncomingMessage, response: ServerResponse, shared: Shared, mayContinue: () => void = () => {}) {
+  constructor(request: IncomingMessage, response: ServerResponse, shared: Shared, sendContinue: () => void = () => {}) {
     this.#request = request;
     this.#response = response;
     this.#shared = shared;
-    this.#mayContinue = mayContinue;
+    this.#sendContinue = sendContinue;
     this.method = request.method ?? "";
     this.target = readTarget(request.url ?? "/");
     const { socket } = request;
@@ -79,27 +79,27 @@ export class Exchange {
       shared.connections.answered(socket, end);
       end();
     });
-    // Both are told of their end anyway.
+    // The close handler above also runs after an error.
     response.on("error", () => {});
     request.on("error", () => {});
   }
 
-  /** Finds out who asks; resolves, if that takes time, when it is known. Throws or rejects where that cannot be. */
+  /** Authenticates the caller. Returns a promise only if that is asynchronous. Throws or rejects if authentication fails. */
   identify({ callerOf, audit, isNeighbour }: DoorSecurity, distrust: (peer: string) => string | undefined): Promise<void> | undefined {
     const { socket } = this.#request;
-    this.#isFromHere = this.#shared.isUnix || isFromHere(socket, isNeighbour);
+    this.#isLocalPeer = this.#shared.isUnix || isFromHere(socket, isNeighbour);
     const certificate = socket instanceof TLSSocket && socket.authorized ? certificateOf(socket) : undefined;
     const use = (identified: EdgeCaller): void => {
       const caller = withAddress(identified, this.peer);
-      const own = (this.#audit = audit?.(caller, this.peer));
-      const tell: Audit = (...of) => {
-        this.#audit = undefined;
-        own!(...of);
+      const callerAudit = (this.#fallbackAudit = audit?.(caller, this.peer));
+      const auditFromHandler: Audit = (...args) => {
+        this.#fallbackAudit = undefined;
+        callerAudit!(...args);
       };
-      const { recheck } = (this.#caller = forRequest(own === undefined ? caller : { ...caller, audit: tell }));
+      const { recheck } = (this.#caller = forRequest(callerAudit === undefined ? caller : { ...caller, audit: auditFromHandler }));
       this.onEnd(accessWatch.watch(recheck, (error) => this.#endForLostAccess(error)));
     };
-    this.#audit = audit?.(STRANGER, this.peer);
+    this.#fallbackAudit = audit?.(STRANGER, this.peer);
     const [authorization, onBehalfOf] = [this.header("authorization"), this.header(CALLER_HEADER)];
     try {
       const { peer } = this;
@@ -114,18 +114,18 @@ export class Exchange {
     }
   }
 
-  /** The address of who asks. */
+  /** The client's address. */
   get peer(): string {
     return peerOf(this.#request.socket);
   }
 
-  /** Whether a process of this host asks. */
+  /** Whether the client is a process on this host. */
   get isFromHere(): boolean {
-    return this.#isFromHere;
+    return this.#isLocalPeer;
   }
 
   get caller(): EdgeCaller {
-    assert(this.#caller !== undefined, "nobody asked who sent a request");
+    assert(this.#caller !== undefined, "the request has not been authenticated");
     return this.#caller;
   }
 
@@ -133,7 +133,7 @@ export class Exchange {
     return consumerOf(this.caller);
   }
 
-  /** Charges the connection and the headers to the caller (13.17). Throws a refusal if they exceed its shares. */
+  /** Charges the connection and the headers to the caller (13.17). Throws an `HttpError` if they exceed its shares. */
   admit(): void {
     const { connections, memory } = this.#shared;
     if (!connections.identified(this.#request.socket, this.consumer)) throw shareExceeded("connections", { Connection: "close" });
@@ -156,30 +156,30 @@ export class Exchange {
     this.#bodyMemory?.release();
   }
 
-  /** To be taken before anything is waited for, and to be given up. */
+  /** Reserves this request's position on its connection. Call it before the first `await`; dispose to release. */
   takeTurn(): Turn {
     return new Turn(this.#request.socket);
   }
 
-  /** Undefined when there is none; `name` in lower case. */
+  /** Returns undefined if the header is absent. `name` must be in lower case. */
   header(name: string): string | undefined {
     return headerValue(this.#request, name);
   }
 
-  /** Where it comes from, as its headers place it in a trace. */
+  /** The trace context from the request's headers. */
   get origin(): Origin {
     return originOf((name) => this.header(name));
   }
 
-  /** Names and values as they came. */
+  /** The raw header names and values. */
   get headers(): readonly (readonly [name: string, value: string])[] {
     const { rawHeaders } = this.#request;
     return rawHeaders.flatMap((name, i) => (i % 2 === 0 ? [[name, rawHeaders[i + 1]!] as const] : []));
   }
 
-  /** The whole of it, unpacked. Throws a refusal when that cannot be had. */
+  /** Reads the whole body, decompressed. Rejects with an `HttpError` if it cannot be read. */
   body(maxBytes: number = limits.callBytes): Promise<Buffer> {
-    const options = { lease: this.bodyMemory, maxBytes, onAccepted: this.#mayContinue };
+    const options = { lease: this.bodyMemory, maxBytes, onAccepted: this.#sendContinue };
     return (this.#body ??= readBody(this.#request, options).then((body) => this.#ifAllowed(body)));
   }
 
@@ -190,21 +190,21 @@ export class Exchange {
     return body;
   }
 
-  /** The body as it comes, where it has no end to wait for. What is not read of it waits at its sender. */
+  /** Streams the body, with backpressure. */
   async *chunks(): AsyncGenerator<Buffer, void> {
-    this.#mayContinue();
+    this.#sendContinue();
     try {
-      // Whoever stops reading still has to be answered.
+      // Keep the connection open if the handler stops reading, because it still has to respond.
       yield* this.#request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;
     } catch {
-      throw new Refusal(400, "The connection ended within the body");
+      throw new Refusal(400, "The connection closed before the end of the body");
     }
   }
 
-  /** Texts are plain unless `headers` say otherwise. */
+  /** Sends a complete response. The content type is plain text unless `headers` overrides it. */
   answer(status: number, body: string | Uint8Array = "", headers: Headers = {}): void {
     if (this.isAnswered) return;
-    if (status === 401 || status === 403) this.#audit?.(`${this.method} ${this.target.path}`, undefined, status, String(body));
+    if (status === 401 || status === 403) this.#fallbackAudit?.(`${this.method} ${this.target.path}`, undefined, status, String(body));
     const type = body.length > 0 ? { "Content-Type": "text/plain; charset=utf-8" } : {};
     this.#response.writeHead(status, { ...type, "Content-Length": Buffer.byteLength(body), ...headers }).end(body);
   }
@@ -213,7 +213,7 @@ export class Exchange {
     this.answer(status, message, headers);
   }
 
-  /** A long answer, made as it is read. Breaks off where `parts` throws, and when nothing is read for too long. */
+  /** Sends a large response with backpressure. The response is aborted if `parts` throws or the client stops reading for too long. */
   async parts(headers: Headers, parts: AsyncIterable<string | Uint8Array>): Promise<void> {
     const response = this.#response;
     for await (const part of parts) {
@@ -225,7 +225,7 @@ export class Exchange {
     response.end();
   }
 
-  /** An answer that goes on for as long as its parts come. They wait for who reads it, however long that takes. */
+  /** Streams a response until `parts` ends, with backpressure and without a write timeout. */
   async flow(headers: Headers, parts: AsyncIterable<Uint8Array>): Promise<void> {
     const response = this.#response;
     response.writeHead(200, { "Transfer-Encoding": "chunked", ...headers }).flushHeaders();
@@ -236,9 +236,9 @@ export class Exchange {
     response.end();
   }
 
-  #drained(patienceMs: number = limits.streamPatienceMs): Promise<void> {
+  #drained(timeoutMs: number = limits.streamPatienceMs): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const cancel = systemClock.after(patienceMs, () => this.breakOff());
+    const cancel = systemClock.after(timeoutMs, () => this.breakOff());
     for (const event of ["drain", "close"]) this.#response.once(event, resolve);
     return promise.finally(() => {
       cancel();
@@ -246,12 +246,12 @@ export class Exchange {
     });
   }
 
-  /** To be asked before an answer without end begins. Throws a refusal when the caller has too many. */
+  /** Called before a streaming response starts. Throws an `HttpError` if the caller has too many open streams. */
   claimStream(): void {
     this.#claim(this.#shared.streams, "open streams");
   }
 
-  /** Called before a file is opened for this request. Throws a refusal when the caller has too many. */
+  /** Called before a file is opened for this request. Throws an `HttpError` if the caller has too many open files. */
   claimFile(): void {
     this.#claim(this.#shared.files, "open files");
   }
@@ -268,12 +268,12 @@ export class Exchange {
     if (this.#isTakenOver) return;
     this.caller.audit?.(`${this.method} ${this.target.path}`, undefined, errorTable[code].http, message);
     if (this.#records === undefined) return this.breakOff();
-    this.#isBrokenOff = true;
+    this.#isAborted = true;
     this.#records.abort();
     this.#end();
   }
 
-  /** An answer without end: 200, and records as they come. */
+  /** Starts a streaming response with status 200, and returns the writer for its records. */
   records(headers: Headers, onSlowReader: (waitingBytes: number) => void): RecordStream {
     this.#response.writeHead(200, { "Transfer-Encoding": "chunked", ...headers }).flushHeaders();
     this.#records = new RecordStream(this.#response, (waiting) => {
@@ -283,7 +283,7 @@ export class Exchange {
     return this.#records;
   }
 
-  /** Its connection was ended: nobody hears an answer, and it is not known any more who asked. */
+  /** Whether the connection is closed. No response can be sent then, and the client can no longer be identified. */
   get isCutOff(): boolean {
     return this.#request.socket.destroyed;
   }
@@ -292,29 +292,29 @@ export class Exchange {
     return this.#isTakenOver || this.#hasEnded || this.#response.headersSent;
   }
 
-  /** The connection, for an answer that is bytes already and ends with it. Throws a refusal while earlier answers need it. */
+  /** Hijacks the connection for a raw response that ends with it. Throws an `HttpError` while earlier responses are pending. */
   takeOver(): Socket {
     const { socket } = this.#response;
-    if (socket === null) throw new Refusal(503, "An earlier request of this connection is not answered yet");
+    if (socket === null) throw new Refusal(503, "An earlier request on this connection is still pending");
     this.#isTakenOver = true;
     return socket;
   }
 
-  /** Ends the connection where it stands: whoever asked learns nothing more. */
+  /** Closes the connection immediately, without completing the response. */
   breakOff(): void {
-    this.#isBrokenOff = true;
+    this.#isAborted = true;
     this.#response.destroy();
   }
 
-  /** Calls back once all is sent or the connection has ended; at once, if that was before. `ours`: by our doing. */
-  onEnd(callback: (ours: boolean) => void): void {
+  /** Calls back when the response is complete or the connection closes, or immediately if so already. `byServer` is true if the server ended it. */
+  onEnd(callback: (byServer: boolean) => void): void {
     this.#onEnd.push(callback);
     if (this.#hasEnded) this.#end();
   }
 
   #end(): void {
     this.#hasEnded = true;
-    for (const callback of this.#onEnd.splice(0)) callback(this.#isBrokenOff || this.#response.writableEnded);
+    for (const callback of this.#onEnd.splice(0)) callback(this.#isAborted || this.#response.writableEnded);
   }
 }
 

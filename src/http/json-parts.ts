@@ -1,6 +1,6 @@
 /**
- * The JSON of a message that comes in parts which merge into it: a writer keeps the list that is open and goes on with it. The
- * lists come in the order of their table, and each is written, even when nothing is in it, as Mesos does.
+ * Incrementally writes the JSON of a message that arrives as partial messages. The writer keeps the current list open and appends
+ * to it. Lists are written in the order of their table, including empty ones, as in Mesos.
  */
 import { KeptWith } from "../base/kept-with.ts";
 import { encodeJson, type MessageType } from "../wire/json/index.ts";
@@ -17,17 +17,17 @@ import {
 } from "../wire/gen/mesos/v1/master/master.ts";
 import { AgentInfo, Operation, Role, Task, WeightInfo } from "../wire/gen/mesos/v1/mesos.ts";
 
-/** Where a writer stands: in which list, and whether it has anything yet. */
-interface Place {
+/** The index of the list that a writer has open, and whether that list is still empty. */
+interface WriterPosition {
   readonly at: number;
   readonly isEmpty: boolean;
 }
 
 /** One list within a message. */
 export interface ListIn<M> {
-  /** Names that lead to it. */
+  /** The field names that lead to the list. */
   readonly path: readonly string[];
-  /** What is in it, as JSON; empty for nothing. */
+  /** Returns the elements as comma-separated JSON, or "" if there are none. */
   readonly text: (message: M) => string;
 }
 
@@ -66,7 +66,7 @@ export const stateLists: readonly ListIn<Response_GetState>[] = [
   ...within("get_agents", (each: Response_GetState) => each.getAgents, agents),
 ];
 
-/** Of the responses that are lists. */
+/** The list fields of each response type that has any. */
 export const responseLists: ReadonlyMap<number | undefined, readonly ListIn<Response>[]> = new Map<number, readonly ListIn<Response>[]>([
   [ResponseType.GET_STATE, within("get_state", (each: Response) => each.getState, stateLists)],
   [ResponseType.GET_TASKS, within("get_tasks", (each: Response) => each.getTasks, tasks)],
@@ -78,27 +78,27 @@ export const responseLists: ReadonlyMap<number | undefined, readonly ListIn<Resp
   [ResponseType.GET_WEIGHTS, [list("get_weights.weight_infos", WeightInfo, (each) => each.getWeights?.weightInfos)]],
 ]);
 
-/** A part is shared by all who share the answer, and each of them has had the same before it: so it is written once. */
-const written = new KeptWith<object, { readonly bytes: Uint8Array; readonly place: Place }>();
+/** Caches the encoding of each part. Clients that share a response receive the same parts in the same order, so the bytes are the same. */
+const written = new KeptWith<object, { readonly bytes: Uint8Array; readonly place: WriterPosition }>();
 
-/** Writes the members of one object: what stands before and behind them is its owner's. */
+/** Writes the members of one JSON object. The caller writes the text before and after them. */
 export class JsonParts<M extends object> {
   readonly #lists: readonly ListIn<M>[];
-  #place: Place = { at: -1, isEmpty: true };
+  #place: WriterPosition = { at: -1, isEmpty: true };
 
   constructor(lists: readonly ListIn<M>[]) {
     this.#lists = lists;
   }
 
-  /** What the next part adds. */
+  /** Returns the bytes that this part appends to the output. */
   add(part: M): Uint8Array {
-    let known = written.get(part);
-    if (known === undefined) {
+    let cached = written.get(part);
+    if (cached === undefined) {
       const text = this.#textOf(part);
-      written.set(part, (known = { bytes: Buffer.from(text, "latin1"), place: this.#place }));
+      written.set(part, (cached = { bytes: Buffer.from(text, "latin1"), place: this.#place }));
     }
-    this.#place = known.place;
-    return known.bytes;
+    this.#place = cached.place;
+    return cached.bytes;
   }
 
   end(): string {
@@ -118,7 +118,7 @@ export class JsonParts<M extends object> {
     return out;
   }
 
-  /** Ends the list that is open, and begins those up to this one. */
+  /** Closes the open list, and opens each following list up to index `at`. */
   #openUpTo(at: number): string {
     let out = "";
     for (let open = this.#place.at; open < at; open++) {

@@ -1,4 +1,4 @@
-/** What only the leader can answer: waited for while nobody leads, and sent on by masters that do not (10.6; Mesos 1.5). */
+/** Handles requests that need the leader. They wait while there is no leader, and a standby relays or redirects them (10.6; Mesos 1.5). */
 import type { LeaderViews } from "../api/leader-views.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
 import { compareEpochs, NO_EPOCH } from "../base/epoch.ts";
@@ -10,8 +10,8 @@ import { Refusal } from "./refusal.ts";
 import type { Relay } from "./relay.ts";
 import { type Consumer, Shares } from "../base/shares.ts";
 
-/** What a leader has passed on through this master ends so long after the next one leads. */
-const FAREWELL_MS = 2_000;
+/** Responses relayed from a former leader are closed this long after the next leader is elected. */
+const RELAY_GRACE_MS = 2_000;
 
 export class ForLeader {
   readonly #relay: Relay | undefined;
@@ -19,33 +19,33 @@ export class ForLeader {
   /** Requests that wait for a leader. */
   readonly #waiting = new Shares(limits.heldCalls);
 
-  /** Without a relay, clients are told where the leader is. */
+  /** Without a relay, clients are redirected to the leader. */
   constructor(relay: Relay | undefined, clock: Clock = systemClock) {
     this.#relay = relay;
     this.#clock = clock;
   }
 
-  /** Whether this master leads, once any is known to. */
+  /** Returns whether this master is the leader. If no leader is known, it first waits a limited time for one. */
   async isHere(views: LeaderViews, consumer: Consumer): Promise<boolean> {
     if (views.leader === undefined && this.#waiting.tryAcquire(consumer)) {
-      await this.#appears(views);
+      await this.#waitForLeader(views);
       this.#waiting.release(consumer);
     }
     return views.view.leading;
   }
 
-  /** Answers what this master cannot, or no longer. */
+  /** Handles a request that this master cannot serve, or can no longer serve. */
   async answer(exchange: Exchange, views: LeaderViews): Promise<void> {
-    if (views.view.leading) throw new Refusal(503, "The master cannot take this now; try again");
+    if (views.view.leading) throw new Refusal(503, "The master cannot handle this request now; try again");
     const { leader } = views;
     if (leader?.http === undefined || this.#relay?.takes(exchange) !== true) throw redirect(views, exchange.target.text);
     const end = await this.#relay.pass(exchange, leader.http);
-    // One that hangs ends nothing. The others get to say what they still have to.
-    const isFollowed = ({ epoch }: LeaderView): boolean => compareEpochs(epoch ?? NO_EPOCH, leader.epoch) > 0;
-    exchange.onEnd(views.watch({ send: (view) => isFollowed(view) && this.#clock.after(FAREWELL_MS, end) }));
+    // A hung leader never closes its responses. The grace period lets a healthy one send its remaining data.
+    const isSuperseded = ({ epoch }: LeaderView): boolean => compareEpochs(epoch ?? NO_EPOCH, leader.epoch) > 0;
+    exchange.onEnd(views.watch({ send: (view) => isSuperseded(view) && this.#clock.after(RELAY_GRACE_MS, end) }));
   }
 
-  #appears(views: LeaderViews): Promise<void> {
+  #waitForLeader(views: LeaderViews): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const cancel = this.#clock.after(limits.heldCallMs, resolve);
     const stop = views.watch({ send: ({ leader }) => leader !== "" && resolve() });
@@ -53,7 +53,7 @@ export class ForLeader {
   }
 }
 
-/** `target`: path and query. Clients follow this as long as it names host and port, and no scheme. */
+/** `target` is the path and query. Clients follow a location that has a host and a port but no scheme. */
 export function redirect({ leader }: LeaderViews, target: string): Refusal {
   if (leader === undefined) return new Refusal(503, "No leader elected");
   if (leader.http === undefined) return new Refusal(503, `The leader, master ${leader.master}, does not serve HTTP: start it with --http-port`);

@@ -1,4 +1,4 @@
-/** What a master serves over HTTP. */
+/** The master's HTTP server and its routes. */
 import type { LeaderViews } from "../api/leader-views.ts";
 import type { MesosOperator } from "../api/mesos-operator.ts";
 import type { SchedulerSessions } from "../api/scheduler-sessions.ts";
@@ -25,13 +25,13 @@ export interface MasterServices {
 }
 
 export interface MasterRoute {
-  /** Longer paths that begin with it are its own, too, unless another route has more of them. */
+  /** Matched as a path prefix. The longest matching route wins. */
   readonly path: string;
-  /** Also for those who do not say who they are. */
+  /** Whether unauthenticated callers may use the route. */
   readonly isPublic?: boolean | undefined;
-  /** Who can answer: of "leader", other masters say where it is. */
+  /** The masters that can serve the route. A standby relays or redirects requests for a "leader" route. */
   readonly by: "leader" | "any";
-  /** Others are refused. Absent: any. */
+  /** The allowed methods. Default: all. */
   readonly methods?: readonly string[];
   readonly answer: (exchange: Exchange, services: MasterServices) => void | Promise<void>;
 }
@@ -51,51 +51,51 @@ const routes: readonly MasterRoute[] = [
 ];
 
 export interface MasterDoorOptions {
-  /** Port 0 takes a free one. */
+  /** Port 0 selects a free port. */
   readonly listen: HostPort;
-  /** By which others reach it. */
+  /** The advertised host name. */
   readonly hostname: string;
-  /** Instead of saying where the leader is. */
+  /** Whether a standby relays requests to the leader instead of redirecting them. */
   readonly relay: boolean;
   readonly log: Logger;
   readonly security?: DoorSecurity | undefined;
-  /** How it reaches others where they take TLS. */
+  /** Provides the TLS options for connections to other masters. */
   readonly toMaster?: ToMaster | undefined;
-  /** Present once the master exists; requests before that are refused. */
+  /** Returns undefined until the master has started. Requests are rejected until then. */
   readonly services: () => Omit<MasterServices, "log"> | undefined;
 }
 
 export function openMasterHttp({ listen, hostname, relay, log, security, toMaster, services }: MasterDoorOptions): Promise<HttpServer> {
-  const forLeader = new ForLeader(relay ? new Relay({ toMaster, isPlainEnough: security?.tls?.isOptional }) : undefined);
+  const leaderGate = new ForLeader(relay ? new Relay({ toMaster, isPlainEnough: security?.tls?.isOptional }) : undefined);
   const bound = routes.map((route) => ({
     path: route.path,
     isPublic: route.isPublic,
     handle: async (exchange: Exchange) => {
       const present = services();
       if (present === undefined) throw new Refusal(503, "This master is still starting");
-      await answer(route, exchange, { ...present, log }, forLeader);
+      await answer(route, exchange, { ...present, log }, leaderGate);
     },
   }));
   return openHttpServer({ listen, hostname, daemon: "master", routes: [healthRoute, ...bound], log, security });
 }
 
-/** Whether this master can answer is seen first, before anything of the request (Mesos 1.6). */
-async function answer(route: MasterRoute, exchange: Exchange, services: MasterServices, forLeader: ForLeader): Promise<void> {
+/** Checks leadership before it validates the request (Mesos 1.6). */
+async function answer(route: MasterRoute, exchange: Exchange, services: MasterServices, leaderGate: ForLeader): Promise<void> {
   try {
-    if (route.by === "leader" && !(await forLeader.isHere(services.views, exchange.consumer))) throw new NotLeading();
+    if (route.by === "leader" && !(await leaderGate.isHere(services.views, exchange.consumer))) throw new NotLeading();
     if (route.methods?.includes(exchange.method) === false) throw notAllowed(route.methods.join(", "));
     await route.answer(exchange, services);
   } catch (error) {
     if (!(error instanceof NotLeading)) throw error;
-    await forLeader.answer(exchange, services.views);
+    await leaderGate.answer(exchange, services.views);
   }
 }
 
 function notAllowed(allow: string): Refusal {
-  return new Refusal(405, `This takes ${allow} only`, { Allow: allow });
+  return new Refusal(405, `Only ${allow} is allowed`, { Allow: allow });
 }
 
-/** For clients that ask where to go before they send anything. */
+/** Serves `/redirect`, for clients that look up the leader before their first request. */
 function toLeader({ rest }: Exchange, { views }: MasterServices): void {
-  throw rest === "" ? redirect(views, "") : new Refusal(404, "There is nothing below /redirect");
+  throw rest === "" ? redirect(views, "") : new Refusal(404, "Not found: /redirect has no subpaths");
 }

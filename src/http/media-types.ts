@@ -1,4 +1,4 @@
-/** Which form a request has, and which one its answer may have, as Mesos decides it (Mesos 1.3). */
+/** Content negotiation, with the same rules as in Mesos (Mesos 1.3). */
 import { Refusal } from "./refusal.ts";
 
 export const JSON_TYPE = "application/json";
@@ -9,7 +9,7 @@ const EITHER = `${JSON_TYPE} or ${PROTOBUF_TYPE}`;
 
 export type MessageForm = typeof JSON_TYPE | typeof PROTOBUF_TYPE;
 
-/** Of a body, by its `Content-Type`. Throws for another than these two. */
+/** Returns the format of a body from its `Content-Type`. Throws if it is neither JSON nor protobuf. */
 export function formOfBody(contentType: string | undefined): MessageForm {
   if (contentType === undefined) throw new Refusal(400, `The request has no Content-Type: use ${EITHER}`);
   const type = contentType.split(";")[0]!.trim().toLowerCase();
@@ -17,21 +17,21 @@ export function formOfBody(contentType: string | undefined): MessageForm {
   throw new Refusal(415, `This Content-Type is not supported: use ${EITHER}`);
 }
 
-/** Of an answer, by `Accept`: JSON wherever it is allowed. Throws when neither is. */
+/** Chooses the response format from `Accept`, and prefers JSON. Throws if neither format is acceptable. */
 export function formOfAnswer(accept: string | undefined): MessageForm {
   const ranges = rangesOf(accept ?? "*/*");
   const form = ([JSON_TYPE, PROTOBUF_TYPE] as const).find((type) => allows(ranges, type));
-  if (form === undefined) throw new Refusal(406, `The answer is ${EITHER}, and 'Accept' allows neither`);
+  if (form === undefined) throw new Refusal(406, `'Accept' must allow ${EITHER}`);
   return form;
 }
 
-/** What has a part of a stream in another header than the whole. */
+/** A message format, and whether the body is a RecordIO stream. A stream names its message format in a separate header. */
 export interface Streamed {
   readonly form: MessageForm;
   readonly isStream: boolean;
 }
 
-/** Of a body that may be a stream of records, whose form is in `Message-Content-Type` (Mesos 13.1). */
+/** Returns the format of a request body. For a RecordIO stream it comes from `Message-Content-Type` (Mesos 13.1). */
 export function formOfRequest(contentType: string | undefined, messageType: string | undefined): Streamed {
   if (contentType?.trim().toLowerCase() !== RECORDS_TYPE) {
     const form = formOfBody(contentType);
@@ -42,18 +42,18 @@ export function formOfRequest(contentType: string | undefined, messageType: stri
   return { form: formOfBody(messageType), isStream: true };
 }
 
-/** Of an answer that may be one, whose form is chosen by `Message-Accept`. */
+/** Chooses the format of a response. For a RecordIO stream it comes from `Message-Accept`. */
 export function formOfResponse(accept: string | undefined, messageAccept: string | undefined): Streamed {
   const ranges = rangesOf(accept ?? "*/*");
   const isStream = !allows(ranges, JSON_TYPE) && !allows(ranges, PROTOBUF_TYPE) && allows(ranges, RECORDS_TYPE);
   if (isStream) return { form: formOfAnswer(messageAccept), isStream };
-  if (messageAccept !== undefined) throw new Refusal(406, `'Message-Accept' is for answers of type ${RECORDS_TYPE}, which 'Accept' does not ask for`);
+  if (messageAccept !== undefined) throw new Refusal(406, `'Message-Accept' is valid only if 'Accept' selects ${RECORDS_TYPE}`);
   return { form: formOfAnswer(accept), isStream };
 }
 
 interface Range {
   readonly type: string;
-  /** Not excluded by a weight of 0. */
+  /** False if the range has `q=0`. */
   readonly isWanted: boolean;
 }
 

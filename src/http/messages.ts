@@ -1,4 +1,4 @@
-/** Messages of Mesos in either of their forms, within bounds. */
+/** Encodes and decodes Mesos messages as JSON or protobuf, with size limits. */
 import type { BinaryReader } from "@bufbuild/protobuf/wire";
 import { systemClock } from "../async/clock.ts";
 import { type DecodingSteps, DecodeTurns, Undecoded } from "../async/decode-turns.ts";
@@ -17,20 +17,20 @@ export type Codec<T> = MessageType<T> & Encoder<T> & { decode(input: BinaryReade
 const turns = new DecodeTurns(systemClock);
 
 /**
- * Decodes in turns with other callers (13.8), and charges the elements to the request (13.12). `words` limits their number.
- * Throws a refusal for an invalid message, and for one that exceeds the caller's share.
+ * Decodes in turns with other callers (13.8), and charges the elements to the request (13.12). `maxElements` limits their number.
+ * Rejects with an `HttpError` if the message is invalid or exceeds the caller's share.
  */
 export function decodeMessage<T>(
   exchange: Exchange,
   type: Codec<T>,
   form: MessageForm,
   body: Uint8Array,
-  words: number = limits.callWords,
+  maxElements: number = limits.callWords,
 ): Promise<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>();
   const steps = function* (): DecodingSteps<T> {
     let read = 0;
-    const message = yield* decoding(type, form, body, words, (count) => (read = count));
+    const message = yield* decoding(type, form, body, maxElements, (count) => (read = count));
     charge(exchange.bodyMemory, read * limits.wordBytes);
     return message;
   };
@@ -38,19 +38,25 @@ export function decodeMessage<T>(
   return promise;
 }
 
-function* decoding<T>(type: Codec<T>, form: MessageForm, body: Uint8Array, words: number, onRead: (words: number) => void): DecodingSteps<T> {
+function* decoding<T>(
+  type: Codec<T>,
+  form: MessageForm,
+  body: Uint8Array,
+  maxElements: number,
+  onRead: (maxElements: number) => void,
+): DecodingSteps<T> {
   try {
-    if (form === JSON_TYPE) return yield* decodeJsonInSteps(type, body, words, onRead);
-    const reader = new SteppedReader(body, words);
+    if (form === JSON_TYPE) return yield* decodeJsonInSteps(type, body, maxElements, onRead);
+    const reader = new SteppedReader(body, maxElements);
     const message = yield* decodeGently(type, reader);
-    onRead(words - reader.left);
+    onRead(maxElements - reader.left);
     return message;
   } catch (error) {
     throw new Refusal(400, `The body cannot be read as ${form === JSON_TYPE ? "JSON" : "protobuf"}: ${(error as Error).message}`);
   }
 }
 
-/** As a record of a stream. */
+/** Encodes a message as a RecordIO record. */
 export function encodeRecordOf<T>(type: Codec<T>, form: MessageForm, message: T): Uint8Array {
   return encodeRecord(form === JSON_TYPE ? encodeJson(type, message) : encoded(type, message));
 }

@@ -1,31 +1,32 @@
 /**
- * Web pages can send requests to whatever the browser reaches. Those of another origin may change nothing here (`Origin`).
- * Where only this machine reaches a daemon, a page could become one of its own by a name in DNS that leads here (`Host`), so
- * just names are served there that nobody else can give away; and none of another site may read by a script (`jsonp`). Nor
- * may they where callers are known, since a browser shows its user's certificate or password to whatever page asks.
+ * Protects against web pages, which can send requests to any address that the browser can reach.
+ * - CSRF: a page of another origin may not change anything (`Origin`).
+ * - DNS rebinding: a daemon on loopback serves only host names that an outsider cannot point at it (`Host`).
+ * - Script inclusion (`jsonp`): another site may not read from a daemon on loopback. Another origin may not read with credentials,
+ *   because a browser sends its user's certificate or password on behalf of any page.
  */
 import { isIp } from "../model/host-port.ts";
 import type { Exchange } from "./exchange.ts";
 import { Refusal } from "./refusal.ts";
 
 /** Requests that change nothing. */
-const HARMLESS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
+const SAFE_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 
-/** Throws a refusal for what such a page may have sent. `hostname`: by which others reach a daemon; `isLocal`: nobody else does. */
+/** Throws an `HttpError` for a forbidden cross-site request. `hostname` is the advertised name; `isLocal` means listening on loopback only. */
 export function refuseForeignPages(exchange: Exchange, { hostname, isLocal }: { readonly hostname: string; readonly isLocal: boolean }): void {
   const host = exchange.header("host")?.toLowerCase();
   if (isLocal && host !== undefined && !isOwnName(nameOf(host), hostname)) {
-    throw new Refusal(403, `This address is for this machine only, and is not called ${nameOf(host)}: use localhost, or set --advertise-host`);
+    throw new Refusal(403, `This loopback address does not serve the host name ${nameOf(host)}: use localhost, or set --advertise-host`);
   }
-  if (isLocal && isForeignScript(exchange)) throw new Refusal(403, "This address is for this machine only: pages of other sites may not read here");
+  if (isLocal && isCrossSiteScript(exchange)) throw new Refusal(403, "Cross-site script requests are not allowed on a loopback address");
   const origin = exchange.header("origin");
-  if (origin === undefined || HARMLESS.has(exchange.method)) return;
+  if (origin === undefined || SAFE_METHODS.has(exchange.method)) return;
   if (!URL.canParse(origin) || new URL(origin).host !== host?.replace(/:(80|443)$/, "")) {
-    throw new Refusal(403, `Pages of ${origin} may not change anything here`);
+    throw new Refusal(403, `Cross-origin requests from ${origin} may not change anything`);
   }
 }
 
-/** Once it is known who asks. */
+/** Rejects cross-origin script requests that carry credentials. Call it after authentication. */
 export function refuseForeignScripts(exchange: Exchange): void {
   if (exchange.caller.principal === "") return;
   // Another port or subdomain is the same site, and a task can serve a page there.
@@ -34,7 +35,7 @@ export function refuseForeignScripts(exchange: Exchange): void {
     throw new Refusal(403, "Cross-origin script requests are not allowed with credentials");
 }
 
-function isForeignScript(exchange: Exchange): boolean {
+function isCrossSiteScript(exchange: Exchange): boolean {
   return exchange.header("sec-fetch-site") === "cross-site" && exchange.header("sec-fetch-dest") === "script";
 }
 
@@ -42,7 +43,7 @@ function isOwnName(name: string, hostname: string): boolean {
   return isIp(name) || !name.includes(".") || name.endsWith(".localhost") || name === hostname.toLowerCase();
 }
 
-/** Of `name:port`, `[ipv6]:port` or either without a port. */
+/** Returns the host of `name:port` or `[ipv6]:port`. The port is optional. */
 function nameOf(host: string): string {
   return host.replace(/:\d*$/, "").replace(/^\[|\]$|\.$/g, "");
 }

@@ -1,12 +1,12 @@
-/** An answer that goes on: one chunk for each record, or two for one in pieces, as fast as they are read. */
+/** A streaming response with backpressure. Each record is one HTTP chunk, or two if it is sent in pieces. */
 import { type Clock, systemClock } from "../async/clock.ts";
 import { Outbox } from "../async/outbox.ts";
 import { limits } from "../model/limits.ts";
 
-/** The writing half of an answer. */
+/** The part of `ServerResponse` that a stream needs. */
 interface Writable {
   write(chunk: Uint8Array): boolean;
-  /** What is written in between is one chunk. */
+  /** Writes between `cork` and `uncork` form one chunk. */
   cork(): void;
   uncork(): void;
   end(): unknown;
@@ -26,22 +26,22 @@ export class RecordStream {
   readonly #clock: Clock;
   #isEnding = false;
 
-  /** `onSlowReader`: too much waited for too long, and is dropped; to end it. */
+  /** `onSlowReader` is called when too much data was queued for too long and has been dropped. It must end the response. */
   constructor(writable: Writable, onSlowReader: (waitingBytes: number) => void, clock: Clock = systemClock) {
     this.#writable = writable;
     this.#clock = clock;
     this.#outbox = new Outbox<readonly Uint8Array[]>({
       sink: {
         write: (records) => {
-          let takesMore = true;
+          let canWrite = true;
           for (const pieces of records) {
             if (pieces.length > 1) writable.cork();
             for (const piece of pieces.slice(0, -1)) writable.write(piece);
             if (pieces.length > 1) writable.uncork();
-            // By itself: whether the reader takes more is not told of what is joined.
-            takesMore = writable.write(pieces.at(-1)!);
+            // Write the last piece separately, because corked writes do not report backpressure.
+            canWrite = writable.write(pieces.at(-1)!);
           }
-          return takesMore;
+          return canWrite;
         },
         onDrain: (callback) => void writable.on("drain", callback),
       },
@@ -55,12 +55,12 @@ export class RecordStream {
     writable.once("close", () => this.#outbox.close());
   }
 
-  /** A record in one piece, or in several: a long one need not be copied together. */
+  /** Queues a record. A large record can be passed in several pieces to avoid a copy. */
   send(...pieces: readonly Uint8Array[]): void {
     if (!this.#isEnding) this.#outbox.push(pieces);
   }
 
-  /** Calls back once, when all is sent and more is taken: for who makes much as it is read. */
+  /** Calls back once, when the queue is empty and the client accepts more data. Producers use it for backpressure. */
   whenIdle(callback: () => void): void {
     if (!this.#isEnding) this.#outbox.whenIdle(callback);
   }

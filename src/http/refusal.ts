@@ -1,4 +1,4 @@
-/** Why a request is not answered as it was meant: a status, a text for people, and headers. Thrown by whoever finds out. */
+/** An error response with a status, a human-readable message and headers. Handlers throw it, and the server sends it. */
 export class Refusal extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -11,10 +11,10 @@ export class Refusal extends Error {
   }
 }
 
-/** This master does not lead, or no longer: the request is for who does. */
+/** Thrown when a request needs the leader and this master is not, or is no longer, the leader. */
 export class NotLeading extends Error {
   constructor() {
-    super("this master does not lead");
+    super("this master is not the leader");
     this.name = "NotLeading";
   }
 }

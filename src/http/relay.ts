@@ -1,6 +1,6 @@
 /**
- * Passes requests on to the leader, for clients that follow a redirect at SUBSCRIBE only, or never. The answer comes back
- * byte for byte, streams included, and its connection ends with it.
+ * Proxies requests to the leader, for clients that follow redirects only for SUBSCRIBE, or never. The response is copied
+ * byte for byte, including streams, and the connection closes when it ends.
  */
 import { connect, type Socket } from "node:net";
 import { pipeline } from "node:stream";
@@ -15,10 +15,10 @@ import { Refusal } from "./refusal.ts";
 import { wholeStream } from "./whole-stream.ts";
 import { Shares } from "../base/shares.ts";
 
-/** Says that a master has passed it on already: none does so again. */
+/** Marks a relayed request in the `Via` header, so that it is not relayed again. */
 const VIA = "mesarch";
-/** About this connection only, or about how the body came. */
-const OWN_HEADERS: ReadonlySet<string> = new Set([
+/** Headers that are not forwarded: hop-by-hop headers, the encoding of the body, and the caller. */
+const DROPPED_HEADERS: ReadonlySet<string> = new Set([
   "connection",
   "keep-alive",
   "transfer-encoding",
@@ -29,12 +29,12 @@ const OWN_HEADERS: ReadonlySet<string> = new Set([
   CALLER_HEADER,
 ]);
 
-const PATIENCE_MS = 5_000;
+const CONNECT_TIMEOUT_MS = 5_000;
 
 export interface RelayOptions {
-  /** Absent: masters speak plain HTTP. */
+  /** Absent if the masters use plain HTTP. */
   readonly toMaster?: ToMaster | undefined;
-  /** Also to a leader that does not know TLS. */
+  /** Allows a fallback to plain HTTP if the leader does not support TLS. */
   readonly isPlainEnough?: boolean | undefined;
 }
 
@@ -46,7 +46,7 @@ export class Relay {
     this.#options = options;
   }
 
-  /** Reserves a relay until the exchange ends. False: the client has to go to the leader itself. */
+  /** Reserves a relay slot until the exchange ends. Returns false if the client must be redirected instead. */
   takes(exchange: Exchange): boolean {
     const { consumer } = exchange;
     if (exchange.header("via")?.includes(VIA) === true || !this.#open.tryAcquire(consumer)) return false;
@@ -54,61 +54,61 @@ export class Relay {
     return true;
   }
 
-  /** Resolves with what ends the answer, once it begins. Throws a refusal when the leader cannot be reached. */
+  /** Starts relaying, and resolves to a function that ends the response. Rejects with an `HttpError` if the leader is unreachable. */
   async pass(exchange: Exchange, { hostname, ip, port }: Address): Promise<() => void> {
     const body = await exchange.body();
     const grant = exchange.caller.relayText?.() ?? grantOf(exchange.caller);
-    const leader = await this.#reach(hostname || ip || "", port ?? 0, grant !== undefined);
+    const leader = await this.#connectToLeader(hostname || ip || "", port ?? 0, grant !== undefined);
     const end = (): void => void leader.destroy();
     exchange.onEnd(end);
     const client = exchange.takeOver();
     leader.write(headOf(exchange, grant, body.length), "latin1");
     leader.write(body, exchange.bodyMemory.retain());
-    // Not `leader` itself: its fault would end the other connection before what is left to say.
+    // Do not pipe `leader` directly: an error on it would close the client's connection before the remaining data is sent.
     pipeline(wholeStream(leader), client, end);
     return end;
   }
 
-  /** `isItself`: with this master's certificate, by which the leader believes whom it speaks for. */
-  async #reach(host: string, port: number, isItself: boolean): Promise<Socket> {
+  /** `withCertificate` presents this master's certificate, which makes the leader trust the caller header. */
+  async #connectToLeader(host: string, port: number, withCertificate: boolean): Promise<Socket> {
     const { toMaster, isPlainEnough = true } = this.#options;
-    const tls = toMaster?.(isItself);
+    const tls = toMaster?.(withCertificate);
     if (tls === undefined) {
       if (!isPlainEnough) throw new Refusal(503, "This master has no certificate yet; try again");
-      return reach(host, port);
+      return openSocket(host, port);
     }
     try {
-      return await reach(host, port, tls);
+      return await openSocket(host, port, tls);
     } catch (error) {
-      // It answered, but not in TLS.
+      // Fall back only if the leader responded with something other than TLS.
       if (!isPlainEnough || !/^(EPROTO|ERR_SSL_)/.test(String((error as Refusal).cause))) throw error;
-      return reach(host, port);
+      return openSocket(host, port);
     }
   }
 }
 
-/** Undefined for who is nobody in particular, and so is to the leader. */
+/** Serializes the caller's grant. Returns undefined for a caller without an identity, which the leader then treats the same way. */
 function grantOf({ kind, ...rest }: Caller): string | undefined {
   const known = KINDS.find((each) => each === kind);
   return known && grantText({ ...rest, kind: known });
 }
 
 function headOf({ method, target, headers }: Exchange, grant: string | undefined, length: number): string {
-  const kept = headers.filter(([name]) => !OWN_HEADERS.has(name.toLowerCase()));
-  const own = [
+  const forwarded = headers.filter(([name]) => !DROPPED_HEADERS.has(name.toLowerCase()));
+  const added = [
     ["Via", `1.1 ${VIA}`],
     ["Connection", "close"],
     ["Content-Length", length],
     ...(grant === undefined ? [] : [[CALLER_HEADER, grant] as const]),
   ] as const;
-  return `${method} ${target.text} HTTP/1.1\r\n${[...kept, ...own].map(([name, value]) => `${name}: ${value}\r\n`).join("")}\r\n`;
+  return `${method} ${target.text} HTTP/1.1\r\n${[...forwarded, ...added].map(([name, value]) => `${name}: ${value}\r\n`).join("")}\r\n`;
 }
 
-function reach(host: string, port: number, tls?: ConnectionOptions): Promise<Socket> {
+function openSocket(host: string, port: number, tls?: ConnectionOptions): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const to = { host, port, keepAlive: true, keepAliveInitialDelay: 20_000, noDelay: true };
     const socket = tls === undefined ? connect(to) : connectSecurely({ ...to, ...tls });
-    const cancel = systemClock.after(PATIENCE_MS, () => socket.destroy(new Error("no answer")));
+    const cancel = systemClock.after(CONNECT_TIMEOUT_MS, () => socket.destroy(new Error("connection timed out")));
     socket.once(tls === undefined ? "connect" : "secureConnect", () => (cancel(), resolve(socket)));
     socket.on("error", ({ message, code }: NodeJS.ErrnoException) => {
       cancel();

@@ -1,9 +1,8 @@
-/** Finds who answers a path, as Mesos does: the route of its longest beginning, with or without the daemon's own name before it. */
+/** Routes a path by its longest matching prefix, as Mesos does. The path may start with the daemon's name. */
 
-/** Of a path: what was found, and what follows it. */
 export interface Found<R> {
   readonly route: R;
-  /** "ads" of `/weights/ads`. */
+  /** The part of the path after the route: "ads" in `/weights/ads`. */
   readonly rest: string;
 }
 
@@ -13,7 +12,7 @@ export class Router<R extends { readonly path: string }> {
   /** Segments of the longest route. Longer prefixes of a path cannot match, and building them all would be quadratic. */
   readonly #maxDepth: number;
 
-  /** `daemon`: "master", or "slave(1)". */
+  /** `daemon` is "master" or "slave(1)". */
   constructor(daemon: string, routes: readonly R[]) {
     this.#daemon = daemon;
     this.#routes = new Map(routes.map((route) => [route.path, route]));
@@ -23,16 +22,16 @@ export class Router<R extends { readonly path: string }> {
   find(path: string): Found<R> | undefined {
     const parts = partsOf(path);
     if (parts === undefined) return undefined;
-    const own = parts[0] === this.#daemon ? parts.slice(1) : parts;
-    for (let length = Math.min(own.length, this.#maxDepth); length > 0; length -= 1) {
-      const route = this.#routes.get(`/${own.slice(0, length).join("/")}`);
-      if (route !== undefined) return { route, rest: own.slice(length).join("/") };
+    const segments = parts[0] === this.#daemon ? parts.slice(1) : parts;
+    for (let length = Math.min(segments.length, this.#maxDepth); length > 0; length -= 1) {
+      const route = this.#routes.get(`/${segments.slice(0, length).join("/")}`);
+      if (route !== undefined) return { route, rest: segments.slice(length).join("/") };
     }
     return undefined;
   }
 }
 
-/** Undefined for what leads out of it, or is no path. */
+/** Splits and decodes a path. Returns undefined if it contains ".." or invalid percent-encoding. */
 function partsOf(path: string): string[] | undefined {
   try {
     const parts = path

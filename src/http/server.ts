@@ -1,4 +1,4 @@
-/** The HTTP/1.1 server of a daemon: connections, framing, who may ask, and which route answers. What an answer says is the routes' business. */
+/** A daemon's HTTP/1.1 server. It handles connections, framing, authentication and routing; the routes produce the responses. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
@@ -23,40 +23,40 @@ import { pools } from "../model/pools.ts";
 import { balanceConnections } from "../files/balance-connections.ts";
 
 export interface Route {
-  /** "/api/v1"; longer paths that begin with it are its own, too, unless another route has more of them. */
+  /** A path prefix, such as "/api/v1". The longest matching route wins. */
   readonly path: string;
-  /** Also for those who do not say who they are. */
+  /** Whether unauthenticated callers may use the route. */
   readonly isPublic?: boolean | undefined;
   readonly handle: (exchange: Exchange) => void | Promise<void>;
 }
 
-/** Programs made for Mesos take it as that of Mesos, whose realms differ by path. */
+/** Mesos uses a different realm for each path, but its clients accept this one for all. */
 const CHALLENGE = { "WWW-Authenticate": 'Basic realm="mesarch"' };
 
-/** A socket of this host: whoever may use it is no stranger to that, and speaks without TLS. */
+/** A Unix domain socket. Its clients are local and do not use TLS. */
 export interface UnixSocket {
   readonly path: string;
 }
 
 export interface HttpServerOptions {
-  /** Port 0 takes a free one. */
+  /** Port 0 selects a free port. */
   readonly listen: HostPort | UnixSocket;
-  /** By which others reach it. */
+  /** The advertised host name. */
   readonly hostname: string;
-  /** Its name in paths: "master", or "slave(1)". */
+  /** The daemon's name as an optional path prefix: "master" or "slave(1)". */
   readonly daemon: string;
   readonly routes: readonly Route[];
   readonly log: Logger;
-  /** Absent: nobody is asked who it is, and connections are plain. */
+  /** If absent, the server uses neither authentication nor TLS. */
   readonly security?: DoorSecurity | undefined;
-  /** In which the headers of a request have to come. */
+  /** The timeout for receiving the headers of a request. */
   readonly headersMs?: number;
 }
 
 const OPEN: DoorSecurity = { callerOf: () => ANONYMOUS };
 
 export interface HttpServer {
-  /** 0: it has none. */
+  /** 0 for a Unix domain socket. */
   readonly port: number;
   /** Ends all connections and stops listening. */
   close(): void;
@@ -67,75 +67,81 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
   let secured: SecurePort | undefined;
   const distrust: SecurePort["distrust"] = (peer) => secured?.distrust(peer);
   const router = new Router(daemon, routes);
-  const most = Math.min(limits.connections, Math.floor(openFilesAllowed() * limits.httpConnectionsShare));
-  // Idle ones make room while there still is some: beyond `most` the system closes whoever comes.
-  const connections = new Connections(Math.floor(most * 0.9));
+  const connectionLimit = Math.min(limits.connections, Math.floor(openFilesAllowed() * limits.httpConnectionsShare));
+  // Evict idle connections before the hard limit, at which every new connection is dropped.
+  const connections = new Connections(Math.floor(connectionLimit * 0.9));
   const isUnix = "path" in listen;
   const streams = new Shares(limits.connections, limits.streamsPerPrincipal);
-  const shared = { connections, memory: new MemoryPool(pools.requestMemory), streams, files: new Shares(Math.ceil(most / 3)), isUnix };
-  const reach = { hostname, isLocal: !isUnix && isLoopback(listen.host) };
+  const shared = { connections, memory: new MemoryPool(pools.requestMemory), streams, files: new Shares(Math.ceil(connectionLimit / 3)), isUnix };
+  const addressing = { hostname, isLocal: !isUnix && isLoopback(listen.host) };
   const serve = async (exchange: Exchange): Promise<void> => {
     if (exchange.isCutOff) return;
     try {
-      refuseForeignPages(exchange, reach);
+      refuseForeignPages(exchange, addressing);
       const found = exchange.identify(security, distrust);
       if (found !== undefined) await found;
       exchange.admit();
       if (exchange.caller.kind !== "anybody") secured?.identified(exchange.peer);
       refuseForeignScripts(exchange);
-      await answer(exchange, router);
+      await dispatch(exchange, router);
     } catch (thrown) {
-      refuse(exchange, thrown, log);
+      sendError(exchange, thrown, log);
     } finally {
       exchange.releaseBody();
     }
   };
   const server = createServer({
-    // A client may use a connection again after minutes, and a SUBSCRIBE is answered for as long as both live.
+    // A client may reuse a connection after minutes, and a SUBSCRIBE response lasts as long as both sides run.
     keepAliveTimeout: 0,
     requestTimeout: 0,
     headersTimeout: headersMs,
     connectionsCheckingInterval: headersMs / 2,
     maxHeaderSize: limits.requestHeadersBytes,
-    // Notices a host that is gone, if nothing is sent to it; else see `silentPeers`.
+    // TCP keepalive detects a dead peer only on an idle connection. `silentPeers` covers the others.
     keepAlive: true,
     keepAliveInitialDelay: 20_000,
     noDelay: true,
-    // Mesos does not ask for the name either.
+    // Mesos does not require the Host header either.
     requireHostHeader: false,
   });
-  if (!isUnix && security.tls === undefined) balanceConnections(server, most);
-  else server.maxConnections = most;
+  if (!isUnix && security.tls === undefined) balanceConnections(server, connectionLimit);
+  else server.maxConnections = connectionLimit;
   server.on("connection", (socket: Socket) => connections.opened(socket));
   server.on("request", (request, response) => void serve(new Exchange(request, response, shared)));
-  // Who asks first whether to send its body hears of a refusal instead.
+  // With `Expect: 100-continue`, a request can be rejected before its body is sent.
   server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) => {
     void serve(new Exchange(request, response, shared, () => response.writeContinue()));
   });
-  server.on("clientError", (error, socket) => refuseUnreadable(error, socket as Socket, connections));
+  server.on("clientError", (error, socket) => rejectMalformed(error, socket as Socket, connections));
   const { tls, isNeighbour } = security;
   if (isUnix || tls === undefined) await listening(server, listen);
   else {
     const onSocket = (socket: Socket): void => void server.emit("connection", socket);
-    // From then on it knows its connections, and ends those on which half a request came. Another one listens for it here.
+    // The TLS port does the listening. This event makes the HTTP server track its connections and enforce the header timeout.
     server.emit("listening");
-    secured = await openSecurePort({ listen, tls, protocol: "http/1.1", maxConnections: most, onSocket, onPlainRefused, isNeighbour }).catch(
-      (error: Error) => {
-        server.close();
-        throw inUse(listen, error);
-      },
-    );
+    secured = await openSecurePort({
+      listen,
+      tls,
+      protocol: "http/1.1",
+      maxConnections: connectionLimit,
+      onSocket,
+      onPlainRefused,
+      isNeighbour,
+    }).catch((error: Error) => {
+      server.close();
+      throw listenError(listen, error);
+    });
   }
   const { port } = isUnix ? { port: 0 } : (secured ?? (server.address() as { readonly port: number }));
-  const looking = setInterval(
+  const deadPeerTimer = setInterval(
     () => void (!isUnix && connections.areBusy && silentPeers(port).then((peers) => connections.endThose(peers))),
     limits.silentPeersMs,
   );
-  looking.unref();
+  deadPeerTimer.unref();
   return {
     port,
     close: () => {
-      clearInterval(looking);
+      clearInterval(deadPeerTimer);
       secured?.close();
       server.close();
       server.closeAllConnections();
@@ -145,62 +151,62 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
 
 function listening(server: Server, listen: HostPort | UnixSocket): Promise<void> {
   return new Promise((resolve, reject) => {
-    server.once("error", (cause) => reject(inUse(listen, cause)));
-    // Who may do what is asked of each request, not of users.
+    server.once("error", (cause) => reject(listenError(listen, cause)));
+    // Any local user may connect to the socket, because access is checked for each request.
     server.listen({ ...listen, ...("path" in listen && { readableAll: true, writableAll: true }) }, resolve);
   });
 }
 
-function inUse(listen: HostPort | UnixSocket, cause: Error): MesarchError {
-  const place = "path" in listen ? listen.path : hostPort(listen.host, listen.port);
+function listenError(listen: HostPort | UnixSocket, cause: Error): MesarchError {
+  const address = "path" in listen ? listen.path : hostPort(listen.host, listen.port);
   const remedy =
     "path" in listen
       ? "Choose another path."
       : "If another process uses the port, stop it, or choose another port with --http-port; 0 switches the HTTP API off.";
-  return new MesarchError("unavailable", `cannot listen on ${place} for the HTTP API: ${cause.message}`, { remedy, cause });
+  return new MesarchError("unavailable", `cannot listen on ${address} for the HTTP API: ${cause.message}`, { remedy, cause });
 }
 
-/** Says so where the client can read it: to a browser, a plain end looks like a fault. */
+/** Rejects plain HTTP with a readable response, because a browser shows a closed connection as a network error. */
 function onPlainRefused(socket: Socket): void {
   const text = `${HTTPS_ONLY}: write https:// instead of http://\n`;
   socket.end(`HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: ${text.length}\r\n\r\n${text}`);
 }
 
-async function answer(exchange: Exchange, router: Router<Route>): Promise<void> {
+async function dispatch(exchange: Exchange, router: Router<Route>): Promise<void> {
   const found = router.find(exchange.target.path);
-  if (found === undefined) throw new Refusal(404, `There is nothing at ${exchange.target.path}`);
+  if (found === undefined) throw new Refusal(404, `Not found: ${exchange.target.path}`);
   if (exchange.caller.kind === "anybody" && found.route.isPublic !== true) throw new Refusal(401, NAMELESS.message, CHALLENGE);
   exchange.rest = found.rest;
   await found.route.handle(exchange);
 }
 
-function refuse(exchange: Exchange, thrown: unknown, log: Logger): void {
+function sendError(exchange: Exchange, thrown: unknown, log: Logger): void {
   if (thrown instanceof Refusal) return exchange.refuse(thrown);
   const error = toMesarchError(thrown);
   const isBug = error.code === "internal";
   if (isBug) log.error("an HTTP request failed", { path: exchange.target.path, error });
   if (exchange.isAnswered) {
-    // Whoever reads it only sees that it ends.
+    // The response has started, so the client only sees the connection close.
     if (!isBug) log.warn("an HTTP response was cut short", { path: exchange.target.path, error });
     return exchange.breakOff();
   }
   exchange.answer(
     errorTable[error.code].http,
-    isBug ? "This failed by an error of the daemon, which is in its log" : error.message,
+    isBug ? "Internal error; see the daemon's log" : error.message,
     error.code === "unauthenticated" ? CHALLENGE : {},
   );
 }
 
-const unreadable: Readonly<Record<string, string>> = {
+const clientErrorStatuses: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: "408 Request Timeout",
   HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
 };
 
-/** What came is no request. A connection on which nothing came yet is only waiting to be used. */
-function refuseUnreadable(error: NodeJS.ErrnoException, socket: Socket, connections: Connections): void {
+/** Rejects a malformed or incomplete request. A connection that has sent nothing yet is idle and stays open. */
+function rejectMalformed(error: NodeJS.ErrnoException, socket: Socket, connections: Connections): void {
   if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && socket.bytesRead === 0) return;
   if (!socket.writable || connections.isBusy(socket)) return void socket.destroy();
-  const status = unreadable[error.code ?? ""] ?? "400 Bad Request";
+  const status = clientErrorStatuses[error.code ?? ""] ?? "400 Bad Request";
   const reason = (error as { readonly reason?: string }).reason ?? "";
   socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: ${Buffer.byteLength(reason)}\r\n\r\n${reason}`);
 }

@@ -1,6 +1,6 @@
 /**
- * SUBSCRIBED, the first event for an operator: one record, whose length comes first, so all of it is there before anything is
- * sent. Its parts are written once for all who subscribe at the same time, and are not copied together.
+ * Builds SUBSCRIBED, the first event of an operator's stream. It is one length-prefixed record, so it must be complete before anything
+ * is sent. Its parts are encoded once for all concurrent subscribers, and are not copied into a single buffer.
  */
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { memoized } from "../base/memoized.ts";
@@ -37,7 +37,7 @@ export class JsonSnapshot {
   }
 }
 
-/** The parts of GetState, by their numbers. */
+/** Encodes the fields of GetState, in the order of their field numbers. */
 const encodedParts = memoized(({ getTasks, getExecutors, getFrameworks, getAgents }: State): Pieces => [
   Tasks.encode(getTasks!).finish(),
   Executors.encode(getExecutors!).finish(),
@@ -46,7 +46,7 @@ const encodedParts = memoized(({ getTasks, getExecutors, getFrameworks, getAgent
 ]);
 
 export class ProtobufSnapshot {
-  /** By field: what follows each other in one message is one list. */
+  /** The encoded parts of each field. Concatenating them within one message concatenates their lists. */
   readonly #fields: Uint8Array[][] = [[], [], [], []];
   #rest: Subscribed = {};
 
@@ -56,7 +56,7 @@ export class ProtobufSnapshot {
     for (const [at, bytes] of encodedParts(getState!).entries()) this.#fields[at]!.push(bytes);
   }
 
-  /** Each message says its length once: not all readers merge parts. */
+  /** Writes each nested message once, with its total length, because not all decoders merge repeated occurrences. */
   record(): Pieces {
     const state = this.#fields.flatMap((pieces, at) => field(at + 1, pieces));
     const subscribed = [...field(1, state), Subscribed.encode(this.#rest).finish()];
@@ -68,7 +68,7 @@ export class ProtobufSnapshot {
   }
 }
 
-/** A message within another. */
+/** Encodes a length-delimited field. */
 function field(number: number, pieces: Pieces): Uint8Array[] {
   return [
     new BinaryWriter()

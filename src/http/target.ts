@@ -2,7 +2,7 @@
 const AUTHORITY = /^https?:\/\/([^/?#]*)/i;
 
 export interface Target {
-  /** Path and query as they came. */
+  /** The raw path and query. */
   readonly text: string;
   readonly path: string;
   readonly query: URLSearchParams;

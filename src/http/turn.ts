@@ -1,23 +1,23 @@
-/** Requests of one connection are read side by side. Those that take a turn take effect in the order in which they came. */
+/** Pipelined requests are read concurrently. Requests that take a turn take effect in their arrival order on the connection. */
 import type { Socket } from "node:net";
 
-/** When the last turn of each connection is over. */
-const over = new WeakMap<Socket, Promise<void>>();
+/** For each connection, a promise that resolves when its last turn ends. */
+const lastTurns = new WeakMap<Socket, Promise<void>>();
 
 export class Turn implements Disposable {
-  /** Resolves when those before it are over. */
+  /** Resolves when all earlier turns have ended. */
   readonly comes: Promise<void>;
   readonly #end: () => void;
 
   constructor(socket: Socket) {
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.comes = over.get(socket) ?? Promise.resolve();
+    this.comes = lastTurns.get(socket) ?? Promise.resolve();
     this.#end = resolve;
-    over.set(socket, promise);
+    lastTurns.set(socket, promise);
   }
 
   [Symbol.dispose](): void {
-    // Whoever gives up its turn early does not give away those of others.
+    // Releasing a turn early must not let later requests overtake earlier ones.
     void this.comes.then(this.#end);
   }
 }

@@ -1,20 +1,20 @@
 /**
- * Events that come through another master end in order even when that one could not end them. Some clients subscribe again
- * only then: a connection that merely closes tells them nothing.
+ * Completes a relayed event stream with the last HTTP chunk if the leader could not send it. Some clients resubscribe only
+ * after a complete response, and ignore a connection that merely closes.
  */
 
-/** `answer`: as it comes over a connection, head and all. What is no subscription, or stops within a record, is left as it is. */
-export async function* wholeStream(answer: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+/** `response` is the raw bytes, including the headers. It passes through unchanged if it is not a subscription or stops inside a record. */
+export async function* wholeStream(response: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let head = "";
-  let chunks: Chunks | undefined;
+  let chunks: ChunkTracker | undefined;
   try {
-    for await (const part of answer) {
+    for await (const part of response) {
       if (chunks !== undefined) chunks.read(part);
       else if (!head.includes("\r\n\r\n")) {
         head += part.toString("latin1");
         const end = head.indexOf("\r\n\r\n");
         if (end !== -1 && /\r\nmesos-stream-id:/i.test(head.slice(0, end))) {
-          chunks = new Chunks();
+          chunks = new ChunkTracker();
           chunks.read(Buffer.from(head.slice(end + 4), "latin1"));
         }
       }
@@ -26,15 +26,15 @@ export async function* wholeStream(answer: AsyncIterable<Buffer>): AsyncGenerato
   if (chunks?.isBetween === true) yield Buffer.from("0\r\n\r\n");
 }
 
-/** Where a body in chunks has got to. */
-class Chunks {
-  /** Of the size that comes before each. */
+/** Tracks the position in a chunked body. */
+class ChunkTracker {
+  /** The part of the chunk-size line that has been read. */
   #digits = "";
-  /** Bytes of this chunk that are still to come, with the end of its line. */
+  /** The remaining bytes of the current chunk, including its CRLF. */
   #left = 0;
   #isLast = false;
 
-  /** After a whole chunk that was not the last. */
+  /** Whether the input stops at a chunk boundary before the last chunk. */
   get isBetween(): boolean {
     return !this.#isLast && this.#left === 0 && this.#digits === "";
   }

@@ -1,4 +1,4 @@
-/** Carrying out one check of a task that runs (7.7). */
+/** Runs one check of a running task (7.7). */
 import type { InnerCommand } from "./containers.ts";
 
 /** The network namespace from which a check connects. */
@@ -9,7 +9,7 @@ export interface ProbedNetwork {
   readonly addresses: readonly string[];
 }
 
-/** A probe without a `network` connects from the host's. */
+/** A probe without a `network` connects from the host's network namespace. */
 export type Probe =
   | { readonly kind: "command"; readonly command: InnerCommand }
   | { readonly kind: "http"; readonly url: string; readonly network?: ProbedNetwork }
@@ -17,16 +17,16 @@ export type Probe =
 
 export type Finding =
   | { readonly kind: "exited"; readonly status: number }
-  /** The last answer, once redirects were followed. */
+  /** The status code of the final HTTP response, after redirects. */
   | { readonly kind: "answered"; readonly code: number }
   | { readonly kind: "connected" }
   | { readonly kind: "refused"; readonly reason: string }
-  /** It came to no end, in time or at all. */
+  /** The probe timed out or could not complete. */
   | { readonly kind: "failed"; readonly reason: string }
-  /** It could not be carried out, by no fault of the task: nothing is known. */
+  /** The probe could not run, through no fault of the task, so the result is unknown. */
   | { readonly kind: "undone"; readonly reason: string };
 
 export interface Checks {
-  /** `timeoutMs` is counted from the moment it begins; Infinity: none. Never rejects: what goes wrong is a finding. */
+  /** `timeoutMs` counts from the start of the probe and may be Infinity. Never rejects: failures are returned as results. */
   run(probe: Probe, timeoutMs: number, signal: AbortSignal): Promise<Finding>;
 }

@@ -1,15 +1,15 @@
-/** What a door is given to prove who it is, and to find out who calls. */
+/** The TLS identity of a server, and the means to authenticate its callers. */
 import type { Audit, Caller, EdgeCaller } from "../model/caller.ts";
 
-/** In PEM. */
+/** All fields are in PEM. */
 export interface TlsMaterial {
   readonly key: string;
   readonly cert: string;
-  /** Of the authorities whose certificates count. */
+  /** The certificates of the trusted CAs. */
   readonly ca: string;
 }
 
-/** As node has it. */
+/** A subset of Node's `tls.PeerCertificate`. */
 export interface PeerCertificate {
   readonly subjectaltname?: string | undefined;
   readonly subject: object;
@@ -30,46 +30,46 @@ export interface Handshake {
   readonly chain: () => readonly Uint8Array[];
 }
 
-/** What a caller shows of itself. */
+/** The credentials that a caller presents. */
 export interface Presented {
-  /** Its certificate, if an authority of the cluster vouches for that. */
+  /** The client certificate, if a CA of the cluster issued it. */
   readonly certificate: PeerCertificate | undefined;
   readonly handshake?: Handshake | undefined;
-  /** Why the certificate that it has does not count. */
+  /** The reason why the client certificate is not trusted. */
   readonly distrust: string | undefined;
-  /** As in the header of HTTP. */
+  /** The value of the `Authorization` header. */
   readonly authorization: string | undefined;
   /** The client's "address:port". */
   readonly peer?: string | undefined;
-  /** For whom a master passes this on; others who say so are not believed. A grant as text. */
+  /** The serialized grant of the original caller of a relayed request. It is trusted only if a master sends it. */
   readonly onBehalfOf?: string | undefined;
 }
 
-/** How a master reaches the TLS port of another one, showing its own certificate or none. Undefined: it has none yet. */
-export type ToMaster = (isItself: boolean) =>
+/** Returns TLS options for connecting to another master, with or without this master's certificate. Returns undefined until it has one. */
+export type ToMaster = (withCertificate: boolean) =>
   | {
-      /** As node has it, for as many connections as there are. */
+      /** A Node `tls.SecureContext`, shared by all connections. */
       readonly secureContext: { readonly context: unknown };
-      /** Why the other end is no master, if so. */
+      /** Returns an error if the peer is not a master. */
       checkServerIdentity(host: string, certificate: PeerCertificate): Error | undefined;
     }
   | undefined;
 
 export interface DoorSecurity {
-  /** Undefined: connections are plain. */
+  /** If undefined, the server does not use TLS. */
   readonly tls?:
     | {
-        /** The same object until it is renewed; undefined: there is none yet. */
+        /** Returns the same object until the certificate is renewed, or undefined if there is no certificate yet. */
         material(): TlsMaterial | undefined;
-        /** Plain connections are taken, too. */
+        /** Whether plaintext connections are accepted too. */
         readonly isOptional: boolean;
-        /** Those from the same host always are: executors speak to their agent so. */
+        /** Whether plaintext connections from the same host are always accepted. Executors use them to reach their agent. */
         readonly isPlainFromHere?: boolean;
       }
     | undefined;
-  /** Whether a process of this host has this address, though not the host itself: it is in a network of its own. */
+  /** Whether the address belongs to a process on this host that has its own network namespace. */
   isNeighbour?(address: string): boolean;
-  /** For what a caller does from this address. Absent: nothing is kept. */
+  /** Returns the audit function for a caller at this address. If absent, nothing is audited. */
   readonly audit?: ((caller: Caller, from: string) => Audit) | undefined;
   /** Throws or rejects with `unauthenticated`. */
   callerOf(presented: Presented): EdgeCaller | Promise<EdgeCaller>;

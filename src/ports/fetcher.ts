@@ -1,4 +1,4 @@
-/** Bringing what a command names in its `uris` into the sandbox of its run, before that is started. */
+/** Fetches the `uris` of a command into the sandbox before its run starts. */
 import type { CommandInfo_URI } from "../wire/gen/mesos/v1/mesos.ts";
 import type { RunSpec } from "./containers.ts";
 
@@ -8,17 +8,17 @@ export interface FetchOrder extends Pick<RunSpec, "runId" | "sandbox" | "user" |
   readonly fallbackUser?: string;
 }
 
-/** What fetchers have done since their process began. */
+/** Fetch counters since the process started. */
 export interface FetchCounts {
-  /** Of a run: all of its URIs. */
+  /** Counts runs, not individual URIs. */
   succeeded: number;
   failed: number;
 }
 
 export interface Fetcher {
   /**
-   * Resolves when everything is in the sandbox, which is emptied before; at once if an earlier process of the agent got that
-   * far. Rejects with a `MesarchError` that says which URI is to blame, or with the signal's reason: then it is empty again.
+   * Empties the sandbox and fetches all URIs into it. Resolves immediately if an earlier agent process completed the fetch.
+   * Rejects with a `MesarchError` that names the failed URI, or with the signal's reason. The sandbox is then emptied again.
    */
-  fetch(order: FetchOrder, signal: AbortSignal): Promise<void>;
+  fetch(request: FetchOrder, signal: AbortSignal): Promise<void>;
 }

@@ -1,58 +1,58 @@
-/** Root file systems from container images: brought to this host, unpacked once, and given to each run as its own. */
+/** Root file systems from container images. An image is pulled and unpacked once, and each run gets its own root on top of it. */
 import type { UserIds } from "../model/run-user.ts";
 
 export interface WantedImage {
-  /** As people write it: `nginx`, `user/app:1.2`, `registry:5000/app@sha256:…`, or `file:` with the path of an archive. */
+  /** For example `nginx`, `user/app:1.2`, `registry:5000/app@sha256:…`, or `file:` with the path of an archive. */
   readonly reference: string;
-  /** A text as Docker's `config.json` has it, before those that the agent knows. */
+  /** The contents of a Docker `config.json`. They take precedence over the agent's credentials. */
   readonly credentials?: string;
   /** A sandbox into which URIs were fetched. Without `credentials`, its `.docker/config.json` or `.dockercfg` is used. */
   readonly sandbox?: string | undefined;
-  /** False: its registry is asked whether it has another one by now. */
+  /** If false, the image registry is checked for a newer image. */
   readonly isCached: boolean;
   /** The host user of a restricted run. It must be able to read an archive, and a cached image needs the right to pull it. */
   readonly user?: UserIds | undefined;
 }
 
 export interface RootFileSystem {
-  /** To be mounted at the root, in this order, by who runs it. */
+  /** The runtime mounts these at the root, in this order. */
   readonly mounts: readonly { readonly type: string; readonly source: string; readonly options: readonly string[] }[];
-  /** Directories with its files, the topmost first: to look up users before it is mounted. */
+  /** The layer directories, topmost first. They are used to look up users before the root is mounted. */
   readonly layers: readonly string[];
   readonly config: ImageConfig;
 }
 
-/** What the image says of how it is run. */
+/** The image's runtime configuration. */
 export interface ImageConfig {
   readonly entrypoint: readonly string[];
   readonly command: readonly string[];
   /** `NAME=value`. */
   readonly environment: readonly string[];
-  /** Empty: none is named. */
+  /** Empty if the image sets none. */
   readonly workingDirectory: string;
-  /** `user`, `uid`, `user:group` or `uid:gid`; empty: none is named. */
+  /** `user`, `uid`, `user:group` or `uid:gid`. Empty if the image sets none. */
   readonly user: string;
-  /** The paths that it declares as volumes. */
+  /** The paths that the image declares as volumes. */
   readonly volumes?: readonly string[];
-  /** The number of the signal that asks its program to stop. Absent if it names none, or no valid one. */
+  /** The number of the stop signal. Absent if the image names no valid signal. */
   readonly stopSignal?: number;
 }
 
 /**
- * What is made here outlives the agent. Methods reject with a `MesarchError`: `invalid` for what can never work, such as a
- * reference that is none, `not_found` for an image that is not there, `refused` for credentials that are not enough or a host
- * that lacks something, `exhausted` for a full disk, `unavailable` for the rest.
+ * Images and root file systems outlive the agent. Methods reject with a `MesarchError`: `invalid` for a permanent error such as a
+ * malformed reference, `not_found` for a missing image, `refused` for insufficient credentials or a missing host feature,
+ * `exhausted` for a full disk, and `unavailable` otherwise.
  */
 export interface Images extends AsyncDisposable {
   /**
-   * A root file system for this run on top of the image, which is brought here unless it is: the same one when asked again.
-   * For further images of a run: `<run id>/<name>`. Rejects with the signal's reason, too.
+   * Returns the run's root file system, and pulls the image if needed. Repeated calls return the same root.
+   * For additional images of a run, pass `<run id>/<name>` as the id. May also reject with the signal's reason.
    */
-  rootFor(runId: string, wanted: WantedImage, signal: AbortSignal): Promise<RootFileSystem>;
-  /** The run needs none of its root file systems any more. Unknown runs: nothing to do. */
+  rootFor(runId: string, request: WantedImage, signal: AbortSignal): Promise<RootFileSystem>;
+  /** Releases all root file systems of the run. Does nothing for an unknown run. */
   release(runId: string): Promise<void>;
-  /** At the agent's start: releases all runs of earlier processes but these. */
+  /** Called when the agent starts. Releases all runs of earlier processes except `runIds`. */
   releaseOthers(runIds: Iterable<string>): Promise<void>;
-  /** Removes images that no run uses, but for these. */
+  /** Removes the images that no run uses, except `excluded`. */
   prune(excluded: readonly string[]): Promise<void>;
 }

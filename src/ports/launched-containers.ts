@@ -1,4 +1,4 @@
-/** Containers that are launched through the agent's API, in those of tasks or by themselves (Mesos 13.2). */
+/** Nested and standalone containers that are launched through the agent's API (Mesos 13.2). */
 import type { Consumer } from "../base/shares.ts";
 import type { Response_WaitContainer } from "../wire/gen/mesos/v1/agent/agent.ts";
 import type { CommandInfo, ContainerInfo, Resource, ResourceStatistics, Value_Scalar } from "../wire/gen/mesos/v1/mesos.ts";
@@ -25,50 +25,50 @@ export interface ContainerSeen {
   readonly usage: ResourceStatistics | undefined;
 }
 
-/** `exitStatus` as wait(2) tells it; the rest is there only if it was ended for what it took. Empty if all is lost. */
+/** `exitStatus` is a wait(2) status. The other fields are set only if the container exceeded a limit. Empty if the outcome is unknown. */
 export type ContainerEnd = Response_WaitContainer;
 
-/** Where a container lies, or would if it were launched. */
+/** The position of a container in the nesting hierarchy, whether or not it has been launched. */
 export interface Place {
   readonly isKnown: boolean;
-  /** The run of the task in whose container it lies, or whose it is; undefined: it belongs to none. */
+  /** The run id of the task that owns or encloses the container, or undefined if there is no such task. */
   readonly task: string | undefined;
-  /** It is the task's own. */
+  /** Whether this is the task's own container. */
   readonly isTask: boolean;
-  /** As whom commands run there that name nobody; undefined: as the task. */
+  /** The default user for commands in the container. Undefined means the task's user. */
   readonly user: string | undefined;
 }
 
-/** What a client writes to a container. One at a time: disposing lets the next have its turn. */
+/** A client's handle on a container's input. There is one writer at a time; dispose the handle to admit the next one. */
 export interface ContainerInput extends Disposable {
   readonly isTerminal: boolean;
   write(data: Uint8Array): Promise<void>;
   resize(size: WindowSize): Promise<void>;
-  /** The end of the input, for good. */
+  /** Closes the input permanently. */
   end(): void;
 }
 
-/** Rejections are `MesarchError`s: `not_found` for a container that is not known, or no longer. */
+/** Methods reject with a `MesarchError`, whose code is `not_found` for an unknown or removed container. */
 export interface LaunchedContainers {
-  /** False if one of that name goes on. Rejects with what is wrong with the order, or with the host. */
-  launch(order: ContainerOrder): Promise<boolean>;
-  /** The same, for one that ends when its output is no longer read. */
-  session(order: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined>;
-  /** Resolves when it has ended, or with nothing when the signal fires. */
+  /** Returns false if a container of that name is still running. Rejects if the request is invalid or the host cannot run it. */
+  launch(request: ContainerOrder): Promise<boolean>;
+  /** Like `launch`, for a container that ends when its output is no longer read. */
+  session(request: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined>;
+  /** Resolves when the container has ended, or with an empty result when the signal aborts. */
   wait(name: string, signal: AbortSignal): Promise<ContainerEnd>;
-  /** False if it has ended. */
+  /** Returns false if the container has already ended. */
   kill(name: string, signal: number): Promise<boolean>;
-  /** With all that it wrote; of one in another container also if it is not there any more. Rejects with `conflict` while it runs. */
+  /** Removes the container and its files. Succeeds for a nested container that is already gone. Rejects with `conflict` while it runs. */
   remove(name: string): Promise<void>;
-  /** Those that run, without those of tasks. */
+  /** Lists the running containers, except those of tasks. */
   list(): Promise<ContainerSeen[]>;
-  /** Rejects with `conflict` while somebody else writes, `unavailable` where nobody can. */
+  /** Rejects with `conflict` while another client is attached, and with `unavailable` if the container accepts no input. */
   input(name: string): Promise<ContainerInput>;
-  /** From now on. Rejects with `unavailable` where there is none to be had. */
+  /** Streams the output from now on. Rejects with `unavailable` if the output cannot be attached to. */
   output(name: string, signal: AbortSignal): Promise<AsyncIterable<RunOutput>>;
-  /** Resolves when it has ended and all that was asked of its output is sent, or when the signal fires. */
+  /** Resolves when the container has ended and all requested output has been sent, or when the signal aborts. */
   over(name: string, signal: AbortSignal): Promise<void>;
   placeOf(name: string): Place;
-  /** The run of the task in whose container this run of a launched one lies; undefined: in none, or nobody knows. */
+  /** Returns the run id of the task that encloses the launched container with this run id, or undefined if there is none or it is unknown. */
   taskOf(runId: string): string | undefined;
 }

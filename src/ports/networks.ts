@@ -1,4 +1,4 @@
-/** Networks of their own for runs, each in a namespace that depends on no process of ours. */
+/** Per-run networking. Each run gets a network namespace that does not depend on any mesarch process. */
 import type { DnsSettings } from "../model/container-dns.ts";
 import type { NameSettings } from "../model/docker-networking.ts";
 
@@ -12,18 +12,18 @@ export interface WantedPort {
 
 export interface WantedNetwork {
   readonly name: string;
-  /** Ports of the host at which ports of the run answer. */
+  /** Host ports that are forwarded to ports of the run. */
   readonly ports: readonly WantedPort[];
-  /** IP addresses that it is to have, if the network lets runs choose. Default: any. */
+  /** The requested IP addresses, if the network lets runs choose. Default: any. */
   readonly addresses?: readonly string[];
   readonly mac?: string;
-  /** For plugins that know what to do with them. */
+  /** Passed to the network's plugins. */
   readonly labels?: readonly { readonly key?: string | undefined; readonly value?: string | undefined }[];
 }
 
 export interface JoinedNetwork {
   readonly name: string;
-  /** IP addresses of the run in it, without the length of a prefix. */
+  /** The run's IP addresses in this network, without the prefix length. */
   readonly addresses: readonly string[];
   /** Set if the network's plugins returned name servers. */
   readonly dns?: DnsSettings;
@@ -38,11 +38,11 @@ export interface JoinedNetworks {
 }
 
 export interface NameFilesRequest extends NameSettings {
-  /** Absent: the container has the name of its host. */
+  /** If absent, the container uses the host's name. */
   readonly hostname?: string | undefined;
   /** Further names of the container's addresses. */
   readonly aliases: readonly string[];
-  /** Absent: the container uses the network of its host. */
+  /** If absent, the container uses the host's network. */
   readonly joined?: JoinedNetworks | undefined;
   readonly isDocker: boolean;
 }
@@ -50,18 +50,18 @@ export interface NameFilesRequest extends NameSettings {
 /** Returns the contents of a container's `hostname`, `hosts` and `resolv.conf`, by these names. */
 export type NameFiles = (request: NameFilesRequest) => Promise<Readonly<Record<string, string>>>;
 
-/** All methods may be called at any time: what is asked for one run is done in order. */
+/** Methods may be called concurrently. The calls for one run are serialized. */
 export interface Networks {
   /**
-   * A network namespace for this run, joined to these: the same one when asked again, also by a later process. None: only its
-   * loopback. Rejects with a `MesarchError`: `invalid` for what can never work here, such as a network that nobody configured,
-   * `unavailable` for what may. Then nothing of it is left, or `leave` removes it.
+   * Creates the run's network namespace and joins it to the networks; with an empty list it has only loopback. Idempotent, also across
+   * restarts. Rejects with a `MesarchError`: `invalid` for a permanent error such as an unconfigured network, and `unavailable` for an
+   * error that may be transient. After a failure, `leave` removes any remaining state.
    */
-  join(runId: string, wanted: readonly WantedNetwork[]): Promise<JoinedNetworks>;
-  /** What it joined, also for an earlier process. Undefined: nothing, or it did not get that far. Changes nothing. */
+  join(runId: string, requests: readonly WantedNetwork[]): Promise<JoinedNetworks>;
+  /** Returns the networks that the run joined, also under an earlier process, or undefined if no join completed. Read-only. */
   joined(runId: string): Promise<JoinedNetworks | undefined>;
-  /** The run needs it no more. Unknown runs: nothing to do. */
+  /** Removes the run's network namespace. Does nothing for an unknown run. */
   leave(runId: string): Promise<void>;
-  /** The ids of all runs that have something to leave, in no order: also of those that a process left behind when it was killed. */
+  /** Returns the ids of all runs that have network state, in no particular order, including those left by a killed process. */
   list(): Promise<string[]>;
 }

@@ -6,22 +6,22 @@ export interface RunOutput {
 }
 
 export interface RunInput extends Disposable {
-  /** Resolves when it takes more, or nothing reads it any longer. */
+  /** Resolves when the run accepts more input or no longer reads it. */
   write(data: Uint8Array): Promise<void>;
-  /** The end of the input, which only one that is no terminal has. Letting go of this leaves it to the next who writes. */
+  /** Sends end-of-file, unless the input is a terminal. Disposing instead leaves the input open for the next writer. */
   end(): void;
 }
 
-/** The way in to runs that have a terminal or are attended. The others read nothing, and their output is in their sandbox. */
+/** Access to runs that have a terminal or an attached client. Other runs have no input, and write their output to their sandbox. */
 export interface OpenRuns {
-  /** Undefined where nothing reads, or none any longer. */
+  /** Returns undefined if the run does not read input, or no longer does. */
   input(runId: string): Promise<RunInput | undefined>;
-  /** From now on, until the run has ended. It waits for those who read an attended one. */
+  /** Streams the output from now until the run ends. A run with an attached client blocks until its output is read. */
   output(runId: string, signal: AbortSignal): AsyncIterable<RunOutput>;
-  /** Of its terminal. */
+  /** Resizes the run's terminal. */
   resize(runId: string, size: WindowSize): Promise<void>;
-  /** To the command, by number; false if that has ended. */
+  /** Sends a signal, by number, to the command. Returns false if the command has ended. */
   signal(runId: string, signal: number): Promise<boolean>;
-  /** What its starter wrote down, if anything. */
+  /** Returns the note that was stored when the run was started, if any. */
   note(runId: string): Promise<string | undefined>;
 }

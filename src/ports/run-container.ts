@@ -1,10 +1,10 @@
-/** What a run has apart from the rest of its host, beside limits: with any of this it is a container, and else a plain process. */
+/** The isolation of a run, apart from resource limits. A run with these settings is a container; without them it is a plain process. */
 import type { DeviceMapping, NamedVolume, TmpfsMount } from "../model/docker-mounts.ts";
 import type { ResourceOverrides } from "../model/resource-overrides.ts";
 import type { UnknownUser } from "../model/run-user.ts";
 import type { SharedIpc } from "./group-ipc.ts";
 
-/** To be mounted in this order, each over those before it. */
+/** Mounts are applied in order, each on top of the previous ones. */
 export interface RootMount {
   readonly type: string;
   readonly source: string;
@@ -12,48 +12,48 @@ export interface RootMount {
 }
 
 export interface RunContainer {
-  /** Of an image. Absent: the root of the host, without what belongs to the agent and to others' tasks. */
-  readonly root?: { readonly mounts: readonly RootMount[]; /** Directories with its files, the topmost first. */ readonly layers: readonly string[] };
-  /** Where it sees its sandbox, and where it begins. */
+  /** The image's root, with its layer directories topmost first. Default: the host's root, without the files of the agent and of other tasks. */
+  readonly root?: { readonly mounts: readonly RootMount[]; readonly layers: readonly string[] };
+  /** The path of the sandbox inside the container. */
   readonly sandbox: string;
   readonly workingDirectory: string;
-  /** Applies if the image does not list the user of an unrestricted run. Absent: the run is refused. */
+  /** Applies if the image does not list the user of an unrestricted run. If absent, the run is refused. */
   readonly ifUserUnknown?: UnknownUser | undefined;
   readonly volumes: readonly RunVolume[];
-  /** Images that it sees below its root. */
+  /** Images that are mounted as volumes. */
   readonly images?: readonly { readonly target: string; readonly mounts: readonly RootMount[]; readonly isReadOnly: boolean }[];
-  /** Files with this content: for its user alone, and never on a disk while it runs. */
+  /** Secret files. Only the container's user can read them, and they are never on disk while it runs. */
   readonly secrets?: readonly { readonly target: string; readonly data: Uint8Array; readonly isReadOnly: boolean }[];
   readonly hostname?: string;
   readonly domainname?: string;
-  /** The contents of its own `hostname`, `hosts` and `resolv.conf`, by these names. Absent: it reads those of the host. */
+  /** The contents of the container's `hostname`, `hosts` and `resolv.conf`, by these names. Default: the host's files. */
   readonly nameFiles?: Readonly<Record<string, string>>;
-  /** The path of its network namespace. Absent: it uses the network of the host. */
+  /** The path of the network namespace. Default: the host's network. */
   readonly network?: { readonly namespace: string };
-  /** Its program is the child of an init process. `optional`: unless the host cannot provide one. Absent: its program is PID 1. */
+  /** Runs the program under an init process; with `optional`, only if the host provides one. By default the program is PID 1. */
   readonly init?: "optional" | "required" | undefined;
-  /** The number of the signal that asks it to stop. Default: SIGTERM. */
+  /** The number of the stop signal. Default: SIGTERM. */
   readonly stopSignal?: number | undefined;
-  /** If its program handles the stop signal, no other process gets it. */
+  /** If the program handles the stop signal, no other process gets it. */
   readonly stopsProgramOnly?: boolean;
-  /** Sees the processes of the host. */
+  /** Shares the host's PID namespace. */
   readonly sharesProcesses?: boolean;
   /** Uses the shared memory of the host. */
   readonly sharesMemory?: boolean;
   readonly shmBytes?: number;
-  /** The IPC namespace and `/dev/shm` of its task group, in place of its own. */
+  /** The IPC namespace and `/dev/shm` of the task group, which replace private ones. */
   readonly groupIpc?: SharedIpc | undefined;
-  /** Names as the kernel's, such as CAP_CHOWN. `effective`: those that it has from the start, whoever runs it. Absent: a usual, harmless set. */
+  /** Kernel names, such as CAP_CHOWN. `effective` is granted from the start, to any user. Default: a common, safe set. */
   readonly capabilities?: { readonly bounding?: readonly string[]; readonly effective?: readonly string[] };
-  /** Beside those, or of them; CAP_ALL: each that there is. */
+  /** Added to or dropped from `capabilities`. CAP_ALL stands for all capabilities. */
   readonly addedCapabilities?: readonly string[];
   readonly droppedCapabilities?: readonly string[];
-  /** Has what the agent has, but for its name spaces. */
+  /** Grants all of the agent's privileges, but not its namespaces. */
   readonly isPrivileged?: boolean;
   readonly noNewPrivileges?: boolean;
-  /** Calls that only those who look after a host need are refused, unless this is false. */
+  /** Unless this is false, a seccomp filter blocks the system calls that only host administration needs. */
   readonly filtersCalls?: boolean;
-  /** By names as the kernel's, such as RLIMIT_NOFILE; Infinity: none. */
+  /** `type` is the kernel name, such as RLIMIT_NOFILE. Infinity means unlimited. */
   readonly rlimits?: readonly { readonly type: string; readonly soft: number; readonly hard: number }[];
   readonly isReadOnly?: boolean;
   readonly tmpfs?: readonly TmpfsMount[];
@@ -61,13 +61,13 @@ export interface RunContainer {
   /** Directories that start with the image's files, stay writable if the root is read-only, and are removed with the run. */
   readonly anonymousVolumes?: readonly string[];
   readonly devices?: readonly DeviceMapping[];
-  /** Devices that it may create and open. An absent number matches any. */
+  /** Devices that the container may create and open. An absent number matches any. */
   readonly deviceRules?: readonly { readonly type: "b" | "c"; readonly major?: number; readonly minor?: number; readonly access: string }[];
   readonly sysctls?: readonly { readonly name: string; readonly value: string }[];
   /** Supplementary groups, by name or gid. */
   readonly addedGroups?: readonly string[];
   readonly resources?: ResourceOverrides;
-  /** It keeps the UTS namespace of the host, also in a network of its own. */
+  /** Keeps the host's UTS namespace, even with a separate network. */
   readonly sharesHostname?: boolean;
   /** Default: private with cgroups v2, and the host's with v1. */
   readonly cgroupNamespace?: "host" | "private";
@@ -80,17 +80,17 @@ export interface RunContainer {
   readonly taskVariables?: readonly string[];
 }
 
-/** A file or directory of the host, at a path of the container. */
+/** A host file or directory that is mounted in the container. */
 export interface RunVolume {
-  /** Absolute; or relative, below `within`, where it is made if missing. */
+  /** An absolute path, or a path relative to `within`, which is created if it is missing. */
   readonly source: string;
-  /** Default: its sandbox. */
+  /** Default: the sandbox. */
   readonly within?: string;
-  /** Absolute; or relative, below the sandbox. */
+  /** An absolute path, or a path relative to the sandbox. */
   readonly target: string;
   readonly isReadOnly: boolean;
-  /** A path of the host that is missing becomes a directory. */
+  /** Creates a missing host path as a directory. */
   readonly isMade?: boolean;
-  /** Later mounts of the host are seen, too. */
+  /** Propagates later mounts from the host into the container (`rslave`). */
   readonly followsHost?: boolean;
 }

@@ -1,11 +1,11 @@
-/** Keeps the secrets of tasks from whoever can read the store or a backup of it (13.16). */
+/** Encrypts the secrets of tasks, so that they cannot be read from the store or from a backup (13.16). */
 import type { TaskRecord } from "../wire/gen/mesarch/v1/registry.ts";
 
 export interface TaskSeal {
-  /** Names its key: who has another one cannot open what is sealed. */
+  /** Identifies the key. Records cannot be decrypted with any other key. */
   readonly id: string;
-  /** As it is stored; the same record if it has no secrets. */
+  /** Encrypts the secrets for storage. Returns the same record if it has none. */
   sealed(record: TaskRecord): TaskRecord;
-  /** As it was; the same record if nothing is sealed, or not with this key. */
+  /** Decrypts the secrets. Returns the same record if nothing is encrypted, or if another key was used. */
   opened(record: TaskRecord): TaskRecord;
 }

@@ -1,22 +1,22 @@
-/** Files that a daemon shows to operators, under paths of its own: its log, and the sandboxes of tasks. */
+/** The files that a daemon exposes to operators under virtual paths: its log and the sandboxes of tasks. */
 import type { FileInfo } from "../wire/gen/mesos/v1/mesos.ts";
 
-/** All reject with `invalid` or `not_found` for what is not to be seen. */
+/** Methods reject with `invalid` or `not_found` for a path that is not exposed. */
 export interface VirtualFiles {
-  /** What is in a directory, by name. */
+  /** Lists a directory, sorted by name. */
   list(path: string): Promise<FileInfo[]>;
-  /** At most `length` bytes from `offset` on, and the size of the whole. */
+  /** Returns at most `length` bytes from `offset`, and the file size. */
   read(path: string, offset: number, length: number | undefined): Promise<{ readonly size: number; readonly data: Uint8Array }>;
-  /** To be read as a whole, and then disposed of. */
+  /** Opens a file to read all of it. The caller disposes the result. */
   open(path: string): Promise<OpenedFile>;
-  /** Where the file or directory really is of which a path is a part; undefined: there is none. */
+  /** Returns the real path of the exposed file or directory that contains `path`, or undefined if there is none. */
   rootOf(path: string): string | undefined;
-  /** Where these paths begin, and what is there. */
+  /** The virtual root paths and their real paths. */
   readonly paths: Iterable<readonly [path: string, real: string]>;
 }
 
 export interface OpenedFile extends AsyncDisposable {
   readonly size: number;
-  /** So many bytes, as they are then. Throws where the file has become shorter. */
+  /** Streams `size` bytes of the current contents. Throws if the file has been truncated. */
   content(): AsyncIterable<Uint8Array>;
 }

@@ -1,4 +1,4 @@
-/** `/api/v1` of an agent: Mesos' operator API over the transport that it comes with (Mesos 13). */
+/** The agent's `/api/v1` endpoint: the Mesos operator API over HTTP (Mesos 13). */
 import type { AgentOperator } from "../../api/agent-operator.ts";
 import type { AgentOutcome } from "../../api/agent-outcome.ts";
 import { type Clock, systemClock } from "../../async/clock.ts";
@@ -38,11 +38,11 @@ export async function agentCall(exchange: Exchange, operator: AgentOperator): Pr
   if (request.isStream) return attachInput(exchange, operator, request.form);
   const call = await decodeMessage(exchange, Call, request.form, await exchange.body());
   const { form, isStream } = formOfResponse(exchange.header("accept"), exchange.header("message-accept"));
-  if (call.type === CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, `The body of this call is a stream: its Content-Type is ${RECORDS_TYPE}`);
-  if (isStream && !STREAMED.includes(call.type)) throw new Refusal(406, "The answer to this call is no stream");
+  if (call.type === CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, `This call requires a streaming body of Content-Type ${RECORDS_TYPE}`);
+  if (isStream && !STREAMED.includes(call.type)) throw new Refusal(406, "This call does not have a streaming response");
   if (STREAMED.includes(call.type)) exchange.claimStream();
-  const outcome = await operator.call(call, endOf(exchange));
-  if (CHANGES.has(call.type)) tellChange(exchange, call, outcome);
+  const outcome = await operator.call(call, endSignal(exchange));
+  if (AUDITED_CALLS.has(call.type)) auditCall(exchange, call, outcome);
   if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message);
   else if (outcome.kind === "response") await exchange.parts({ "Content-Type": form }, writeParts(form, only(outcome.response)));
   else
@@ -52,14 +52,14 @@ export async function agentCall(exchange: Exchange, operator: AgentOperator): Pr
     );
 }
 
-/** Neither commands nor what they are given: there may be secrets in them. */
-const CHANGES: ReadonlyMap<number | undefined, string> = new Map(
+/** The calls that are audited. Commands and their input are left out of the audit log, because they may contain secrets. */
+const AUDITED_CALLS: ReadonlyMap<number | undefined, string> = new Map(
   Object.entries(CallType).flatMap(([name, type]) => (/^(LAUNCH|KILL|REMOVE|ATTACH|SET|PRUNE)_/.test(name) ? [[type, name] as const] : [])),
 );
 
-function tellChange({ caller }: Exchange, call: Call, outcome: AgentOutcome): void {
+function auditCall({ caller }: Exchange, call: Call, outcome: AgentOutcome): void {
   const [code, message] = outcome.kind === "status" ? [outcome.code, outcome.message] : [200, undefined];
-  caller.audit?.(CHANGES.get(call.type)!, containerOf(call), code, message);
+  caller.audit?.(AUDITED_CALLS.get(call.type)!, containerOf(call), code, message);
 }
 
 function containerOf(call: Call): object | undefined {
@@ -69,25 +69,25 @@ function containerOf(call: Call): object | undefined {
   return part?.containerId;
 }
 
-/** Whoever asked is answered, or gone. */
-function endOf(exchange: Exchange): AbortSignal {
+/** Returns a signal that aborts when the response is complete or the client disconnects. */
+function endSignal(exchange: Exchange): AbortSignal {
   const controller = new AbortController();
   exchange.onEnd(() => controller.abort());
   return controller.signal;
 }
 
-/** The one call whose body is a stream. */
+/** Handles the only call with a streaming body. */
 async function attachInput(exchange: Exchange, operator: AgentOperator, form: MessageForm): Promise<void> {
   formOfAnswer(exchange.header("accept"));
   const calls = callsIn(exchange, form);
   const first = await calls.next();
   if (first.done === true) throw new Refusal(400, "The body ended before its first record");
-  if (first.value.type !== CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, "The body of this call is no stream");
+  if (first.value.type !== CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, "This call does not accept a streaming body");
   exchange.claimStream();
   const call = first.value;
   const onBegin = (): void => exchange.caller.audit?.("ATTACH_CONTAINER_INPUT", containerOf(call), 200);
-  const outcome = await operator.attachInput(calls, call, endOf(exchange), onBegin);
-  // The rest of the body may never come.
+  const outcome = await operator.attachInput(calls, call, endSignal(exchange), onBegin);
+  // Close the connection, because the client may never send the rest of the body.
   if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message, { Connection: "close" });
 }
 
@@ -116,7 +116,7 @@ async function* callsIn(exchange: Exchange, form: MessageForm): AsyncGenerator<C
   read(() => records.end());
 }
 
-/** Less than in Mesos, whose command line gives up where nothing comes for 30 s. */
+/** Shorter than in Mesos, whose CLI times out after 30 s without data. */
 const HEARTBEAT_MS = 20_000;
 const HEARTBEAT: ProcessIO = {
   type: ProcessIOType.CONTROL,

@@ -1,4 +1,4 @@
-/** What masters and agents answer alike, each of itself: nothing here is only the leader's to say (Mesos 14.1). */
+/** Routes that masters and agents share. Each daemon reports on itself, so none of them needs the leader (Mesos 14.1). */
 import type { DaemonFacts } from "../../api/daemon-calls.ts";
 import { double, quote } from "../../wire/json/index.ts";
 import { PAGE_TYPE } from "../../telemetry/metrics/prometheus-server.ts";
@@ -15,7 +15,7 @@ export interface DaemonRoute {
   readonly answer: (exchange: Exchange, facts: DaemonFacts) => void | Promise<void>;
 }
 
-/** As soon as it listens: who looks after a process must not end it while it starts. */
+/** Succeeds as soon as the daemon listens, so that a supervisor does not kill it during startup. */
 export const healthRoute: Route = { path: "/health", isPublic: true, handle: (exchange) => exchange.answer(200) };
 
 export const daemonRoutes: readonly DaemonRoute[] = [
@@ -35,13 +35,13 @@ function metrics(facts: DaemonFacts): string {
   return object(facts.metrics().map(({ name = "", value = 0 }) => [name, double(value)]));
 }
 
-/** For Prometheus. */
+/** Serves the metrics in the Prometheus text format. */
 async function metricsPage(exchange: Exchange, facts: DaemonFacts): Promise<void> {
-  if (exchange.rest !== "") throw new Refusal(404, "There are /metrics, for Prometheus, and /metrics/snapshot");
+  if (exchange.rest !== "") throw new Refusal(404, "Not found: use /metrics (Prometheus) or /metrics/snapshot");
   exchange.answer(200, await facts.metricsPage(), { "Content-Type": PAGE_TYPE });
 }
 
-/** The same numbers under older names. */
+/** The legacy names of the system metrics. */
 const SYSTEM: readonly (readonly [name: string, metric: string])[] = [
   ["avg_load_15min", "system/load_15min"],
   ["avg_load_1min", "system/load_1min"],

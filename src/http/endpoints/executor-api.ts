@@ -1,4 +1,4 @@
-/** `/api/v1/executor` of an agent: the executor API of Mesos over the transport that it comes with (Mesos 11). */
+/** The agent's `/api/v1/executor` endpoint: the Mesos executor API over HTTP (Mesos 11). */
 import type { ExecutorSessions, ExecutorSink, Peer } from "../../api/executor-sessions.ts";
 import type { Status } from "../../api/status.ts";
 import { systemClock } from "../../async/clock.ts";
@@ -11,31 +11,31 @@ import { formOfAnswer, formOfBody, type MessageForm } from "../media-types.ts";
 import { decodeMessage } from "../messages.ts";
 import { Refusal } from "../refusal.ts";
 
-/** As seldom as Mesos does it: there are executors that end at the first one. */
+/** The same long interval as in Mesos, because some executors exit on their first heartbeat. */
 const HEARTBEAT_MS = 30 * 60_000;
 
 export async function executorCall(exchange: Exchange, executors: ExecutorSessions, log: Logger): Promise<void> {
-  if (exchange.method !== "POST") throw new Refusal(405, "This takes POST only", { Allow: "POST" });
+  if (exchange.method !== "POST") throw new Refusal(405, "Only POST is allowed", { Allow: "POST" });
   const denied = executors.admit(exchange);
   if (denied !== undefined) throw new Refusal(denied.code, denied.message);
-  const answer = await handOver(exchange, executors, log);
-  if (answer !== undefined) exchange.answer(answer.code, answer.message);
+  const response = await dispatch(exchange, executors, log);
+  if (response !== undefined) exchange.answer(response.code, response.message);
 }
 
-/** In the order in which calls came on a connection: some executors do not wait for the answers. Undefined: it is a stream now. */
-async function handOver(exchange: Exchange, executors: ExecutorSessions, log: Logger): Promise<Status | undefined> {
-  let answer: Promise<Status>;
+/** Dispatches the calls of a connection in arrival order, because some executors pipeline them. Returns undefined for a subscription. */
+async function dispatch(exchange: Exchange, executors: ExecutorSessions, log: Logger): Promise<Status | undefined> {
+  let response: Promise<Status>;
   {
     using turn = exchange.takeTurn();
     const call = await decodeMessage(exchange, Call, formOfBody(exchange.header("content-type")), await exchange.body());
     await turn.comes;
     if (call.type === CallType.SUBSCRIBE) return subscribe(exchange, call, executors, log).then(() => undefined);
-    answer = executors.call(call, exchange);
+    response = executors.call(call, exchange);
   }
-  return answer;
+  return response;
 }
 
-/** Resolves when it is answered, which is with its first event. */
+/** Resolves when the response starts, which happens with the first event. */
 function subscribe(exchange: Exchange, call: Call, executors: ExecutorSessions, log: Logger): Promise<void> {
   const malformed = executorCallError(call);
   if (malformed !== undefined) throw new Refusal(400, malformed);
@@ -53,10 +53,10 @@ function streamEvents(
   log: Logger,
   open: (sink: ExecutorSink, peer: Peer) => () => void,
 ): Promise<void> {
-  const { promise, resolve: begun, reject: refused } = Promise.withResolvers<void>();
+  const { promise, resolve: onStarted, reject: onRejected } = Promise.withResolvers<void>();
   let stream: EventStream<Event> | undefined;
   const begin = (): EventStream<Event> => {
-    begun();
+    onStarted();
     const records = exchange.records({ "Content-Type": form }, (waiting) => {
       log.warn("an executor does not read its stream; closing it", { executor, waiting });
     });
@@ -64,10 +64,10 @@ function streamEvents(
   };
   const sink: ExecutorSink = {
     event: (event) => (stream ??= begin()).send(event),
-    close: ({ code, message }: Status = LOST) => (stream === undefined ? refused(new Refusal(code, message)) : stream.close()),
-    abort: () => (stream === undefined ? refused(new Refusal(LOST.code, LOST.message)) : stream.abort()),
+    close: ({ code, message }: Status = SHUTTING_DOWN) => (stream === undefined ? onRejected(new Refusal(code, message)) : stream.close()),
+    abort: () => (stream === undefined ? onRejected(new Refusal(SHUTTING_DOWN.code, SHUTTING_DOWN.message)) : stream.abort()),
   };
-  const ended = open(sink, exchange);
+  const onClosed = open(sink, exchange);
   const heartbeat = (): (() => void) =>
     systemClock.after(HEARTBEAT_MS, () => {
       stream?.send({ type: EventType.HEARTBEAT });
@@ -76,9 +76,9 @@ function streamEvents(
   let stop = heartbeat();
   exchange.onEnd(() => {
     stop();
-    ended();
+    onClosed();
   });
   return promise;
 }
 
-const LOST: Status = { code: 503, message: "The agent is ending; try again" };
+const SHUTTING_DOWN: Status = { code: 503, message: "The agent is shutting down; try again" };

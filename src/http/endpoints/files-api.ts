@@ -1,4 +1,4 @@
-/** `/files/…` of master and agent: what they show of their disk (Mesos 14.1). */
+/** The `/files/…` endpoints, which expose selected files of a master or an agent (Mesos 14.1). */
 import type { OpenedFile, VirtualFiles } from "../../ports/virtual-files.ts";
 import type { FileInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { double, quote } from "../../wire/json/index.ts";
@@ -6,9 +6,9 @@ import type { Exchange } from "../exchange.ts";
 import { answerJson, array, object } from "../legacy/json.ts";
 import { Refusal } from "../refusal.ts";
 
-type Answer = (exchange: Exchange, files: VirtualFiles) => void | Promise<void>;
+type FileHandler = (exchange: Exchange, files: VirtualFiles) => void | Promise<void>;
 
-export const fileRoutes: readonly { readonly path: string; readonly answer: Answer }[] = [
+export const fileRoutes: readonly { readonly path: string; readonly answer: FileHandler }[] = [
   { path: "/files/browse", answer: browse },
   { path: "/files/read", answer: read },
   { path: "/files/download", answer: download },
@@ -24,15 +24,15 @@ async function read(exchange: Exchange, files: VirtualFiles): Promise<void> {
   const path = pathIn(exchange);
   exchange.claimFile();
   const [offset, length] = [numberIn(exchange, "offset"), numberIn(exchange, "length")];
-  // Readers first ask how long it is.
-  const asksForSize = offset === undefined;
-  const { size, data } = await files.read(path, offset ?? 0, asksForSize ? 0 : length);
+  // A request without an offset returns only the file size.
+  const isSizeQuery = offset === undefined;
+  const { size, data } = await files.read(path, offset ?? 0, isSizeQuery ? 0 : length);
   const text = textOf(data, (offset ?? 0) + data.length >= size);
   answerJson(
     exchange,
     object([
       ["data", quote(text)],
-      ["offset", String(asksForSize ? size : offset)],
+      ["offset", String(isSizeQuery ? size : offset)],
     ]),
   );
 }
@@ -47,16 +47,16 @@ async function download(exchange: Exchange, files: VirtualFiles): Promise<void> 
     "Content-Disposition": `attachment; filename=${fileName(path)}`,
     "X-Content-Type-Options": "nosniff",
   };
-  await exchange.parts(headers, exchange.method === "HEAD" ? nothing() : contentOf(file));
+  await exchange.parts(headers, exchange.method === "HEAD" ? emptyBody() : contentOf(file));
 }
 
-async function* nothing(): AsyncGenerator<Uint8Array, void> {}
+async function* emptyBody(): AsyncGenerator<Uint8Array, void> {}
 
 function contentOf(file: OpenedFile): AsyncIterable<Uint8Array> {
   return file.content();
 }
 
-/** A header cannot have every character. */
+/** Formats the file name for `Content-Disposition`, which cannot contain arbitrary characters. */
 function fileName(path: string): string {
   const name = path.split("/").findLast((part) => part !== "") ?? "file";
   return /^[\w.+-]+$/.test(name) ? name : `"${name.replaceAll(/[^\w .+-]/g, "_")}"; filename*=UTF-8''${encodeURIComponent(name.toWellFormed())}`;
@@ -68,7 +68,7 @@ function pathIn({ target }: Exchange): string {
   return path;
 }
 
-/** Undefined if it is not given, or -1, which means the same. */
+/** Returns undefined if the parameter is absent or -1. */
 function numberIn({ target }: Exchange, name: "offset" | "length"): number | undefined {
   const text = target.query.get(name);
   if (text === null || text === "-1") return undefined;
@@ -76,15 +76,15 @@ function numberIn({ target }: Exchange, name: "offset" | "length"): number | und
   return Number(text);
 }
 
-/** Readers go on after as many bytes as the text has: the beginning of a character is left for the next time, if more may come. */
+/** Clients advance by the byte length of the returned text, so an incomplete last UTF-8 character is left for the next read. */
 function textOf(data: Uint8Array, isEnd: boolean): string {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.length);
-  const begun = beginningOf(bytes);
-  return bytes.toString("utf8", 0, begun < bytes.length && (isEnd || begun > 0) ? begun : bytes.length);
+  const completeBytes = completeUtf8Length(bytes);
+  return bytes.toString("utf8", 0, completeBytes < bytes.length && (isEnd || completeBytes > 0) ? completeBytes : bytes.length);
 }
 
-/** Where a character begins whose rest is missing; the length if none is. */
-function beginningOf(bytes: Uint8Array): number {
+/** Returns the offset of an incomplete UTF-8 character at the end, or the length if there is none. */
+function completeUtf8Length(bytes: Uint8Array): number {
   for (let at = bytes.length - 1; at >= Math.max(0, bytes.length - 3); at -= 1) {
     const byte = bytes[at]!;
     if (byte < 0x80) break;
@@ -107,10 +107,10 @@ function fileJson({ path = "", nlink = 0, size = 0n, mtime, mode = 0, uid = "", 
   ]);
 }
 
-/** By the upper four bits of a mode. */
+/** File type letters, indexed by the upper four bits of a mode. */
 const KINDS: Readonly<Record<number, string>> = { 1: "p", 2: "c", 4: "d", 6: "b", 8: "-", 10: "l", 12: "s" };
 
-/** `-rw-r--r--`. */
+/** Formats a mode like `ls -l`: `-rw-r--r--`. */
 function modeText(mode: number): string {
   const rights = Array.from({ length: 9 }, (_, at) => ((mode >> (8 - at)) & 1 ? "rwx"[at % 3] : "-"));
   return `${KINDS[mode >> 12] ?? "-"}${rights.join("")}`;

@@ -1,4 +1,4 @@
-/** `/api/v1` of a master: Mesos' operator API over the transport that it comes with (Mesos 12). */
+/** The master's `/api/v1` endpoint: the Mesos operator API over HTTP (Mesos 12). */
 import { memoized } from "../../base/memoized.ts";
 import { operatorCallError } from "../../core/validation/operator-call.ts";
 import {
@@ -34,34 +34,34 @@ export async function operatorCall(exchange: Exchange, services: MasterServices)
 
 const writeParts = partsWriter(Response, ResponseType, responseLists);
 
-/** Resolves when it is answered, which is with its snapshot. */
+/** Resolves when the response starts, which happens once the snapshot is complete. */
 function subscribe(exchange: Exchange, form: MessageForm, { mesosOperator, log }: MasterServices): Promise<void> {
   exchange.claimStream();
   const snapshot = form === JSON_TYPE ? new JsonSnapshot() : new ProtobufSnapshot();
-  return new Promise((begun, notHere) => {
+  return new Promise((onStarted, onRejected) => {
     let stream: RecordStream | undefined;
     const begin = (): RecordStream => {
-      begun();
+      onStarted();
       const onSlowReader = (waiting: number): void => log.warn("an operator does not read its events; closing the stream", { waiting });
       const opened = exchange.records({ "Content-Type": form }, onSlowReader);
       opened.send(...snapshot.record());
       return opened;
     };
-    const leave = mesosOperator.subscribe(
+    const unsubscribe = mesosOperator.subscribe(
       {
         send: (event) => (event.type === EventType.SUBSCRIBED ? snapshot.add(event) : (stream ??= begin()).send(recordOf[form](event))),
         whenIdle: (callback) => void (stream === undefined ? setImmediate(callback) : stream.whenIdle(callback)),
-        // Without its snapshot it was not taken, here or now.
-        close: () => (stream === undefined ? notHere(new NotLeading()) : stream.close()),
-        abort: () => (stream === undefined ? notHere(new NotLeading()) : stream.abort()),
+        // If the snapshot was never sent, this master did not accept the subscription.
+        close: () => (stream === undefined ? onRejected(new NotLeading()) : stream.close()),
+        abort: () => (stream === undefined ? onRejected(new NotLeading()) : stream.abort()),
       },
       exchange.caller,
     );
-    exchange.onEnd(leave);
+    exchange.onEnd(unsubscribe);
   });
 }
 
-/** Made once for all who are told it. */
+/** Encodes each event once for all subscribers. */
 const recordOf = {
   [JSON_TYPE]: memoized((event: Event) => encodeRecordOf(Event, JSON_TYPE, event)),
   [PROTOBUF_TYPE]: memoized((event: Event) => encodeRecordOf(Event, PROTOBUF_TYPE, event)),

@@ -1,4 +1,4 @@
-/** An agent's own endpoints from before its API: `/state`, `/containers`, `/monitor/statistics` (Mesos 14.2). */
+/** The agent's legacy (v0) endpoints: `/state`, `/containers` and `/monitor/statistics` (Mesos 14.2). */
 import { type AgentFacts, type ExecutorOnAgent, type FrameworkOnAgent, frameworksOf } from "../../api/agent-operator.ts";
 import { ifPermitted } from "../../api/permission.ts";
 import { UNRESERVED } from "../../model/resources/resource-entries.ts";
@@ -67,7 +67,7 @@ function frameworkJson({ info, executors, completedExecutors }: FrameworkOnAgent
 
 function executorJson({ info, containerId, resources, role, tasks }: ExecutorOnAgent, directory: string): string {
   const types = new Map<number | undefined, string>(Object.entries(ExecutorType).map(([name, type]) => [type, name]));
-  const standing = (...wanted: string[]): typeof tasks => tasks.filter((task) => wanted.includes(task.standing));
+  const tasksIn = (...wanted: string[]): typeof tasks => tasks.filter((task) => wanted.includes(task.standing));
   return object([
     ["id", quote(info.executorId?.value ?? "")],
     ["name", quote(info.name ?? "")],
@@ -78,9 +78,9 @@ function executorJson({ info, containerId, resources, role, tasks }: ExecutorOnA
     ["role", quote(role === "" ? UNRESERVED : role)],
     ["labels", write.labels(info.labels)],
     ["type", write.optional(types.get(info.type), quote)],
-    ["tasks", array(standing("launched"), ({ task }) => write.task(task))],
-    ["queued_tasks", array(standing("queued"), ({ info: queued, task }) => write.queuedTask(queued, task.resources))],
-    ["completed_tasks", array(standing("completed", "terminated"), ({ task }) => write.task(task))],
+    ["tasks", array(tasksIn("launched"), ({ task }) => write.task(task))],
+    ["queued_tasks", array(tasksIn("queued"), ({ info: queued, task }) => write.queuedTask(queued, task.resources))],
+    ["completed_tasks", array(tasksIn("completed", "terminated"), ({ task }) => write.task(task))],
   ]);
 }
 
@@ -88,10 +88,10 @@ export async function containers(exchange: Exchange, facts: AgentFacts): Promise
   const [container, framework, executor] = ["container_id", "framework_id", "executor_id"].map((name) => exchange.target.query.get(name));
   if (container !== null && (framework !== null || executor !== null)) throw new Refusal(400, FILTERS);
   if (executor !== null && framework === null) throw new Refusal(400, FILTERS);
-  const isWanted = (wanted: string | null | undefined, is: string | undefined): boolean => wanted == null || wanted === is;
+  const matches = (wanted: string | null | undefined, actual: string | undefined): boolean => wanted == null || wanted === actual;
   const alive = facts.containers().filter((each) => {
-    const isOne = isWanted(container, each.containerId) && isWanted(framework, each.framework.id?.value);
-    return isOne && isWanted(executor, each.info.executorId?.value);
+    const matchesOwner = matches(container, each.containerId) && matches(framework, each.framework.id?.value);
+    return matchesOwner && matches(executor, each.info.executorId?.value);
   });
   const usage = await facts.usage(alive);
   const entry = (each: ExecutorOnAgent): string =>

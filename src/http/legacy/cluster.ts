@@ -1,4 +1,4 @@
-/** Agents, frameworks and roles as the master's older endpoints write them (Mesos 14.3). */
+/** The JSON of agents, frameworks and roles in the master's legacy endpoints (Mesos 14.3). */
 import type { RoleRow } from "../../api/mesos-operator.ts";
 import type {
   Response_GetAgents_Agent as Agent,
@@ -41,7 +41,7 @@ export function agentMembers(agent: Agent): Members {
   ];
 }
 
-/** `/slaves` has each resource, too. */
+/** An agent in `/slaves`, which also lists the individual resources. */
 export function fullAgent(agent: Agent): string {
   const { totalResources: total, allocatedResources: used, offeredResources: offered } = agent;
   return object([
@@ -69,11 +69,11 @@ export function frameworkSummary(framework: Framework): Members {
   ];
 }
 
-/** What comes before a framework's tasks. */
+/** The members that precede a framework's tasks. */
 export function frameworkMembers(framework: Framework): Members {
   const { frameworkInfo: info, allocatedResources, offeredResources } = framework;
   const { registeredTime, reregisteredTime } = framework;
-  const isBack = reregisteredTime?.nanoseconds !== registeredTime?.nanoseconds;
+  const hasReregistered = reregisteredTime?.nanoseconds !== registeredTime?.nanoseconds;
   const isMultiRole = info?.capabilities.some(({ type }) => type === Capability.MULTI_ROLE) ?? false;
   return [
     ...frameworkSummary(framework),
@@ -84,12 +84,12 @@ export function frameworkMembers(framework: Framework): Members {
     ["unregistered_time", seconds(framework.unregisteredTime)],
     ["principal", write.optional(info?.principal, quote)],
     ["resources", write.resources([...allocatedResources, ...offeredResources])],
-    ["reregistered_time", isBack ? write.optional(reregisteredTime, seconds) : undefined],
+    ["reregistered_time", hasReregistered ? write.optional(reregisteredTime, seconds) : undefined],
     isMultiRole ? ["roles", array(info?.roles ?? [], quote)] : ["role", quote(info?.role ?? "*")],
   ];
 }
 
-/** What comes behind them. */
+/** The members that follow a framework's tasks. */
 export function frameworkRest({ offers, frameworkInfo: info, offerConstraints }: Framework, executors: readonly Executor[]): Members {
   return [
     ["offers", array(offers, offer)],
@@ -146,7 +146,7 @@ export function role({ role: { name = "", weight = 1, frameworks, resources }, a
   ]);
 }
 
-/** Since 1970; 0 for what has not happened. */
+/** Formats seconds since 1970, or 0 if the time is not set. */
 function seconds(time: TimeInfo | undefined): string {
   return double(Number(time?.nanoseconds ?? 0n) / 1e9);
 }

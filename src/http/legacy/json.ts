@@ -1,4 +1,4 @@
-/** JSON whose members have an order, made of texts that are JSON already: answers of Mesos' older endpoints (Mesos 14). */
+/** Builds JSON with ordered members from already serialized values, for the legacy Mesos endpoints (Mesos 14). */
 import { quote } from "../../wire/json/index.ts";
 import type { Exchange } from "../exchange.ts";
 import { JSON_TYPE } from "../media-types.ts";
@@ -7,33 +7,33 @@ import { Refusal } from "../refusal.ts";
 /** Members without a value are left out. */
 export type Members = readonly (readonly [name: string, value: string | undefined])[];
 
-/** Names are those of fields, resources and attributes. */
+/** The names may be those of fields, resources or attributes. */
 export function object(members: Members): string {
-  const said = members.flatMap(([name, value]) => (value === undefined ? [] : `${quote(name)}:${value}`));
-  return `{${said.join(",")}}`;
+  const entries = members.flatMap(([name, value]) => (value === undefined ? [] : `${quote(name)}:${value}`));
+  return `{${entries.join(",")}}`;
 }
 
 export function array<T>(values: readonly T[], text: (value: T) => string): string {
   return `[${values.map(text).join(",")}]`;
 }
 
-/** What can be the name of a function and nothing else: `angular.callbacks._0`. */
+/** Matches only a dotted function name, such as `angular.callbacks._0`. */
 const FUNCTION = /^[A-Za-z_$][\w$]*(\.[A-Za-z_$][\w$]*)*$/;
-const LONGEST_NAME = 256;
+const MAX_CALLBACK_LENGTH = 256;
 
-/** Answers with this JSON: to pages of another origin as a script that hands it to the function that they name by `jsonp`. */
+/** Sends a JSON response, or JSONP if the `jsonp` parameter names a callback. */
 export function answerJson(exchange: Exchange, json: string): void {
   const { headers, before, after } = wrapping(exchange);
   exchange.answer(200, `${before}${json}${after}`, headers);
 }
 
-/** The same of JSON that is made as it is read. */
+/** Like `sendJson`, for JSON that is generated as the client reads it. */
 export function answerLongJson(exchange: Exchange, parts: AsyncIterable<string>): Promise<void> {
   const { headers, before, after } = wrapping(exchange);
-  return exchange.parts(headers, around(before, parts, after));
+  return exchange.parts(headers, enclose(before, parts, after));
 }
 
-async function* around(before: string, parts: AsyncIterable<string>, after: string): AsyncGenerator<string, void> {
+async function* enclose(before: string, parts: AsyncIterable<string>, after: string): AsyncGenerator<string, void> {
   if (before !== "") yield before;
   for await (const part of parts) if (part !== "") yield part;
   if (after !== "") yield after;
@@ -48,7 +48,7 @@ interface Wrapping {
 function wrapping({ target }: Exchange): Wrapping {
   const callback = target.query.get("jsonp");
   if (callback === null) return { headers: { "Content-Type": JSON_TYPE }, before: "", after: "" };
-  if (callback.length > LONGEST_NAME || !FUNCTION.test(callback))
+  if (callback.length > MAX_CALLBACK_LENGTH || !FUNCTION.test(callback))
     throw new Refusal(400, "jsonp: expected the name of a function, such as angular.callbacks._0");
   return { headers: { "Content-Type": "text/javascript", "X-Content-Type-Options": "nosniff" }, before: `${callback}(`, after: ");" };
 }

@@ -1,4 +1,4 @@
-/** What a leading master shows at its older endpoints, some rows at a time: there may be very many (Mesos 14.1). */
+/** The leader's legacy state endpoints. Responses are written a few rows at a time, because they can be very large (Mesos 14.1). */
 import type { DaemonFacts } from "../../api/daemon-calls.ts";
 import type { ListOf, Question, Row, TaskCounts } from "../../api/mesos-operator.ts";
 import { ifPermitted } from "../../api/permission.ts";
@@ -18,7 +18,7 @@ type Rows = AsyncIterable<readonly Row[]>;
 
 export async function state(exchange: Exchange, { mesosOperator }: Services): Promise<void> {
   const { facts } = mesosOperator;
-  const told = mesosOperator.factsFor(exchange.caller);
+  const visibleFacts = mesosOperator.factsFor(exchange.caller);
   const rows = await mesosOperator.rows({ about: "tasksByFramework", withAgents: true }, exchange.caller);
   const { masterInfo: info, startTime = 0, electedTime = 0 } = facts.master();
   const metrics = new Map(facts.metrics().map(({ name, value = 0 }) => [name, String(value)]));
@@ -47,9 +47,9 @@ export async function state(exchange: Exchange, { mesosOperator }: Services): Pr
         ["domain", write.domain(info?.domain)],
       ]),
     ],
-    ["cluster", ifPermitted(() => flag(told, "cluster"))],
-    ["external_log_file", ifPermitted(() => flag(told, "external_log_file"))],
-    ["flags", ifPermitted(() => flags(told))],
+    ["cluster", ifPermitted(() => flag(visibleFacts, "cluster"))],
+    ["external_log_file", ifPermitted(() => flag(visibleFacts, "external_log_file"))],
+    ["flags", ifPermitted(() => flags(visibleFacts))],
   ];
   async function* parts(): AsyncGenerator<string, void> {
     yield `${object(head).slice(0, -1)},`;
@@ -77,20 +77,20 @@ export async function agents(exchange: Exchange, { mesosOperator }: Services): P
   await answerLongJson(exchange, within('{"slaves":[', listed(rows, "agents", one), '],"recovered_slaves":[]}'));
 }
 
-/** As many as Mesos shows when nothing is said. */
-const TASKS_SHOWN = 100;
+/** The default limit, as in Mesos. */
+const DEFAULT_TASK_LIMIT = 100;
 
 export async function tasks(exchange: Exchange, { mesosOperator }: Services): Promise<void> {
   const { query } = exchange.target;
-  const question: Question = {
+  const tasksQuery: Question = {
     about: "launches",
     frameworkId: query.get("framework_id") ?? undefined,
     taskId: query.get("task_id") ?? undefined,
     isOldestFirst: query.get("order") === "asc",
     offset: numberIn(query, "offset", 0),
-    limit: numberIn(query, "limit", TASKS_SHOWN),
+    limit: numberIn(query, "limit", DEFAULT_TASK_LIMIT),
   };
-  const rows = await mesosOperator.rows(question, exchange.caller);
+  const rows = await mesosOperator.rows(tasksQuery, exchange.caller);
   async function* all(): AsyncGenerator<string, void> {
     let separator = "";
     for await (const part of rows) {
@@ -104,11 +104,11 @@ export async function tasks(exchange: Exchange, { mesosOperator }: Services): Pr
   await answerLongJson(exchange, within('{"tasks":[', all(), "]}"));
 }
 
-/** -1 means all; what is no number counts as not said. */
-function numberIn(query: URLSearchParams, name: string, otherwise: number): number {
+/** A negative value means no limit. A value that is not a number is treated as absent. */
+function numberIn(query: URLSearchParams, name: string, fallback: number): number {
   const text = query.get(name)?.trim() ?? "";
   if (/^-\d+$/.test(text)) return Number.MAX_SAFE_INTEGER;
-  return /^\d{1,15}$/.test(text) ? Number(text) : otherwise;
+  return /^\d{1,15}$/.test(text) ? Number(text) : fallback;
 }
 
 export async function roles(exchange: Exchange, { mesosOperator }: Services): Promise<void> {
@@ -126,11 +126,11 @@ export async function weights(exchange: Exchange, { mesosOperator }: Services): 
   await answerLongJson(exchange, within("[", listed(rows, "weights", one), "]"));
 }
 
-/** `/state-summary`: agents and frameworks with how many tasks they have in each state, and with each other's ids. */
+/** `/state-summary`: agents and frameworks, with their task counts by state and the ids that link them. */
 export async function summary(exchange: Exchange, { mesosOperator }: Services): Promise<void> {
-  const ask = (question: Question): Promise<Rows> => mesosOperator.rows(question, exchange.caller);
+  const queryRows = (query: Question): Promise<Rows> => mesosOperator.rows(query, exchange.caller);
   const counts: TaskCounts[] = [];
-  for await (const part of await ask({ about: "taskCounts" })) for (const row of part) if (row.list === "taskCounts") counts.push(row.value);
+  for await (const part of await queryRows({ about: "taskCounts" })) for (const row of part) if (row.list === "taskCounts") counts.push(row.value);
   const byAgent = Map.groupBy(counts, ({ agentId }) => agentId);
   const byFramework = Map.groupBy(counts, ({ frameworkId }) => frameworkId);
   const { facts } = mesosOperator;
@@ -140,12 +140,12 @@ export async function summary(exchange: Exchange, { mesosOperator }: Services): 
   ]);
   async function* parts(): AsyncGenerator<string, void> {
     yield `${head.slice(0, -1)},"slaves":[`;
-    yield* listed(await ask({ about: "agents" }), "agents", (agent) => {
+    yield* listed(await queryRows({ about: "agents" }), "agents", (agent) => {
       const own = byAgent.get(agent.agentInfo?.id?.value ?? "") ?? [];
       return object([...agentMembers(agent), ...stateCounts(own), ["framework_ids", ids(own, "frameworkId")]]);
     });
     yield '],"frameworks":[';
-    yield* listed(await ask({ about: "frameworks" }), "frameworks", (framework) => {
+    yield* listed(await queryRows({ about: "frameworks" }), "frameworks", (framework) => {
       const own = byFramework.get(framework.frameworkInfo?.id?.value ?? "") ?? [];
       return object([...frameworkSummary(framework), ...stateCounts(own), ["slave_ids", ids(own, "agentId")]]);
     });
@@ -154,12 +154,12 @@ export async function summary(exchange: Exchange, { mesosOperator }: Services): 
   await answerLongJson(exchange, parts());
 }
 
-/** As JSON; undefined for one that is not set. */
+/** Returns a flag's value as JSON, or undefined if the flag is not set. */
 function flag({ flags: all }: Pick<DaemonFacts, "flags">, wanted: string): string | undefined {
   return write.optional(all.find(({ name }) => name === wanted)?.value, quote);
 }
 
-/** Those that Mesos counts there. */
+/** The task states that Mesos counts in `/state-summary`. */
 const COUNTED = [
   TaskState.TASK_STAGING,
   TaskState.TASK_STARTING,
@@ -188,7 +188,7 @@ export function nothing(exchange: Exchange, { mesosOperator }: Services): void {
 
 type TextOf<L extends keyof ListOf> = (value: ListOf[L]) => string;
 
-/** The rows of one list, with commas between them; what has no text is left out. */
+/** Yields the rows of one list, separated by commas. Rows for which `text` returns "" are skipped. */
 async function* listed<L extends keyof ListOf>(rows: Rows, list: L, text: TextOf<L>): AsyncGenerator<string, void> {
   let separator = "";
   for await (const part of rows) {
@@ -209,17 +209,17 @@ async function* within(before: string, parts: AsyncIterable<string>, after: stri
   yield after;
 }
 
-/** The lists of a framework's tasks, in the order in which they come. */
+/** The task lists of a framework, in the order in which their rows arrive. */
 const TASK_LISTS = { tasks: 0, unreachableTasks: 1, completedTasks: 2 } as const;
 const TASK_NAMES = ["tasks", "unreachable_tasks", "completed_tasks"] as const;
 
 /**
- * `"frameworks":[…],"completed_frameworks":[…]`: each framework is followed by its tasks and executors, which are written into it.
- * `hasAgents`: the agents come first, as `"slaves":[…],"recovered_slaves":[]`.
+ * Yields `"frameworks":[…],"completed_frameworks":[…]`. The task and executor rows that follow a framework's row are nested in it.
+ * If `hasAgents` is set, the agents come first, as `"slaves":[…],"recovered_slaves":[]`.
  */
 async function* withTasks(rows: Rows, hasAgents = false): AsyncGenerator<string, void> {
   const agents = new Set<string | undefined>();
-  // One that came meanwhile is not in the list, where the web pages of Mesos look for that of each offer.
+  // An agent that registered meanwhile is not in the list. Omit its offers, because the Mesos web UI looks up the agent of each offer.
   const isShown = ({ agentId }: Offer): boolean => !hasAgents || agents.has(agentId?.value);
   let isBegun = false;
   let isCompleted = false;

@@ -1,4 +1,4 @@
-/** Messages as Mesos' older endpoints write them: shorter than its JSON, and with old names (Mesos 14.3). */
+/** Messages in the JSON of the legacy Mesos endpoints, which is shorter than the v1 JSON and uses the old names (Mesos 14.3). */
 import { coalesce, pairsOf } from "../../model/resources/ranges.ts";
 import { stateName } from "../../model/task-state.ts";
 import {
@@ -28,13 +28,13 @@ import {
 import { double, encodeJson, type MessageType, quote } from "../../wire/json/index.ts";
 import { array, type Members, object } from "./json.ts";
 
-/** Always there, even if there is nothing of them. */
-const USUAL = ["cpus", "gpus", "mem", "disk"];
+/** These resources are always listed, even if their amount is zero. */
+const STANDARD_RESOURCES = ["cpus", "gpus", "mem", "disk"];
 
-/** Amounts by name, over all roles; ranges and sets as texts. */
+/** Sums resources by name over all roles. Ranges and sets are written as strings. */
 export function resources(all: readonly Resource[]): string {
   const byName = Map.groupBy(all, ({ name, revocable }) => `${name}${revocable === undefined ? "" : "_revocable"}`);
-  const scalars = new Map(USUAL.map((name) => [name, 0]));
+  const scalars = new Map(STANDARD_RESOURCES.map((name) => [name, 0]));
   const others: [string, string][] = [];
   for (const [name, own] of byName) {
     const ranges = own.flatMap((each) => each.ranges ?? []);
@@ -53,7 +53,7 @@ export function resources(all: readonly Resource[]): string {
   ]);
 }
 
-/** Three digits are what Mesos keeps of an amount. */
+/** Mesos keeps three decimal places of an amount. */
 function rounded(value: number): number {
   return Math.round(value * 1000) / 1000;
 }
@@ -83,7 +83,7 @@ export function version({ version: number = "", buildDate, buildTime, buildUser,
     ["git_branch", optional(gitBranch, quote)],
     ["git_tag", optional(gitTag, quote)],
     ["build_date", optional(buildDate, quote)],
-    // As a number without a point, which some readers insist on.
+    // Some clients require an integer.
     ["build_time", optional(buildTime, (time) => String(Math.floor(time)))],
     ["build_user", optional(buildUser, quote)],
   ];
@@ -123,7 +123,7 @@ export function task(one: Task): string {
   ]);
 }
 
-/** One that is not started yet. `allocated`: its resources, with the role. */
+/** A task that has not started yet. `allocated` is its resources, including their role. */
 export function queuedTask(info: TaskInfo, allocated: readonly Resource[]): string {
   return object([
     ["id", quote(info.taskId?.value ?? "")],
@@ -137,11 +137,11 @@ export function queuedTask(info: TaskInfo, allocated: readonly Resource[]): stri
   ]);
 }
 
-export function command({ shell, value, arguments: words, environment, uris }: CommandInfo): string {
+export function command({ shell, value, arguments: argv, environment, uris }: CommandInfo): string {
   return object([
     ["shell", optional(shell, String)],
     ["value", optional(value, quote)],
-    ["argv", array(words, quote)],
+    ["argv", array(argv, quote)],
     ["environment", message(Environment, environment)],
     [
       "uris",
@@ -168,28 +168,28 @@ function status(one: TaskStatus): string {
 function containerStatus({ containerId, networkInfos, cgroupInfo }: ContainerStatus): string {
   return object([
     ["container_id", message(ContainerID, containerId)],
-    ["network_infos", someOf(networkInfos, network)],
+    ["network_infos", nonEmptyArray(networkInfos, network)],
     ["cgroup_info", message(CgroupInfo, cgroupInfo)],
   ]);
 }
 
-/** Its labels are a list, as those of a task are. */
+/** Writes the labels as a list, like those of a task. */
 function network({ groups, labels: own, ipAddresses, name, portMappings }: NetworkInfo): string {
   return object([
-    ["groups", someOf(groups, quote)],
+    ["groups", nonEmptyArray(groups, quote)],
     ["labels", labels(own)],
-    ["ip_addresses", someOf(ipAddresses, (address) => encodeJson(IPAddress, address))],
+    ["ip_addresses", nonEmptyArray(ipAddresses, (address) => encodeJson(IPAddress, address))],
     ["name", optional(name, quote)],
-    ["port_mappings", someOf(portMappings, (mapping) => encodeJson(PortMapping, mapping))],
+    ["port_mappings", nonEmptyArray(portMappings, (mapping) => encodeJson(PortMapping, mapping))],
   ]);
 }
 
-/** Undefined for a list of nothing. */
-function someOf<T>(values: readonly T[], text: (value: T) => string): string | undefined {
+/** Returns undefined for an empty list. */
+function nonEmptyArray<T>(values: readonly T[], text: (value: T) => string): string | undefined {
   return values.length === 0 ? undefined : array(values, text);
 }
 
-/** All resources of a task are allocated to the same. */
+/** All resources of a task are allocated to the same role. */
 export function roleOf(allocated: readonly Resource[]): string {
   return allocated[0]?.allocationInfo?.role ?? "*";
 }

@@ -1,4 +1,4 @@
-/** An agent's resources by the role that they are reserved to, as Mesos' older endpoints show them. */
+/** Groups an agent's resources by reservation role, as in the legacy Mesos endpoints. */
 import { UNRESERVED } from "../../model/resources/resource-entries.ts";
 import { Resource } from "../../wire/gen/mesos/v1/mesos.ts";
 import { encodeJson } from "../../wire/json/index.ts";
