@@ -1,4 +1,4 @@
-/** What clients should not send over HTTP: each gets an answer, and the master goes on. */
+/** Malformed and abusive HTTP requests. Each gets a response, and the master keeps working. */
 import fc from "fast-check";
 import test from "ava";
 import { limits } from "../../src/model/limits.ts";
@@ -15,11 +15,11 @@ import { Rig, until } from "./rig.ts";
 const FORMS = ["application/json", "application/x-protobuf"] as const;
 
 const send = async (rig: Rig, type: string, body: string | Buffer): Promise<number> => {
-  const answer = await ask(rig.http, "POST /api/v1/scheduler", `Content-Type: ${type}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`, body);
-  return Number(answer.split(" ")[1]);
+  const response = await ask(rig.http, "POST /api/v1/scheduler", `Content-Type: ${type}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`, body);
+  return Number(response.split(" ")[1]);
 };
 
-test("bodies that are no call, or not quite one, are refused", async (t) => {
+test("random, truncated and corrupted bodies are rejected", async (t) => {
   await using rig = await Rig.start();
   const call = Call.fromPartial({ type: Call_Type.REVIVE, frameworkId: { value: "f" }, revive: { roles: ["a", "b"] } } as never);
   const bodies = { "application/json": Buffer.from(encodeJson(Call, call)), "application/x-protobuf": Buffer.from(Call.encode(call).finish()) };
@@ -32,7 +32,7 @@ test("bodies that are no call, or not quite one, are refused", async (t) => {
     });
     const cut = fc.nat().map((length) => bodies[form].subarray(0, length % bodies[form].length));
     const garbage = fc.uint8Array().map((bytes) => Buffer.from(bytes));
-    // Of a framework that there is not, or no call at all.
+    // Each body either names an unknown framework or is not a valid call.
     await fc.assert(
       fc.asyncProperty(fc.oneof(changes, cut, garbage), async (body) => (await send(rig, form, body)) === 400),
       runs(100),
@@ -41,7 +41,7 @@ test("bodies that are no call, or not quite one, are refused", async (t) => {
   t.is(await rig.trouble(), undefined);
 });
 
-test("deep nesting, huge numbers, half characters, NUL and names that objects have anyway are answered, and do nothing", async (t) => {
+test("deep nesting, huge numbers, lone surrogates, NUL and prototype property names are rejected and have no effect", async (t) => {
   await using rig = await Rig.start();
   const revive = (roles: string): string => `{"type":"REVIVE","framework_id":{"value":"f"},"revive":{"roles":${roles}}}`;
   for (const body of [
@@ -68,11 +68,11 @@ test("deep nesting, huge numbers, half characters, NUL and names that objects ha
   t.is(await rig.trouble(), undefined);
 });
 
-test("13.4 a call of too many elements is refused, in either form", async (t) => {
+test("13.4 a call with too many elements is rejected, as JSON and as protobuf", async (t) => {
   const task = TaskInfo.fromPartial({ name: "", taskId: { value: "t" }, agentId: { value: "a" }, command: { value: "" } } as never);
   const call = Call.fromPartial({ type: Call_Type.ACCEPT, frameworkId: { value: "f" }, accept: { operations: [{ launch: {} }] } } as never);
   const count = limits.callWords / 8;
-  // As text it is written once, and repeated.
+  // For JSON, encode the task once and repeat the string.
   const json = encodeJson(Call, call).replace(
     /"launch":\{.*?\}/,
     `"launch":{"task_infos":[${Array(count).fill(encodeJson(TaskInfo, task)).join()}]}`,
@@ -85,23 +85,23 @@ test("13.4 a call of too many elements is refused, in either form", async (t) =>
   t.is(await rig.trouble(), undefined);
 });
 
-test("10.5 a framework that does not read its stream is cut off, which is not held against it; others go on", async (t) => {
+test("10.5 a framework that does not read its stream is disconnected but not removed, and others are still served", async (t) => {
   await using rig = await Rig.start();
   using way = overHttp(rig.http, "application/json");
-  const honest = await subscribe(way);
-  using deaf = new RawClient(rig.http);
+  const healthy = await subscribe(way);
+  using stalled = new RawClient(rig.http);
   const body = encodeJson(Call, subscription({ id: { value: "deaf" }, failoverTimeout: 0 }));
-  deaf.say(`POST /api/v1/scheduler HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
-  const [, stream] = /Mesos-Stream-Id: (\S+)/.exec(await deaf.until("HEARTBEAT"))!;
-  deaf.pause();
-  // Answers far above what may wait for one stream.
+  stalled.say(`POST /api/v1/scheduler HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  const [, stream] = /Mesos-Stream-Id: (\S+)/.exec(await stalled.until("HEARTBEAT"))!;
+  stalled.pause();
+  // The resulting updates far exceed the queue limit of one stream.
   const tasks = Array.from({ length: 20_000 }, (_, i) => ({ taskId: { value: `${i}`.padEnd(255, "-") } }));
   const reconcile = Call.fromPartial({ type: Call_Type.RECONCILE, frameworkId: { value: "deaf" }, reconcile: { tasks } } as never);
   for (let i = 0; i < 2; i += 1) t.is((await way.call(reconcile, stream)).code, 202);
   await until(() => rig.telemetry.lines.some(({ message }) => message.includes("does not read")), "the end of the stream");
-  const standing = (): string | undefined => FrameworkRecord.decode(rig.rows().get("f/deaf")!).standing?.$case;
-  await until(() => standing() !== "subscribed", "the end of the subscription");
-  t.is(standing(), "disconnectedAt");
-  t.is((await honest.call({ type: Call_Type.REVIVE })).code, 202);
+  const frameworkStatus = (): string | undefined => FrameworkRecord.decode(rig.rows().get("f/deaf")!).standing?.$case;
+  await until(() => frameworkStatus() !== "subscribed", "the end of the subscription");
+  t.is(frameworkStatus(), "disconnectedAt");
+  t.is((await healthy.call({ type: Call_Type.REVIVE })).code, 202);
   t.is(await rig.trouble(), undefined);
 });

@@ -1,11 +1,11 @@
-/** What broken and hostile clients say, whoever they are. Each program ends when the master has heard all of it. */
+/** Traffic of broken and hostile clients, under any identity. Each program resolves when the master has processed all of its input. */
 import fc from "fast-check";
 import { AgentBatch } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { accept, RawAgent, RawScheduler, task, until, type Way } from "./rig.ts";
 
-/** Calls of frameworks with bytes flipped, cut or made up. */
+/** Sends corrupted, truncated and random scheduler calls. */
 export async function garbledCalls(way: Way): Promise<void> {
   const scheduler = new RawScheduler(way, "garbled");
   const valid = [
@@ -34,13 +34,13 @@ export async function garbledCalls(way: Way): Promise<void> {
     hostile.raw(sample);
     if (sample.length % 3 === 0) hostile.close();
     else open.push(hostile);
-    if (open.length > 20) await callsHeard(open.shift()!);
+    if (open.length > 20) await drainCalls(open.shift()!);
   }
-  for (const hostile of open) await callsHeard(hostile);
+  for (const hostile of open) await drainCalls(hostile);
   scheduler.close();
 }
 
-async function callsHeard(scheduler: RawScheduler): Promise<void> {
+async function drainCalls(scheduler: RawScheduler): Promise<void> {
   await scheduler.caughtUp();
   scheduler.close();
 }
@@ -56,20 +56,20 @@ export async function nestedGroups(way: Way): Promise<void> {
   }
 }
 
-/** Resolves with the stream, which has ended. */
+/** Floods the master with empty calls. Resolves to the stream after it has ended. */
 export async function emptyCalls(way: Way): Promise<RawScheduler> {
   const hostile = new RawScheduler(way, "tiny");
   hostile.subscribe();
-  await until(() => hostile.subscribed || hostile.ended || hostile.items.length > 0, "an answer to SUBSCRIBE");
+  await until(() => hostile.subscribed || hostile.ended || hostile.items.length > 0, "a response to SUBSCRIBE");
   // Field 1, length 0, repeated: eight million calls in sixteen megabytes.
   const tiny = Buffer.alloc(16 * 1024 * 1024);
   for (let at = 0; at < tiny.length; at += 2) tiny[at] = 0x0a;
   hostile.raw(tiny);
-  await until(() => hostile.ended, "the end");
+  await until(() => hostile.ended, "the end of the stream");
   return hostile;
 }
 
-/** The same as `garbledCalls`, of agents. */
+/** Like `garbledCalls`, for agent messages. */
 export async function garbledReports(way: Way): Promise<void> {
   const scalar = (name: string, value: number) => ({ name, type: 0, scalar: { value } });
   const message = (body: object) => AgentBatch.encode(AgentBatch.fromPartial({ messages: [{ session: 7, body }] } as never)).finish();
@@ -115,13 +115,13 @@ export async function garbledReports(way: Way): Promise<void> {
     hostile.raw(sample);
     if (sample.length % 3 === 0) hostile.close();
     else open.push(hostile);
-    if (open.length > 20) await reportsHeard(open.shift()!);
+    if (open.length > 20) await drainReports(open.shift()!);
   }
-  for (const hostile of open) await reportsHeard(hostile);
+  for (const hostile of open) await drainReports(hostile);
 }
 
-/** A second greeting ends a stream, if nothing before it did. */
-async function reportsHeard(agent: RawAgent): Promise<void> {
+/** A second greeting ends the stream, unless an earlier message already did. */
+async function drainReports(agent: RawAgent): Promise<void> {
   agent.greet();
   await until(() => agent.ended, "the end of a stream");
 }

@@ -1,4 +1,4 @@
-/** The same programs at the doors of a master that requires security: nobody gets more than the rules grant, or keeps others waiting. */
+/** Runs the hostile programs against a secured master. No caller exceeds its permissions or blocks other callers. */
 import test from "ava";
 import { status as Status } from "@grpc/grpc-js";
 import { Authority } from "../../src/identity/authority.ts";
@@ -13,42 +13,42 @@ const admin: Grant = { kind: "admin", principal: "admin" };
 let cluster: Secured;
 test.before(async () => {
   cluster = await Secured.start();
-  // A moment after its beginning a leadership writes of itself.
+  // A new leader writes its leadership record shortly after it is elected.
   await until(() => [...cluster.leader.rows().keys()].some((key) => key.startsWith("l/")), "the record of the leadership");
 });
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
 
-/** To the leader, always over the same connection. */
-const plainly = (): Way => {
+/** Connects to the leader without TLS, and reuses one connection. */
+const plaintext = (): Way => {
   const client = cluster.leader.client();
   return { client: () => client };
 };
 const as = (kind: "anybody" | "agent" | "framework") => (): Way => cluster.person(kind).at(cluster.leader);
 
-/** `own`: what it may add to the registry. */
+/** `own` is the key prefix that the caller may add to the registry. */
 for (const { who, open, own } of [
-  { who: "somebody over a plain connection", open: plainly },
-  { who: "somebody without a certificate", open: as("anybody") },
+  { who: "a plaintext client", open: plaintext },
+  { who: "a client without a certificate", open: as("anybody") },
   { who: "an agent", open: as("agent"), own: "a/" },
   { who: "a framework", open: as("framework"), own: "f/" },
 ]) {
-  test.serial(`${who} changes nothing of others, who are served meanwhile`, async (t) => {
+  test.serial(`${who} cannot change the state of other callers, which are still served`, async (t) => {
     const { leader } = cluster;
     const before = leader.rows();
     const way = open();
-    let isOver = false;
+    let isDone = false;
     const programs = [garbledCalls, nestedGroups, emptyCalls, garbledReports, greetings].map((program) => program(way));
-    void Promise.allSettled(programs).then(() => (isOver = true));
-    let answers = 0;
-    // Judged afterwards: a failure must not leave the programs running when the cluster is closed.
+    void Promise.allSettled(programs).then(() => (isDone = true));
+    let responses = 0;
+    // Assert afterwards, so that a failure does not leave the programs running when the cluster is closed.
     const codes = new Set<number>();
-    while (!isOver) {
+    while (!isDone) {
       codes.add((await cluster.person("viewer").order(leader, { $case: "getStatus", value: {} })).code);
-      if (!isOver) answers += 1;
+      if (!isDone) responses += 1;
     }
     await Promise.all(programs);
     t.deepEqual([...codes], [200]);
-    t.true(answers > 0);
+    t.true(responses > 0);
     const after = leader.rows();
     t.deepEqual(
       [...after.keys()].filter((key) => !before.has(key) && (own === undefined || !key.startsWith(own))),
@@ -59,22 +59,22 @@ for (const { who, open, own } of [
   });
 }
 
-test.serial("who cannot show who it is hears why, at each door", async (t) => {
+test.serial("every endpoint rejects a missing or invalid certificate and gives the reason", async (t) => {
   const other = await Authority.open(await Authority.next(undefined, "another key file", Date.now()), "another key file");
   const expired = await cluster.enrolled(admin, cluster.authority, Date.now() - 20 * YEAR_MS);
   const foreign = await cluster.enrolled(admin, other);
-  const doors = [(way: Way) => new RawScheduler(way, "f-framework"), (way: Way) => new RawAgent(way, "agent")];
-  for (const [way, why] of [
-    [plainly(), /takes TLS only/],
+  const endpoints = [(way: Way) => new RawScheduler(way, "f-framework"), (way: Way) => new RawAgent(way, "agent")];
+  for (const [way, reason] of [
+    [plaintext(), /takes TLS only/],
     [cluster.person("anybody").at(cluster.leader), /requires authentication/],
     [expired.at(cluster.leader), /has expired/],
     [foreign.at(cluster.leader), /not issued by a CA of this cluster/],
   ] as const) {
-    for (const open of doors) {
+    for (const open of endpoints) {
       const stream = open(way);
       await until(() => stream.ended, "a refusal");
       t.is(stream.code, Status.UNAUTHENTICATED);
-      t.regex(stream.details, why);
+      t.regex(stream.details, reason);
     }
   }
   for (const person of [cluster.person("anybody"), expired, foreign]) t.is((await person.http(cluster.leader, "GET", "/state")).code, 401);

@@ -1,4 +1,4 @@
-/** Containers that operators launch on an agent, wait for, end and talk to over HTTP. */
+/** Launching, waiting for, killing and attaching to containers through the agent's HTTP API. */
 import test, { type ExecutionContext } from "ava";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -32,7 +32,7 @@ const JSON_TYPE = { "Content-Type": "application/json" };
 const STREAM = { ...JSON_TYPE, Accept: "application/recordio", "Message-Accept": "application/json" };
 const INPUT = { "Content-Type": "application/recordio", "Message-Content-Type": "application/json" };
 
-interface Answer {
+interface TextResponse {
   readonly status: number;
   readonly text: string;
 }
@@ -43,7 +43,7 @@ interface Opened {
   readonly server: HttpServer;
 }
 
-/** An agent with one task, which is the run of `task`. */
+/** Starts an agent with one running task. `task` overrides fields of its run. */
 async function serve(t: ExecutionContext, task: Partial<RunSpec> = {}) {
   const resources = new AsyncDisposableStack();
   t.teardown(() => resources.disposeAsync());
@@ -60,7 +60,7 @@ async function serve(t: ExecutionContext, task: Partial<RunSpec> = {}) {
   await tasks.start(spec);
   await states.until("a task", () => states.last?.kind === "running");
   const fetching = Promise.withResolvers<void>();
-  // An agent removes its sessions in the background. It must be done with that when the host clears the same directory.
+  // The agent removes its sessions in the background. That must finish before the host clears the same directory.
   const removals: Promise<void>[] = [];
   let isEnded = false;
   const open = async (): Promise<Opened> => {
@@ -122,7 +122,7 @@ async function serve(t: ExecutionContext, task: Partial<RunSpec> = {}) {
   const send = (headers: Record<string, string>) => request({ port: agent!.server.port, path: "/api/v1", method: "POST", headers });
   const post = (body: string | Uint8Array<ArrayBuffer>, headers: Record<string, string>): Promise<Response> =>
     fetch(`http://127.0.0.1:${agent!.server.port}/api/v1`, { method: "POST", headers, body });
-  const ask = async (call: object, headers: Record<string, string> = JSON_TYPE): Promise<Answer> => {
+  const sendCall = async (call: object, headers: Record<string, string> = JSON_TYPE): Promise<TextResponse> => {
     const answer = await post(JSON.stringify(call), headers);
     return { status: answer.status, text: await answer.text() };
   };
@@ -131,12 +131,12 @@ async function serve(t: ExecutionContext, task: Partial<RunSpec> = {}) {
     id,
     post,
     others,
-    ask,
+    ask: sendCall,
     spec,
     sandbox: spec.sandbox,
     placeOf: (name: string) => agent!.launched.placeOf(name),
     launch: async (containerId: object, command: string, more: object = {}): Promise<number> => {
-      const { status, text } = await ask({
+      const { status, text } = await sendCall({
         type: "LAUNCH_CONTAINER",
         launch_container: { container_id: containerId, command: { value: command }, ...more },
       });
@@ -144,34 +144,34 @@ async function serve(t: ExecutionContext, task: Partial<RunSpec> = {}) {
       return status;
     },
     wait: async (containerId: object): Promise<unknown> => {
-      const { status, text } = await ask({ type: "WAIT_CONTAINER", wait_container: { container_id: containerId } });
+      const { status, text } = await sendCall({ type: "WAIT_CONTAINER", wait_container: { container_id: containerId } });
       return status === 200 ? (JSON.parse(text) as { wait_container: object }).wait_container : status;
     },
     kill: async (containerId: object, signal?: number): Promise<number> =>
-      (await ask({ type: "KILL_CONTAINER", kill_container: { container_id: containerId, signal } })).status,
-    /** Says a call whose answer goes on. */
+      (await sendCall({ type: "KILL_CONTAINER", kill_container: { container_id: containerId, signal } })).status,
+    /** Sends a call that has a streaming response. */
     listen: (call: object, headers: Record<string, string> = STREAM) => {
       const sent = send(headers);
       sent.end(JSON.stringify(call));
-      return listened(sent);
+      return readOutput(sent);
     },
-    /** Begins to write to a container. */
+    /** Attaches to a container's input. */
     attach: (containerId: object) => {
       const sent = send(INPUT);
-      const { promise, resolve, reject } = Promise.withResolvers<Answer>();
+      const { promise, resolve, reject } = Promise.withResolvers<TextResponse>();
       sent.on("error", reject).on("response", (answer) => {
         let text = "";
         answer.on("data", (chunk) => void (text += chunk)).on("end", () => resolve({ status: answer.statusCode!, text }));
       });
-      const say = (attached: object): void =>
+      const sendRecord = (attached: object): void =>
         void sent.write(encodeRecord(JSON.stringify({ type: "ATTACH_CONTAINER_INPUT", attach_container_input: attached })));
-      const io = (processIo: object): void => say({ type: "PROCESS_IO", process_io: processIo });
-      say({ type: "CONTAINER_ID", container_id: containerId });
+      const io = (processIo: object): void => sendRecord({ type: "PROCESS_IO", process_io: processIo });
+      sendRecord({ type: "CONTAINER_ID", container_id: containerId });
       return {
         answer: promise,
         io,
         write: (text: string): void => io({ type: "DATA", data: { type: "STDIN", data: Buffer.from(text).toString("base64") } }),
-        end: (): Promise<Answer> => {
+        end: (): Promise<TextResponse> => {
           sent.end();
           return promise;
         },
@@ -179,9 +179,9 @@ async function serve(t: ExecutionContext, task: Partial<RunSpec> = {}) {
     },
     endTask: async () => {
       await tasks.kill(spec.runId, 0);
-      await states.until("its end", () => states.last?.kind === "exited");
+      await states.until("the task to exit", () => states.last?.kind === "exited");
     },
-    /** As if it had. */
+    /** Reports the task as exited without stopping it. */
     taskEnded: (end: Partial<RunState>): void =>
       agent!.launched.taskChanged(spec.runId, { kind: "exited", status: 137, killed: false, endedAtMs: 0, ...end } as RunState),
     restart: async () => {
@@ -192,29 +192,29 @@ async function serve(t: ExecutionContext, task: Partial<RunSpec> = {}) {
   };
 }
 
-function listened(sent: ReturnType<typeof request>) {
-  const heard = new Collector<string>();
+function readOutput(sent: ReturnType<typeof request>) {
+  const received = new Collector<string>();
   const records = new RecordDecoder(1e6);
-  const said = { STDOUT: "", STDERR: "" };
+  const output = { STDOUT: "", STDERR: "" };
   const ended = new Promise<Record<string, unknown>>((resolve, reject) => {
     sent.on("error", reject).on("response", (answer) => {
-      heard.add("");
+      received.add("");
       answer.on("data", (chunk: Buffer) => {
-        if (answer.statusCode !== 200) return void (said.STDOUT += chunk);
+        if (answer.statusCode !== 200) return void (output.STDOUT += chunk);
         for (const record of records.push(chunk)) {
           const io = JSON.parse(Buffer.from(record).toString()) as { data?: { type: "STDOUT" | "STDERR"; data: string } };
-          if (io.data !== undefined) said[io.data.type] += Buffer.from(io.data.data, "base64").toString();
+          if (io.data !== undefined) output[io.data.type] += Buffer.from(io.data.data, "base64").toString();
         }
-        heard.add(said.STDOUT);
+        received.add(output.STDOUT);
       });
-      answer.on("error", reject).on("end", () => resolve({ status: answer.statusCode, headers: answer.headers, ...said }));
+      answer.on("error", reject).on("end", () => resolve({ status: answer.statusCode, headers: answer.headers, ...output }));
     });
   });
   ended.catch(() => {});
   return {
     ended,
-    begun: () => heard.until("an answer", (items) => items.length > 0),
-    until: (text: string) => heard.until(text, () => said.STDOUT.includes(text)),
+    begun: () => received.until("a response", (items) => items.length > 0),
+    until: (text: string) => received.until(text, () => output.STDOUT.includes(text)),
     cut: (): void => void sent.destroy(),
   };
 }
@@ -224,13 +224,13 @@ const session = (containerId: object, value: string, container?: object): object
   launch_nested_container_session: { container_id: containerId, command: { value }, container },
 });
 
-test("Mesos 13.2: a session runs where its task does, with what that sees, and its status is known for a while", async (t) => {
+test("Mesos 13.2: a session has its task's directory and environment, and its exit status is retained for a while", async (t) => {
   const { id, listen, wait, sandbox } = await serve(t);
   const { status, headers, STDOUT, STDERR } = await listen(session(id("s"), 'pwd; echo "$WORD"; echo bad >&2; exit 3')).ended;
   t.deepEqual([status, STDOUT, STDERR], [200, `${sandbox}\nof the task\n`, "bad\n"]);
   t.like(headers, { "content-type": "application/recordio", "message-content-type": "application/json" });
   t.deepEqual(await wait(id("s")), { exit_status: 3 << 8 });
-  // That of a task in a group lies in that of its executor.
+  // The container of a task in a group is nested in its executor's container.
   t.deepEqual(await wait({ value: "s", parent: { ...id(), parent: { value: "executor" } } }), { exit_status: 3 << 8 });
   t.is(await wait(id("other")), 404);
 });
@@ -239,12 +239,12 @@ test("Mesos 13.2: a session ends with its connection", async (t) => {
   const { id, listen, wait } = await serve(t);
   const session1 = listen(session(id("s"), "echo begun; sleep 1000"));
   await session1.until("begun");
-  const over = wait(id("s"));
+  const waiting = wait(id("s"));
   session1.cut();
-  t.true(Object.hasOwn((await over) as object, "exit_status"));
+  t.true(Object.hasOwn((await waiting) as object, "exit_status"));
 });
 
-test("Mesos 13.2: input without a terminal: a probe, one writer at a time, the end of a request and that of the input", async (t) => {
+test("Mesos 13.2: input without a terminal has one writer at a time, outlasts each request, and is closed by empty data", async (t) => {
   const { id, listen, attach, wait, spec } = await serve(t);
   const output = listen(session(id("s"), "cat; exit 4"));
   await output.begun();
@@ -265,7 +265,7 @@ test("Mesos 13.2: input without a terminal: a probe, one writer at a time, the e
   t.is((await attach(id("none")).answer).status, 404);
 });
 
-test("Mesos 13.2: a session with a terminal, whose size may change at any time", async (t) => {
+test("Mesos 13.2: a session's terminal can be resized at any time", async (t) => {
   const { id, listen, attach } = await serve(t);
   const output = listen(session(id("s"), "stty size; exec sh", { type: "MESOS", tty_info: { window_size: { rows: 5, columns: 6 } } }));
   await output.until("5 6\r\n");
@@ -277,7 +277,7 @@ test("Mesos 13.2: a session with a terminal, whose size may change at any time",
   t.is((await output.ended)["status"], 200);
 });
 
-test("Mesos 13.2: a task that has a terminal can be talked to; of another one Mesos' words are said", async (t) => {
+test("Mesos 13.2: a client can attach to a task with a terminal, and gets the Mesos error message for other tasks", async (t) => {
   const { id, listen, attach } = await serve(t, { command: { shell: true, value: "exec sh" }, terminal: { rows: 1, columns: 1 } });
   const output = listen({ type: "ATTACH_CONTAINER_OUTPUT", attach_container_output: { container_id: id() } });
   await output.begun();
@@ -299,26 +299,26 @@ test("Mesos 13.2: a task that has a terminal can be talked to; of another one Me
   t.deepEqual(await plain.attach(plain.id()).answer, { status: 500, text });
 });
 
-test("Mesos 13.2: a nested container is launched once, has a sandbox in that of its task, and outlives the agent", async (t) => {
-  const { id, ask, launch, wait, kill, sandbox, restart } = await serve(t);
-  const remove = (): Promise<Answer> => ask({ type: "REMOVE_NESTED_CONTAINER", remove_nested_container: { container_id: id("n") } });
+test("Mesos 13.2: a nested container is launched once, has a sandbox inside its task's, and survives an agent restart", async (t) => {
+  const { id, ask: sendCall, launch, wait, kill, sandbox, restart } = await serve(t);
+  const remove = (): Promise<TextResponse> => sendCall({ type: "REMOVE_NESTED_CONTAINER", remove_nested_container: { container_id: id("n") } });
   t.deepEqual([await launch(id("n"), "echo here > file; exec sleep 1000"), await launch(id("n"), "echo twice")], [200, 202]);
   t.is(await launch(id("n", "deeper"), "exec sleep 1000"), 200);
   t.is((await remove()).status, 500);
   await restart();
-  const { text } = await ask({ type: "GET_CONTAINERS", get_containers: { show_nested: true } });
+  const { text } = await sendCall({ type: "GET_CONTAINERS", get_containers: { show_nested: true } });
   const names = (JSON.parse(text) as { get_containers: { containers: { container_id: { value: string } }[] } }).get_containers.containers;
   t.deepEqual(names.map(({ container_id }) => container_id.value).sort(), ["deeper", "n"]);
-  const over = [wait(id("n")), wait(id("n", "deeper"))];
+  const waiting = [wait(id("n")), wait(id("n", "deeper"))];
   t.deepEqual([await kill(id("n")), await kill(id("none"))], [200, 404]);
-  t.deepEqual((await Promise.all(over))[0], { exit_status: 9 });
+  t.deepEqual((await Promise.all(waiting))[0], { exit_status: 9 });
   t.is(await kill(id("n")), 404);
-  t.is((await ask({ type: "READ_FILE", read_file: { path: join(sandbox, "containers/n/file"), offset: 0 } })).status, 404);
+  t.is((await sendCall({ type: "READ_FILE", read_file: { path: join(sandbox, "containers/n/file"), offset: 0 } })).status, 404);
   t.deepEqual([(await remove()).status, await wait(id("n"))], [200, 404]);
-  t.is((await remove()).status, 200, "whoever had no answer asks again");
+  t.is((await remove()).status, 200, "removal is idempotent");
 });
 
-test("Mesos 13.2: the name of a container is free when that has ended", async (t) => {
+test("Mesos 13.2: a container's name can be reused after the container has ended", async (t) => {
   const { id, launch, wait, sandbox, placeOf, spec } = await serve(t);
   for (const [value, containerId] of Object.entries({ own: { value: "own" }, nested: id("n") })) {
     for (const status of [1, 2]) {
@@ -330,10 +330,10 @@ test("Mesos 13.2: the name of a container is free when that has ended", async (t
   const { username: user } = userInfo();
   t.is(await launch(id("n"), "", { command: { value: "true", user } }), 200);
   await wait(id("n"));
-  t.is(placeOf(`${spec.runId}.n`).user, undefined, "the next one runs as its task, unless it names a user itself");
+  t.is(placeOf(`${spec.runId}.n`).user, undefined, "the next container runs as the task's user, unless it names a user itself");
 });
 
-test("whose a container is cannot be disguised by what it is said to lie in", async (t) => {
+test("a false parent id does not hide which task owns a container", async (t) => {
   const { id, launch, placeOf, spec, kill } = await serve(t);
   const task = { task: spec.runId, isTask: false };
   t.deepEqual(placeOf(spec.runId), { isKnown: true, task: spec.runId, isTask: true, user: undefined });
@@ -344,7 +344,7 @@ test("whose a container is cannot be disguised by what it is said to lie in", as
   t.is(await kill(id("n")), 200);
 });
 
-test("8.16 a session that an agent left is ended by the next one, and so is a run that nobody knows", async (t) => {
+test("8.16 a restarted agent kills leftover sessions and unknown runs", async (t) => {
   const { others, restart } = await serve(t);
   const notes = [JSON.stringify({ name: "s", root: "s", isSession: true }), "none"];
   const left = await others.open();
@@ -357,19 +357,19 @@ test("8.16 a session that an agent left is ended by the next one, and so is a ru
   t.pass();
 });
 
-test("Mesos 13.2: what lies in a task ends with it, and nothing can be launched there any more", async (t) => {
+test("Mesos 13.2: nested containers end with their task, and no more can be launched in it", async (t) => {
   const { id, launch, wait, endTask, sandbox } = await serve(t);
   t.is(await launch(id("n"), "touch begun; exec sleep 1000"), 200);
-  // One that is ended before it began has no status.
-  await eventually(() => existsSync(join(sandbox, "containers/n/begun")), "its beginning");
-  const over = wait(id("n"));
+  // A container that is killed before it starts has no exit status.
+  await eventually(() => existsSync(join(sandbox, "containers/n/begun")), "the container to start");
+  const waiting = wait(id("n"));
   await endTask();
-  t.true(Object.hasOwn((await over) as object, "exit_status"));
+  t.true(Object.hasOwn((await waiting) as object, "exit_status"));
   t.is(await launch(id("m"), "true"), 400);
   t.deepEqual(await wait(id()), { exit_status: 15 });
 });
 
-test("Mesos 13.4: whoever waits for a container is told what it was ended for", async (t) => {
+test("Mesos 13.4: waiting for a container reports the limitation that ended it", async (t) => {
   const killed = { exit_status: 9, state: "TASK_FAILED" };
   const full = await serve(t);
   full.taskEnded({ memoryLimit: 3 * 1024 * 1024 });
@@ -398,8 +398,8 @@ test("Mesos 13.4: whoever waits for a container is told what it was ended for", 
   t.deepEqual(await ordered.wait(ordered.id()), { exit_status: 9 });
 });
 
-test("Mesos 13.2: a container of its own", async (t) => {
-  const { ask, launch, wait, kill } = await serve(t);
+test("Mesos 13.2: a standalone container can be launched, listed, killed and removed", async (t) => {
+  const { ask: sendCall, launch, wait, kill } = await serve(t);
   const own = { value: "own" };
   t.is(
     await launch(own, "exit 0", {
@@ -408,13 +408,13 @@ test("Mesos 13.2: a container of its own", async (t) => {
     400,
   );
   t.is(await launch(own, "exec sleep 1000", { resources: [{ name: "cpus", type: "SCALAR", scalar: { value: 0.1 } }] }), 200);
-  const shown = async (options: object): Promise<string> => (await ask({ type: "GET_CONTAINERS", get_containers: options })).text;
-  // It is launched before it is seen to run.
-  await eventually(async () => /"own".*"resource_statistics":.*"processes":1/.test(await shown({ show_standalone: true })), "its use");
+  const shown = async (options: object): Promise<string> => (await sendCall({ type: "GET_CONTAINERS", get_containers: options })).text;
+  // The launch returns before the container is observed running.
+  await eventually(async () => /"own".*"resource_statistics":.*"processes":1/.test(await shown({ show_standalone: true })), "its usage");
   t.notRegex(await shown({ show_nested: true }), /"own"/);
   t.is(await kill(own, 15), 200);
   t.deepEqual(await wait(own), { exit_status: 15 });
-  t.is((await ask({ type: "REMOVE_CONTAINER", remove_container: { container_id: own } })).status, 200);
+  t.is((await sendCall({ type: "REMOVE_CONTAINER", remove_container: { container_id: own } })).status, 200);
 });
 
 test("Mesos 13.2: after SIGTERM, a server behind a shell runs until it exits or gets SIGKILL", async (t) => {
@@ -431,22 +431,22 @@ test("Mesos 13.2: after SIGTERM, a server behind a shell runs until it exits or 
   }
 });
 
-test("Mesos 13.2: a container is killed while files are fetched for it, and a session gets none", async (t) => {
-  const { id, launch, ask, kill, wait, fetching, sandbox } = await serve(t);
+test("Mesos 13.2: a container can be killed during its fetch, and a session cannot fetch URIs", async (t) => {
+  const { id, launch, ask: sendCall, kill, wait, fetching, sandbox } = await serve(t);
   const command = { value: "true", uris: [{ value: "slow" }] };
   const launching = launch(id("n"), "true", { command });
   await fetching;
   t.is(await kill(id("n")), 200);
   t.not(await launching, 200);
   t.is(await wait(id("n")), 404);
-  const refused = await ask({ type: "LAUNCH_NESTED_CONTAINER_SESSION", launch_nested_container_session: { container_id: id("s"), command } });
+  const refused = await sendCall({ type: "LAUNCH_NESTED_CONTAINER_SESSION", launch_nested_container_session: { container_id: id("s"), command } });
   t.is(refused.status, 400);
   t.regex(refused.text, /shares the sandbox of its parent container/);
   t.true(existsSync(join(sandbox, "stdout")));
 });
 
-test("Mesos 13.2: orders that cannot be carried out", async (t) => {
-  const { id, launch, ask } = await serve(t);
+test("Mesos 13.2: invalid launch requests are rejected", async (t) => {
+  const { id, launch, ask: sendCall } = await serve(t);
   const refused = [
     launch({ value: "a.b" }, "true"),
     launch({ value: "" }, "true"),
@@ -460,13 +460,16 @@ test("Mesos 13.2: orders that cannot be carried out", async (t) => {
     await Promise.all(refused),
     refused.map(() => 400),
   );
-  const alone = await ask({ type: "LAUNCH_NESTED_CONTAINER", launch_nested_container: { container_id: { value: "n" }, command: { value: "true" } } });
+  const alone = await sendCall({
+    type: "LAUNCH_NESTED_CONTAINER",
+    launch_nested_container: { container_id: { value: "n" }, command: { value: "true" } },
+  });
   t.is(alone.status, 400);
   t.regex(alone.text, /'launch_nested_container.container_id.parent' to be present/);
 });
 
-test("the audit log has who writes to a container, and who was refused", async (t) => {
-  const told: unknown[] = [];
+test("attaching to a container's input is audited, whether it is allowed or denied", async (t) => {
+  const auditEntries: unknown[] = [];
   const input = async (name: string): Promise<ContainerInput> => {
     if (name === "theirs") throw new Denied("bob may not write to this container");
     return { isTerminal: false, write: async () => {}, resize: async () => {}, end: () => {}, [Symbol.dispose]: () => {} };
@@ -475,7 +478,7 @@ test("the audit log has who writes to a container, and who was refused", async (
     listen: { host: "127.0.0.1", port: 0 },
     hostname: "127.0.0.1",
     log: new TelemetryRecorder().log,
-    security: { callerOf: () => ({ principal: "bob", kind: "operator" }), audit: () => (what, on, code) => void told.push([what, on, code]) },
+    security: { callerOf: () => ({ principal: "bob", kind: "operator" }), audit: () => (what, on, code) => void auditEntries.push([what, on, code]) },
     facts: () => ({ launched: { input, over: () => new Promise(() => {}) } }) as never,
     executors: () => undefined,
   });
@@ -487,15 +490,15 @@ test("the audit log has who writes to a container, and who was refused", async (
     ).status;
   };
   t.deepEqual([await attach("theirs"), await attach("ours")], [403, 200]);
-  t.like(told, [
+  t.like(auditEntries, [
     ["POST /api/v1", undefined, 403],
     ["ATTACH_CONTAINER_INPUT", { value: "ours" }, 200],
   ]);
 });
 
-test("Mesos 13.1: headers of streams", async (t) => {
-  const { id, ask } = await serve(t);
-  const status = async (call: object, headers: Record<string, string>): Promise<number> => (await ask(call, headers)).status;
+test("Mesos 13.1: invalid combinations of streaming headers are rejected", async (t) => {
+  const { id, ask: sendCall } = await serve(t);
+  const status = async (call: object, headers: Record<string, string>): Promise<number> => (await sendCall(call, headers)).status;
   const health = { type: "GET_HEALTH" };
   const attach = { type: "ATTACH_CONTAINER_INPUT", attach_container_input: { type: "CONTAINER_ID", container_id: id() } };
   t.is(await status(health, { "Content-Type": "application/recordio" }), 400);
@@ -507,7 +510,7 @@ test("Mesos 13.1: headers of streams", async (t) => {
   t.is(await status(health, STREAM), 406);
 });
 
-test("Mesos 13.1: a session as protobuf, and for who does not ask for records by name", async (t) => {
+test("Mesos 13.1: a session streams protobuf records to a client that does not request RecordIO explicitly", async (t) => {
   const { spec, post } = await serve(t);
   const containerId = { value: "p", parent: { value: spec.runId } };
   const launch = { containerId, command: { value: "echo binary", uris: [], arguments: [] } };

@@ -1,4 +1,4 @@
-/** What an agent tells over HTTP of itself and its tasks. */
+/** The agent's HTTP endpoints that report on the agent and its tasks. */
 import { exec } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -82,7 +82,7 @@ async function serve(t: ExecutionContext) {
   };
 }
 
-test("Mesos 14.3: /state has its members in their order, before the first task and after the last", async (t) => {
+test("Mesos 14.3: /state has its members in the order of Mesos, and lists a finished task as completed", async (t) => {
   const { json, link, world } = await serve(t);
   const before = await json<State>("/slave%281%29/state");
   t.deepEqual(Object.keys(before), [
@@ -109,7 +109,7 @@ test("Mesos 14.3: /state has its members in their order, before the first task a
   t.like(executor!.completed_tasks[0], { id: "task-1", state: "TASK_FINISHED", slave_id: "agent-1" });
 });
 
-test("Mesos 13: a command task has the executor that Mesos would give it, and goes through its lists", async (t) => {
+test("Mesos 13: a command task has the same executor as in Mesos, and moves from queued to launched to completed", async (t) => {
   const { json, link, world } = await serve(t);
   const executor = async () => (await json<State>("/state")).frameworks[0]!.executors[0]!;
   link.launch(1, { command: "sleep 1000; echo done", resources: "cpus:1;ports:[1000-1001]" });
@@ -130,7 +130,7 @@ test("Mesos 13: a command task has the executor that Mesos would give it, and go
   t.like((await executor()).completed_tasks[0], { state: "TASK_FAILED" });
 });
 
-test("Mesos 14.2: /containers and /monitor/statistics tell what runs, and what it uses", async (t) => {
+test("Mesos 14.2: /containers and /monitor/statistics report running containers and their usage", async (t) => {
   const { json, get, link, world } = await serve(t);
   t.deepEqual([await json("/containers"), await json("/monitor/statistics")], [[], []]);
   link.launch(1, { resources: "cpus:1;mem:32", task: { limits: { cpus: { value: Infinity } } } });
@@ -148,7 +148,7 @@ test("Mesos 14.2: /containers and /monitor/statistics tell what runs, and what i
   t.is((await get("/containers?executor_id=task-1")).status, 400);
 });
 
-test("Mesos 14.1: files of a sandbox are listed, read in parts and downloaded, by the directory that /state tells", async (t) => {
+test("Mesos 14.1: sandbox files can be listed, read in parts and downloaded under the directory that /state reports", async (t) => {
   const { json, get, link, world, write } = await serve(t);
   link.launch(1);
   world.run(1, RUNNING);
@@ -166,7 +166,7 @@ test("Mesos 14.1: files of a sandbox are listed, read in parts and downloaded, b
     t.deepEqual(await read(""), { data: "", offset: 13 });
     t.deepEqual(await read("&offset=-1&length=-1"), { data: "", offset: 13 });
     t.deepEqual(await read("&offset=7"), { data: "w\u00f6rld", offset: 7 });
-    // Half of a character is left for the next time.
+    // An incomplete UTF-8 character is left for the next read.
     t.deepEqual(await read("&offset=7&length=2"), { data: "w", offset: 7 });
   }
   const big = await get(`/files/download?path=${directory}/big%20%22file%22`);
@@ -181,22 +181,22 @@ test("Mesos 14.1: files of a sandbox are listed, read in parts and downloaded, b
   t.deepEqual(await Promise.all(statuses), [400, 404, 404, 400]);
 });
 
-test("Mesos 13: while it recovers, an agent is healthy and tells nothing", async (t) => {
+test("Mesos 13: a recovering agent passes /health and rejects /state", async (t) => {
   const { log } = new TelemetryRecorder();
   const { port, close } = await openAgentHttp({ listen: { host: "127.0.0.1", port: 0 }, hostname: "127.0.0.1", log, facts: () => undefined });
   t.teardown(close);
-  const answers = await Promise.all(["/health", "/state"].map((path) => fetch(`http://127.0.0.1:${port}${path}`)));
-  t.deepEqual([answers[0]!.status, answers[1]!.status, await answers[1]!.text()], [200, 503, "Agent has not finished recovery"]);
+  const responses = await Promise.all(["/health", "/state"].map((path) => fetch(`http://127.0.0.1:${port}${path}`)));
+  t.deepEqual([responses[0]!.status, responses[1]!.status, await responses[1]!.text()], [200, 503, "Agent has not finished recovery"]);
 });
 
-test("jsonp: the name of a function, and nothing that could be script", async (t) => {
+test("jsonp accepts only a function name", async (t) => {
   const { get } = await serve(t);
-  const answer = await get("/files/debug?jsonp=angular.callbacks._0");
-  t.deepEqual([answer.headers.get("content-type"), await answer.text()], ["text/javascript", "angular.callbacks._0({});"]);
+  const response = await get("/files/debug?jsonp=angular.callbacks._0");
+  t.deepEqual([response.headers.get("content-type"), await response.text()], ["text/javascript", "angular.callbacks._0({});"]);
   for (const name of ["alert(1)", "a;b", "a..b", "1a", "", "a%0A", "a".repeat(300)]) t.is((await get(`/version?jsonp=${name}`)).status, 400, name);
 });
 
-test("Mesos 13.2: the operator API, as JSON and as protobuf", async (t) => {
+test("Mesos 13.2: the operator API works with JSON and with protobuf", async (t) => {
   const { post, link, world } = await serve(t);
   link.launch(1);
   world.run(1, RUNNING);
@@ -215,11 +215,11 @@ test("Mesos 13.2: the operator API, as JSON and as protobuf", async (t) => {
   t.deepEqual(await call("PRUNE_IMAGES"), [501, "This agent keeps no container images"]);
   t.regex((await call("READ_FILE"))[1], /Expecting 'read_file' to be present/);
   const bytes = Uint8Array.from(Call.encode({ type: CallType.GET_EXECUTORS }).finish());
-  const answer = Response.decode(new Uint8Array(await (await post(bytes, "application/x-protobuf")).arrayBuffer()));
-  t.like(answer.getExecutors?.executors[0]?.executorInfo, { executorId: { value: "task-1" }, source: "task-1" });
+  const response = Response.decode(new Uint8Array(await (await post(bytes, "application/x-protobuf")).arrayBuffer()));
+  t.like(response.getExecutors?.executors[0]?.executorInfo, { executorId: { value: "task-1" }, source: "task-1" });
 });
 
-test("PRUNE_IMAGES removes what no task uses, but for what it names", async (t) => {
+test("PRUNE_IMAGES removes unused images, except the excluded ones", async (t) => {
   const pruned: (readonly string[])[] = [];
   const prune = async (excluded: readonly string[]): Promise<void> => {
     if (excluded.includes("?")) throw new MesarchError("invalid", "no image");
@@ -235,7 +235,7 @@ test("PRUNE_IMAGES removes what no task uses, but for what it names", async (t) 
   t.deepEqual(pruned, [["app:1", "other"]]);
 });
 
-test("metrics have the names of Mesos, and true values", async (t) => {
+test("metrics have their Mesos names and correct values", async (t) => {
   const { json, link, world } = await serve(t);
   for (const n of [1, 2, 3]) link.launch(n);
   world.run(1, RUNNING);
@@ -255,7 +255,7 @@ test("metrics have the names of Mesos, and true values", async (t) => {
   });
 });
 
-test("Mesos 14.2: the default executor uses what its tasks do", async (t) => {
+test("Mesos 14.2: the usage of the default executor is the sum of its tasks' usage", async (t) => {
   const { json, link, world } = await serve(t);
   const executor = { executorId: { value: "pod" }, type: ExecutorType.DEFAULT, resources: [] };
   link.launch(9, { task: { taskId: undefined, command: undefined, executor } });
@@ -266,7 +266,7 @@ test("Mesos 14.2: the default executor uses what its tasks do", async (t) => {
   t.deepEqual(others, []);
 });
 
-test("metrics do not take an executor for a task, nor its tasks for executors", async (t) => {
+test("metrics count executors and their tasks separately", async (t) => {
   const { json, link, world } = await serve(t);
   const command = { value: "./run", uris: [], arguments: [] };
   const executor = { executorId: { value: "e" }, type: ExecutorType.CUSTOM, command, resources: [] };
@@ -283,7 +283,7 @@ test("metrics do not take an executor for a task, nor its tasks for executors", 
   t.like(await json("/metrics/snapshot"), { "slave/tasks_running": 2, "slave/executors_running": 1 });
 });
 
-test("what Prometheus scrapes is text of its format, and has nothing below it", async (t) => {
+test("/metrics serves the Prometheus text format, and unknown subpaths return 404", async (t) => {
   const { get } = await serve(t);
   const page = await get("/metrics");
   t.is(page.headers.get("Content-Type"), "text/plain; version=0.0.4; charset=utf-8");
@@ -291,7 +291,7 @@ test("what Prometheus scrapes is text of its format, and has nothing below it", 
   t.is((await get("/metrics/snap")).status, 404);
 });
 
-test("the examples of the manual work as they are written", async (t) => {
+test("the examples in the manual work as written", async (t) => {
   const { port } = await serve(t);
   const examples = readFileSync("docs/mesos.md", "utf8").match(/^curl .*localhost:5051.*$/gm)!;
   t.true(examples.length > 5);

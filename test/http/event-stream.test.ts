@@ -8,7 +8,7 @@ import { Event, Event_Type as EventType } from "../../src/wire/gen/mesos/v1/exec
 const LONG = Buffer.alloc(1_000_001, "some data");
 
 for (const form of [JSON_TYPE, PROTOBUF_TYPE] as const) {
-  test(`13.8 an event with much data is written a part in each turn, and others after it: ${form}`, (t) => {
+  test(`13.8 a large event is written one part per turn, and later events follow it: ${form}`, (t) => {
     const turns: (() => void)[] = [];
     const clock = { ...systemClock, after: (_ms: number, turn: () => void) => (turns.push(turn), () => {}) };
     const written: Uint8Array[] = [];

@@ -1,4 +1,4 @@
-/** Requests as clients made for Mesos write them, byte for byte where it matters (Mesos 18). */
+/** Requests as existing Mesos clients send them, byte for byte where it matters (Mesos 18). */
 import test from "ava";
 import { RawAgent, Rig } from "../hostile/rig.ts";
 import { ask, RawClient } from "./raw-client.ts";
@@ -10,7 +10,7 @@ function subscribe(client: RawClient, headers: string, body: string): void {
   );
 }
 
-test("J1 to J10: what is left out as null, numbers and booleans as text, one for many, white space, unknown names", async (t) => {
+test("J1 to J10: JSON may have nulls, quoted numbers and booleans, a single value for a list, white space and unknown fields", async (t) => {
   await using rig = await Rig.start({ rehearsals: 0 });
   const agent = new RawAgent(rig, "a");
   agent.greet();
@@ -41,13 +41,13 @@ test("J1 to J10: what is left out as null, numbers and booleans as text, one for
   const [, offer] = /"offers":\[\{"id":\{"value":"([^"]+)"/.exec(await client.until(/"offers":\[\{"id":\{"value":"[^"]+"/))!;
   const call = async (body: object): Promise<string> => {
     const sent = JSON.stringify({ framework_id: { value: framework }, ...body }, null, 2);
-    const answer = await ask(
+    const response = await ask(
       rig.http,
       "POST /api/v1/scheduler",
       `content-type: application/json\r\nMESOS-STREAM-ID: ${stream}\r\nContent-Length: ${sent.length}\r\n`,
       sent,
     );
-    return answer.split("\r\n")[0]!;
+    return response.split("\r\n")[0]!;
   };
   const accepted = "HTTP/1.1 202 Accepted";
   t.is(await call({ type: "SUPPRESS", suppress: null, accept: null }), accepted);
@@ -60,7 +60,7 @@ test("J1 to J10: what is left out as null, numbers and booleans as text, one for
   t.is(await call({ type: "REVIVE", revive: { roles: 1 } }), "HTTP/1.1 400 Bad Request");
 });
 
-test("J6, J8 which form an answer has, by what the client accepts", async (t) => {
+test("J6, J8 the Accept header selects the response format", async (t) => {
   await using rig = await Rig.start({ rehearsals: 0 });
   const body = JSON.stringify({ type: "SUBSCRIBE", subscribe: { framework_info: { user: "root", name: "f" } } });
   for (const [accept, type] of [

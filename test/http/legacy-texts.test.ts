@@ -1,4 +1,4 @@
-/** Messages as the older endpoints write them, member by member as in Mesos. */
+/** Checks that the JSON of the legacy endpoints matches that of Mesos, member by member. */
 import test from "ava";
 import { frameworkRest } from "../../src/http/legacy/cluster.ts";
 import { object } from "../../src/http/legacy/json.ts";
@@ -11,7 +11,7 @@ import {
 } from "../../src/wire/gen/mesos/v1/master/master.ts";
 import { ExecutorInfo_Type as ExecutorType, Task, Value_Type as ValueType } from "../../src/wire/gen/mesos/v1/mesos.ts";
 
-test("Mesos 14.3: an executor has its role, and a command even if nobody gave it one", (t) => {
+test("Mesos 14.3: an executor has its role, and has a command even if none was specified", (t) => {
   const cpus = { name: "cpus", type: ValueType.SCALAR, scalar: { value: 0.5 }, allocationInfo: { role: "web" } };
   const own = { executorId: { value: "pod" }, frameworkId: { value: "f" }, type: ExecutorType.DEFAULT };
   const [one, other] = [[cpus], []].map((resources) => Executor.create({ executorInfo: { ...own, resources }, agentId: { value: "s" } }));
@@ -29,7 +29,7 @@ test("Mesos 14.3: an executor has its role, and a command even if nobody gave it
   t.false("role" in executors[1]);
 });
 
-test("Mesos 14.3: the labels of a task's network are a list, as all others are", (t) => {
+test("Mesos 14.3: the labels of a task's network are a list, like all other labels", (t) => {
   const labels = { labels: [{ key: "team", value: "web" }] };
   const address = { ipAddress: "10.0.0.7" };
   const networkInfos = [{ name: "calico", labels, ipAddresses: [address], portMappings: [{ hostPort: 31000, containerPort: 80 }] }];
@@ -45,14 +45,14 @@ test("Mesos 14.3: the labels of a task's network are a list, as all others are",
   ]);
 });
 
-test("Mesos 14.3: while agents come, no offer in /state is of one that is not there", async (t) => {
+test("Mesos 14.3: /state omits the offers of an agent that registered while the response was written", async (t) => {
   const offers = ["old", "new"].map((value) => ({ id: { value: `of ${value}` }, agentId: { value } }));
-  const answer = [
+  const queryRows = [
     { list: "agents", value: Agent.fromPartial({ agentInfo: { id: { value: "old" } } }) },
     { list: "frameworks", value: Framework.fromPartial({ offers }) },
   ];
   const facts = { version: {}, flags: [], master: () => ({}), metrics: () => [] };
-  const rows = async () => [answer];
+  const rows = async () => [queryRows];
   let text = "";
   const parts = async (_headers: object, all: AsyncIterable<string>): Promise<void> => {
     for await (const part of all) text += part;

@@ -1,9 +1,9 @@
-/** A server whose client's host is cut off while it is sent something. Run in a network of its own, with the host's process id. */
+/** A server whose client loses its link during a stream. Run it in its own network namespace, with a pid from the client's namespace. */
 import { spawn, spawnSync } from "node:child_process";
 import { openHttpServer } from "../../src/http/server.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 
-const there = ["nsenter", "--net", "--target", process.argv[2]!];
+const inClientNamespace = ["nsenter", "--net", "--target", process.argv[2]!];
 
 const { port } = await openHttpServer({
   listen: { host: process.argv[3]!, port: 0 },
@@ -16,7 +16,7 @@ const { port } = await openHttpServer({
         const stream = exchange.records({}, () => {});
         stream.send(Buffer.from("first"));
         client.stdout.once("data", () => {
-          spawnSync(there[0]!, [...there.slice(1), "ip", "link", "set", "wire", "down"]);
+          spawnSync(inClientNamespace[0]!, [...inClientNamespace.slice(1), "ip", "link", "set", "wire", "down"]);
           stream.send(Buffer.from("second"));
         });
         exchange.onEnd(() => {
@@ -30,4 +30,4 @@ const { port } = await openHttpServer({
 });
 const read = `fetch(process.argv[1]).then(async ({ body }) => { for await (const part of body) process.stdout.write(part); })`;
 const host = process.argv[3]!.includes(":") ? `[${process.argv[3]}]` : process.argv[3];
-const client = spawn(there[0]!, [...there.slice(1), process.execPath, "--eval", read, `http://${host}:${port}/stream`]);
+const client = spawn(inClientNamespace[0]!, [...inClientNamespace.slice(1), process.execPath, "--eval", read, `http://${host}:${port}/stream`]);

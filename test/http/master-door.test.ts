@@ -12,12 +12,12 @@ import { Collector } from "../support/collector.ts";
 import { ask, RawClient } from "./raw-client.ts";
 
 const epoch = { generation: 1, revision: 1 };
-const here = { master: "m1", address: "m1:6050", epoch, http: { hostname: "m1.example", ip: "10.0.0.1", port: 5050 } };
-const elsewhere = { master: "m2", address: "m2:6050", epoch, http: { hostname: "m2.example", ip: "10.0.0.2", port: 5051 } };
+const localLeader = { master: "m1", address: "m1:6050", epoch, http: { hostname: "m1.example", ip: "10.0.0.1", port: 5050 } };
+const remoteLeader = { master: "m2", address: "m2:6050", epoch, http: { hostname: "m2.example", ip: "10.0.0.2", port: 5051 } };
 
 const mesosFacts = { version: { version: "1.11.0" }, flags: [], files: NO_FILES, verbosity: { level: 0, set: () => {} }, metrics: () => [] };
 
-async function serve(leader?: typeof here, relay = false, schedulers: object = {}) {
+async function serve(leader?: typeof localLeader, relay = false, schedulers: object = {}) {
   const views = new LeaderViews("m1", new ManualClock());
   if (leader !== undefined) views.leaderIs(leader);
   const { log } = new TelemetryRecorder();
@@ -33,8 +33,8 @@ async function serve(leader?: typeof here, relay = false, schedulers: object = {
 
 const status = (answer: string): number => Number(answer.split(" ")[1]);
 
-test("Mesos 1.1: a path with and without the daemon's name, with more behind it, encoded, or as a whole URL", async (t) => {
-  using master = await serve(here);
+test("Mesos 1.1: a path may have the daemon's name, extra segments or percent-encoding, or be an absolute URL", async (t) => {
+  using master = await serve(localLeader);
   for (const path of [
     "/health",
     "/master/health",
@@ -52,8 +52,8 @@ test("Mesos 1.1: a path with and without the daemon's name, with more behind it,
   }
 });
 
-test("R1 who does not lead says where the leader is, with host, port and all that was asked for, before it looks at anything else", async (t) => {
-  using master = await serve(elsewhere);
+test("R1 a standby redirects to the leader's host and port with the full target, before it validates the request", async (t) => {
+  using master = await serve(remoteLeader);
   for (const [line, path] of [
     ["GET /api/v1/scheduler", "/api/v1/scheduler"],
     ["POST /master/api/v1/scheduler?x=1&y=%20", "/master/api/v1/scheduler?x=1&y=%20"],
@@ -65,8 +65,8 @@ test("R1 who does not lead says where the leader is, with host, port and all tha
   }
 });
 
-test("R2 /redirect says where the leader is, the leader itself, too", async (t) => {
-  using master = await serve(here);
+test("R2 /redirect points to the leader, also on the leader itself", async (t) => {
+  using master = await serve(localLeader);
   for (const path of ["/redirect", "/master/redirect/"])
     t.regex(await ask(master.port, `GET ${path}`), /^HTTP\/1.1 307 [^]*\nLocation: \/\/m1\.example:5050\r/);
   t.is(status(await ask(master.port, "GET /redirect/state")), 404);
@@ -74,57 +74,57 @@ test("R2 /redirect says where the leader is, the leader itself, too", async (t) 
   t.regex(await ask(master.port, "GET /redirect"), /^HTTP\/1.1 503 [^]*No leader elected$/);
 });
 
-test("R1 a leader without HTTP: 503 that names it; one with an address only, or an IPv6 one", async (t) => {
-  using master = await serve({ ...elsewhere, http: undefined as never });
+test("R1 a leader without HTTP is named in a 503, and a leader with only an IPv4 or IPv6 address is redirected to", async (t) => {
+  using master = await serve({ ...remoteLeader, http: undefined as never });
   t.regex(await ask(master.port, "POST /api/v1/scheduler"), /^HTTP\/1.1 503 [^]*m2.*--http-port/);
   for (const [http, host] of [
     [{ hostname: "", ip: "10.0.0.2", port: 1 }, "10.0.0.2:1"],
     [{ hostname: "::1", ip: "::1", port: 1 }, "[::1]:1"],
   ] as const) {
     master.views.leaderIs(undefined);
-    master.views.leaderIs({ ...elsewhere, http });
+    master.views.leaderIs({ ...remoteLeader, http });
     t.true((await ask(master.port, "GET /redirect")).includes(`Location: //${host}\r`));
   }
 });
 
-test("10.6 while nobody leads, a request waits for a leader, and then goes to it", async (t) => {
+test("10.6 while there is no leader, a request waits and is then redirected to the new leader", async (t) => {
   using master = await serve();
   const answer = ask(master.port, "POST /api/v1/scheduler");
   while (master.views.watching === 0) await new Promise(setImmediate);
-  master.views.leaderIs(elsewhere);
+  master.views.leaderIs(remoteLeader);
   t.is(status(await answer), 307);
   t.is(master.views.watching, 0);
 });
 
-test("R3 /health and /version are answered by each master, also while nobody leads", async (t) => {
+test("R3 every master serves /health and /version, also while there is no leader", async (t) => {
   using master = await serve();
   t.is(status(await ask(master.port, "GET /health")), 200);
   t.regex(await ask(master.port, "HEAD /health"), /^HTTP\/1.1 200 [^]*\r\n\r\n$/);
   t.regex(await ask(master.port, "GET /version"), /"version":"1\.11\.0"/);
 });
 
-test("another method than the one that there is: 405, and which it is", async (t) => {
-  using master = await serve(here);
+test("an unsupported method gets 405 with an Allow header", async (t) => {
+  using master = await serve(localLeader);
   t.regex(await ask(master.port, "GET /api/v1/scheduler"), /^HTTP\/1.1 405 [^]*\nAllow: POST\r/);
 });
 
-test("requests that come at once on a connection are answered in their order", async (t) => {
-  using master = await serve(here);
+test("pipelined requests get their responses in order", async (t) => {
+  using master = await serve(localLeader);
   using client = new RawClient(master.port);
   client.say("GET /nothing HTTP/1.1\r\nHost: x\r\n\r\nGET /health HTTP/1.1\r\nHost: x\r\n\r\nGET /redirect HTTP/1.1\r\nHost: x\r\n\r\n");
   const text = await client.until("307");
   t.deepEqual(text.match(/HTTP\/1.1 \d+/g), ["HTTP/1.1 404", "HTTP/1.1 200", "HTTP/1.1 307"]);
 });
 
-test("a standby that passes requests on does so once: what another one passed on, or a dead leader, is answered here", async (t) => {
-  using second = await serve(elsewhere, true);
-  using first = await serve({ ...elsewhere, http: { hostname: "127.0.0.1", ip: "127.0.0.1", port: second.port } }, true);
+test("a request is relayed at most once, and gets 503 if the leader is unreachable", async (t) => {
+  using second = await serve(remoteLeader, true);
+  using first = await serve({ ...remoteLeader, http: { hostname: "127.0.0.1", ip: "127.0.0.1", port: second.port } }, true);
   t.regex(await ask(first.port, "GET /api/v1/scheduler?a=b"), /^HTTP\/1.1 307 [^]*\nLocation: \/\/m2\.example:5051\/api\/v1\/scheduler\?a=b\r/);
   second[Symbol.dispose]();
   t.regex(await ask(first.port, "GET /api/v1/scheduler"), /^HTTP\/1.1 503 [^]*cannot be reached/);
 });
 
-test("a subscription that a standby passes on ends in order when its leader dies, and when one that hangs is followed by another", async (t) => {
+test("a relayed subscription ends with the last chunk when the leader dies, or hangs and is replaced", async (t) => {
   const subscribed = new Collector<Socket>();
   const leader = createServer((socket) => {
     socket
@@ -137,11 +137,11 @@ test("a subscription that a standby passes on ends in order when its leader dies
   await new Promise<void>((done) => leader.listen(0, "127.0.0.1", done));
   t.teardown(() => leader.close());
   const http = { hostname: "127.0.0.1", ip: "127.0.0.1", port: (leader.address() as AddressInfo).port };
-  using standby = await serve({ ...elsewhere, http }, true);
+  using standby = await serve({ ...remoteLeader, http }, true);
   for (const fail of [
     (socket: Socket) => socket.end(),
     (socket: Socket) => socket.resetAndDestroy(),
-    () => standby.views.leaderIs({ ...elsewhere, epoch: { generation: 1, revision: 2 } }),
+    () => standby.views.leaderIs({ ...remoteLeader, epoch: { generation: 1, revision: 2 } }),
   ]) {
     using client = new RawClient(standby.port);
     client.say("POST /api/v1/scheduler HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 0\r\n\r\n");
@@ -151,19 +151,19 @@ test("a subscription that a standby passes on ends in order when its leader dies
   }
 });
 
-test("3.18 while too much waits for the leader, the body of a call is not read", async (t) => {
+test("3.18 the body of a call is not read while the leader's queue is full", async (t) => {
   const room = Promise.withResolvers<void>();
-  const asked = new Collector<readonly string[]>();
+  const capacityChecks = new Collector<readonly string[]>();
   const call = (_call: unknown, _caller: unknown, bytes: number, answer: (answer: object) => void): void =>
     answer({ kind: "status", code: 202, message: String(bytes) });
-  const schedulers = { call, eventsOf: () => 0, room: (named: readonly string[]) => (asked.add(named), room.promise) };
-  using master = await serve(here, false, schedulers);
+  const schedulers = { call, eventsOf: () => 0, room: (named: readonly string[]) => (capacityChecks.add(named), room.promise) };
+  using master = await serve(localLeader, false, schedulers);
   using client = new RawClient(master.port);
   client.say(
     "POST /api/v1/scheduler HTTP/1.1\r\nMesos-Stream-Id: s\r\nContent-Type: application/json\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n",
   );
-  await asked.until("the question", ({ length }) => length === 1);
-  t.deepEqual(asked.items, [["s"]]);
+  await capacityChecks.until("the capacity check", ({ length }) => length === 1);
+  t.deepEqual(capacityChecks.items, [["s"]]);
   t.is(client.text, "");
   room.resolve();
   await client.until("100 Continue");
@@ -171,16 +171,16 @@ test("3.18 while too much waits for the leader, the body of a call is not read",
   await client.until("202 Accepted");
 });
 
-test("calls that come on a connection before the answers to others take effect in their order, however long they take to read", async (t) => {
-  const heard: (number | undefined)[] = [];
+test("pipelined calls take effect in order, however long each takes to decode", async (t) => {
+  const received: (number | undefined)[] = [];
   const schedulers = {
     room: () => undefined,
     call: ({ call }: { readonly call: Call }, _caller: unknown, _bytes: number, answer: (given: object) => void) => {
-      heard.push(call.type);
+      received.push(call.type);
       answer({ kind: "status", code: 202, message: "" });
     },
   };
-  using master = await serve(here, false, schedulers);
+  using master = await serve(localLeader, false, schedulers);
   using client = new RawClient(master.port);
   const tasks = Array.from({ length: limits.callItems }, (_, i) => ({ taskId: { value: `t${i}` }, agentId: { value: "a" } }));
   const calls = [{ type: Call_Type.RECONCILE, reconcile: { tasks } }, { type: Call_Type.KILL }, { type: 1_000 }, { type: Call_Type.REVIVE }];
@@ -190,5 +190,5 @@ test("calls that come on a connection before the answers to others take effect i
     client.say(body);
   }
   await client.until(/(202 Accepted[^]*){4}/);
-  t.deepEqual(heard, [Call_Type.RECONCILE, Call_Type.KILL, 1_000, Call_Type.REVIVE]);
+  t.deepEqual(received, [Call_Type.RECONCILE, Call_Type.KILL, 1_000, Call_Type.REVIVE]);
 });

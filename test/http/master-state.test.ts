@@ -1,4 +1,4 @@
-/** The master's endpoints from before its API: state and its parts, in the shapes that readers know. */
+/** The master's legacy (v0) state endpoints, in the formats that existing clients expect. */
 import test from "ava";
 import { compile } from "../../src/config/compile.ts";
 import { masterOptions } from "../../src/config/master-options.ts";
@@ -7,9 +7,9 @@ import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { accept, pair, Rig, task, until } from "../hostile/rig.ts";
 
 async function get(rig: Rig, path: string, init?: RequestInit) {
-  const answer = await fetch(`http://127.0.0.1:${rig.http}${path}`, init);
-  const text = await answer.text();
-  return { status: answer.status, type: answer.headers.get("content-type"), text };
+  const response = await fetch(`http://127.0.0.1:${rig.http}${path}`, init);
+  const text = await response.text();
+  return { status: response.status, type: response.headers.get("content-type"), text };
 }
 const json = async (rig: Rig, path: string, init?: RequestInit) => JSON.parse((await get(rig, path, init)).text);
 
@@ -23,7 +23,7 @@ async function launch(all: Awaited<ReturnType<typeof pair>>, taskId: string) {
   await until(() => scheduler.updates.length > 0, "an update");
 }
 
-test("Mesos 14.3: of a cluster without anything there are lists, and nothing in them", async (t) => {
+test("Mesos 14.3: an empty cluster reports empty lists", async (t) => {
   await using rig = await Rig.start({ rehearsals: 0 });
   const state = await json(rig, "/master/state");
   const lists = ["slaves", "recovered_slaves", "frameworks", "completed_frameworks", "orphan_tasks", "unregistered_frameworks"];
@@ -44,7 +44,7 @@ test("Mesos 14.3: of a cluster without anything there are lists, and nothing in 
   t.is(await rig.trouble(), undefined);
 });
 
-test("Mesos 14.3: a framework has its tasks, an agent its resources, a summary its counts", async (t) => {
+test("Mesos 14.3: the endpoints report a framework's tasks, an agent's resources and the task counts", async (t) => {
   await using rig = await Rig.start({ rehearsals: 0 });
   const all = await pair(rig, "web");
   await launch(all, "t1");
@@ -60,7 +60,7 @@ test("Mesos 14.3: a framework has its tasks, an agent its resources, a summary i
   t.deepEqual([slaves[0].resources.cpus, slaves[0].used_resources.cpus, slaves[0].used_resources.gpus], [8, 0.1, 0]);
   const [framework] = frameworks;
   t.deepEqual([framework.id, framework.active, framework.used_resources.cpus], ["web", true, 0.1]);
-  t.false("reregistered_time" in framework, "it came once");
+  t.false("reregistered_time" in framework, "the framework subscribed only once");
   t.deepEqual([framework.unreachable_tasks, framework.completed_tasks, framework.executors], [[], [], []]);
   const [one] = framework.tasks;
   t.deepEqual([one.id, one.framework_id, one.slave_id, one.state], ["t1", "web", id, "TASK_RUNNING"]);
@@ -80,7 +80,7 @@ test("Mesos 14.3: a framework has its tasks, an agent its resources, a summary i
   t.is(await rig.trouble(), undefined);
 });
 
-test("Mesos 14.3: whoever offers to show the master's log finds out whether there is one", async (t) => {
+test("Mesos 14.3: /state reports the master's log file only if there is one", async (t) => {
   await using rig = await Rig.start({ rehearsals: 0 });
   t.false("external_log_file" in (await json(rig, "/state")));
   const { values } = compile(masterOptions, { flags: { logFile: "/var/log/mesarch.log" } });
@@ -89,21 +89,21 @@ test("Mesos 14.3: whoever offers to show the master's log finds out whether ther
   t.deepEqual([external_log_file, flags.external_log_file], ["/var/log/mesarch.log", "/var/log/mesarch.log"]);
 });
 
-test("Mesos 14.4: a cluster has the name that it was given", async (t) => {
+test("Mesos 14.4: /state and /state-summary report the configured cluster name", async (t) => {
   await using rig = await Rig.start({ rehearsals: 0 });
   t.false("cluster" in (await json(rig, "/state")));
   rig.flags.push(...mesosFlags(compile(masterOptions, { flags: { cluster: "west" } }).values));
   for (const path of ["/state", "/state-summary"]) t.is((await json(rig, path)).cluster, "west", path);
 });
 
-test("R6: pages of other origins are handed what they ask for by the function that they name, and by nothing else", async (t) => {
+test("R6: jsonp wraps the response in the named callback, and rejects anything but a function name", async (t) => {
   await using rig = await Rig.start({ rehearsals: 0 });
   const { text, type } = await get(rig, "/tasks?jsonp=angular.callbacks._0");
   t.deepEqual([text, type], ['angular.callbacks._0({"tasks":[]});', "text/javascript"]);
   t.is((await get(rig, "/state?jsonp=alert(1)//")).status, 400);
 });
 
-test("Mesos 14.1: frameworks are torn down and weights set; what this version cannot do is refused with a text", async (t) => {
+test("Mesos 14.1: /teardown and /weights work, and unsupported operations are rejected with a message", async (t) => {
   await using rig = await Rig.start({ rehearsals: 0 });
   await pair(rig, "web");
   const post = (path: string, body: string, method = "POST") => get(rig, path, { method, body });

@@ -1,4 +1,4 @@
-/** Frameworks and operators of Mesos that authenticate with HTTP Basic, as they are (Mesos 20.1). */
+/** Unmodified Mesos frameworks and operators that use HTTP Basic authentication (Mesos 20.1). */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ import { overHttp } from "../support/scheduler-ways.ts";
 
 const password = (principal: string, secret: string) => ({ authorization: `Basic ${Buffer.from(`${principal}:${secret}`).toString("base64")}` });
 
-test("Mesos 20.1: a framework subscribes and calls by its password, and is its principal; others are refused", async (t) => {
+test("Mesos 20.1: a framework authenticates as its principal with a password, and other callers are rejected", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "passwords-"));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "credentials");
@@ -30,7 +30,7 @@ test("Mesos 20.1: a framework subscribes and calls by its password, and is its p
   const { log } = rig.telemetry;
   using guests = (await givenGuests({ credentials: `file://${file}`, jwtKeys: keys }, { log, onHangup: () => {} }))!;
   const security = { callerOf: authentication({ isRequired: true, ...guests }) };
-  const door = await openMasterHttp({
+  const server = await openMasterHttp({
     listen: { host: "127.0.0.1", port: 0 },
     hostname: "127.0.0.1",
     relay: false,
@@ -38,25 +38,25 @@ test("Mesos 20.1: a framework subscribes and calls by its password, and is its p
     security,
     services: () => rig.master,
   });
-  t.teardown(() => door.close());
-  const way = (headers: Readonly<Record<string, string>>) => overHttp(door.port, "application/json", headers);
+  t.teardown(() => server.close());
+  const way = (headers: Readonly<Record<string, string>>) => overHttp(server.port, "application/json", headers);
   using ads = way(password("ads", "secret"));
   using web = way(password("web", "hidden"));
   const wrongOne = password("ads", "hidden");
   using wrong = way(wrongOne);
-  using nobody = way({});
+  using anonymous = way({});
   using byToken = way({ authorization: `Bearer ${token}` });
 
-  const sdk = (shown: typeof wrongOne) =>
-    connectScheduler({ masters: `http://127.0.0.1:${door.port}`, framework: { name: "sdk", user: "ads" }, ...shown });
+  const sdk = (credentials: typeof wrongOne) =>
+    connectScheduler({ masters: `http://127.0.0.1:${server.port}`, framework: { name: "sdk", user: "ads" }, ...credentials });
   t.like(await t.throwsAsync(sdk(wrongOne)), { code: "unauthenticated" });
   await using session = await sdk(password("ads", "secret"));
   await session.reconcile();
 
   const info = { user: "ads", name: "demo", capabilities: [], roles: [], offerFilters: {} };
   const subscribe = { type: Call_Type.SUBSCRIBE, subscribe: { frameworkInfo: info, suppressedRoles: [] } };
-  for (const stranger of [wrong, nobody]) {
-    const refused = stranger.subscribe(subscribe as never);
+  for (const unauthenticated of [wrong, anonymous]) {
+    const refused = unauthenticated.subscribe(subscribe as never);
     await refused.events.until("an end", () => refused.ended);
     t.is(refused.refusal?.code, 401);
   }
@@ -69,7 +69,7 @@ test("Mesos 20.1: a framework subscribes and calls by its password, and is its p
   const foreign = await web.call(reconcile as never, stream.id);
   t.is(foreign.code, 400);
   t.regex(foreign.message, /principal 'web' does not match/);
-  t.is((await nobody.call(reconcile as never, stream.id)).code, 401);
+  t.is((await anonymous.call(reconcile as never, stream.id)).code, 401);
   stream.leave();
 });
 
@@ -80,12 +80,12 @@ test("1.7: a stream ends if its principal is removed and added with a new passwo
   writeFileSync(file, "ads secret\nweb hidden\n");
   await using rig = await Rig.start();
   const { log } = rig.telemetry;
-  const [clock, said] = [new ManualClock(), new Collector<string>()];
+  const [clock, logLines] = [new ManualClock(), new Collector<string>()];
   let hangUp = (): void => {};
-  const reader = { log: { info: said.add, warn: said.add }, onHangup: (act: () => void) => void (hangUp = act), clock };
+  const reader = { log: { info: logLines.add, warn: logLines.add }, onHangup: (act: () => void) => void (hangUp = act), clock };
   using guests = (await givenGuests({ credentials: file }, reader))!;
   const security = { callerOf: authentication({ isRequired: true, ...guests }) };
-  const door = await openMasterHttp({
+  const server = await openMasterHttp({
     listen: { host: "127.0.0.1", port: 0 },
     hostname: "127.0.0.1",
     relay: false,
@@ -93,9 +93,9 @@ test("1.7: a stream ends if its principal is removed and added with a new passwo
     security,
     services: () => rig.master,
   });
-  t.teardown(() => door.close());
+  t.teardown(() => server.close());
   const subscribed = async (principal: string, secret: string) => {
-    const way = overHttp(door.port, "application/json", password(principal, secret));
+    const way = overHttp(server.port, "application/json", password(principal, secret));
     t.teardown(() => way[Symbol.dispose]());
     const info = { user: principal, name: principal, capabilities: [], roles: [], offerFilters: {} };
     const stream = way.subscribe({ type: Call_Type.SUBSCRIBE, subscribe: { frameworkInfo: info, suppressedRoles: [] } } as never);
@@ -105,8 +105,8 @@ test("1.7: a stream ends if its principal is removed and added with a new passwo
   const [ads, web] = [await subscribed("ads", "secret"), await subscribed("web", "hidden")];
   writeFileSync(file, "web new\n");
   hangUp();
-  await said.until("the news", ({ length }) => length === 1);
-  t.false(ads.ended, "the file may not be whole yet");
+  await logLines.until("the reload message", ({ length }) => length === 1);
+  t.false(ads.ended, "the file may be only partly written");
   // The watch has to see the principal missing once; this check runs after that of the stream.
   await new Promise((resolve) => accessWatch.watch(() => ({ code: "refused", message: "" }), resolve));
   writeFileSync(file, "ads other\nweb new\n");

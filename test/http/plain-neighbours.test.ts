@@ -1,4 +1,4 @@
-/** A port that takes TLS only, and plain connections of the processes of its own host. */
+/** Plaintext connections to TLS-only ports, including those from processes on the same host. */
 import { request } from "node:http";
 import test from "ava";
 import { openServer } from "../../src/grpc/listen.ts";
@@ -8,7 +8,7 @@ import { connectScheduler } from "../../src/sdk/index.ts";
 import { HttpClient, httpTrouble } from "../../src/sdk/transport/http-client.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 
-test("a framework that writes http:// to masters that take HTTPS only hears that at once", async (t) => {
+test("a framework that uses http:// with HTTPS-only masters fails immediately", async (t) => {
   const { log } = new TelemetryRecorder();
   const security = { tls: { material: () => undefined, isOptional: false }, callerOf: () => ANONYMOUS };
   const { port, close } = await openHttpServer({
@@ -20,12 +20,12 @@ test("a framework that writes http:// to masters that take HTTPS only hears that
     security,
   });
   t.teardown(close);
-  // Without an end: whoever would wait for it never comes back.
+  // The timeout is so long that the test hangs if the SDK waits for it.
   const connected = connectScheduler({ masters: `http://127.0.0.1:${port}`, framework: { name: "hello" }, connectTimeoutMs: 3_600_000 });
   await t.throwsAsync(connected, { code: "invalid", message: /accepts only HTTPS/ });
 });
 
-test("a plain request to a port for gRPC that takes TLS only ends at once", async (t) => {
+test("a plaintext request to a TLS-only gRPC port fails immediately", async (t) => {
   const security = { tls: { material: () => undefined, isOptional: false }, callerOf: () => ANONYMOUS };
   const { port, close } = await openServer("127.0.0.1:0", security, () => {});
   t.teardown(close);
@@ -34,7 +34,7 @@ test("a plain request to a port for gRPC that takes TLS only ends at once", asyn
   t.regex(httpTrouble(error!), /uses another protocol|closes the connection/);
 });
 
-test("who speaks TLS to a plain port is told that", async (t) => {
+test("a TLS client of a plaintext port reports that the port does not use TLS", async (t) => {
   const { log } = new TelemetryRecorder();
   const { port, close } = await openHttpServer({ listen: { host: "127.0.0.1", port: 0 }, hostname: "127.0.0.1", daemon: "master", routes: [], log });
   t.teardown(close);
@@ -43,7 +43,7 @@ test("who speaks TLS to a plain port is told that", async (t) => {
   t.is(httpTrouble(error!), "does not use TLS");
 });
 
-test("executors speak to their agent without TLS, from its host and from networks of their own there", async (t) => {
+test("an agent accepts plaintext from its own host and from container networks on that host", async (t) => {
   const { log } = new TelemetryRecorder();
   const { port, close } = await openHttpServer({
     listen: { host: "127.0.0.1", port: 0 },
@@ -60,11 +60,11 @@ test("executors speak to their agent without TLS, from its host and from network
   t.teardown(close);
   const from = (localAddress: string): Promise<string> =>
     new Promise((resolve, reject) => {
-      const asked = request({ host: "127.0.0.1", port, path: "/here", localAddress, agent: false }, (answer) => {
-        let text = `${answer.statusCode} `;
-        answer.on("data", (chunk) => void (text += chunk)).on("end", () => resolve(text));
+      const sent = request({ host: "127.0.0.1", port, path: "/here", localAddress, agent: false }, (response) => {
+        let text = `${response.statusCode} `;
+        response.on("data", (chunk) => void (text += chunk)).on("end", () => resolve(text));
       });
-      asked.on("error", reject).end();
+      sent.on("error", reject).end();
     });
   t.is(await from("127.0.0.1"), "200 true");
   t.is(await from("127.0.0.3"), "200 true");

@@ -1,4 +1,4 @@
-/** Connections, framing and bodies: what any route of a daemon can rely on. */
+/** The guarantees about connections, framing and bodies that every route relies on. */
 import { EventEmitter } from "node:events";
 import { connect as connectSecurely } from "node:tls";
 import { gzipSync } from "node:zlib";
@@ -58,7 +58,7 @@ async function serve(headersMs?: number, security?: DoorSecurity) {
   return { port, telemetry, heard, [Symbol.dispose]: close };
 }
 
-const status = (answer: string): number => Number(answer.split(" ")[1]);
+const status = (response: string): number => Number(response.split(" ")[1]);
 const post = (port: number, headers: string, body: string | Buffer = ""): Promise<string> => ask(port, "POST /echo", headers, body);
 
 const master = await issued({ kind: "master", principal: "m1" });
@@ -69,10 +69,10 @@ const openSecure = (port: number): RawClient => new RawClient(port, connectSecur
 
 for (const [name, open, security] of [
   ["", openPlain, undefined],
-  [", at a port that takes TLS, too", openPlain, overTls],
+  [", on a port that also accepts TLS", openPlain, overTls],
   [", over TLS", openSecure, overTls],
 ] as const) {
-  test(`an idle connection is left open, before its first request and after; one on which half a request came is not${name}`, async (t) => {
+  test(`an idle connection stays open before and after its first request, but an incomplete request times out${name}`, async (t) => {
     using server = await serve(50, security);
     using fresh = open(server.port);
     using used = open(server.port);
@@ -87,7 +87,7 @@ for (const [name, open, security] of [
   });
 }
 
-test("13.12 who sends too many requests without waiting is cut off over TLS, too, and nothing is logged as a fault", async (t) => {
+test("13.12 a client that pipelines too many requests over TLS is disconnected, and no error is logged", async (t) => {
   using server = await serve(undefined, overTls);
   const { key, cert } = await issued({ kind: "framework", principal: "ads" });
   using client = new RawClient(server.port, connectSecurely({ ...trusting, key, cert, port: server.port }));
@@ -97,7 +97,7 @@ test("13.12 who sends too many requests without waiting is cut off over TLS, too
   t.is(server.heard.items.filter((each) => each === "x came").length, limits.requestsPerConnection);
 });
 
-test("F3 an answer without end is chunked, a record a chunk, also for who wants the connection closed", async (t) => {
+test("F3 a streaming response has one chunk per record, even with Connection: close", async (t) => {
   using server = await serve();
   using client = new RawClient(server.port);
   client.say("POST /stream HTTP/1.1\r\nConnection: close\r\nAccept-Encoding: gzip\r\nContent-Length: 0\r\n\r\n");
@@ -108,7 +108,7 @@ test("F3 an answer without end is chunked, a record a chunk, also for who wants 
   t.is(await client.end(), text, "nothing is written into the stream");
 });
 
-test("each request of a connection hears of its end, also one that waits for the answer to another", async (t) => {
+test("every request is notified when its connection closes, including a pipelined one that is still waiting", async (t) => {
   using server = await serve();
   const client = new RawClient(server.port);
   client.say("GET /wait/1 HTTP/1.1\r\n\r\nGET /wait/2 HTTP/1.1\r\n\r\n");
@@ -118,7 +118,7 @@ test("each request of a connection hears of its end, also one that waits for the
   t.deepEqual(server.heard.items, ["1 came", "2 came", "1 ended, ours: false", "2 ended, ours: false"]);
 });
 
-test("framing that may be read in two ways is refused, and ends the connection", async (t) => {
+test("ambiguous framing is rejected and closes the connection", async (t) => {
   using server = await serve();
   for (const headers of [
     "Content-Length: 5\r\nTransfer-Encoding: chunked\r\n",
@@ -136,15 +136,15 @@ test("framing that may be read in two ways is refused, and ends the connection",
   }
 });
 
-test("J6 bodies come in chunks or at a known length, and packed", async (t) => {
+test("J6 a body may be chunked, have a fixed length, or be compressed", async (t) => {
   using server = await serve();
   t.regex(await post(server.port, "Transfer-Encoding: chunked\r\n", "2\r\nhe\r\n3;x=y\r\nllo\r\n0\r\n\r\n"), /^HTTP\/1.1 200 [^]*\r\n\r\nhello$/);
-  const packed = gzipSync("hello");
-  t.regex(await post(server.port, `Content-Encoding: gzip\r\nContent-Length: ${packed.length}\r\n`, packed), /\r\n\r\nhello$/);
+  const compressed = gzipSync("hello");
+  t.regex(await post(server.port, `Content-Encoding: gzip\r\nContent-Length: ${compressed.length}\r\n`, compressed), /\r\n\r\nhello$/);
   t.regex(await post(server.port, "Expect: 100-continue\r\nContent-Length: 5\r\n", "hello"), /^HTTP\/1.1 100 [^]*HTTP\/1.1 200 [^]*hello$/);
 });
 
-test("13.4 bodies that are too long, packed or not, or cannot be unpacked, are refused", async (t) => {
+test("13.4 a body is rejected if it is too long, before or after decompression, or cannot be decompressed", async (t) => {
   using server = await serve();
   t.is(status(await post(server.port, `Content-Length: ${limits.callBytes + 1}\r\n`)), 413);
   t.is(status(await post(server.port, `Expect: 100-continue\r\nContent-Length: ${limits.callBytes + 1}\r\n`)), 413);
@@ -160,39 +160,39 @@ const read = (request: EventEmitter, clock: ManualClock): Promise<Buffer> => {
   return readBody(request as never, { lease, maxBytes: limits.callBytes, onAccepted: () => {}, clock });
 };
 
-test("13.4 a body that does not come in time is refused", async (t) => {
+test("13.4 reading a slow body times out", async (t) => {
   const clock = new ManualClock();
   const body = read(Object.assign(new EventEmitter(), { headers: {}, headersDistinct: {}, complete: false }), clock);
   clock.advance(limits.requestBodyMs);
   t.is(await body.catch(({ status }: Refusal) => status), 408);
 });
 
-test("13.8 a long body is joined in many turns, and is as it came", async (t) => {
+test("13.8 a large body is assembled intact over many event-loop turns", async (t) => {
   const request = Object.assign(new EventEmitter(), { headers: {}, headersDistinct: {}, complete: false });
   const parts = Array.from({ length: 320 }, (_, i) => Buffer.alloc(64 * 1024, i));
   const reading = read(request, new ManualClock());
   for (const part of parts) request.emit("data", part);
   let turns = 0;
-  let isOver = false;
-  const count = (): void => void (!isOver && ((turns += 1), setImmediate(count)));
+  let isDone = false;
+  const count = (): void => void (!isDone && ((turns += 1), setImmediate(count)));
   count();
   request.emit("end");
   const body = await reading;
-  isOver = true;
+  isDone = true;
   t.true(body.equals(Buffer.concat(parts)));
   t.true(turns > 15, `${turns} turns`);
 });
 
-test("a long answer comes as it is made; what fails is 500, and says nothing of the inside", async (t) => {
+test("a large response is streamed, and an internal error returns 500 without details", async (t) => {
   using server = await serve();
   t.regex(await ask(server.port, "GET /parts"), /^HTTP\/1.1 200 [^]*Content-Type: text\/x\r\n[^]*part 0;[^]*part 2;/);
-  const answer = await ask(server.port, "GET /bug");
-  t.is(status(answer), 500);
-  t.false(answer.includes("secret"));
+  const response = await ask(server.port, "GET /bug");
+  t.is(status(response), 500);
+  t.false(response.includes("secret"));
   t.true(server.telemetry.lines.some(({ message }) => message.includes("HTTP request failed")));
 });
 
-test("an answer that cannot be finished ends before its last chunk, and the log says why", async (t) => {
+test("a response that cannot be finished ends before its last chunk, and the reason is logged", async (t) => {
   using server = await serve();
   const text = await ask(server.port, "GET /abandoned");
   t.false(text.endsWith("0\r\n\r\n"), text);
@@ -201,7 +201,7 @@ test("an answer that cannot be finished ends before its last chunk, and the log 
   t.regex(String(line?.fields["error"]), /another master leads now/);
 });
 
-test("a page of another origin changes nothing; on loopback, nobody calls this machine by a name of his own", async (t) => {
+test("cross-origin writes are rejected (CSRF), and so are foreign host names on loopback (DNS rebinding)", async (t) => {
   using server = await serve();
   const from = async (method: string, host: string, origin = ""): Promise<number> => {
     using client = new RawClient(server.port);
@@ -220,7 +220,7 @@ test("a page of another origin changes nothing; on loopback, nobody calls this m
   }
 });
 
-test("on loopback, no page of another site reads by a script; pages of this machine do, on whichever port they are", async (t) => {
+test("on loopback, cross-site script requests are rejected, and same-site ones are allowed from any port", async (t) => {
   using server = await serve();
   const asScript = async (site: string): Promise<number> =>
     status(await ask(server.port, "GET /echo", `Sec-Fetch-Dest: script\r\nSec-Fetch-Site: ${site}\r\n`));
@@ -228,7 +228,7 @@ test("on loopback, no page of another site reads by a script; pages of this mach
   t.is(status(await ask(server.port, "GET /echo", "Sec-Fetch-Dest: document\r\nSec-Fetch-Site: cross-site\r\n")), 200);
 });
 
-test("13.12 where there is no room for one more connection, the one that is idle for longest makes it", (t) => {
+test("13.12 at the connection limit, the connection that has been idle longest is evicted", (t) => {
   const open = (): never =>
     Object.assign(new EventEmitter(), {
       destroyed: false,
@@ -252,12 +252,12 @@ test("13.12 where there is no room for one more connection, the one that is idle
   );
 });
 
-test("13.4 who reads nothing of a stream is cut off after a while; who reads slowly is not", (t) => {
+test("13.4 a stalled stream reader is disconnected after a timeout, but a slow reader is not", (t) => {
   const clock = new ManualClock();
-  const cut: string[] = [];
+  const disconnected: string[] = [];
   const open = (name: string): EventEmitter => {
     const socket = Object.assign(new EventEmitter(), { write: () => false, cork: () => {}, uncork: () => {} });
-    const stream = new RecordStream(socket as never, () => cut.push(name), clock);
+    const stream = new RecordStream(socket as never, () => disconnected.push(name), clock);
     for (let i = 0; i < 8; i += 1) stream.send(Buffer.alloc(limits.streamQueueBytes / 4));
     return socket;
   };
@@ -267,5 +267,5 @@ test("13.4 who reads nothing of a stream is cut off after a while; who reads slo
     clock.advance(limits.streamPatienceMs * 0.9);
     slow.emit("drain");
   }
-  t.deepEqual(cut, ["stuck"]);
+  t.deepEqual(disconnected, ["stuck"]);
 });

@@ -1,4 +1,4 @@
-/** Clients whose hosts are gone without a word. */
+/** Detection of clients whose hosts disappear without closing their connections. */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -9,7 +9,7 @@ import { peerName, silentPeers } from "../../src/files/silent-peers.ts";
 
 class Network {
   static readonly possible = spawnSync("unshare", ["--net", "sh", "-c", "ip link set lo up && nsenter --version"], { stdio: "ignore" }).status === 0;
-  /** Two hosts with a wire between them; `$@` runs on one, and is told of the other. */
+  /** Connects two network namespaces with a veth pair. The program runs in one, and receives the pid of a process in the other. */
   static readonly script = `
     unshare --net sleep 100 & other=$!
     trap "kill $other" EXIT
@@ -39,7 +39,7 @@ class LittleEndian {
   static readonly isIt = endianness() === "LE";
 }
 
-test.runIf(LittleEndian.isIt)("of connections to a port, those are found that do not answer for long", async (t) => {
+test.runIf(LittleEndian.isIt)("dead peers of a port are found by their retransmission counts", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-peers-"));
   t.teardown(() => rm(directory, { recursive: true }));
   const table = join(directory, "tcp");

@@ -4,26 +4,26 @@ import { wholeStream } from "../../src/http/whole-stream.ts";
 const HEAD = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nMesos-Stream-Id: s\r\n\r\n";
 const END = "0\r\n\r\n";
 
-/** What arrives of an answer that comes in these parts, and whether the connection broke after them. */
-async function passed(parts: readonly string[], fault?: Error): Promise<string> {
-  async function* answer() {
+/** Returns what the client receives of a response with these parts. If `fault` is set, the connection fails after the last part. */
+async function relayed(parts: readonly string[], fault?: Error): Promise<string> {
+  async function* response() {
     for (const part of parts) yield Buffer.from(part);
     if (fault !== undefined) throw fault;
   }
   let all = "";
-  for await (const part of wholeStream(answer())) all += part;
+  for await (const part of wholeStream(response())) all += part;
   return all;
 }
 
-test("a subscription whose master dies ends in order, however its bytes come", async (t) => {
+test("a subscription whose master dies gets the last chunk, however its bytes are split", async (t) => {
   const text = `${HEAD}4\r\n2\n{}\r\nd\r\n10\n{"a":"\r\n"}\r\n`;
   for (const parts of [[text], text.split(""), text.split(/(?<=\r)/), text.split(/(?<=\n)/)]) {
-    t.is(await passed(parts), text + END);
-    t.is(await passed(parts, new Error("connection reset")), text + END);
+    t.is(await relayed(parts), text + END);
+    t.is(await relayed(parts, new Error("connection reset")), text + END);
   }
 });
 
-test("what has ended, stops within a record or is no subscription is passed on as it is", async (t) => {
+test("a response passes through unchanged if it is complete, stops inside a record or is not a subscription", async (t) => {
   for (const text of [
     `${HEAD}4\r\n2\n{}\r\n${END}`,
     `${HEAD}4\r\n2\n{`,
@@ -34,8 +34,8 @@ test("what has ended, stops within a record or is no subscription is passed on a
     "HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n",
     "HTTP/1.1 200 OK\r\n",
   ]) {
-    t.is(await passed([text]), text);
-    t.is(await passed(text.split("")), text);
+    t.is(await relayed([text]), text);
+    t.is(await relayed(text.split("")), text);
   }
-  await t.throwsAsync(passed(["HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n1"], new Error("connection reset")), { message: "connection reset" });
+  await t.throwsAsync(relayed(["HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n1"], new Error("connection reset")), { message: "connection reset" });
 });

@@ -1,4 +1,4 @@
-/** What an executor made for Mesos sends to its agent, and what it gets back (Mesos 11). */
+/** The calls that a Mesos executor sends to its agent, and the responses (Mesos 11). */
 import test, { type ExecutionContext } from "ava";
 import { spawnSync } from "node:child_process";
 import { mkdir, mkdtemp, rename, rm, stat } from "node:fs/promises";
@@ -43,21 +43,21 @@ async function serve(
   link.launch(9, { task: { taskId: undefined, command: undefined, executor } });
   link.launch(1, { run: 9, task: { command: undefined, executor } });
   world.run(9, RUNNING);
-  const passOn = (act: () => void): void => {
+  const forwardOutputs = (act: () => void): void => {
     world.outputs = [];
     act();
     for (const output of world.outputs)
       if (output.kind === "toExecutor" || output.kind === "closeExecutor" || output.kind === "executorReply") sessions.say(output);
   };
   const step = (input: Input): boolean => {
-    passOn(() => world.step(input));
+    forwardOutputs(() => world.step(input));
     return true;
   };
   const sessions = new ExecutorSessions(
     step,
     step,
-    (said) => {
-      const run = world.machine.state.executors.get(executorKey(said.frameworkId?.value, said.executorId?.value));
+    (executorCall) => {
+      const run = world.machine.state.executors.get(executorKey(executorCall.frameworkId?.value, executorCall.executorId?.value));
       return run && { id: run.id, hasToken: run.executor?.accepted.hasToken === true };
     },
     () => !givesTokens,
@@ -72,12 +72,12 @@ async function serve(
     port,
     openSocket: (path) => makeSocketPlace(path).then(() => openExecutorSocket(path, { log, security, executors })),
     stop: () => sessions.end(),
-    shutDown: () => passOn(() => link.kill(9, 5_000)),
+    shutDown: () => forwardOutputs(() => link.kill(9, 5_000)),
   };
 }
 
-/** As an agent has it that asks everybody. */
-function asking(tokens: ExecutorTokens): DoorSecurity {
+/** The security settings of an agent that requires authentication. */
+function requiringAuthentication(tokens: ExecutorTokens): DoorSecurity {
   return {
     callerOf: ({ authorization }) =>
       tokens.grantOf(authorization) ?? (authorization === "operator" ? { principal: "o", kind: "operator" } : STRANGER),
@@ -106,7 +106,7 @@ test("an agent that stops closes the connection of a subscription without the la
   t.is(await client.end(), events);
 });
 
-test("Mesos 11.2 SUBSCRIBED names the executor, its framework, the agent and the container; then comes what is queued", async (t) => {
+test("Mesos 11.2 SUBSCRIBED names the executor, its framework, the agent and the container, and queued events follow", async (t) => {
   const { port } = await serve(t);
   using client = subscribe(port);
   const text = await client.until('"type":"LAUNCH"');
@@ -123,7 +123,7 @@ test("Mesos 11.2 SUBSCRIBED names the executor, its framework, the agent and the
   t.like(launch!["launch"], { task: { task_id: { value: "task-1" } } });
 });
 
-test("Mesos 11.1 an update is answered once it is stored, and acknowledged on the stream", async (t) => {
+test("Mesos 11.1 an update is accepted once it is stored, and acknowledged on the stream", async (t) => {
   const { world, port } = await serve(t);
   t.regex(await call(port, update), /^HTTP\/1\.1 403 [^]*Executor is not subscribed$/);
   using client = subscribe(port);
@@ -134,7 +134,7 @@ test("Mesos 11.1 an update is answered once it is stored, and acknowledged on th
   t.true(client.text.includes(UUID));
 });
 
-test("Mesos 11.1 calls on one connection take effect in their order, the long ones too", async (t) => {
+test("Mesos 11.1 calls on one connection take effect in order, including large ones", async (t) => {
   const { world, port } = await serve(t);
   using client = subscribe(port);
   await client.until("LAUNCH");
@@ -145,7 +145,7 @@ test("Mesos 11.1 calls on one connection take effect in their order, the long on
     const body = JSON.stringify({ ...IDS, type: "UPDATE", update: { status } });
     return `${PATH} HTTP/1.1\r\nHost: 127.0.0.1\r\n${JSON_FORM}Content-Length: ${body.length}\r\n\r\n${body}`;
   });
-  // As libmesos does it, which does not wait for the answers.
+  // Pipeline the calls, as libmesos does.
   caller.say(requests.join(""));
   await caller.until(/ 202 [^]* 202 /);
   const { updates } = world.machine.state.tasks.get(launchId(1))!;
@@ -155,7 +155,7 @@ test("Mesos 11.1 calls on one connection take effect in their order, the long on
   );
 });
 
-test("Mesos 11.2 an executor that still has an update that was refused can subscribe", async (t) => {
+test("Mesos 11.2 an executor can subscribe with an unacknowledged update that was rejected earlier", async (t) => {
   const { world, port } = await serve(t);
   const { source, ...unsigned } = update.update.status;
   t.regex(await call(port, { ...update, update: { status: unsigned } }), /^HTTP\/1\.1 400 /);
@@ -166,7 +166,7 @@ test("Mesos 11.2 an executor that still has an update that was refused can subsc
   t.is(source, "SOURCE_EXECUTOR");
 });
 
-test("an executor that was asked to end can still tell what became of its tasks, and waits for nobody after that", async (t) => {
+test("an executor can still send updates after SHUTDOWN, and does not block once it is disposed", async (t) => {
   const { world, port, shutDown } = await serve(t);
   const env = { MESOS_AGENT_ENDPOINT: `127.0.0.1:${port}`, MESOS_FRAMEWORK_ID: "framework-1", MESOS_EXECUTOR_ID: "e", MESOS_CHECKPOINT: "1" };
   const session = await connectExecutor({ env });
@@ -180,9 +180,9 @@ test("an executor that was asked to end can still tell what became of its tasks,
   await session.update("task-1", TaskState.TASK_FAILED);
 });
 
-test("Mesos 15.1 an executor shows the token of its own container, and nobody else speaks for it", async (t) => {
+test("Mesos 15.1 an executor must present the token of its own container, and no other caller can act for it", async (t) => {
   const tokens = new ExecutorTokens(Buffer.alloc(32, 1));
-  const { port, world } = await serve(t, asking(tokens), true);
+  const { port, world } = await serve(t, requiringAuthentication(tokens), true);
   const status = async (authorization: string, body: object = update): Promise<string> => {
     const headers = authorization === "" ? JSON_FORM : `${JSON_FORM}Authorization: ${authorization}\r\n`;
     return (await call(port, body, headers)).slice(9, 12);
@@ -191,15 +191,15 @@ test("Mesos 15.1 an executor shows the token of its own container, and nobody el
   const own = tokens.tokenOf(claims);
   t.deepEqual(JSON.parse(Buffer.from(own.split(".")[1]!, "base64url").toString()), claims);
   const subscribing = { type: "SUBSCRIBE", subscribe: {} };
-  for (const [shown, expected] of [
+  for (const [credentials, expected] of [
     ["", "401"],
     ["operator", "403"],
     [`Bearer ${tokens.tokenOf({ ...claims, cid: launchId(8) })}`, "403"],
     [`Bearer ${new ExecutorTokens(Buffer.alloc(32, 2)).tokenOf(claims)}`, "401"],
     [`Bearer ${own.slice(0, -2)}`, "401"],
   ] as const) {
-    t.is(await status(shown), expected, shown);
-    t.is(await status(shown, subscribing), expected, shown);
+    t.is(await status(credentials), expected, credentials);
+    t.is(await status(credentials, subscribing), expected, credentials);
   }
   const env = { MESOS_AGENT_ENDPOINT: `127.0.0.1:${port}`, MESOS_FRAMEWORK_ID: "framework-1", MESOS_EXECUTOR_ID: "e" };
   await t.throwsAsync(connectExecutor({ env }), { message: /must authenticate with the token/ });
@@ -208,7 +208,7 @@ test("Mesos 15.1 an executor shows the token of its own container, and nobody el
   t.is(world.machine.state.tasks.get(launchId(1))!.updates.at(-1)!.status!.state, TaskState.TASK_RUNNING);
 });
 
-test("an executor speaks TLS with an agent that has a certificate, also after that has another authority, or none", async (t) => {
+test("an executor uses TLS if the agent has a certificate, and adapts when the agent changes its CA or disables TLS", async (t) => {
   const sandbox = await mkdtemp(join(tmpdir(), "mesarch-sandbox-"));
   t.teardown(() => rm(sandbox, { recursive: true }));
   const certificate = (by?: Authority): Promise<TlsMaterial> => issued({ kind: "agent", principal: "a" }, Date.now(), by);
@@ -234,9 +234,9 @@ test("an executor speaks TLS with an agent that has a certificate, also after th
   }
 
   const ending = new AbortController();
-  const kept = t.throwsAsync(authorities.keep(ending.signal), { name: "AbortError" });
+  const refreshing = t.throwsAsync(authorities.keep(ending.signal), { name: "AbortError" });
   for (const next of [await certificate(await newAuthority()), undefined]) {
-    await eventually("it waits for the next change", () => clock.nextDue() !== undefined);
+    await eventually("the next poll to be scheduled", () => clock.nextDue() !== undefined);
     material = next;
     const connecting = connectExecutor({ env });
     clock.advance(60_000);
@@ -244,15 +244,15 @@ test("an executor speaks TLS with an agent that has a certificate, also after th
     await session.update("task-1", TaskState.TASK_RUNNING);
   }
   ending.abort();
-  await kept;
+  await refreshing;
 });
 
-test("an executor reaches its agent by a Unix socket, whatever the port, also after a kill of the agent", async (t) => {
+test("an executor reaches its agent over a Unix socket regardless of the port, also after the agent was killed", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-socket-"));
   t.teardown(() => rm(directory, { recursive: true }));
   const path = join(directory, "run", "agent.sock");
-  const { openSocket } = await serve(t, asking(await ExecutorTokens.open(join(directory, "key"), true)));
-  // As one that was killed leaves it.
+  const { openSocket } = await serve(t, requiringAuthentication(await ExecutorTokens.open(join(directory, "key"), true)));
+  // Create a stale socket file, like the one that a killed agent leaves.
   const left = spawnSync(process.execPath, [
     "-e",
     "require('net').createServer().listen(process.argv[1], () => process.kill(process.pid, 'SIGKILL'))",
@@ -279,20 +279,20 @@ test("an executor reaches its agent by a Unix socket, whatever the port, also af
   const again = await openSocket(path);
   t.teardown(() => again.close());
   await session.update("task-1", TaskState.TASK_FINISHED);
-  await t.throwsAsync(openSocket(join(directory, "key")), { message: /EADDRINUSE/ }, "what is no socket stays");
+  await t.throwsAsync(openSocket(join(directory, "key")), { message: /EADDRINUSE/ }, "a file that is not a socket is not replaced");
 });
 
-test("an executor that was started before there were tokens goes on without one", async (t) => {
-  const { port } = await serve(t, asking(new ExecutorTokens(Buffer.alloc(32, 1))));
+test("an executor that was started before tokens were enabled keeps working without one", async (t) => {
+  const { port } = await serve(t, requiringAuthentication(new ExecutorTokens(Buffer.alloc(32, 1))));
   const env = { MESOS_AGENT_ENDPOINT: `127.0.0.1:${port}`, MESOS_FRAMEWORK_ID: "framework-1", MESOS_EXECUTOR_ID: "e" };
   await using session = await connectExecutor({ env });
   await session.update("task-1", TaskState.TASK_RUNNING);
   t.is((await call(port, update, `${JSON_FORM}Authorization: operator\r\n`)).slice(9, 12), "403");
 });
 
-test("Mesos 11.1 what is refused, and how", async (t) => {
+test("Mesos 11.1 invalid calls are rejected with the right status codes", async (t) => {
   const { port } = await serve(t);
-  const status = async (answer: Promise<string>): Promise<string> => (await answer).slice(9, 12);
+  const status = async (response: Promise<string>): Promise<string> => (await response).slice(9, 12);
   t.is(await status(ask(port, "GET /api/v1/executor")), "405");
   t.is(await status(call(port, update, "")), "400");
   t.is(await status(call(port, update, "Content-Type: text/plain\r\n")), "415");
