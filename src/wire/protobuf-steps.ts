@@ -65,7 +65,7 @@ export function* decodeInSteps<T>(type: MessageType<T>, reader: SteppedReader, l
 }
 
 function* messageSteps({ byTag, empty }: Shape, reader: SteppedReader, end: number, depth: number): Steps<Message> {
-  if (depth > MAX_DEPTH) throw new Error(`more than ${MAX_DEPTH} messages within each other`);
+  if (depth > MAX_DEPTH) throw new Error(`messages are nested more than ${MAX_DEPTH} levels deep`);
   const message = empty();
   let mapEntries = 0;
   while (reader.pos < end) {

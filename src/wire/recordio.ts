@@ -85,7 +85,7 @@ export class RecordDecoder {
   #digit(byte: number): void {
     const value = byte - ZERO;
     if (value < 0 || value > 9) {
-      throw this.#fail(`the length of a record has the byte 0x${byte.toString(16).padStart(2, "0")}, which is no digit`);
+      throw this.#fail(`the length of a record has the byte 0x${byte.toString(16).padStart(2, "0")}, which is not a digit`);
     }
     this.#length = this.#length * 10 + value;
     this.#digits += 1;

@@ -1,4 +1,4 @@
-/** The cluster's own authority: its certificates open TLS, its tokens say who bears them, and it can be replaced. */
+/** The built-in CA: TLS with its certificates, authentication with its tokens, and CA rotation. */
 import { once } from "node:events";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import test from "ava";
@@ -20,8 +20,8 @@ async function identityOf(authority: Authority, grant: Grant): Promise<Identity>
   return read.value;
 }
 
-/** Whom the server takes the client for, or why there is no connection. */
-async function meet(master: Identity, client: Identity): Promise<Grant | string | undefined> {
+/** Performs a mutual TLS handshake. Resolves to the client's grant as the server sees it, or to the error message. */
+async function handshake(master: Identity, client: Identity): Promise<Grant | string | undefined> {
   const server = createServer({ key: master.key, cert: master.chain, ca: master.authorities, requestCert: true, rejectUnauthorized: true });
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -47,32 +47,32 @@ async function meet(master: Identity, client: Identity): Promise<Grant | string 
   }
 }
 
-test("certificates say who their owner is, and open the door of a master only to those that it trusts", async (t) => {
+test("a certificate identifies its owner, and a master accepts only certificates of a CA that it trusts", async (t) => {
   const record = await Authority.next(undefined, KEY_FILE, Date.now());
   const authority = await Authority.open(record, KEY_FILE);
   const master = await identityOf(authority, { kind: "master", principal: "m1" });
   const agent = { kind: "agent", principal: "h1", roles: ["ads"] } as const;
   const client = await identityOf(authority, agent);
-  t.deepEqual(await meet(master, client), agent);
-  t.regex(String(await meet(client, master)), /kind master was expected/);
-  const stranger = await Authority.open(await Authority.next(undefined, KEY_FILE, Date.now()), KEY_FILE);
-  t.is(typeof (await meet(master, await identityOf(stranger, agent))), "string");
+  t.deepEqual(await handshake(master, client), agent);
+  t.regex(String(await handshake(client, master)), /kind master was expected/);
+  const otherCa = await Authority.open(await Authority.next(undefined, KEY_FILE, Date.now()), KEY_FILE);
+  t.is(typeof (await handshake(master, await identityOf(otherCa, agent))), "string");
   await t.throwsAsync(Authority.open(record, "another file"), { message: /does not unlock the CA/ });
 });
 
-test("a certificate's limits hold whatever its owner is called, and no other name in it passes for a grant", async (t) => {
+test("a grant keeps its limits with special characters in the principal, and no other name is mistaken for a grant", async (t) => {
   const authority = await Authority.open(await Authority.next(undefined, KEY_FILE, Date.now()), KEY_FILE);
   const master = await identityOf(authority, { kind: "master", principal: "m1" });
   for (const principal of ["o'brien", 'a "b", c', "ü\\n", "x, URI:mesarch:admin/x"]) {
     const limited = { kind: "framework", principal, roles: ["it's"], users: ["web"] } as const;
     const client = await identityOf(authority, limited);
     t.deepEqual(client.grant, limited);
-    t.deepEqual(await meet(master, client), limited);
+    t.deepEqual(await handshake(master, client), limited);
   }
   t.is(grantOf({ subjectaltname: 'DNS:"x, URI:mesarch:admin/eve", IP Address:127.0.0.1' }), undefined);
 });
 
-test("a new authority takes over without a failed handshake, whoever knows which", async (t) => {
+test("during CA rotation, handshakes succeed for every combination of old and new certificates", async (t) => {
   const first = await Authority.next(undefined, KEY_FILE, Date.now());
   const [old, next] = [await Authority.open(first, KEY_FILE), await Authority.open(await Authority.next(first, KEY_FILE, Date.now()), KEY_FILE)];
   const agent = { kind: "agent", principal: "h1" } as const;
@@ -85,14 +85,14 @@ test("a new authority takes over without a failed handshake, whoever knows which
     [oldMaster, newAgent],
     [oldMaster, oldAgent],
   ] as const) {
-    t.deepEqual(await meet(master, client), agent);
+    t.deepEqual(await handshake(master, client), agent);
   }
-  // The second one alone, as those know it who were made after the first was dropped.
+  // A client that enrolled after the first CA was dropped trusts only the second.
   const alone = { ...newAgent, authorities: certificatesOf(newAgent.authorities).at(-1)!.toString() };
-  t.deepEqual(await meet(newMaster, alone), agent);
+  t.deepEqual(await handshake(newMaster, alone), agent);
 });
 
-test("tokens say who their bearer is until they expire or are revoked", async (t) => {
+test("a token identifies its bearer until it expires or is revoked", async (t) => {
   const record = await Authority.next(undefined, KEY_FILE, Date.now());
   const authority = await Authority.open(record, KEY_FILE);
   const grant = { kind: "framework", principal: "ads", roles: ["ads"], users: ["web"] } as const;

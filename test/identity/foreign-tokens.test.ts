@@ -1,4 +1,4 @@
-/** Tokens that others issue, and what becomes of callers while their keys cannot be had. */
+/** Tokens of an external issuer, including while the issuer's keys are unavailable. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import test from "ava";
@@ -19,12 +19,12 @@ async function issuer(kid: string) {
 }
 
 function tokensOf(read: () => Promise<string>) {
-  const said = new Collector<string>();
+  const warnings = new Collector<string>();
   const clock = new ManualClock(0, Date.now());
-  return { said, clock, tokens: new ForeignTokens({ read, clock, log: { warn: said.add } }) };
+  return { said: warnings, clock, tokens: new ForeignTokens({ read, clock, log: { warn: warnings.add } }) };
 }
 
-test("the subject is the principal, and the claim mesarch says what it is", async (t) => {
+test("the subject is the principal, and the mesarch claim sets the kind, roles and users", async (t) => {
   const { jwk, token } = await issuer("a");
   const { tokens } = tokensOf(async () => JSON.stringify({ keys: [jwk] }));
   await tokens.start();
@@ -48,29 +48,33 @@ test("the subject is the principal, and the claim mesarch says what it is", asyn
   for (const [claims, message] of refused)
     await t.throwsAsync(tokens.read(await token(claims)), { code: "unauthenticated", message }, String(message));
   t.is(await tokens.read("no.token"), undefined);
-  const stranger = await issuer("a");
-  await t.throwsAsync(tokens.read(await stranger.token({})), { code: "unauthenticated", message: /it is not valid/ });
+  const impostor = await issuer("a");
+  await t.throwsAsync(tokens.read(await impostor.token({})), { code: "unauthenticated", message: /it is not valid/ });
 });
 
-test("keys count with the byte order mark that some editors put before them", async (t) => {
+test("a key set that starts with a byte order mark is accepted", async (t) => {
   const { jwk, token } = await issuer("a");
   const { tokens } = tokensOf(async () => `\ufeff${JSON.stringify({ keys: [jwk] })}`);
   await tokens.start();
   t.is((await tokens.read(await token({})))?.principal, "ads");
 });
 
-test("a server of keys that hangs holds up nobody whose key is known; a new key is fetched when it is first seen", async (t) => {
+test("a hanging key server does not delay tokens with a known key; a new key is fetched on first use", async (t) => {
   const [old, next] = [await issuer("old"), await issuer("next")];
-  let answer: Promise<string> = Promise.resolve(JSON.stringify({ keys: [old.jwk] }));
-  let asked = 0;
-  const { tokens, clock, said } = tokensOf(() => {
-    asked += 1;
-    return answer;
+  let keySet: Promise<string> = Promise.resolve(JSON.stringify({ keys: [old.jwk] }));
+  let fetches = 0;
+  const {
+    tokens,
+    clock,
+    said: warnings,
+  } = tokensOf(() => {
+    fetches += 1;
+    return keySet;
   });
   await tokens.start();
   clock.advance(60_000);
   const hanging = Promise.withResolvers<string>();
-  answer = hanging.promise;
+  keySet = hanging.promise;
   const waiting = [tokens.read(await next.token({})), tokens.read(await next.token({ sub: "web" }))];
   t.is((await tokens.read(await old.token({})))?.principal, "ads");
   hanging.resolve(JSON.stringify({ keys: [next.jwk] }));
@@ -78,20 +82,20 @@ test("a server of keys that hangs holds up nobody whose key is known; a new key 
     (await Promise.all(waiting)).map((each) => each?.principal),
     ["ads", "web"],
   );
-  t.is(asked, 2, "they waited for one answer");
+  t.is(fetches, 2, "both callers shared one fetch");
   await t.throwsAsync(tokens.read(await old.token({})), { message: /not signed by a known key/ });
-  t.is(asked, 2, "and strangers do not make it ask again and again");
+  t.is(fetches, 2, "an unknown key does not trigger another fetch so soon");
   const gone = Promise.reject(new Error("gone"));
   gone.catch(() => {});
-  answer = gone;
+  keySet = gone;
   clock.advance(5 * 60_000);
-  await said.until("a warning", ({ length }) => length === 1);
+  await warnings.until("a warning", ({ length }) => length === 1);
   t.is((await tokens.read(await next.token({})))?.principal, "ads");
-  t.deepEqual(said.items, ["cannot load the keys of --jwt-keys; previously loaded keys stay in use: gone"]);
+  t.deepEqual(warnings.items, ["cannot load the keys of --jwt-keys; previously loaded keys stay in use: gone"]);
   tokens[Symbol.dispose]();
 });
 
-test("what a server of keys answers is bounded in time and size", async (t) => {
+test("a key server's response is limited in time and size", async (t) => {
   const server = createServer((request, response) => {
     if (request.url === "/keys") response.end('{"keys":[]}');
     else if (request.url === "/long") response.end(Buffer.alloc(2 ** 21));

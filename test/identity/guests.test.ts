@@ -1,4 +1,4 @@
-/** Passwords as Mesos has them, and what they come to (Mesos 20.1). */
+/** Mesos-style password files, and the grants that they produce (Mesos 20.1). */
 import test from "ava";
 import { authentication } from "../../src/identity/authentication.ts";
 import { readCredentialLines, readCredentials } from "../../src/identity/guests.ts";
@@ -7,7 +7,7 @@ import type { Presented } from "../../src/ports/door-security.ts";
 const presented = (authorization?: string): Presented => ({ certificate: undefined, distrust: undefined, authorization });
 const basic = (text: string): Presented => presented(`Basic ${Buffer.from(text).toString("base64")}`);
 
-test("Mesos 20.1: both forms of the file say the same; here an entry may say more", async (t) => {
+test("Mesos 20.1: the JSON and line formats are equivalent, and a JSON entry may also set a kind and roles", async (t) => {
   const json = readCredentials({
     credentials: [
       { principal: "ads", secret: "s3:cret" },
@@ -26,7 +26,7 @@ test("Mesos 20.1: both forms of the file say the same; here an entry may say mor
   t.is((await callerOf(presented())).kind, "anybody");
 });
 
-test("what is wrong with the file is said with its place, and without any password", (t) => {
+test("an error in the credentials file gives its location and reveals no password", (t) => {
   const wrong: readonly (readonly [ReturnType<typeof readCredentials>, string])[] = [
     [readCredentials({ credentials: [{ principal: "ads" }] }), "credentials[0]: secret is missing"],
     [readCredentials({ credentials: [{ secret: "s" }] }), "credentials[0]: principal is missing"],

@@ -11,9 +11,9 @@ import { issued, newAuthority } from "../support/issued.ts";
 const DAY = 24 * 3_600_000;
 const agent = { kind: "agent", principal: "a" } as const;
 
-/** Whether who trusts `ca` knows an agent that shows this. */
-async function isKnown(t: ExecutionContext, shown: TlsMaterial, { ca }: Pick<TlsMaterial, "ca"> = shown): Promise<boolean> {
-  const tls = { material: () => shown, isOptional: false };
+/** Whether a client that trusts `ca` accepts an agent that presents this certificate. */
+async function isTrusted(t: ExecutionContext, presented: TlsMaterial, { ca }: Pick<TlsMaterial, "ca"> = presented): Promise<boolean> {
+  const tls = { material: () => presented, isOptional: false };
   const listen = { host: "127.0.0.1", port: 0 };
   const { port, close } = await openSecurePort({
     listen,
@@ -27,8 +27,8 @@ async function isKnown(t: ExecutionContext, shown: TlsMaterial, { ca }: Pick<Tls
   return isKnownAsAgent({ host: listen.host, port }, ca);
 }
 
-/** Of an authority of its own, as an operator may bring it. */
-function ofOwnAuthority(t: ExecutionContext, usage: string): TlsMaterial {
+/** Issues a certificate from an external CA, as an operator might supply. */
+function fromExternalCa(t: ExecutionContext, usage: string): TlsMaterial {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-own-ca-"));
   t.teardown(() => rmSync(directory, { recursive: true }));
   const path = (name: string): string => join(directory, name);
@@ -41,16 +41,16 @@ function ofOwnAuthority(t: ExecutionContext, usage: string): TlsMaterial {
   return { key, cert, ca };
 }
 
-test("an agent is known by its certificate while that is good, by those who trust its authority", async (t) => {
-  const [now, shown] = [Date.now(), await issued(agent)];
-  t.true(await isKnown(t, shown));
-  t.false(await isKnown(t, await issued(agent, now - 40 * DAY)), "it has expired");
-  t.false(await isKnown(t, await issued({ kind: "master", principal: "m" })), "of a master");
-  t.false(await isKnown(t, shown, await issued(agent, now, await newAuthority())), "by others");
-  t.false(await isKnownAsAgent({ host: "127.0.0.1", port: 1 }, shown.ca), "nobody is there");
+test("an agent's certificate is accepted only while it is valid, and only by clients that trust its CA", async (t) => {
+  const [now, presented] = [Date.now(), await issued(agent)];
+  t.true(await isTrusted(t, presented));
+  t.false(await isTrusted(t, await issued(agent, now - 40 * DAY)), "it has expired");
+  t.false(await isTrusted(t, await issued({ kind: "master", principal: "m" })), "it belongs to a master");
+  t.false(await isTrusted(t, presented, await issued(agent, now, await newAuthority())), "the client trusts another CA");
+  t.false(await isKnownAsAgent({ host: "127.0.0.1", port: 1 }, presented.ca), "the connection is refused");
 });
 
-test("a certificate for clients only is none for an agent that executors connect to", async (t) => {
-  t.true(await isKnown(t, ofOwnAuthority(t, "clientAuth,serverAuth")));
-  t.false(await isKnown(t, ofOwnAuthority(t, "clientAuth")));
+test("executors do not accept an agent whose certificate allows only client authentication", async (t) => {
+  t.true(await isTrusted(t, fromExternalCa(t, "clientAuth,serverAuth")));
+  t.false(await isTrusted(t, fromExternalCa(t, "clientAuth")));
 });

@@ -1,4 +1,4 @@
-/** Certificates that get old, while calls go on; an authority that is replaced; clocks that are wrong. */
+/** Certificate renewal, CA rotation and clock skew. */
 import { X509Certificate } from "node:crypto";
 import { mkdirSync, rmSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
@@ -35,10 +35,10 @@ const ADMIN = { kind: "admin", principal: "ann" } as const;
 const quiet = { info: () => {}, warn: () => {} };
 
 const KEY_FILE = "a key file";
-/** Made once: its key is expensive on purpose. */
-let usualRecord: Promise<Authorities> | undefined;
+/** Created once, because key derivation is deliberately slow. */
+let defaultRecord: Promise<Authorities> | undefined;
 
-/** A master as far as identities go. Its clock may be wrong, which also makes old certificates. */
+/** The identity service of a master. Its clock can be set back, to issue old certificates. */
 class AuthorityDouble {
   behindMs = 0;
   record: Authorities | undefined;
@@ -53,16 +53,16 @@ class AuthorityDouble {
 
   static async open(t: ExecutionContext, keyFile = KEY_FILE, record?: Authorities): Promise<AuthorityDouble> {
     const master = new AuthorityDouble(keyFile);
-    master.record = record ?? (await (usualRecord ??= Authority.next(undefined, KEY_FILE, Date.now())));
+    master.record = record ?? (await (defaultRecord ??= Authority.next(undefined, KEY_FILE, Date.now())));
     await master.look();
     const { authority } = master;
     const security = {
       tls: { material: () => authority.material(), isOptional: false },
       callerOf: authentication({ isRequired: true, tokens: [(token) => authority.read(token)] }),
     };
-    const door = await openServer("127.0.0.1:0", security, (server) => serveIdentities(server, authority));
-    t.teardown(() => (door.close(), authority[Symbol.dispose]()));
-    master.address = `127.0.0.1:${door.port}`;
+    const grpcServer = await openServer("127.0.0.1:0", security, (server) => serveIdentities(server, authority));
+    t.teardown(() => (grpcServer.close(), authority[Symbol.dispose]()));
+    master.address = `127.0.0.1:${grpcServer.port}`;
     return master;
   }
 
@@ -75,7 +75,7 @@ class AuthorityDouble {
     return this.authority.change(ADMIN, change);
   }
 
-  /** Given out that many days ago. */
+  /** Returns an identity that was issued `days` days ago. */
   async identity(grant: Grant, days = 0): Promise<Identity> {
     const token = await this.authority.createToken(ADMIN, `mesarch:${grant.kind}/${grant.principal}`, DAY);
     this.behindMs = days * DAY;
@@ -91,8 +91,8 @@ function materialOf({ key, chain: cert, authorities: ca }: Identity) {
   return { key, cert, ca };
 }
 
-/** "done", or why not. */
-function ask(address: string, credentials: ChannelCredentials): Promise<string> {
+/** Makes an authenticated call. Resolves to "done" or to the error message. */
+function callWithCredentials(address: string, credentials: ChannelCredentials): Promise<string> {
   const client = new IdentityServiceClient(address, credentials);
   return new Promise<string>((resolve) => {
     client.createToken({ grant: "mesarch:viewer/v", lifeMs: DAY }, new Metadata(), { deadline: Date.now() + 20_000 }, (error: ServiceError | null) =>
@@ -101,9 +101,9 @@ function ask(address: string, credentials: ChannelCredentials): Promise<string> 
   }).finally(() => client.close());
 }
 
-const asked = (master: AuthorityDouble, identity: Identity): Promise<string> => {
+const callAs = (master: AuthorityDouble, identity: Identity): Promise<string> => {
   const material = materialOf(identity);
-  return ask(master.address, identityCredentials({ material: () => material, server: "master" }));
+  return callWithCredentials(master.address, identityCredentials({ material: () => material, server: "master" }));
 };
 
 async function folder(t: ExecutionContext): Promise<string> {
@@ -112,19 +112,19 @@ async function folder(t: ExecutionContext): Promise<string> {
   return path;
 }
 
-test("a certificate is renewed when two thirds of its life are over, for the same key, and calls go on", async (t) => {
+test("a certificate is renewed for the same key after two thirds of its lifetime, and calls keep working", async (t) => {
   const master = await AuthorityDouble.open(t);
   const path = join(await folder(t), "identity.pem");
   const old = await master.identity(ADMIN, 25);
   await saveIdentity(path, old);
-  t.is(await asked(master, old), "done");
-  const kept = new KeptIdentity({ path, masters: () => [master.address] });
-  await kept.settled();
-  t.not(kept.material()!.cert, old.chain);
-  t.is(kept.identity!.key, old.key);
-  t.true(kept.identity!.until > old.until);
-  t.true((await readFile(path, "utf8")).includes(kept.identity!.chain.slice(0, 200)));
-  t.is(await ask(master.address, identityCredentials({ material: () => kept.material(), server: "master" })), "done");
+  t.is(await callAs(master, old), "done");
+  const stored = new KeptIdentity({ path, masters: () => [master.address] });
+  await stored.settled();
+  t.not(stored.material()!.cert, old.chain);
+  t.is(stored.identity!.key, old.key);
+  t.true(stored.identity!.until > old.until);
+  t.true((await readFile(path, "utf8")).includes(stored.identity!.chain.slice(0, 200)));
+  t.is(await callWithCredentials(master.address, identityCredentials({ material: () => stored.material(), server: "master" })), "done");
 });
 
 // A command waits for at most 3 s, which the key derivations and signatures of concurrent tests can use up.
@@ -144,33 +144,33 @@ test.serial("a command waits until the certificate of its user is renewed, whate
   t.true(loadIdentity(path)!.until > old.until);
 });
 
-test("who comes with a certificate that has expired is told so, and gets a new one with a token, as who it was", async (t) => {
+test("an expired certificate is rejected with the reason, and a token replaces it under the same name", async (t) => {
   const master = await AuthorityDouble.open(t);
   const expired = await master.identity({ kind: "agent", principal: "" }, 40);
-  t.regex(await asked(master, expired), /has expired/);
+  t.regex(await callAs(master, expired), /has expired/);
   const path = join(await folder(t), "identity.pem");
   await saveIdentity(path, expired);
   const token = await master.authority.createToken(ADMIN, "mesarch:agent/", DAY);
-  const kept = new KeptIdentity({ path, token, masters: () => [master.address] });
-  await kept.settled();
-  t.true(kept.identity!.until > Date.now());
-  t.is(kept.identity!.grant!.principal, expired.grant!.principal);
-  t.regex(kept.identity!.grant!.principal, /^[0-9a-f]{20}$/);
+  const stored = new KeptIdentity({ path, token, masters: () => [master.address] });
+  await stored.settled();
+  t.true(stored.identity!.until > Date.now());
+  t.is(stored.identity!.grant!.principal, expired.grant!.principal);
+  t.regex(stored.identity!.grant!.principal, /^[0-9a-f]{20}$/);
 });
 
-test("an authority is replaced without a failed call, and those that only know the old one are refused once it is forgotten", async (t) => {
+test("no call fails during CA rotation, and certificates of the old CA are rejected once it is forgotten", async (t) => {
   const master = await AuthorityDouble.open(t);
   const before = await master.identity(ADMIN);
   await master.change(Change.CHANGE_REPLACE);
   const after = await master.identity(ADMIN);
-  t.is(await asked(master, before), "done");
-  t.is(await asked(master, after), "done");
+  t.is(await callAs(master, before), "done");
+  t.is(await callAs(master, after), "done");
   await master.change(Change.CHANGE_FORGET_EARLIER);
-  t.is(await asked(master, await master.identity(ADMIN)), "done");
-  t.not(await asked(master, before), "done");
+  t.is(await callAs(master, await master.identity(ADMIN)), "done");
+  t.not(await callAs(master, before), "done");
 });
 
-test("tokens are void once they are revoked; only admins who have logged in may do that", async (t) => {
+test("revoked tokens are rejected, and only authenticated admins may create tokens", async (t) => {
   const master = await AuthorityDouble.open(t);
   const token = await master.authority.createToken(ADMIN, "mesarch:viewer/v", DAY);
   const callerOf = authentication({ isRequired: true, tokens: [(given) => master.authority.read(given)] });
@@ -178,7 +178,7 @@ test("tokens are void once they are revoked; only admins who have logged in may 
   const { recheck } = await callerOf(presented);
   await master.change(Change.CHANGE_REVOKE_TOKENS);
   t.regex((await eventually("an open stream's check fails", recheck!)).message, /revoked/);
-  await t.throwsAsync(async () => callerOf(presented), { message: /revoked/ }, "also where it was read a moment ago");
+  await t.throwsAsync(async () => callerOf(presented), { message: /revoked/ }, "even if the token was just cached");
   await t.throwsAsync(enrolByToken([master.address], token), { message: /revoked/ });
   for (const caller of [{ principal: "" }, { principal: "o", kind: "operator" as const }]) {
     await t.throwsAsync(master.authority.createToken(caller, "mesarch:admin/me", DAY), { message: /admin|may not/ });
@@ -197,50 +197,50 @@ test("1.8: a renewal for another key keeps the identity, also of a certificate t
   }
 });
 
-test("a token for no time, or for ever, is not made", async (t) => {
+test("a token lifetime of zero or of more than 3650 days is rejected", async (t) => {
   const master = await AuthorityDouble.open(t);
   for (const life of [0, 3_651 * DAY]) {
     await t.throwsAsync(master.authority.createToken(ADMIN, "mesarch:viewer/v", life), { code: "invalid", message: /3650 days/ });
   }
 });
 
-test("a program that runs for longer than its certificate counts has it renewed, also where its file is gone or cannot be written", async (t) => {
+test("a long-running process renews its certificate even if the identity file is missing or unwritable", async (t) => {
   const master = await AuthorityDouble.open(t);
   const path = join(await folder(t), "identity.pem");
   // It is due after 20 days.
   await saveIdentity(path, await master.identity(ADMIN, 19));
   const clock = new ManualClock(0, Date.now());
-  const kept = new KeptIdentity({ path, masters: () => [master.address], clock });
-  await kept.settled();
-  const before = kept.material();
+  const stored = new KeptIdentity({ path, masters: () => [master.address], clock });
+  await stored.settled();
+  const before = stored.material();
   await rm(path);
-  t.is(kept.material(), before);
+  t.is(stored.material(), before);
   await mkdir(path);
   clock.setWall(Date.now() + 2 * DAY);
   clock.advance(60 * 60_000);
-  await kept.settled();
-  const renewed = kept.material();
+  await stored.settled();
+  const renewed = stored.material();
   t.not(renewed, before);
-  t.is(await ask(master.address, identityCredentials({ material: () => renewed, server: "master" })), "done");
+  t.is(await callWithCredentials(master.address, identityCredentials({ material: () => renewed, server: "master" })), "done");
 });
 
-test("a file that somebody else writes is read again, unless it is no identity", async (t) => {
+test("an identity file that another process rewrites is reloaded, unless it is invalid", async (t) => {
   const master = await AuthorityDouble.open(t);
   const path = join(await folder(t), "identity.pem");
   const [first, second] = [await master.identity(ADMIN), await master.identity({ kind: "viewer", principal: "v" })];
   await saveIdentity(path, first);
-  const kept = new KeptIdentity({ path });
-  const before = kept.material();
+  const stored = new KeptIdentity({ path });
+  const before = stored.material();
   await saveIdentity(path, first);
-  t.is(kept.material(), before);
+  t.is(stored.material(), before);
   await writeFile(path, "no identity");
-  t.is(kept.material(), before);
+  t.is(stored.material(), before);
   await saveIdentity(path, second);
-  t.is(kept.material()!.cert, second.chain);
+  t.is(stored.material()!.cert, second.chain);
   t.throws(() => new KeptIdentity({ path: `${path}.none` }), { code: "invalid", message: /there is no identity/ });
 });
 
-test("a master that gives out nothing does not keep others from renewing a certificate", async (t) => {
+test("enrolment and renewal skip a master that cannot issue certificates", async (t) => {
   const master = await AuthorityDouble.open(t);
   const security = { tls: { material: () => master.authority.material(), isOptional: false }, callerOf: authentication({ isRequired: true }) };
   const other = await openServer("127.0.0.1:0", security, (server) => serveIdentities(server, undefined));
@@ -251,27 +251,27 @@ test("a master that gives out nothing does not keep others from renewing a certi
   await t.throwsAsync(enrolByToken(masters.slice(0, 1), token), { code: "unauthenticated" });
 });
 
-test("an agent whose disk is full goes on with a renewed certificate, and keeps it once there is room", async (t) => {
+test("an agent with a full disk uses its renewed certificate, and saves it once there is space", async (t) => {
   const master = await AuthorityDouble.open(t);
   const path = join(await folder(t), "identity.pem");
   const old = await master.identity(ADMIN, 25);
   await saveIdentity(path, old);
   const clock = new ManualClock(0, Date.now());
-  const said = new Collector<string>();
-  const kept = new KeptIdentity({ path, masters: () => [master.address], clock, log: { info: () => {}, warn: said.add } });
-  // No file can take its place.
+  const warnings = new Collector<string>();
+  const stored = new KeptIdentity({ path, masters: () => [master.address], clock, log: { info: () => {}, warn: warnings.add } });
+  // A directory at the path makes saving fail.
   rmSync(path);
   mkdirSync(path);
-  await said.until("a warning", ({ length }) => length === 1);
-  t.regex(said.items[0]!, /cannot save the new certificate: the identity cannot be written/);
-  t.not(kept.material()!.cert, old.chain);
+  await warnings.until("a warning", ({ length }) => length === 1);
+  t.regex(warnings.items[0]!, /cannot save the new certificate: the identity cannot be written/);
+  t.not(stored.material()!.cert, old.chain);
   await rm(path, { recursive: true });
   clock.advance(60 * 60_000);
-  await kept.settled();
-  t.true((await readFile(path, "utf8")).includes(kept.identity!.chain.slice(0, 200)));
+  await stored.settled();
+  t.true((await readFile(path, "utf8")).includes(stored.identity!.chain.slice(0, 200)));
 });
 
-test("one principal that asks for certificates again and again does not keep others from theirs", async (t) => {
+test("a flood of certificate requests from one principal does not block other principals", async (t) => {
   const { authority } = await AuthorityDouble.open(t);
   const { request } = await makeRequest();
   const outcomes = Array.from({ length: 30 }, () => authority.enroll({ kind: "framework", principal: "ads" }, request, ""));
@@ -283,40 +283,40 @@ test("one principal that asks for certificates again and again does not keep oth
   await t.notThrowsAsync(authority.enroll({ kind: "framework", principal: "ads" }, request, ""));
 });
 
-test("a master with another key file says so once, however often it tries", async (t) => {
+test("a master with the wrong key file logs one warning, however often it retries", async (t) => {
   const record = await Authority.next(undefined, "a key file", Date.now());
   const clock = new ManualClock(0, Date.now());
-  const said = new Collector<string>();
+  const warnings = new Collector<string>();
   using authority = new ClusterAuthority({
     keyFile: "another",
     master: "m2",
     hosts: [],
     policy: {},
     clock,
-    log: { info: () => {}, warn: said.add },
+    log: { info: () => {}, warn: warnings.add },
   });
-  let looks = 0;
-  authority.attach({ current: () => ((looks += 1), record), isLeading: false, write: async () => {} });
+  let checks = 0;
+  authority.attach({ current: () => ((checks += 1), record), isLeading: false, write: async () => {} });
   authority.look();
-  await eventually("three looks, and a fourth, so that the third is over", () => {
+  await eventually("a fourth check has started, so the third has finished", () => {
     clock.advance(1_000);
-    return looks >= 4;
+    return checks >= 4;
   });
-  t.deepEqual(said.items, ["this master has no certificate: the key file does not unlock the CA of this cluster"]);
+  t.deepEqual(warnings.items, ["this master has no certificate: the key file does not unlock the CA of this cluster"]);
 });
 
-test("where the key file is lost another one begins a new authority; an agent joins it with a token, as who it was", async (t) => {
+test("a new key file resets the CA, and an agent rejoins with a token under the same name", async (t) => {
   const before = await AuthorityDouble.open(t);
   const agent = await before.identity({ kind: "agent", principal: "" });
   const admin = await before.identity(ADMIN);
   const after = await AuthorityDouble.open(t, "another key file", before.record);
-  t.not(await asked(after, admin), "done");
-  t.is(await asked(after, await after.identity(ADMIN)), "done");
+  t.not(await callAs(after, admin), "done");
+  t.is(await callAs(after, await after.identity(ADMIN)), "done");
   const path = join(await folder(t), "identity.pem");
   await saveIdentity(path, agent);
   const token = await after.authority.createToken(ADMIN, "mesarch:agent/", DAY);
-  const kept = new KeptIdentity({ path, token, masters: () => [after.address] });
-  await kept.settled();
-  t.not(kept.identity?.authorities, agent.authorities);
-  t.deepEqual(kept.identity?.grant, agent.grant);
+  const stored = new KeptIdentity({ path, token, masters: () => [after.address] });
+  await stored.settled();
+  t.not(stored.identity?.authorities, agent.authorities);
+  t.deepEqual(stored.identity?.grant, agent.grant);
 });

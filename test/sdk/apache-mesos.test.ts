@@ -1,4 +1,4 @@
-/** The SDK with masters of Apache Mesos, which know neither epochs nor numbers of calls. */
+/** The SDK against Apache Mesos masters, which have neither epochs nor call numbers. */
 import { credentials } from "@grpc/grpc-js";
 import test from "ava";
 import { commandTask, connectScheduler, FrameworkFailedOverError, type SchedulerSession } from "../../src/sdk/index.ts";
@@ -10,7 +10,7 @@ const { SUBSCRIBE, ACCEPT, DECLINE, KILL, RECONCILE } = Call_Type;
 const connect = (...masters: readonly MesosMaster[]): Promise<SchedulerSession> =>
   connectScheduler({ masters: masters.map(({ address }) => `http://${address}`), framework: { id: "f", name: "test", user: "nobody" } });
 
-test("a session finds the leader by way of another master, and its calls arrive in order, on its stream", async (t) => {
+test("a session finds the leader through a standby, and its calls arrive in order with its stream id", async (t) => {
   using leader = await MesosMaster.start();
   using standby = await MesosMaster.start();
   standby.leader = leader.leader = leader.address;
@@ -29,7 +29,7 @@ test("a session finds the leader by way of another master, and its calls arrive 
   t.deepEqual(standby.heard.all, []);
 });
 
-test("a launch whose answer was lost is not repeated, as Mesos would say that its tasks never started; other calls are", async (t) => {
+test("a launch whose response was lost is not resent, as Mesos would report its tasks as never started; other calls are", async (t) => {
   using leader = await MesosMaster.start();
   leader.leader = leader.address;
   await using session = await connect(leader);
@@ -46,7 +46,7 @@ test("a launch whose answer was lost is not repeated, as Mesos would say that it
   t.true(leader.heard.all.every(({ call }) => call.frameworkId?.value === "f"));
 });
 
-test("a leader that misses its heartbeats is left, and the next one is found", async (t) => {
+test("a session disconnects from a leader that misses its heartbeats, and finds the next leader", async (t) => {
   using first = await MesosMaster.start();
   using second = await MesosMaster.start();
   first.leader = second.leader = first.address;
@@ -60,7 +60,7 @@ test("a leader that misses its heartbeats is left, and the next one is found", a
   t.is(second.heard.all.at(-1)!.call.type, KILL);
 });
 
-test("a leader that dies is left for the one that follows it", async (t) => {
+test("a session reconnects to the next leader after the leader dies", async (t) => {
   using first = await MesosMaster.start();
   using second = await MesosMaster.start();
   first.leader = second.leader = first.address;
@@ -74,7 +74,7 @@ test("a leader that dies is left for the one that follows it", async (t) => {
   t.is(session.leader!.address, second.address);
 });
 
-test("a call that is refused for now is sent again, and those behind it do not overtake it", async (t) => {
+test("a temporarily rejected call is retried, and later calls do not overtake it", async (t) => {
   using leader = await MesosMaster.start();
   leader.leader = leader.address;
   await using session = await connect(leader);
@@ -86,7 +86,7 @@ test("a call that is refused for now is sent again, and those behind it do not o
   );
 });
 
-test("a call follows a redirect of its own", async (t) => {
+test("a call follows a redirect independently of the subscription", async (t) => {
   using front = await MesosMaster.start();
   using other = await MesosMaster.start();
   front.leader = front.address;
@@ -96,7 +96,7 @@ test("a call follows a redirect of its own", async (t) => {
   t.is((await other.heard.next(({ call }) => call.type === DECLINE)).stream, "stream-1");
 });
 
-test("a session whose framework another process has now ends, and does not take it back, whatever it hears first", async (t) => {
+test("a session ends without resubscribing after a framework failover, even if a call is rejected before the error event", async (t) => {
   using leader = await MesosMaster.start();
   leader.leader = leader.address;
   await using session = await connect(leader);
@@ -108,7 +108,7 @@ test("a session whose framework another process has now ends, and does not take 
   t.is(leader.heard.all.length, 2);
 });
 
-test("who is not known by a new leader stays subscribed once it is, and hears at the start why it is refused", async (t) => {
+test("a 401 fails the first subscription or a call with its reason, but a resubscription is retried", async (t) => {
   using leader = await MesosMaster.start();
   leader.leader = leader.address;
   leader.refusals.set(SUBSCRIBE, [401, "a password is missing"]);
@@ -121,19 +121,19 @@ test("who is not known by a new leader stays subscribed once it is, and hears at
   t.like(await t.throwsAsync(session.decline("o2")), { code: "unauthenticated" });
 });
 
-for (const { masters, ...shown } of [
+for (const { masters, ...options } of [
   { masters: "m1.example", authorization: "Bearer x" },
   { masters: "http://m1.example", identity: "/nowhere" },
   { masters: "https://m1.example", credentials: credentials.createInsecure() },
 ]) {
-  test(`who would not be shown to ${masters} as it asks for is told so: ${Object.keys(shown).join()}`, async (t) => {
-    const connecting = connectScheduler({ masters, ...shown, framework: { name: "test" }, connectTimeoutMs: 1 });
+  test(`a credential option that cannot be used with ${masters} is rejected: ${Object.keys(options).join()}`, async (t) => {
+    const connecting = connectScheduler({ masters, ...options, framework: { name: "test" }, connectTimeoutMs: 1 });
     t.like(await t.throwsAsync(connecting, { message: /option (requires|applies)/ }), { code: "invalid" });
   });
 }
 
 for (const masters of ["http://m1.example,m2.example", "http://m1.example,https://m2.example"]) {
-  test(`masters are all over HTTP, all over HTTPS, or none: ${masters}`, async (t) => {
+  test(`a list of masters with mixed schemes is rejected: ${masters}`, async (t) => {
     t.like(await t.throwsAsync(connectScheduler({ masters, framework: { name: "test" } }), { message: /use different schemes/ }), {
       code: "invalid",
     });

@@ -1,4 +1,4 @@
-/** A program that traces with OpenTelemetry sees what the SDK does for it, and its traces go on in the cluster. */
+/** The SDK creates spans in an application that uses OpenTelemetry, and propagates their context to the cluster. */
 import { context, propagation, ROOT_CONTEXT, SpanKind, trace } from "@opentelemetry/api";
 import { W3CBaggagePropagator } from "@opentelemetry/core";
 import { InMemorySpanExporter, SimpleSpanProcessor, StackContextManager, TracerProvider } from "@opentelemetry/sdk-trace";
@@ -19,7 +19,7 @@ test.before(() => {
 
 const spanOf = (name: string) => exporter.getFinishedSpans().find((span) => span.name === name)!;
 
-test.serial("a launch is part of the active span, with its way to the next leader; so are the updates of its task", async (t) => {
+test.serial("a launch is a child of the active span, records its resend to the next leader, and is the parent of its updates", async (t) => {
   await using old = await FakeMaster.start("m1");
   await using next = await FakeMaster.start("m2");
   old.lead(5);
@@ -30,8 +30,8 @@ test.serial("a launch is part of the active span, with its way to the next leade
   const { offers } = await nextEvent(session, "offers");
   old.onCall = () => {};
   const own = trace.getTracer("program").startSpan("deploy");
-  const around = propagation.setBaggage(trace.setSpan(ROOT_CONTEXT, own), propagation.createBaggage({ user: { value: "alice" } }));
-  const launched = context.with(around, () => session.launch(offers, [commandTask({ id: "t1", command: "true" })]));
+  const callerContext = propagation.setBaggage(trace.setSpan(ROOT_CONTEXT, own), propagation.createBaggage({ user: { value: "alice" } }));
+  const launched = context.with(callerContext, () => session.launch(offers, [commandTask({ id: "t1", command: "true" })]));
   const { traceparent } = await old.calls.next(isKind("ACCEPT"));
   next.lead(9);
   await launched;
@@ -52,13 +52,13 @@ test.serial("a launch is part of the active span, with its way to the next leade
   second.event(update("t1", TaskState.TASK_RUNNING));
   const { status } = await nextEvent(session, "update");
   await session.acknowledge(status);
-  const heard = spanOf("mesarch.client.update");
-  t.is(heard.kind, SpanKind.CONSUMER);
-  t.is(heard.parentSpanContext?.spanId, call.spanContext().spanId);
-  t.like(heard.attributes, { "mesos.task.id": "t1", "mesos.task.state": "TASK_RUNNING" });
+  const received = spanOf("mesarch.client.update");
+  t.is(received.kind, SpanKind.CONSUMER);
+  t.is(received.parentSpanContext?.spanId, call.spanContext().spanId);
+  t.like(received.attributes, { "mesos.task.id": "t1", "mesos.task.state": "TASK_RUNNING" });
 });
 
-test.serial("a call that is not sent is told, too, with the reason", async (t) => {
+test.serial("a call that is never sent still gets a span, with the error", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
   await using session = await connect([master]);
@@ -67,7 +67,7 @@ test.serial("a call that is not sent is told, too, with the reason", async (t) =
   t.is(spanOf("mesarch.client KILL").status.message, "too late");
 });
 
-test.serial("however many launches and updates were never heard of again, those of now are told", (t) => {
+test.serial("the newest launch and update are traced even if abandoned ones have filled the tracker", (t) => {
   exporter.reset();
   const traces = new UpdateTraces(2);
   const traceparent = `00-${"e".repeat(32)}-${"f".repeat(16)}-01`;
@@ -80,20 +80,20 @@ test.serial("however many launches and updates were never heard of again, those 
   t.is(spanOf("mesarch.client.update").attributes["mesos.task.state"], "TASK_FINISHED");
 });
 
-test.serial("an order of an operator is a span, too: of what it is told to belong to, else of what the program was started in", async (t) => {
+test.serial("an operator command gets a span under its own traceparent, or else under the client's default", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
-  const heard: unknown[] = [];
+  const received: unknown[] = [];
   master.onOperator = (_, metadata) => {
-    heard.push(metadata.get("traceparent")[0], metadata.get("baggage")[0]);
+    received.push(metadata.get("traceparent")[0], metadata.get("baggage")[0]);
     return { $case: "done", value: Done.fromPartial({ message: "done" }) };
   };
-  const usual = { traceparent: `00-${"a".repeat(32)}-${"b".repeat(16)}-01`, baggage: "user=bob" };
-  using operator = new OperatorClient({ masters: master.address, trace: usual });
+  const defaults = { traceparent: `00-${"a".repeat(32)}-${"b".repeat(16)}-01`, baggage: "user=bob" };
+  using operator = new OperatorClient({ masters: master.address, trace: defaults });
   await operator.killTask("t1");
   const span = spanOf("mesarch.client KILL_TASK");
   t.is(span.parentSpanContext?.spanId, "b".repeat(16));
-  t.deepEqual(heard, [`00-${"a".repeat(32)}-${span.spanContext().spanId}-01`, "user=bob"]);
+  t.deepEqual(received, [`00-${"a".repeat(32)}-${span.spanContext().spanId}-01`, "user=bob"]);
   exporter.reset();
   await operator.killTask("t1", { traceparent: `00-${"c".repeat(32)}-${"d".repeat(16)}-01` });
   t.is(spanOf("mesarch.client KILL_TASK").spanContext().traceId, "c".repeat(32));

@@ -4,7 +4,7 @@ import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 
 const named = (name: string): TaskInfo => TaskInfo.fromPartial({ taskId: { value: "t" }, agentId: { value: "a" }, name });
 
-test("messages are the bytes that generated code makes, whatever was encoded before", (t) => {
+test("the shared buffer produces the same bytes as the generated encoder, whatever was encoded before", (t) => {
   const messages = ["long".repeat(1_000), "short", "x".repeat(3 * 1024 * 1024), "", "short"].map(named);
   const all = messages.map((message) => encoded(TaskInfo, message));
   t.deepEqual(
@@ -13,7 +13,7 @@ test("messages are the bytes that generated code makes, whatever was encoded bef
   );
 });
 
-test("of a message that cannot be encoded nothing gets into the next one", (t) => {
+test("a message that fails to encode does not corrupt the next one", (t) => {
   t.throws(() => encoded(TaskInfo, { ...named("half"), command: { value: 5n } as never }));
   t.deepEqual(TaskInfo.decode(encoded(TaskInfo, named("whole"))), named("whole"));
 });

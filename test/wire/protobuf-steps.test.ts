@@ -1,4 +1,4 @@
-/** Large messages are decoded a little at a time, and as generated code decodes them. */
+/** Large messages are decoded incrementally, with the same results as from the generated code. */
 import { isDeepStrictEqual } from "node:util";
 import test from "ava";
 import fc from "fast-check";
@@ -9,10 +9,10 @@ import { decodeInSteps, SteppedReader } from "../../src/wire/protobuf-steps.ts";
 import { runs } from "../support/property-runs.ts";
 import { anyMessage, codecs } from "./json/any-message.ts";
 
-const WORDS = 2 ** 20;
+const MAX_ELEMENTS = 2 ** 20;
 const types = codecs.filter(({ $type }) => $type in messages);
 
-/** Undefined: refused. */
+/** Returns undefined if decoding fails. */
 function outcome(read: () => unknown): unknown {
   try {
     return read();
@@ -23,15 +23,15 @@ function outcome(read: () => unknown): unknown {
 
 const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
 
-test("13.8 in steps any message is decoded, or refused, as it is at once", (t) => {
+test("13.8 the incremental decoder accepts and rejects the same input as the generated code", (t) => {
   fc.assert(
     fc.property(fc.constantFrom(...types), fc.gen(), damage, (type, draw, changes) => {
       const bytes = type.encode(anyMessage(type.$type, draw)).finish();
-      for (const [place, byte] of changes) bytes[place % (bytes.length || 1)] = byte;
-      const inSteps = outcome(() => decodeInSteps(type, new SteppedReader(bytes, WORDS)).next().value);
+      for (const [position, byte] of changes) bytes[position % (bytes.length || 1)] = byte;
+      const inSteps = outcome(() => decodeInSteps(type, new SteppedReader(bytes, MAX_ELEMENTS)).next().value);
       return isDeepStrictEqual(
         inSteps,
-        outcome(() => type.decode(new CountingReader(bytes, WORDS))),
+        outcome(() => type.decode(new CountingReader(bytes, MAX_ELEMENTS))),
       );
     }),
     runs(1_000),
@@ -45,42 +45,44 @@ const framework = { user: "u", name: "n" };
 const shapes = {
   texts: { revive: { roles: many("") } },
   messages: { decline: { offerIds: many({ value: "o" }) } },
-  "messages far below": { subscribe: { frameworkInfo: { ...framework, labels: { labels: many({ key: "k" }) } } } },
+  "deeply nested messages": { subscribe: { frameworkInfo: { ...framework, labels: { labels: many({ key: "k" }) } } } },
   "entries of a map": {
     subscribe: { frameworkInfo: { ...framework, offerFilters: Object.fromEntries(many({}).map((value, i) => [i, value])) } },
   },
 };
 
 for (const [name, call] of Object.entries(shapes)) {
-  test(`13.8 some thousand elements are decoded in a step: ${name}`, (t) => {
+  test(`13.8 each step decodes at most a few thousand elements: ${name}`, (t) => {
     const bytes = Call.encode(Call.fromPartial(call)).finish();
-    const counter = new CountingReader(bytes, WORDS);
-    const atOnce = Call.decode(counter);
-    const steps = decodeInSteps(Call, new SteppedReader(bytes, WORDS));
+    const counter = new CountingReader(bytes, MAX_ELEMENTS);
+    const expected = Call.decode(counter);
+    const steps = decodeInSteps(Call, new SteppedReader(bytes, MAX_ELEMENTS));
     let count = 1;
     let step = steps.next();
     for (; step.done !== true; step = steps.next()) count += 1;
-    t.true(count >= (WORDS - counter.left) / 4_200, `${count} steps`);
-    t.true(isDeepStrictEqual(step.value, atOnce));
+    t.true(count >= (MAX_ELEMENTS - counter.left) / 4_200, `${count} steps`);
+    t.true(isDeepStrictEqual(step.value, expected));
   });
 }
 
-test("13.8 long data is copied a part at a time", (t) => {
+test("13.8 a large bytes value is copied in several steps", (t) => {
   const data = Buffer.alloc(20 * 1024 * 1024, "data");
-  const steps = [...decodeInSteps(Call, new SteppedReader(Call.encode(Call.fromPartial({ message: { data } })).finish(), WORDS))];
+  const steps = [...decodeInSteps(Call, new SteppedReader(Call.encode(Call.fromPartial({ message: { data } })).finish(), MAX_ELEMENTS))];
   t.true(steps.length >= 19, `${steps.length} steps`);
 });
 
-test("13.8 messages within each other are bounded, and so are elements", (t) => {
+test("13.8 the nesting depth and the number of elements are limited", (t) => {
   const nested = (depth: number): Uint8Array => {
     let bytes = Buffer.alloc(0);
-    // A ContainerID has a parent, which has one.
+    // Each ContainerID is the parent of the next.
     for (let i = 0; i < depth; i++) bytes = Buffer.concat([Buffer.from([18, (bytes.length & 127) | 128, bytes.length >> 7]), bytes]);
     return bytes;
   };
   const ContainerID = codecs.find(({ $type }) => $type === "mesos.v1.ContainerID")!;
-  t.notThrows(() => decodeInSteps(ContainerID, new SteppedReader(nested(99), WORDS)).next());
-  t.throws(() => decodeInSteps(ContainerID, new SteppedReader(nested(100), WORDS)).next(), { message: "more than 100 messages within each other" });
+  t.notThrows(() => decodeInSteps(ContainerID, new SteppedReader(nested(99), MAX_ELEMENTS)).next());
+  t.throws(() => decodeInSteps(ContainerID, new SteppedReader(nested(100), MAX_ELEMENTS)).next(), {
+    message: "messages are nested more than 100 levels deep",
+  });
   t.throws(() => [...decodeInSteps(Call, new SteppedReader(Call.encode(Call.fromPartial(shapes.texts)).finish(), MANY))], {
     message: `more than ${MANY} elements in a message`,
   });

@@ -1,4 +1,4 @@
-/** RecordIO: what is written is read again, however the network splits it, and within bounds. */
+/** RecordIO: round trips with arbitrary chunk boundaries, and size limits. */
 import test from "ava";
 import fc from "fast-check";
 import { encodeRecord, RecordDecoder, RecordError } from "../../src/wire/recordio.ts";
@@ -14,7 +14,7 @@ test("a record is its length, a line feed and its bytes", (t) => {
   t.is(text(encodeRecord("")), "0\n");
 });
 
-test("records come out as they went in, wherever the chunks end", (t) => {
+test("records survive a round trip with any chunk boundaries", (t) => {
   const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
   const sizes = fc.infiniteStream(fc.integer({ min: 1, max: 12 }));
   fc.assert(
@@ -34,16 +34,16 @@ test("records come out as they went in, wherever the chunks end", (t) => {
 });
 
 for (const [what, bytes, message] of [
-  ["a letter", "1x\n", "the length of a record has the byte 0x78, which is no digit"],
-  ["a sign", "-1\n", "the length of a record has the byte 0x2d, which is no digit"],
-  ["a carriage return", "1\r\na", "the length of a record has the byte 0x0d, which is no digit"],
-  ["a space", " 1\na", "the length of a record has the byte 0x20, which is no digit"],
+  ["a letter", "1x\n", "the length of a record has the byte 0x78, which is not a digit"],
+  ["a sign", "-1\n", "the length of a record has the byte 0x2d, which is not a digit"],
+  ["a carriage return", "1\r\na", "the length of a record has the byte 0x0d, which is not a digit"],
+  ["a space", " 1\na", "the length of a record has the byte 0x20, which is not a digit"],
   ["nothing", "\n", "a record without a length"],
   ["more than the bound", "1\na11\n", "a record of more than 10 bytes"],
   ["more digits than any number", "9".repeat(400), "a record of more than 10 bytes"],
-  ["zeros without end", "0".repeat(17), "the length of a record has more than 16 digits"],
+  ["too many leading zeros", "0".repeat(17), "the length of a record has more than 16 digits"],
 ] as const) {
-  test(`where a length should be: ${what}`, (t) => {
+  test(`an invalid record length is rejected: ${what}`, (t) => {
     const decoder = new RecordDecoder(10);
     t.throws(() => decoder.push(Buffer.from(bytes)), { instanceOf: RecordError, message });
     t.throws(() => decoder.push(Buffer.from("1\na")), { message }, "nothing is read after an error");
@@ -51,7 +51,7 @@ for (const [what, bytes, message] of [
   });
 }
 
-test("a stream that ends within a record is an error, between records is none", (t) => {
+test("a stream may end between records, but not inside one", (t) => {
   for (const [bytes, message] of [
     ["1", "the stream ended within the length of a record"],
     ["5\n", "the stream ended after 0 of a record's 5 bytes"],
@@ -67,7 +67,7 @@ test("a stream that ends within a record is an error, between records is none", 
   t.notThrows(() => decoder.end());
 });
 
-test("a record in many small pieces is copied a few times only, and none is made for what is only announced", (t) => {
+test("a record is reassembled from many small chunks, and its announced length is not allocated in advance", (t) => {
   const size = 4 * 1024 * 1024;
   const decoder = new RecordDecoder(size);
   const before = process.memoryUsage().arrayBuffers;

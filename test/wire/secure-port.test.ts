@@ -1,4 +1,4 @@
-/** One port for TLS and plain connections, under both kinds of server. */
+/** One port for TLS and plaintext connections, with an HTTP server and with a gRPC server. */
 import { once } from "node:events";
 import { createServer, request } from "node:http";
 import { request as secureRequest } from "node:https";
@@ -18,7 +18,7 @@ import { issued } from "../support/issued.ts";
 const master = await issued({ kind: "master", principal: "m1" });
 const admin = await issued({ kind: "admin", principal: "ann" });
 
-function answerOf(sent: ReturnType<typeof request>): Promise<string> {
+function responseText(sent: ReturnType<typeof request>): Promise<string> {
   return new Promise((resolve, reject) => {
     sent.on("error", reject).on("response", (response) => {
       let text = "";
@@ -29,8 +29,10 @@ function answerOf(sent: ReturnType<typeof request>): Promise<string> {
 }
 
 for (const isOptional of [true, false]) {
-  test(`HTTP: TLS is taken, plain connections ${isOptional ? "too" : "are not"}`, async (t) => {
-    const server = createServer((asked, response) => void asked.resume().on("end", () => response.end(`hello ${"encrypted" in asked.socket}`)));
+  test(`HTTP: TLS is accepted, and plaintext is ${isOptional ? "accepted too" : "rejected"}`, async (t) => {
+    const server = createServer(
+      (incoming, response) => void incoming.resume().on("end", () => response.end(`hello ${"encrypted" in incoming.socket}`)),
+    );
     const onSocket = (socket: Socket): void => void server.emit("connection", socket);
     const onPlainRefused = (socket: Socket): void => void socket.end("HTTP/1.1 400 Bad Request\r\nContent-Length: 2\r\n\r\nno");
     const port = await openSecurePort({
@@ -42,26 +44,26 @@ for (const isOptional of [true, false]) {
       onPlainRefused,
     });
     const where = { host: "127.0.0.1", port: port.port, method: "POST", agent: false } as const;
-    t.is(await answerOf(secureRequest({ ...where, ca: master.ca, servername: "localhost" })), "hello true");
-    t.is(await answerOf(request(where)), isOptional ? "hello false" : "no");
+    t.is(await responseText(secureRequest({ ...where, ca: master.ca, servername: "localhost" })), "hello true");
+    t.is(await responseText(request(where)), isOptional ? "hello false" : "no");
     port.close();
     server.closeAllConnections();
   });
 
-  test(`gRPC: who calls is known by its certificate; ${isOptional ? "others may do all" : "others are told what to do"}`, async (t) => {
+  test(`gRPC: a certificate identifies the caller; ${isOptional ? "plaintext is accepted" : "plaintext is rejected with a remedy"}`, async (t) => {
     const seen: string[] = [];
     const service = {
-      createToken: (call: never, answer: (error: unknown, value?: object) => void) => (
+      createToken: (call: never, respond: (error: unknown, value?: object) => void) => (
         seen.push(JSON.stringify(callerOf(call))),
-        answer(null, { token: "x" })
+        respond(null, { token: "x" })
       ),
     };
     const security = { tls: { material: () => master, isOptional }, callerOf: authentication({ isRequired: !isOptional }) };
-    const door = await openServer("127.0.0.1:0", security, (server) =>
+    const grpcServer = await openServer("127.0.0.1:0", security, (server) =>
       server.addService({ createToken: IdentityServiceService.createToken }, service as never),
     );
     const call = (given: ReturnType<typeof credentials.createInsecure>): Promise<string> => {
-      const client = new IdentityServiceClient(`127.0.0.1:${door.port}`, given);
+      const client = new IdentityServiceClient(`127.0.0.1:${grpcServer.port}`, given);
       return new Promise<string>((resolve) => {
         client.createToken({ grant: "", lifeMs: 0 }, new Metadata(), { deadline: Date.now() + 20_000 }, (error: ServiceError | null) =>
           resolve(error?.details ?? "done"),
@@ -74,11 +76,11 @@ for (const isOptional of [true, false]) {
     if (isOptional) t.is(plain, "done");
     else t.regex(plain, /takes TLS only/);
     t.regex(await call(identityCredentials({ material: () => admin, server: "agent" })), /kind agent was expected/);
-    door.close();
+    grpcServer.close();
   });
 }
 
-test("a client that is refused stays so while another connection comes and goes from its address", async (t) => {
+test("a client stays rejected when another connection from the same address and port closes", async (t) => {
   const port = await openSecurePort({
     listen: { host: "0.0.0.0", port: 0 },
     tls: { material: () => master, isOptional: false },
@@ -105,7 +107,7 @@ test("a client that is refused stays so while another connection comes and goes 
   port.close();
 });
 
-test("connections on which nothing is said make room for others", async (t) => {
+test("idle connections are evicted to make room for new ones", async (t) => {
   const port = await openSecurePort({
     listen: { host: "127.0.0.1", port: 0 },
     tls: { material: () => master, isOptional: true },
@@ -117,14 +119,14 @@ test("connections on which nothing is said make room for others", async (t) => {
   const silent = Array.from({ length: 4 }, () => connect(port.port, "127.0.0.1").resume());
   const ended = silent.slice(0, 2).map((socket) => once(socket, "close"));
   await Promise.all(ended);
-  const speaks = connect(port.port, "127.0.0.1");
-  speaks.write("hello");
-  t.is(String((await once(speaks, "data"))[0]), "hello");
+  const active = connect(port.port, "127.0.0.1");
+  active.write("hello");
+  t.is(String((await once(active, "data"))[0]), "hello");
   port.close();
-  speaks.destroy();
+  active.destroy();
 });
 
-test("so do half handshakes and those who show no certificate; who said who it is stays", async (t) => {
+test("incomplete handshakes and clients without a certificate are evicted, but authenticated clients are not", async (t) => {
   const port = await openSecurePort({
     listen: { host: "127.0.0.1", port: 0 },
     tls: { material: () => master, isOptional: false },
@@ -141,24 +143,24 @@ test("so do half handshakes and those who show no certificate; who said who it i
   };
   const known = await echo();
   port.identified(`127.0.0.1:${known.localPort}`);
-  const strangers = [await echo()];
-  const ends = [once(strangers[0]!, "close")];
+  const unauthenticated = [await echo()];
+  const ends = [once(unauthenticated[0]!, "close")];
   for (let i = 0; i < 6; i += 1) {
     const half = connect(port.port, "127.0.0.1").on("error", () => {});
     half.write(Buffer.from([0x16, 3, 1, 2, 0, 1]));
     if (i < 3) ends.push(once(half.resume(), "close"));
-    strangers.push(half);
+    unauthenticated.push(half);
     await once(half, "connect");
   }
   await Promise.all(ends);
-  strangers.push(await echo());
+  unauthenticated.push(await echo());
   known.write("again");
   t.is(String((await once(known, "data"))[0]), "again");
   port.close();
-  for (const socket of [known, ...strangers]) socket.destroy();
+  for (const socket of [known, ...unauthenticated]) socket.destroy();
 });
 
-test("13.17 an address that opens many connections loses its own, not the older one of another address", async (t) => {
+test("13.17 an address that opens many connections evicts its own, not an older one from another address", async (t) => {
   const port = await openSecurePort({
     listen: { host: "127.0.0.1", port: 0 },
     tls: { material: () => master, isOptional: false },

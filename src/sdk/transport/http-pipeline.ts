@@ -120,7 +120,7 @@ export class HttpPipeline implements Disposable {
       answered(read.answer);
       this.#sendSoon();
     }
-    if (this.#received.length > MAX_RESPONSE_BYTES) socket.destroy(new Error("an answer is too long"));
+    if (this.#received.length > MAX_RESPONSE_BYTES) socket.destroy(new Error("a response is too long"));
   }
 }
 

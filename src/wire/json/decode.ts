@@ -96,7 +96,7 @@ function readField(message: Message, { name, key, label, read }: FieldReader, in
 }
 
 export function known(value: unknown, label: Field["label"]): unknown {
-  if (value === undefined && label === "required") throw new JsonError("no value that is known");
+  if (value === undefined && label === "required") throw new JsonError("unknown enum value");
   return value;
 }
 

@@ -105,7 +105,7 @@ export class JsonInput {
       return false;
     }
     this.#depth += 1;
-    if (this.#depth > MAX_DEPTH) throw new JsonError(`more than ${MAX_DEPTH} objects and lists within each other`);
+    if (this.#depth > MAX_DEPTH) throw new JsonError(`objects and lists are nested more than ${MAX_DEPTH} levels deep`);
     return true;
   }
 
@@ -162,7 +162,7 @@ export class JsonInput {
   }
 
   text(): string {
-    if (this.#next() !== QUOTE) throw this.expected("a text");
+    if (this.#next() !== QUOTE) throw this.expected("a string");
     this.#count();
     this.#scan();
     return this.#text();
@@ -236,7 +236,7 @@ export class JsonInput {
     if (end === start) throw this.expected("a number");
     if (end - start > NUMBER_LENGTH) throw new JsonError(`a number of more than ${NUMBER_LENGTH} characters`);
     const text = bytes.toString("latin1", start, end);
-    if (!NUMBER.test(text)) throw new JsonError(`${text.slice(0, 40)} is no number`);
+    if (!NUMBER.test(text)) throw new JsonError(`${text.slice(0, 40)} is not a valid number`);
     this.#start = start;
     this.#end = end;
     this.#at = end;
@@ -280,7 +280,7 @@ export class JsonInput {
   #found(): string {
     const byte = this.#next();
     if (byte < 0) return "the end";
-    if (byte === QUOTE) return "a text";
+    if (byte === QUOTE) return "a string";
     if (byte === OPEN_OBJECT) return "an object";
     if (byte === OPEN_LIST) return "a list";
     if (byte === MINUS || (byte >= ZERO && byte <= NINE)) return "a number";
@@ -329,9 +329,9 @@ export class JsonInput {
     this.#plain = bytes[at] === QUOTE;
     for (; bytes[at] !== QUOTE; at++) {
       if (bytes[at] === BACKSLASH) at += 1;
-      if (at >= bytes.length) throw new JsonError("a text has no end");
-      if (at >= limit) throw new JsonError(`a text of more than ${MAX_STRING_BYTES} bytes`);
-      if (bytes[at]! < 0x20) throw new JsonError("a text has a control character; escape it");
+      if (at >= bytes.length) throw new JsonError("unterminated string");
+      if (at >= limit) throw new JsonError(`a string is longer than ${MAX_STRING_BYTES} bytes`);
+      if (bytes[at]! < 0x20) throw new JsonError("a string contains a control character; escape it");
     }
     this.#start = start;
     this.#end = at;
@@ -343,7 +343,7 @@ export class JsonInput {
     if (this.#plain) return this.#bytes.toString("latin1", this.#start, this.#end);
     const text = unescaped(this.#bytes.toString("utf8", this.#start - 1, this.#end + 1));
     // Protobuf cannot represent a lone surrogate, so the string would be altered in transit.
-    if (!text.isWellFormed()) throw new JsonError("a text has half of a surrogate pair");
+    if (!text.isWellFormed()) throw new JsonError("a string contains an unpaired surrogate");
     return text;
   }
 }
@@ -352,6 +352,6 @@ function unescaped(quoted: string): string {
   try {
     return JSON.parse(quoted) as string;
   } catch {
-    throw new JsonError("a text has a backslash that begins no escape");
+    throw new JsonError("a string contains an invalid escape sequence");
   }
 }

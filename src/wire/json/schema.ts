@@ -27,7 +27,7 @@ export function isEnum(type: string): boolean {
 /** Returns the fields in declaration order. */
 export function fieldsOf(type: string): readonly Field[] {
   const text = messages[type];
-  if (text === undefined) throw new Error(`${type} is no message of the Mesos API`);
+  if (text === undefined) throw new Error(`${type} is not a message of the Mesos API`);
   return text === "" ? [] : text.split("; ").map(fieldOf);
 }
 

@@ -1,4 +1,4 @@
-/** Readers that are too slow, or do not read at all. */
+/** Backpressure for applications that read events too slowly or not at all. */
 import test from "ava";
 import { setImmediate as turn } from "node:timers/promises";
 import { ManualClock } from "../../../src/async/manual-clock.ts";
@@ -12,31 +12,31 @@ import { ScriptedTransport } from "../../support/scripted-transport.ts";
 
 const { TASK_RUNNING, TASK_LOST, TASK_DROPPED } = TaskState;
 
-/** In one message, so that no reader comes in between. */
-function atOnce(stream: FakeSession, events: readonly object[]): void {
+/** Sends the events in one message, so that the reader cannot run between them. */
+function sendBatch(stream: FakeSession, events: readonly object[]): void {
   stream.send(...events.map((value) => ({ $case: "event" as const, value: value as never })));
 }
 
-test("a loop that falls behind starts over instead of filling memory", async (t) => {
+test("a session whose reader falls behind resubscribes instead of buffering without limit", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
   await using session = await connect([master], { maxQueuedEvents: 10 });
   master.onCall = (call) => call.kind === "SUBSCRIBE" && master.answer(call);
-  atOnce(master.sessions[0]!, Array.from({ length: 20 }, (_, i) => update(`t${i}`, TASK_RUNNING)));
+  sendBatch(master.sessions[0]!, Array.from({ length: 20 }, (_, i) => update(`t${i}`, TASK_RUNNING)));
   await t.throwsAsync(session.kill("t", { timeoutMs: 50 }));
-  t.is(master.sessions.length, 1, "not before the reader has caught up");
+  t.is(master.sessions.length, 1, "it does not resubscribe until the reader has caught up");
   const { reason } = await nextEvent(session, "disconnected");
   t.regex(reason, /10 events waited/);
   t.true((await nextEvent(session, "subscribed")).resumed);
 });
 
-test("what a master tells without a uuid is kept: nobody says it again", async (t) => {
+test("updates without a uuid are not dropped, because they are never resent", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
   await using session = await connect([master], { maxQueuedEvents: 10 });
   const { session: stream } = await master.calls.next(isKind("SUBSCRIBE"));
-  const told = Array.from({ length: 20 }, (_, i) => update(`t${i}`, i % 4 === 0 ? TASK_LOST : TASK_RUNNING, i % 4 === 0 ? "" : undefined));
-  atOnce(stream, told);
+  const sent = Array.from({ length: 20 }, (_, i) => update(`t${i}`, i % 4 === 0 ? TASK_LOST : TASK_RUNNING, i % 4 === 0 ? "" : undefined));
+  sendBatch(stream, sent);
   const seen: SchedulerEvent[] = [];
   for await (const event of session.events) {
     seen.push(event);
@@ -46,12 +46,12 @@ test("what a master tells without a uuid is kept: nobody says it again", async (
   t.deepEqual(lost, ["t0", "t4", "t8", "t12", "t16"]);
 });
 
-test("I6: a launch that is refused is told, however many events wait: its call counts as done", async (t) => {
+test("I6: the update for a rejected launch is delivered even if the queue is full, because its call succeeded", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
   await using session = await connect([master], { maxQueuedEvents: 10 });
   master.onCall = (call) => {
-    if (call.kind === "ACCEPT") atOnce(call.session, [...Array.from({ length: 30 }, (_, i) => update(`t${i}`, TASK_LOST, "")), update("new", TASK_DROPPED, "")]);
+    if (call.kind === "ACCEPT") sendBatch(call.session, [...Array.from({ length: 30 }, (_, i) => update(`t${i}`, TASK_LOST, "")), update("new", TASK_DROPPED, "")]);
     master.answer(call);
   };
   await session.launch("o1", [commandTask({ id: "new", command: "true" })]);
@@ -61,10 +61,10 @@ test("I6: a launch that is refused is told, however many events wait: its call c
     if (event.type === "disconnected") break;
   }
   t.is(seen.at(-1), "new");
-  t.true(seen.length <= 21, "of the others so many as may wait");
+  t.true(seen.length <= 21, "the other updates are kept only up to the queue's limit");
 });
 
-test("who reads no events launches no more once too many wait, and does again after reading them", async (t) => {
+test("launches are rejected while too many events are unread, and accepted again once they are read", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
   await using session = await connect([master], { maxQueuedEvents: 10 });
@@ -87,15 +87,15 @@ test("who reads no events launches no more once too many wait, and does again af
     if (event.type === "update") seen.push(event.status.taskId?.value);
     if (seen.length === launched) break;
   }
-  t.deepEqual(seen, Array.from({ length: launched }, (_, i) => `t${i}`), "every refusal is told");
+  t.deepEqual(seen, Array.from({ length: launched }, (_, i) => `t${i}`), "every rejected launch is reported");
   await t.notThrowsAsync(launch("next"));
 });
 
-test("a loop that waits for the answer to each call gets through ten times what may wait", async (t) => {
+test("a loop that awaits each call can process ten times as many events as the queue holds", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
   const unacknowledged = new Set(Array.from({ length: 100 }, (_, i) => `t${i}`));
-  const repeat = (): void => atOnce(master.sessions.at(-1)!, Array.from(unacknowledged, (id) => update(id, TASK_RUNNING)));
+  const repeat = (): void => sendBatch(master.sessions.at(-1)!, Array.from(unacknowledged, (id) => update(id, TASK_RUNNING)));
   master.onCall = (call) => {
     master.answer(call);
     if (call.kind === "SUBSCRIBE") setImmediate(repeat);
@@ -106,10 +106,10 @@ test("a loop that waits for the answer to each call gets through ten times what 
     if (event.type === "update") await session.acknowledge(event.status);
     if (unacknowledged.size === 0) break;
   }
-  t.true(master.sessions.length <= 20, `each of ${master.sessions.length} subscriptions brings it about as far as the queue is long`);
+  t.true(master.sessions.length <= 20, `each of ${master.sessions.length} subscriptions should deliver about one full queue`);
 });
 
-test("a reader that does not read, and waits for no answer, is not subscribed: its offers go to others", async (t) => {
+test("a session with a stalled reader and no pending call disconnects, so that other frameworks get its offers", async (t) => {
   const transport = new ScriptedTransport();
   const clock = new ManualClock();
   const opening = openSession({ masters: "m1", framework: { name: "test" }, maxQueuedEvents: 10, clock }, { transport, random: seededRandom(1) });
@@ -134,7 +134,7 @@ test("a reader that does not read, and waits for no answer, is not subscribed: i
   await session.close({ timeoutMs: 0 });
 });
 
-test("offers that went with their stream are told of, however often a reader falls behind", async (t) => {
+test("offers lost with their stream are reported as rescinded, however often the reader falls behind", async (t) => {
   const transport = new ScriptedTransport();
   const clock = new ManualClock();
   const opening = openSession({ masters: "m1", framework: { name: "test" }, maxQueuedEvents: 10, clock }, { transport, random: seededRandom(1) });
@@ -143,7 +143,7 @@ test("offers that went with their stream are told of, however often a reader fal
   const session = await opening;
   transport.streams[0]!.events(offers("o1"));
   await nextEvent(session, "offers");
-  session.kill("t").catch(() => {}); // waits for its answer, so that the session does not wait for the reader
+  session.kill("t").catch(() => {}); // a pending call makes the session resubscribe without waiting for the reader
   const updates = Array.from({ length: 20 }, (_, i) => update(`t${i}`, TASK_RUNNING));
   for (const stream of [0, 1]) {
     transport.streams[stream]!.events(...updates);
@@ -159,9 +159,9 @@ test("offers that went with their stream are told of, however often a reader fal
     seen.push(event);
     if (event.type === "subscribed") break;
   }
-  const news = seen.filter(({ type }) => type !== "update");
-  t.deepEqual(news[0], { type: "rescinded", offerIds: ["o1"], cause: "leader" });
-  t.deepEqual(news.map(({ type }) => type), ["rescinded", "disconnected", "subscribed"]);
+  const otherEvents = seen.filter(({ type }) => type !== "update");
+  t.deepEqual(otherEvents[0], { type: "rescinded", offerIds: ["o1"], cause: "leader" });
+  t.deepEqual(otherEvents.map(({ type }) => type), ["rescinded", "disconnected", "subscribed"]);
   await session.close({ timeoutMs: 0 });
 });
 

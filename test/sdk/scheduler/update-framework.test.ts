@@ -1,4 +1,4 @@
-/** What a framework wants to be offered, as the SDK says it, over each of its transports. */
+/** Updating offer constraints through the SDK, over each transport. */
 import test from "ava";
 import { connectScheduler } from "../../../src/sdk/index.ts";
 import { RawAgent, Rig } from "../../hostile/rig.ts";
@@ -8,7 +8,7 @@ for (const [name, addressOf] of [
   ["gRPC", (rig: Rig) => rig.address],
   ["HTTP", (rig: Rig) => `http://127.0.0.1:${rig.http}`],
 ] as const) {
-  test(`${name}: agents that offer constraints exclude are offered once these change`, async (t) => {
+  test(`${name}: an agent that offer constraints exclude is offered once the constraints are removed`, async (t) => {
     await using rig = await Rig.start({ rehearsals: 0 });
     const agent = new RawAgent(rig, "a");
     agent.greet();

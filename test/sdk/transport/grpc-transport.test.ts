@@ -1,4 +1,4 @@
-/** The SDK's streams over gRPC, to the doors that masters open. */
+/** Runs the transport contract over gRPC, against a master's real gRPC server. */
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import test from "ava";
 import { systemClock } from "../../../src/async/clock.ts";
@@ -17,7 +17,7 @@ import { issued } from "../../support/issued.ts";
 class GrpcWorld implements TransportWorld {
   readonly transport: GrpcTransport;
   readonly #security: DoorSecurity | undefined;
-  readonly #doors: BoundServer[] = [];
+  readonly #servers: BoundServer[] = [];
 
   constructor(credentials?: ChannelCredentials, security?: DoorSecurity) {
     this.transport = new GrpcTransport(new Channels(credentials));
@@ -28,14 +28,14 @@ class GrpcWorld implements TransportWorld {
     const api = new ScriptedApi();
     const peers = new GrpcPeerLinks(systemClock);
     const { log } = new TelemetryRecorder();
-    const door = await openMasterDoors({ listen: address, peers, log, security: this.#security, doors: () => api as never });
-    this.#doors.push(door);
-    return { address: `127.0.0.1:${door.port}`, api, kill: door.close };
+    const server = await openMasterDoors({ listen: address, peers, log, security: this.#security, doors: () => api as never });
+    this.#servers.push(server);
+    return { address: `127.0.0.1:${server.port}`, api, kill: server.close };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.transport[Symbol.dispose]();
-    for (const door of this.#doors) door.close();
+    for (const server of this.#servers) server.close();
   }
 }
 

@@ -1,4 +1,4 @@
-/** The SDK's streams over HTTP, to the doors that masters open. */
+/** Runs the transport contract over HTTP, against a master's real HTTP server. */
 import test from "ava";
 import { openMasterHttp } from "../../../src/http/master-door.ts";
 import type { HttpServer } from "../../../src/http/server.ts";
@@ -18,7 +18,7 @@ const password = { principal: "web", secret: "hidden" };
 class HttpWorld implements TransportWorld {
   readonly transport: HttpTransport;
   readonly #security: DoorSecurity | undefined;
-  readonly #doors: HttpServer[] = [];
+  readonly #servers: HttpServer[] = [];
 
   constructor(options: HttpClientOptions = {}, security?: DoorSecurity) {
     this.transport = new HttpTransport(options);
@@ -31,20 +31,20 @@ class HttpWorld implements TransportWorld {
     const { log } = new TelemetryRecorder();
     const listen = parseHostPort(address) ?? { host: "127.0.0.1", port: 0 };
     const services = () => ({ schedulers: api.schedulers, views }) as never;
-    const door = await openMasterHttp({ listen, hostname: "127.0.0.1", relay: false, log, services, security: this.#security });
-    this.#doors.push(door);
-    return { address: `127.0.0.1:${door.port}`, api, kill: door.close };
+    const server = await openMasterHttp({ listen, hostname: "127.0.0.1", relay: false, log, services, security: this.#security });
+    this.#servers.push(server);
+    return { address: `127.0.0.1:${server.port}`, api, kill: server.close };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.transport[Symbol.dispose]();
-    for (const door of this.#doors) door.close();
+    for (const server of this.#servers) server.close();
   }
 }
 
 transportContract(test, "HTTP", () => new HttpWorld());
 
-/** Everybody has to say who it is, on each connection. */
+/** Every connection must authenticate. */
 const callerOf = authentication({
   isRequired: true,
   credentials: () => new Map([[password.principal, { secret: password.secret, grant: { kind: "framework", principal: password.principal } }]]),

@@ -1,4 +1,4 @@
-/** How a client proves who it is to agents. */
+/** Client authentication to agents. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { agentHttp, ownCredentials } from "../../../src/sdk/transport/own-creden
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { issued } from "../../support/issued.ts";
 
-test("a client is known to agents over HTTP by the identity that it has, also when its file is gone by now", async (t) => {
+test("a client authenticates to an agent over HTTPS with its loaded identity, even after the file is deleted", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "own-"));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   const identity = join(folder, "identity.pem");

@@ -1,7 +1,7 @@
 import test from "ava";
 import { newPauses } from "../../../src/sdk/transport/pauses.ts";
 
-test("a client that lost its leader tries again within 10 ms, and never pauses for more than 100 ms: takeovers wait for it", (t) => {
+test("a client that lost its leader retries within 10 ms and backs off to at most 100 ms, to keep failovers short", (t) => {
   const pauses = newPauses({ uniform: () => 1 });
   const first = Array.from({ length: 10 }, () => pauses.next().value);
   t.true(first[0]! <= 10, `${first[0]}`);

@@ -1,4 +1,4 @@
-/** Arbitrary messages of every type, made by its fields. */
+/** Generates arbitrary messages of any type from the schema. */
 import fc from "fast-check";
 import * as duration from "../../../src/wire/gen/google/protobuf/duration.ts";
 import * as agent from "../../../src/wire/gen/mesos/v1/agent/agent.ts";
@@ -29,7 +29,7 @@ const scalars = {
 };
 const keys = fc.oneof(scalars.string, fc.constantFrom("__proto__", "constructor", "toString", "0"));
 
-/** Below some levels only what is required; what has a default is always set, since an unset one is said, too. */
+/** Deeper than `levels`, optional fields are left out. Fields with a default are always set, because the encoder writes them even if unset. */
 export function anyMessage(type, draw: fc.GeneratorValue, levels = 4) {
   const message = {};
   for (const field of fieldsOf(type)) {

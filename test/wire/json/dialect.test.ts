@@ -1,4 +1,4 @@
-/** What Mesos writes and reads as JSON, by known texts. */
+/** The Mesos JSON dialect, checked against known examples. */
 import test from "ava";
 import { sameContent } from "../../../src/base/same-content.ts";
 import { CountingReader } from "../../../src/wire/counting-reader.ts";
@@ -37,7 +37,7 @@ test("a SUBSCRIBE as in the documentation of Mesos", (t) => {
   t.deepEqual(Call.encode(decodeJson(Call, text)).finish(), Call.encode(call).finish());
 });
 
-test("events in one line, fields in Mesos' order, with defaults that are not set", (t) => {
+test("events are encoded on one line, with fields in Mesos order and defaults for unset fields", (t) => {
   const subscribed = { frameworkId: id("f-0000"), heartbeatIntervalSeconds: 15, masterInfo: { id: "m", ip: 16777343, hostname: "h1" } };
   t.is(
     encodeJson(Event, Event.create({ type: Event_Type.SUBSCRIBED, subscribed })),
@@ -56,7 +56,7 @@ test("events in one line, fields in Mesos' order, with defaults that are not set
   t.is(encodeJson(Labels, Labels.create()), "{}");
 });
 
-test("numbers are numbers, exactly", (t) => {
+test("numbers are encoded as JSON numbers without loss of precision", (t) => {
   const time = (nanoseconds: bigint): string => encodeJson(TimeInfo, { nanoseconds });
   t.is(time(9223372036854775807n), '{"nanoseconds":9223372036854775807}');
   t.is(time(-9007199254740993n), '{"nanoseconds":-9007199254740993}');
@@ -67,20 +67,20 @@ test("numbers are numbers, exactly", (t) => {
   );
 });
 
-test("F2: texts are ASCII", (t) => {
+test("F2: strings are encoded as ASCII", (t) => {
   t.is(
     encodeJson(TaskInfo, TaskInfo.create({ name: '"\\\n\t\0\x7fé€😀\ud800' })),
     String.raw`{"name":"\"\\\n\t\u0000\u007f\u00e9\u20ac\ud83d\ude00\ud800"}`,
   );
 });
 
-test("an enum's number of another version is not said, nor are fields that are not known", (t) => {
+test("unknown enum numbers and unknown fields are omitted", (t) => {
   t.is(encodeJson(Event, { type: 99 as Event_Type }), "{}");
   t.is(encodeJson(Event, Event.decode(Buffer.from([0x08, 0x08, 0xba, 0x3e, 1, 5]))), '{"type":"HEARTBEAT"}');
 });
 
-/** Fields of a call, in JSON as real clients write it, and what they say. */
-const taken: readonly (readonly [what: string, text: string, call: Partial<Call>])[] = [
+/** Calls in JSON as real clients write it, and the expected result of decoding each. */
+const accepted: readonly (readonly [what: string, text: string, call: Partial<Call>])[] = [
   ["J1: null is absent", '{"type":null,"accept":null,"framework_id":null}', {}],
   [
     "J1: null in a list and as a list",
@@ -93,8 +93,8 @@ const taken: readonly (readonly [what: string, text: string, call: Partial<Call>
     { type: 3, revive: { roles: ["b"] } },
   ],
   ["J1: null after a value", '{"type":"KILL","type":null}', {}],
-  ["J10: a lone text for a list", '{"revive":{"roles":"a"}}', { revive: { roles: ["a"] } }],
-  ["J10: a lone object for a list", '{"decline":{"offer_ids":{"value":"o"}}}', { decline: { offerIds: [id("o")] } }],
+  ["J10: a single string for a list", '{"revive":{"roles":"a"}}', { revive: { roles: ["a"] } }],
+  ["J10: a single object for a list", '{"decline":{"offer_ids":{"value":"o"}}}', { decline: { offerIds: [id("o")] } }],
   ["lists in a list", '{"revive":{"roles":[["a",["b"]],[],"c"]}}', { revive: { roles: ["a", "b", "c"] } }],
   [
     "J3: unknown names",
@@ -109,7 +109,7 @@ const taken: readonly (readonly [what: string, text: string, call: Partial<Call>
     },
   ],
   [
-    "escapes in names and texts",
+    "escapes in names and strings",
     String.raw`{"\u0074ype":"K\u0049LL","revive":{"roles":["\ud83d\ude00\/\u0000","é"]}}`,
     { type: 6, revive: { roles: ["😀/\0", "é"] } },
   ],
@@ -129,7 +129,7 @@ const taken: readonly (readonly [what: string, text: string, call: Partial<Call>
   ["J2: NaN", '{"decline":{"filters":{"refuse_seconds":"NaN"}}}', { decline: { offerIds: [], filters: { refuseSeconds: NaN } } }],
 ];
 
-for (const [what, text, call] of taken) {
+for (const [what, text, call] of accepted) {
   test(`read: ${what}`, (t) => {
     t.true(sameContent(decodeJson(Call, text), call));
     t.true(sameContent(decodeJson(Call, Buffer.from(` ${text}\r\n`)), call));
@@ -150,7 +150,7 @@ test("J2: booleans and integers in quotes, with a fraction or an exponent", (t) 
   ]);
 });
 
-test("names of maps may be any, and stay what they are", (t) => {
+test("any map key is preserved, including __proto__ and constructor", (t) => {
   const text = '{"role_constraints":{"__proto__":{"groups":[{}]},"constructor":{},"none":null}}';
   const read = decodeJson(OfferConstraints, text);
   const received = OfferConstraints.decode(OfferConstraints.encode(read).finish());
@@ -163,7 +163,7 @@ test("names of maps may be any, and stay what they are", (t) => {
   t.is(({} as { groups?: unknown }).groups, undefined);
 });
 
-test("a duration of protobuf is an object as any other", (t) => {
+test("a protobuf Duration is an ordinary JSON object", (t) => {
   const call = decodeJson(MasterCall, '{"type":"DRAIN_AGENT","drain_agent":{"agent_id":{"value":"a"},"max_grace_period":{"seconds":600}}}');
   t.is(call.drainAgent?.maxGracePeriod?.seconds, 600n);
   t.is(
@@ -178,7 +178,7 @@ test("a duration of protobuf is an object as any other", (t) => {
 
 const deep = (levels: number): string => `{"value":"c","parent":`.repeat(levels) + `{"value":"c"}` + "}".repeat(levels);
 
-/** What is refused, and why. */
+/** Invalid inputs and their error messages. */
 const refused: readonly (readonly [text: string, message: string])[] = [
   ["", "an object is expected, not the end"],
   ["[]", "an object is expected, not a list"],
@@ -187,29 +187,29 @@ const refused: readonly (readonly [text: string, message: string])[] = [
   ["{}}", 'the end is expected, not "}" at 2'],
   ["{}{}", "the end is expected, not an object"],
   ["{'a':1}", 'a name in quotes is expected, not "\'" at 1'],
-  ['{"type" "KILL"}', '":" is expected, not a text'],
+  ['{"type" "KILL"}', '":" is expected, not a string'],
   ['{"type":"KILL",}', 'a name in quotes is expected, not "}" at 15'],
   ['{"type":"KILL";}', '"," or "}" is expected, not ";" at 14'],
-  ['{"type":"KILL', "type: a text has no end"],
-  ['{"type":"K\nILL"}', "type: a text has a control character; escape it"],
-  [String.raw`{"type":"\x"}`, "type: a text has a backslash that begins no escape"],
-  [String.raw`{"revive":{"roles":["a","\ud83d"]}}`, "revive.roles[1]: a text has half of a surrogate pair"],
-  ['{"type":6}', "type: a text is expected, not a number"],
+  ['{"type":"KILL', "type: unterminated string"],
+  ['{"type":"K\nILL"}', "type: a string contains a control character; escape it"],
+  [String.raw`{"type":"\x"}`, "type: a string contains an invalid escape sequence"],
+  [String.raw`{"revive":{"roles":["a","\ud83d"]}}`, "revive.roles[1]: a string contains an unpaired surrogate"],
+  ['{"type":6}', "type: a string is expected, not a number"],
   ['{"kill":[]}', "kill: an object is expected, not a list"],
   ['{"kill":{}}', "kill.task_id: a required field is missing"],
   ['{"kill":{"task_id":null}}', "kill.task_id: a required field is missing"],
-  ['{"decline":{"offer_ids":[{"value":"a"},{"value":true}]}}', "decline.offer_ids[1].value: a text is expected, not true"],
-  ['{"decline":{"offer_ids":["a"]}}', "decline.offer_ids[0]: an object is expected, not a text"],
+  ['{"decline":{"offer_ids":[{"value":"a"},{"value":true}]}}', "decline.offer_ids[1].value: a string is expected, not true"],
+  ['{"decline":{"offer_ids":["a"]}}', "decline.offer_ids[0]: an object is expected, not a string"],
   ['{"decline":{"filters":{"refuse_seconds":"soon"}}}', 'decline.filters.refuse_seconds: a number is expected, not "s" at 0'],
   ['{"decline":{"filters":{"refuse_seconds":1e999}}}', "decline.filters.refuse_seconds: the number is too large"],
-  ['{"decline":{"filters":{"refuse_seconds":01}}}', "decline.filters.refuse_seconds: 01 is no number"],
+  ['{"decline":{"filters":{"refuse_seconds":01}}}', "decline.filters.refuse_seconds: 01 is not a valid number"],
   [`{"x":${"9".repeat(2_000)}}`, "a number of more than 1000 characters"],
   [
     '{"update_framework":{"offer_constraints":{"role_constraints":{"a\\u202eb":1}}}}',
     "update_framework.offer_constraints.role_constraints.a?b: an object is expected, not a number",
   ],
   ['{"acknowledge":{"uuid":"a-b_"}}', "acknowledge.uuid: Base64 is expected"],
-  [`{"x":${"[".repeat(1_000_000)}`, "more than 64 objects and lists within each other"],
+  [`{"x":${"[".repeat(1_000_000)}`, "objects and lists are nested more than 64 levels deep"],
   [Buffer.from([0x7b, 0xc3, 0x28]).toString("latin1"), "a name in quotes is expected, not the byte 0xc3 at 1"],
 ];
 
@@ -219,7 +219,7 @@ for (const [text, message] of refused) {
   });
 }
 
-test("numbers outside of their type, and enums that must be known", (t) => {
+test("out-of-range numbers, unknown required enums and missing required fields are rejected", (t) => {
   const refusal = (type, text: string): string => t.throws(() => decodeJson(type, text), { instanceOf: JsonError }).message;
   t.is(refusal(HealthCheck, '{"tcp":{"port":-1}}'), "tcp.port: a number from 0 to 4294967295 is expected");
   t.is(
@@ -230,24 +230,27 @@ test("numbers outside of their type, and enums that must be known", (t) => {
     refusal(TimeInfo, `{"nanoseconds":1${"0".repeat(900)}}`),
     "nanoseconds: a number from -9223372036854775808 to 9223372036854775807 is expected",
   );
-  t.is(refusal(Resource, '{"name":"cpus","type":"NEW"}'), "type: no value that is known");
+  t.is(refusal(Resource, '{"name":"cpus","type":"NEW"}'), "type: unknown enum value");
   t.is(refusal(Unavailability, "{}"), "start: a required field is missing");
 });
 
-test("what lies deep is read, and written as protobuf; what lies deeper is refused", (t) => {
+test("a message at the nesting limit is decoded and survives protobuf encoding; a deeper one is rejected", (t) => {
   const nested = decodeJson(ContainerID, deep(63));
   t.notThrows(() => ContainerID.decode(ContainerID.encode(nested).finish()));
   const { message } = t.throws(() => decodeJson(ContainerID, deep(64)), { instanceOf: JsonError });
   t.true(message.length < 300, message);
 });
 
-test("few bytes cannot become much: elements are counted as in protobuf", (t) => {
+test("the element limit counts JSON as it counts protobuf, so a small input cannot use much memory", (t) => {
   const call = Call.create({ revive: { roles: Array.from({ length: 1_000 }, () => "") } });
   const [text, bytes] = [encodeJson(Call, call), Call.encode(call).finish()];
-  const words = 2_002;
-  t.is(decodeJson(Call, text, words).revive?.roles.length, 1_000);
-  t.is(Call.decode(new CountingReader(bytes, words)).revive?.roles.length, 1_000);
-  t.throws(() => decodeJson(Call, text, words - 1), { instanceOf: JsonError, message: "revive.roles[999]: more than 2001 elements in a message" });
-  t.throws(() => Call.decode(new CountingReader(bytes, words - 1)), { message: "more than 2001 elements in a message" });
+  const maxElements = 2_002;
+  t.is(decodeJson(Call, text, maxElements).revive?.roles.length, 1_000);
+  t.is(Call.decode(new CountingReader(bytes, maxElements)).revive?.roles.length, 1_000);
+  t.throws(() => decodeJson(Call, text, maxElements - 1), {
+    instanceOf: JsonError,
+    message: "revive.roles[999]: more than 2001 elements in a message",
+  });
+  t.throws(() => Call.decode(new CountingReader(bytes, maxElements - 1)), { message: "more than 2001 elements in a message" });
   t.throws(() => decodeJson(Call, `{"unknown":[${Array(1_000).fill("{}").join()}]}`, 1_000), { instanceOf: JsonError });
 });

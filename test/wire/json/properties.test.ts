@@ -1,4 +1,4 @@
-/** Mesos' JSON for any message, and for any text. */
+/** Property tests of the Mesos JSON codec, with arbitrary messages and inputs. */
 import test from "ava";
 import fc from "fast-check";
 import { isPrintable } from "../../../src/base/printable.ts";
@@ -25,7 +25,7 @@ test("the schema has the fields of all generated messages, by their keys", (t) =
 
 const types = codecs.filter(({ $type }) => $type in messages);
 
-test("any message comes back from its JSON as it comes back from protobuf", (t) => {
+test("any message survives a JSON round trip and then encodes to the same protobuf", (t) => {
   fc.assert(
     fc.property(fc.constantFrom(...types), fc.gen(), (type, draw) => {
       const message = anyMessage(type.$type, draw);
@@ -43,7 +43,7 @@ test("any message comes back from its JSON as it comes back from protobuf", (t) 
   t.pass();
 });
 
-test("a damaged text is read, or refused with a short reason", (t) => {
+test("corrupted JSON is either decoded or rejected with a short, printable error", (t) => {
   fc.assert(
     fc.property(fc.constantFrom(...types), fc.gen(), edits, (type, draw, changes) => {
       const text = edited(encodeJson(type, anyMessage(type.$type, draw, 2)), changes);
@@ -59,16 +59,16 @@ test("a damaged text is read, or refused with a short reason", (t) => {
   t.pass();
 });
 
-test("what is JSON is what the language says", (t) => {
+test("the parser accepts the same syntax as JSON.parse", (t) => {
   const isJson = (text: string): boolean => {
     try {
-      // Mesos takes no halves of surrogate pairs.
+      // Mesos rejects unpaired surrogates.
       return JSON.stringify(JSON.parse(text)).search(/\\ud[89a-f]/) < 0;
     } catch {
       return false;
     }
   };
-  const isTaken = (text: string): boolean => {
+  const isAccepted = (text: string): boolean => {
     try {
       decodeJson(Call, `{"unknown":${text}}`);
       return true;
@@ -79,8 +79,8 @@ test("what is JSON is what the language says", (t) => {
   fc.assert(
     fc.property(fc.json({ maxDepth: 3 }), edits, (json, changes) => {
       const text = edited(json, changes);
-      // What closes the object early is another text.
-      return isTaken(text) === isJson(`{"unknown":${text}}`);
+      // Compare the whole document, because an edit may close the outer object early.
+      return isAccepted(text) === isJson(`{"unknown":${text}}`);
     }),
     runs(1_000),
   );

@@ -1,4 +1,4 @@
-/** Long texts are read a little at a time, and as short ones are. */
+/** Long inputs are decoded incrementally, with the same results as in a single pass. */
 import { isDeepStrictEqual } from "node:util";
 import test from "ava";
 import fc from "fast-check";
@@ -11,7 +11,7 @@ import { runs } from "../../support/property-runs.ts";
 import { anyMessage, codecs } from "./any-message.ts";
 import { edited, edits } from "./edits.ts";
 
-/** Counts what is taken from it. */
+/** Counts the elements and bytes that are consumed. */
 class Counted extends JsonInput {
   elements = 0;
   bytes = 0;
@@ -35,7 +35,7 @@ const shapes = {
     .fill(`"${"a".repeat(50_000)}"`)
     .join()}]}}`,
   messages: `{"decline":{"offer_ids":${many('{"value":"o"}')}}}`,
-  "messages far below": `{"subscribe":{"framework_info":{"user":"u","name":"n","labels":{"labels":${many('{"key":"k"}')}}}}}`,
+  "deeply nested messages": `{"subscribe":{"framework_info":{"user":"u","name":"n","labels":{"labels":${many('{"key":"k"}')}}}}}`,
   "lists in lists": `{"revive":{"roles":${many('[["a"]]')}}}`,
   "entries of a map": `{"update_framework":{"framework_info":{"user":"u","name":"n"},"offer_constraints":{"role_constraints":{${entries}}}}}`,
   "unknown elements": `{"x":${many('{"y":[{}]}')}}`,
@@ -43,7 +43,7 @@ const shapes = {
 };
 
 for (const [name, text] of Object.entries(shapes)) {
-  test(`13.8 some thousand elements or some KiB are read in a step: ${name}`, (t) => {
+  test(`13.8 each step reads a bounded number of elements and bytes: ${name}`, (t) => {
     const input = new Counted(text, 2 ** 20);
     const steps = messageSteps(Call.$type, input);
     for (let step = steps.next(); ; step = steps.next()) {
@@ -63,7 +63,7 @@ const outcome = (read: () => unknown): unknown => {
   }
 };
 
-test("13.8 in steps any text is read, or refused, as it is at once", (t) => {
+test("13.8 incremental and single-pass decoding give the same result or error for any input", (t) => {
   fc.assert(
     fc.property(fc.constantFrom(...types), fc.gen(), fc.option(edits), (type, draw, changes) => {
       const text = edited(encodeJson(type, anyMessage(type.$type, draw)), changes ?? []);
@@ -83,7 +83,7 @@ test("13.8 in steps any text is read, or refused, as it is at once", (t) => {
   t.pass();
 });
 
-test("13.8 bytes may be as long as a message, and are read in steps, however they are written", (t) => {
+test("13.8 a bytes value as large as a message is decoded in steps, with any padding, escapes or line breaks", (t) => {
   const data = Buffer.from(Array.from({ length: 300_001 }, (_, i) => (i * 7919) >> 3));
   const base64 = data.toString("base64");
   const lines = base64.replaceAll(/.{1,60}/g, "$&\\n");
@@ -109,11 +109,11 @@ test("13.8 bytes may be as long as a message, and are read in steps, however the
   }
 });
 
-test("13.8 one text, or white space, is read at once and may not be long", (t) => {
+test("13.8 a string or a run of white space is read in one step, so its length is limited", (t) => {
   const long = 1.5 * 1024 * 1024 + 1;
   const refusal = (text: string): string => t.throws(() => decodeJson(Call, text), { instanceOf: JsonError }).message;
-  t.is(refusal(`{"type":"${"a".repeat(long)}"}`), "type: a text of more than 1572864 bytes");
-  t.is(refusal(`{"type":"${"é".repeat(long / 2 + 1)}"}`), "type: a text of more than 1572864 bytes");
+  t.is(refusal(`{"type":"${"a".repeat(long)}"}`), "type: a string is longer than 1572864 bytes");
+  t.is(refusal(`{"type":"${"é".repeat(long / 2 + 1)}"}`), "type: a string is longer than 1572864 bytes");
   t.is(refusal(`{"type":${" ".repeat(long)}"KILL"}`), "type: more than 65536 bytes of white space");
   t.is(decodeJson(Call, `{"revive":{"roles":"${"a".repeat(long - 1)}"}}`).revive?.roles[0]?.length, long - 1);
 });
