@@ -1,4 +1,4 @@
-/** What an agent lets whom do, asked over HTTP and over gRPC: tasks belong to the principals of their frameworks. */
+/** Tests an agent's authorization over HTTP and gRPC. A task belongs to the principal of its framework. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ import { AgentOperatorServiceClient } from "../../src/wire/gen/mesarch/v1/agent_
 import { encodeRecord } from "../../src/wire/recordio.ts";
 import { AgentWorld, launchId, RUNNING } from "../core/agent/agent-world.ts";
 
-/** Whoever calls says it. */
+/** The caller states its own grant in the Authorization header. */
 const security: DoorSecurity = { callerOf: ({ authorization }) => readGrant(`mesarch:${authorization}`) ?? STRANGER };
 const [ADS, WEB, VIEWER, OPERATOR, ADMIN] = ["framework/ads", "framework/web", "viewer/v?role=ads", "operator/o", "admin/a"];
 const AGENT = "agent/x";
@@ -29,7 +29,7 @@ const EXECUTOR = `executor/${launchId(1)}`;
 
 async function* nothing(): AsyncGenerator<never, void> {}
 
-/** An agent with a task of `ads`, number 1, one of `web`, number 2, and an operator's shell in each, as root. */
+/** Starts an agent with task 1 of `ads` and task 2 of `web`. Each task contains an operator's shell that runs as root. */
 async function serve(t: ExecutionContext, policy: Policy = {}) {
   const world = new AgentWorld();
   world.resources += ";disk(ads):64;disk(web):32";
@@ -42,11 +42,11 @@ async function serve(t: ExecutionContext, policy: Policy = {}) {
   const logFile = join(directory, "agent.log");
   writeFileSync(logFile, "of the agent");
   files.attach("/slave/log", logFile);
-  const done: string[] = [];
+  const actions: string[] = [];
   const launched = {
-    launch: async ({ name }) => done.push(`launch ${name}`) > 0,
+    launch: async ({ name }) => actions.push(`launch ${name}`) > 0,
     wait: async () => ({ exitStatus: 0 }),
-    kill: async (name) => done.push(`kill ${name}`) > 0,
+    kill: async (name) => actions.push(`kill ${name}`) > 0,
     remove: async () => {},
     session: async () => nothing(),
     output: async () => nothing(),
@@ -78,7 +78,7 @@ async function serve(t: ExecutionContext, policy: Policy = {}) {
       sandboxes,
       sandboxKeepMs: 5_000,
       launched,
-      images: { prune: async () => void done.push("prune") },
+      images: { prune: async () => void actions.push("prune") },
     },
   });
   world.onWrite = (write) => report.decided(write);
@@ -108,17 +108,17 @@ async function serve(t: ExecutionContext, policy: Policy = {}) {
     executors: () => undefined,
   });
   const crash = (): never => {
-    done.push("crash");
+    actions.push("crash");
     throw new Error("it would have ended");
   };
-  const door = await openAgentDoor({
+  const grpcServer = await openAgentDoor({
     ...listen,
     security: {
       ...security,
       audit:
         ({ principal }) =>
         (what, _on, code) =>
-          void (code === 200 && done.push(`${principal}: ${what}`)),
+          void (code === 200 && actions.push(`${principal}: ${what}`)),
     },
     access,
     drills: { crash, hang: crash },
@@ -128,63 +128,68 @@ async function serve(t: ExecutionContext, policy: Policy = {}) {
       },
     },
   });
-  const client = new AgentOperatorServiceClient(`127.0.0.1:${door.port}`, credentials.createInsecure());
+  const client = new AgentOperatorServiceClient(`127.0.0.1:${grpcServer.port}`, credentials.createInsecure());
   t.teardown(async () => {
     client.close();
     http.close();
-    await door[Symbol.asyncDispose]();
+    await grpcServer[Symbol.asyncDispose]();
     rmSync(directory, { recursive: true });
   });
-  const ask = async (who: string | undefined, path: string, body?: object): Promise<[status: number, text: string]> => {
-    const headers = { ...(who && { Authorization: who }), ...(body && { "Content-Type": "application/json" }) };
-    const answer = await fetch(`http://127.0.0.1:${http.port}${path}`, { headers, ...(body && { method: "POST", body: JSON.stringify(body) }) });
-    return [answer.status, await answer.text()];
+  const request = async (caller: string | undefined, path: string, body?: object): Promise<[status: number, text: string]> => {
+    const headers = { ...(caller && { Authorization: caller }), ...(body && { "Content-Type": "application/json" }) };
+    const response = await fetch(`http://127.0.0.1:${http.port}${path}`, { headers, ...(body && { method: "POST", body: JSON.stringify(body) }) });
+    return [response.status, await response.text()];
   };
-  const metadata = (who: string | undefined): Metadata => {
-    const said = new Metadata();
-    if (who !== undefined) said.set("authorization", who);
-    return said;
+  const metadata = (caller: string | undefined): Metadata => {
+    const result = new Metadata();
+    if (caller !== undefined) result.set("authorization", caller);
+    return result;
   };
   return {
-    done,
+    done: actions,
     sandbox,
-    ask,
-    status: async (who: string | undefined, path: string, body?: object) => (await ask(who, path, body))[0],
-    call: async (who: string | undefined, type: string, more: object = {}) => (await ask(who, "/api/v1", { type, ...more }))[0],
-    /** To the input of a container, to write nothing. */
-    attach: async (who: string | undefined, id: object): Promise<number> => {
+    ask: request,
+    status: async (caller: string | undefined, path: string, body?: object) => (await request(caller, path, body))[0],
+    call: async (caller: string | undefined, type: string, more: object = {}) => (await request(caller, "/api/v1", { type, ...more }))[0],
+    /** Attaches to the input of a container without writing anything. */
+    attach: async (caller: string | undefined, id: object): Promise<number> => {
       const call = { type: "ATTACH_CONTAINER_INPUT", attach_container_input: { type: "CONTAINER_ID", container_id: id } };
-      const headers = { ...(who && { Authorization: who }), "Content-Type": "application/recordio", "Message-Content-Type": "application/json" };
+      const headers = {
+        ...(caller && { Authorization: caller }),
+        "Content-Type": "application/recordio",
+        "Message-Content-Type": "application/json",
+      };
       const body = Uint8Array.from(encodeRecord(JSON.stringify(call)));
       return (await fetch(`http://127.0.0.1:${http.port}/api/v1`, { method: "POST", headers, body })).status;
     },
-    /** Of a log over gRPC: its status. */
-    log: (who: string | undefined, n: number) =>
+    /** Reads a log over gRPC and resolves to the status code. */
+    log: (caller: string | undefined, n: number) =>
       new Promise<number>((resolve) => {
-        const stream = client.readLog({ launchId: launchId(n), stream: "stdout", offset: 0, follow: false }, metadata(who));
+        const stream = client.readLog({ launchId: launchId(n), stream: "stdout", offset: 0, follow: false }, metadata(caller));
         stream
           .on("data", () => {})
           .on("error", () => {})
           .on("status", ({ code }) => resolve(code));
       }),
-    crash: (who: string | undefined) => new Promise<number>((resolve) => void client.crash({}, metadata(who), (error) => resolve(error?.code ?? 0))),
+    crash: (caller: string | undefined) =>
+      new Promise<number>((resolve) => void client.crash({}, metadata(caller), (error) => resolve(error?.code ?? 0))),
   };
 }
 
-test("what a task has in its environment is shown to admins only, and the names of it to all who see the task", async (t) => {
-  const { ask } = await serve(t);
-  for (const who of [ADS, VIEWER, OPERATOR, ADMIN]) {
+test("only admins see the values of a task's environment variables; everyone who can view the task sees their names", async (t) => {
+  const { ask: request } = await serve(t);
+  for (const caller of [ADS, VIEWER, OPERATOR, ADMIN]) {
     for (const type of ["GET_STATE", "GET_EXECUTORS"]) {
-      const [, text] = await ask(who, "/api/v1", { type });
-      t.deepEqual([text.includes("PASSWORD"), text.includes("secret of ads")], [true, who === ADMIN], `${who} ${type}`);
+      const [, text] = await request(caller, "/api/v1", { type });
+      t.deepEqual([text.includes("PASSWORD"), text.includes("secret of ads")], [true, caller === ADMIN], `${caller} ${type}`);
     }
   }
 });
 
-const [OK, REFUSED, INTERNAL, NAMELESS] = [0, 7, 13, 16];
+const [OK, REFUSED, INTERNAL, UNAUTHENTICATED] = [0, 7, 13, 16];
 
-test("logs and sandboxes are read by those whose task it is, by viewers of its role, and by operators", async (t) => {
-  const { log, ask, status, call, sandbox } = await serve(t);
+test("logs and sandboxes can be read by the task's owner, by viewers of its role, and by operators", async (t) => {
+  const { log, ask: request, status, call, sandbox } = await serve(t);
   const expected: readonly [who: string | undefined, ads: boolean, web: boolean][] = [
     [ADS, true, false],
     [WEB, false, true],
@@ -194,61 +199,61 @@ test("logs and sandboxes are read by those whose task it is, by viewers of its r
     [AGENT, false, false],
     [EXECUTOR, false, false],
   ];
-  for (const [who, ...may] of expected) {
+  for (const [caller, ...may] of expected) {
     for (const [n, name] of [
       [1, "ads"],
       [2, "web"],
     ] as const) {
       const isAllowed = may[n - 1]!;
-      t.is(await log(who, n), isAllowed ? OK : REFUSED, `${who} ${name}`);
-      // By each of its names.
+      t.is(await log(caller, n), isAllowed ? OK : REFUSED, `${caller} ${name}`);
+      // Try both paths of the sandbox.
       for (const path of [`${sandbox(launchId(n))}/stdout`, `/frameworks/f-${name}/executors/task-${n}/runs/latest/stdout`]) {
-        const [code, text] = await ask(who, `/files/read?offset=0&path=${encodeURIComponent(path)}`);
-        t.is(code, isAllowed ? 200 : 403, `${who} ${path}`);
+        const [code, text] = await request(caller, `/files/read?offset=0&path=${encodeURIComponent(path)}`);
+        t.is(code, isAllowed ? 200 : 403, `${caller} ${path}`);
         t.is(text.includes(`of ${name}`), isAllowed);
-        t.is(await status(who, `/files/download?path=${encodeURIComponent(path)}`), code);
-        t.is(await call(who, "READ_FILE", { read_file: { path, offset: 0 } }), code);
+        t.is(await status(caller, `/files/download?path=${encodeURIComponent(path)}`), code);
+        t.is(await call(caller, "READ_FILE", { read_file: { path, offset: 0 } }), code);
       }
-      t.is(await status(who, `/files/browse?path=${encodeURIComponent(sandbox(launchId(n)))}`), isAllowed ? 200 : 403);
+      t.is(await status(caller, `/files/browse?path=${encodeURIComponent(sandbox(launchId(n)))}`), isAllowed ? 200 : 403);
     }
   }
-  t.is(await log(undefined, 1), NAMELESS);
+  t.is(await log(undefined, 1), UNAUTHENTICATED);
   t.is(await status(undefined, "/files/browse?path=/"), 401);
-  t.is(await log(ADS, 3), REFUSED, "of a task that is not known it is not said whether there was one");
+  t.is(await log(ADS, 3), REFUSED, "the response does not reveal that a task is unknown");
 });
 
-test("only what somebody may see is in the state, in lists and in counts of containers", async (t) => {
-  const { ask } = await serve(t);
-  const seen = async (who: string, path: string, body?: object): Promise<string> => {
-    const [status, text] = await ask(who, path, body);
-    return status === 200 ? ["f-ads", "f-web", "work_dir"].filter((word) => text.includes(`"${word}"`)).join(" ") : String(status);
+test("the state and the lists of tasks, executors, frameworks and containers contain only what the caller may view", async (t) => {
+  const { ask: request } = await serve(t);
+  const visibleTo = async (caller: string, path: string, body?: object): Promise<string> => {
+    const [status, text] = await request(caller, path, body);
+    return status === 200 ? ["f-ads", "f-web", "work_dir"].filter((marker) => text.includes(`"${marker}"`)).join(" ") : String(status);
   };
-  t.is(await seen(ADS, "/state"), "f-ads");
-  t.is(await seen(VIEWER, "/state"), "f-ads f-web work_dir");
-  t.is(await seen(AGENT, "/state"), "403");
+  t.is(await visibleTo(ADS, "/state"), "f-ads");
+  t.is(await visibleTo(VIEWER, "/state"), "f-ads f-web work_dir");
+  t.is(await visibleTo(AGENT, "/state"), "403");
   for (const type of ["GET_STATE", "GET_TASKS", "GET_EXECUTORS", "GET_FRAMEWORKS", "GET_CONTAINERS"]) {
-    t.is(await seen(WEB, "/api/v1", { type }), "f-web", type);
-    t.is(await seen(OPERATOR, "/api/v1", { type }), "f-ads f-web", type);
-    t.is(await seen(EXECUTOR, "/api/v1", { type }), "403", type);
+    t.is(await visibleTo(WEB, "/api/v1", { type }), "f-web", type);
+    t.is(await visibleTo(OPERATOR, "/api/v1", { type }), "f-ads f-web", type);
+    t.is(await visibleTo(EXECUTOR, "/api/v1", { type }), "403", type);
   }
-  const [, all] = await ask(ADS, "/api/v1", { type: "GET_CONTAINERS", get_containers: { show_nested: true, show_standalone: true } });
+  const [, all] = await request(ADS, "/api/v1", { type: "GET_CONTAINERS", get_containers: { show_nested: true, show_standalone: true } });
   t.true(all.includes('"op"'));
   t.false(all.includes('"own"'));
 });
 
 test("a framework sees only the reservations of its own roles", async (t) => {
-  const { ask } = await serve(t);
+  const { ask: request } = await serve(t);
   for (const [path, body] of [["/state"], ["/api/v1", { type: "GET_AGENT" }]] as const) {
-    const roles = async (who: string): Promise<string[]> => {
-      const [, text] = await ask(who, path, body);
+    const roles = async (caller: string): Promise<string[]> => {
+      const [, text] = await request(caller, path, body);
       return ["ads", "web"].filter((role) => text.includes(`"${role}"`));
     };
     t.deepEqual([await roles(ADS), await roles(WEB), await roles(OPERATOR)], [["ads"], ["web"], ["ads", "web"]], path);
   }
 });
 
-test("what the process tells of itself is for those who look after it", async (t) => {
-  const { status, call, crash, done } = await serve(t);
+test("flags, metrics, the log, image pruning and drills each require a viewer, an operator or an admin", async (t) => {
+  const { status, call, crash, done: actions } = await serve(t);
   for (const path of [
     "/flags",
     "/metrics",
@@ -259,72 +264,72 @@ test("what the process tells of itself is for those who look after it", async (t
     "/monitor/statistics",
     "/containerizer/debug",
   ]) {
-    const answers = await Promise.all([undefined, ADS, AGENT, VIEWER, ADMIN].map((who) => status(who, path)));
-    t.deepEqual(answers, [401, 403, 403, 200, 200], path);
+    const statuses = await Promise.all([undefined, ADS, AGENT, VIEWER, ADMIN].map((caller) => status(caller, path)));
+    t.deepEqual(statuses, [401, 403, 403, 200, 200], path);
   }
   for (const path of ["/health", "/version"]) t.is(await status(undefined, path), 200);
   const log = "/files/read?offset=0&path=/slave/log";
-  t.deepEqual(await Promise.all([ADS, VIEWER, OPERATOR].map((who) => status(who, log))), [403, 403, 200]);
+  t.deepEqual(await Promise.all([ADS, VIEWER, OPERATOR].map((caller) => status(caller, log))), [403, 403, 200]);
   const level = { set_logging_level: { level: 1, duration: { nanoseconds: 1 } } };
-  t.deepEqual(await Promise.all([VIEWER, OPERATOR].map((who) => call(who, "SET_LOGGING_LEVEL", level))), [403, 200]);
-  t.deepEqual(await Promise.all([ADS, VIEWER].map((who) => call(who, "GET_FLAGS"))), [403, 200]);
-  t.deepEqual(await Promise.all([ADS, VIEWER, OPERATOR].map((who) => call(who, "PRUNE_IMAGES"))), [403, 403, 200]);
-  t.deepEqual(done.splice(0), ["prune"]);
-  t.deepEqual(await Promise.all([undefined, ADS, OPERATOR].map(crash)), [NAMELESS, REFUSED, REFUSED]);
-  t.deepEqual(done, []);
+  t.deepEqual(await Promise.all([VIEWER, OPERATOR].map((caller) => call(caller, "SET_LOGGING_LEVEL", level))), [403, 200]);
+  t.deepEqual(await Promise.all([ADS, VIEWER].map((caller) => call(caller, "GET_FLAGS"))), [403, 200]);
+  t.deepEqual(await Promise.all([ADS, VIEWER, OPERATOR].map((caller) => call(caller, "PRUNE_IMAGES"))), [403, 403, 200]);
+  t.deepEqual(actions.splice(0), ["prune"]);
+  t.deepEqual(await Promise.all([undefined, ADS, OPERATOR].map(crash)), [UNAUTHENTICATED, REFUSED, REFUSED]);
+  t.deepEqual(actions, []);
   t.is(await crash(ADMIN), INTERNAL);
-  t.deepEqual(done, ["a: crash", "crash"]);
+  t.deepEqual(actions, ["a: crash", "crash"]);
 });
 
-test("commands run beside tasks for those whose they are, as no other user than those that are listed for them", async (t) => {
-  const { call, done } = await serve(t);
+test("a task's owner may launch and kill containers in it, and may use another user only if its grant lists that user", async (t) => {
+  const { call, done: actions } = await serve(t);
   const nested = (n: number, ...names: string[]): object => names.reduce((parent, value) => ({ value, parent }), { value: launchId(n) } as object);
-  const launch = (who: string | undefined, id: object, user?: string): Promise<number> =>
-    call(who, "LAUNCH_CONTAINER", { launch_container: { container_id: id, command: { value: "true", user } } });
-  t.deepEqual(await Promise.all([undefined, ADS, WEB, VIEWER, OPERATOR, EXECUTOR, AGENT].map((who) => launch(who, nested(1, "c")))), [
+  const launch = (caller: string | undefined, id: object, user?: string): Promise<number> =>
+    call(caller, "LAUNCH_CONTAINER", { launch_container: { container_id: id, command: { value: "true", user } } });
+  t.deepEqual(await Promise.all([undefined, ADS, WEB, VIEWER, OPERATOR, EXECUTOR, AGENT].map((caller) => launch(caller, nested(1, "c")))), [
     ...[401, 200, 403, 200, 200, 200, 403],
   ]);
-  t.deepEqual(await Promise.all([ADS, EXECUTOR, OPERATOR].map((who) => launch(who, nested(1, "c"), "root"))), [403, 403, 200]);
+  t.deepEqual(await Promise.all([ADS, EXECUTOR, OPERATOR].map((caller) => launch(caller, nested(1, "c"), "root"))), [403, 403, 200]);
   t.is(await launch(`${ADS}?user=root`, nested(1, "c"), "root"), 200);
-  t.is(await launch(ADS, nested(1, "op", "c")), 403, "in what runs as root");
+  t.is(await launch(ADS, nested(1, "op", "c")), 403, "the parent container runs as root");
   t.is(await launch(EXECUTOR, nested(2, "c")), 403);
-  t.deepEqual(await Promise.all([ADS, VIEWER, OPERATOR].map((who) => launch(who, { value: "own" }))), [403, 403, 200]);
-  done.length = 0;
-  const kill = (who: string, id: object): Promise<number> => call(who, "KILL_CONTAINER", { kill_container: { container_id: id } });
-  t.deepEqual(await Promise.all([WEB, VIEWER, EXECUTOR].map((who) => kill(who, nested(1)))), [403, 403, 403]);
-  t.deepEqual(done, []);
-  t.deepEqual(await Promise.all([ADS, OPERATOR].map((who) => kill(who, nested(1)))), [200, 200]);
+  t.deepEqual(await Promise.all([ADS, VIEWER, OPERATOR].map((caller) => launch(caller, { value: "own" }))), [403, 403, 200]);
+  actions.length = 0;
+  const kill = (caller: string, id: object): Promise<number> => call(caller, "KILL_CONTAINER", { kill_container: { container_id: id } });
+  t.deepEqual(await Promise.all([WEB, VIEWER, EXECUTOR].map((caller) => kill(caller, nested(1)))), [403, 403, 403]);
+  t.deepEqual(actions, []);
+  t.deepEqual(await Promise.all([ADS, OPERATOR].map((caller) => kill(caller, nested(1)))), [200, 200]);
   t.is(await kill(VIEWER, nested(1, "op")), 200);
   t.is(await kill(ADS, { value: "own" }), 403);
 });
 
-test("each call about a container is for those whose task it lies in, and for operators where it lies in none", async (t) => {
+test("container calls require access to the enclosing task, or an operator for a standalone container", async (t) => {
   const { call, attach } = await serve(t);
   const callers = [undefined, ADS, WEB, VIEWER, OPERATOR, EXECUTOR, AGENT];
-  const ofTask = [401, 200, 403, 200, 200, 200, 403];
-  const alone = [401, 403, 403, 403, 200, 403, 403];
+  const forTask = [401, 200, 403, 200, 200, 200, 403];
+  const forStandalone = [401, 403, 403, 403, 200, 403, 403];
   const [own, task] = [{ value: "own" }, { value: launchId(1) }];
   const inside = { value: "c", parent: task };
   const command = { value: "true" };
   for (const [type, id, expected, more] of [
-    ["LAUNCH_NESTED_CONTAINER", inside, ofTask, { command }],
-    ["LAUNCH_NESTED_CONTAINER_SESSION", inside, ofTask, { command }],
-    ["WAIT_CONTAINER", task, ofTask],
-    ["REMOVE_CONTAINER", task, ofTask],
-    ["ATTACH_CONTAINER_OUTPUT", task, ofTask],
-    ["WAIT_CONTAINER", own, alone],
-    ["KILL_CONTAINER", own, alone],
-    ["REMOVE_CONTAINER", own, alone],
-    ["ATTACH_CONTAINER_OUTPUT", own, alone],
+    ["LAUNCH_NESTED_CONTAINER", inside, forTask, { command }],
+    ["LAUNCH_NESTED_CONTAINER_SESSION", inside, forTask, { command }],
+    ["WAIT_CONTAINER", task, forTask],
+    ["REMOVE_CONTAINER", task, forTask],
+    ["ATTACH_CONTAINER_OUTPUT", task, forTask],
+    ["WAIT_CONTAINER", own, forStandalone],
+    ["KILL_CONTAINER", own, forStandalone],
+    ["REMOVE_CONTAINER", own, forStandalone],
+    ["ATTACH_CONTAINER_OUTPUT", own, forStandalone],
   ] as const) {
     const body = { [type.toLowerCase()]: { container_id: id, ...more } };
-    t.deepEqual(await Promise.all(callers.map((who) => call(who, type, body))), [...expected], `${type} ${id.value}`);
+    t.deepEqual(await Promise.all(callers.map((caller) => call(caller, type, body))), [...expected], `${type} ${id.value}`);
   }
-  t.deepEqual(await Promise.all(callers.map((who) => attach(who, task))), ofTask);
-  t.deepEqual(await Promise.all(callers.map((who) => attach(who, own))), alone);
+  t.deepEqual(await Promise.all(callers.map((caller) => attach(caller, task))), forTask);
+  t.deepEqual(await Promise.all(callers.map((caller) => attach(caller, own))), forStandalone);
 });
 
-test("where there are ACLs they decide, by the users as whom tasks run", async (t) => {
+test("configured ACLs decide access by the user that a task runs as", async (t) => {
   const some = (...values: string[]) => ({ type: "some", values }) as const;
   const any = { type: "any" } as const;
   const entries = {
@@ -335,15 +340,15 @@ test("where there are ACLs they decide, by the users as whom tasks run", async (
     launch_nested_containers_under_parent_with_user: [{ principals: some("ads"), objects: some("web") }],
     launch_nested_containers_as_user: [{ principals: some("ads"), objects: some("daemon") }],
   };
-  const { log, ask, call } = await serve(t, { acls: { permissive: false, entries } });
+  const { log, ask: request, call } = await serve(t, { acls: { permissive: false, entries } });
   t.deepEqual([await log(ADS, 1), await log(ADS, 2), await log(ADMIN, 2)], [REFUSED, OK, REFUSED]);
-  const [, state] = await ask(ADS, "/state");
+  const [, state] = await request(ADS, "/state");
   t.deepEqual([state.includes('"f-ads"'), state.includes('"f-web"')], [false, true]);
-  const launch = (user?: string, who = ADS, n = 2): Promise<number> =>
-    call(who, "LAUNCH_CONTAINER", {
+  const launch = (user?: string, caller = ADS, n = 2): Promise<number> =>
+    call(caller, "LAUNCH_CONTAINER", {
       launch_container: { container_id: { value: "c", parent: { value: launchId(n) } }, command: { value: "true", user } },
     });
   t.deepEqual([await launch("daemon"), await launch("root"), await launch()], [200, 403, 403]);
-  // An executor may do in its own container what follows from its token, and nothing elsewhere.
+  // ACLs do not apply to an executor: its token gives it access to its own container only.
   t.deepEqual([await launch(undefined, EXECUTOR, 1), await launch("root", EXECUTOR, 1), await launch(undefined, EXECUTOR)], [200, 403, 403]);
 });

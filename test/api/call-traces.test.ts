@@ -1,4 +1,4 @@
-/** Calls that change something are spans of whoever makes them, and what follows from them hangs there, too. */
+/** A call that changes state gets a span in its caller's trace, and that span is the parent of the resulting work. */
 import test from "ava";
 import { acceptOrigin, originOf } from "../../src/api/call-traces.ts";
 import { Numbers } from "../../src/api/leadership.ts";
@@ -28,19 +28,19 @@ function leader() {
   };
 }
 
-test("a kill is part of the trace of its caller, and ends with its answer; what comes all the time is not told", (t) => {
+test("a KILL gets a span in the caller's trace that ends with the reply; frequent calls are not traced", (t) => {
   const { telemetry, clock, inputs, access } = leader();
   const schedulers = new SchedulerSessions(new Numbers(), clock, seededRandom(1), telemetry);
   schedulers.begin(access);
-  const say = (body: object): void =>
+  const sendCall = (body: object): void =>
     schedulers.call(
       { call: Call.fromPartial({ frameworkId: { value: "f" }, ...body }), subscription: undefined, traceparent },
       ANONYMOUS,
       1,
       () => {},
     );
-  say({ type: Call_Type.KILL, kill: { taskId: { value: "t" } } });
-  say({ type: Call_Type.ACKNOWLEDGE, acknowledge: {} });
+  sendCall({ type: Call_Type.KILL, kill: { taskId: { value: "t" } } });
+  sendCall({ type: Call_Type.ACKNOWLEDGE, acknowledge: {} });
   const [span, ...others] = telemetry.spans;
   t.deepEqual(others, []);
   t.like(span, { name: "mesarch.call KILL", parent: traceparent, ended: false });
@@ -53,7 +53,7 @@ test("a kill is part of the trace of its caller, and ends with its answer; what 
   t.like(span!.error, { name: "403", message: "Framework is not subscribed" });
 });
 
-test("operators' orders are told, ours and those of Mesos; questions are not", async (t) => {
+test("commands of both operator APIs are traced; queries are not", async (t) => {
   const { telemetry, clock, inputs, access } = leader();
   const handovers: unknown[] = [];
   const facts = { stepDown: (parent: unknown) => void handovers.push(parent), complete: (response: unknown) => response };
@@ -61,11 +61,11 @@ test("operators' orders are told, ours and those of Mesos; questions are not", a
   const mesos = new MesosOperator(new Numbers(), clock, {} as MesosFacts, 1_000, telemetry);
   ours.begin(access);
   mesos.begin(access);
-  const ask = ($case: string) => ours.call(OperatorRequest.fromPartial({ call: { $case, value: {} } as never }), ANONYMOUS, { traceparent });
-  void ask("getStatus").catch(() => {});
-  const steppedDown = ask("stepDown");
-  const order = inputs.findLast((input) => input.kind === "operator")!;
-  ours.say({ kind: "handOver", token: order.token }, epoch, 0);
+  const callOperator = ($case: string) => ours.call(OperatorRequest.fromPartial({ call: { $case, value: {} } as never }), ANONYMOUS, { traceparent });
+  void callOperator("getStatus").catch(() => {});
+  const steppedDown = callOperator("stepDown");
+  const command = inputs.findLast((input) => input.kind === "operator")!;
+  ours.say({ kind: "handOver", token: command.token }, epoch, 0);
   await steppedDown;
   const deactivated = mesos.call(Order.fromPartial({ type: OrderType.DEACTIVATE_AGENT, deactivateAgent: { agentId: { value: "a" } } }), ANONYMOUS, {
     traceparent,
@@ -88,7 +88,7 @@ test("operators' orders are told, ours and those of Mesos; questions are not", a
   t.like(telemetry.spans[1]!.error, { name: "400" });
 });
 
-test("13.11 tracestate and baggage are passed on as they came, or not at all", (t) => {
+test("13.11 tracestate and baggage are either forwarded unchanged or dropped", (t) => {
   const headers = { traceparent, tracestate: "vendor=1", baggage: "user=alice;p=1, b=%20" } as Record<string, string>;
   const { tracestate, baggage } = headers;
   t.deepEqual(

@@ -23,18 +23,18 @@ async function* recordsOf(...calls: readonly Call[]): AsyncGenerator<Call, void>
   yield* calls;
 }
 
-test("whoever has said all that a command reads is answered once it is over, or before clients give up", async (t) => {
-  const attach = (clock: ManualClock, did: string[], isLong: boolean): Promise<AgentOutcome> => {
+test("a client that has closed a container's input gets its response when the container ends, or before the client times out", async (t) => {
+  const attach = (clock: ManualClock, actions: string[], isLong: boolean): Promise<AgentOutcome> => {
     const over = Promise.withResolvers<void>();
     const input = {
       isTerminal: false,
-      write: async (data: Uint8Array) => void did.push(Buffer.from(data).toString()),
+      write: async (data: Uint8Array) => void actions.push(Buffer.from(data).toString()),
       resize: async () => {},
       end: () => {
-        did.push("end");
+        actions.push("end");
         if (!isLong) over.resolve();
       },
-      [Symbol.dispose]: () => void did.push("left"),
+      [Symbol.dispose]: () => void actions.push("left"),
     };
     const containers = { input: async () => input, over: () => over.promise } as unknown as LaunchedContainers;
     const first = callOf({ type: InputType.CONTAINER_ID, containerId: { value: "c" } });
@@ -45,12 +45,12 @@ test("whoever has said all that a command reads is answered once it is over, or 
   t.deepEqual(short, ["one", "end", "left"]);
 
   const [clock, long]: [ManualClock, string[]] = [new ManualClock(), []];
-  const answer = attach(clock, long, true);
+  const outcome = attach(clock, long, true);
   await new Promise(setImmediate);
   clock.advance(19_000);
   await new Promise(setImmediate);
   t.deepEqual(long, ["one", "end"]);
   clock.advance(1_000);
-  t.like(await answer, { code: 200 });
+  t.like(await outcome, { code: 200 });
   t.deepEqual(long, ["one", "end", "left"]);
 });

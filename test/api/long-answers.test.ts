@@ -7,9 +7,9 @@ import type { Row } from "../../src/core/views/mesos/questions.ts";
 import { ANONYMOUS } from "../../src/model/caller.ts";
 import { limits } from "../../src/model/limits.ts";
 
-const question = { about: "tasks" } as const;
+const query = { about: "tasks" } as const;
 
-/** A leader that answers when it is told to. */
+/** A fake leader that produces a part only when the test calls for it. */
 class World {
   readonly clock = new ManualClock();
   readonly answers = new LongAnswers(new Numbers(), this.clock);
@@ -23,15 +23,15 @@ class World {
     this.answers.begin({ epoch: { generation: 1, revision: 1 }, clusterId: "c", submit: take, deliver: take, room: () => undefined });
   }
 
-  ask(onMoment?: () => void): AsyncGenerator<readonly Row[], void> {
-    return this.answers.ask(question, ANONYMOUS, onMoment);
+  ask(onSnapshot?: () => void): AsyncGenerator<readonly Row[], void> {
+    return this.answers.ask(query, ANONYMOUS, onSnapshot);
   }
 
   get begun(): Token[] {
     return this.inputs.flatMap((input) => (input.kind === "rowsWanted" ? input.token : []));
   }
 
-  /** How often somebody asked for more of this one. */
+  /** Returns how many further parts of this response have been requested. */
   wanted(token: Token): number {
     return this.inputs.filter((input) => input.kind === "rowsTaken" && input.token === token && !input.isEnough).length;
   }
@@ -43,7 +43,7 @@ class World {
   }
 }
 
-test("13.9 who asks the same before the first part is there shares one answer", async (t) => {
+test("13.9 identical queries that arrive before the first part share one response", async (t) => {
   const world = new World();
   const readers = Array.from({ length: 5 }, () => world.ask());
   const firsts = readers.map((reader) => reader.next());
@@ -58,14 +58,14 @@ test("13.9 who asks the same before the first part is there shares one answer", 
   for (const reader of readers) t.true((await reader.next()).done);
 });
 
-test("13.9 some parts are made before they are taken, and what is there already is taken one part a turn", async (t) => {
+test("13.9 some parts are produced ahead of the reader, and available parts are delivered with a pause between them", async (t) => {
   const world = new World();
   const reader = world.ask();
   const first = reader.next();
   const token = world.begun[0]!;
   world.say(token, false);
   await first;
-  t.is(world.wanted(token), 0, "whoever takes one part only costs no more");
+  t.is(world.wanted(token), 0, "a reader that takes only the first part requests no more");
   const second = reader.next();
   await new Promise(setImmediate);
   t.is(world.wanted(token), 1 + limits.answerAhead);
@@ -80,7 +80,7 @@ test("13.9 some parts are made before they are taken, and what is there already 
   t.is((await third).value, rows[1]);
 });
 
-test("13.9 who asks later gets an answer of its own: once the last one is over, or a second after that began", async (t) => {
+test("13.9 a later query gets its own response, when the previous one ends or a second after it started", async (t) => {
   const world = new World();
   const early = world.ask();
   const first = early.next();
@@ -92,7 +92,7 @@ test("13.9 who asks later gets an answer of its own: once the last one is over, 
   t.is(world.begun.length, 2);
   const later = world.ask();
   const laterFirst = later.next();
-  t.is(world.begun.length, 2, "shares what has not answered yet");
+  t.is(world.begun.length, 2, "the query joins the response that has no first part yet");
   const rows = world.say(world.begun[1]!, false);
   t.deepEqual([(await late).value, (await laterFirst).value], [rows, rows]);
   const last = world.ask().next();
@@ -105,7 +105,7 @@ test("13.9 who asks later gets an answer of its own: once the last one is over, 
   t.false((await last).done);
 });
 
-test("13.9 an answer that nobody reads on is given up, and one that breaks off says so", async (t) => {
+test("13.9 a response without readers is cancelled, and an interrupted response throws", async (t) => {
   const world = new World();
   const left = world.ask();
   const first = left.next();
@@ -118,7 +118,7 @@ test("13.9 an answer that nobody reads on is given up, and one that breaks off s
   await t.throwsAsync(cut, { message: /the leader changed/ });
 });
 
-test("13.9 who falls far behind those it shares an answer with is waited for, and cut off if it stays there", async (t) => {
+test("13.9 a reader that lags far behind blocks the others until a timeout, and is then dropped", async (t) => {
   const world = new World();
   const readers = { quick: world.ask(), busy: world.ask(), slow: world.ask() };
   const firsts = Object.values(readers).map((reader) => reader.next());
@@ -131,29 +131,29 @@ test("13.9 who falls far behind those it shares an answer with is waited for, an
     world.clock.advance(limits.answerPauseMs);
     t.false((await next).done);
   };
-  // Whatever the quick one takes, nothing is made for which the others have no room.
-  let said = 0;
-  const sayAll = (): void => {
-    for (; said < world.wanted(token); said++) world.say(token, false);
+  // However much the fast reader takes, the leader stays within the lag limit of the slowest.
+  let produced = 0;
+  const produceAll = (): void => {
+    for (; produced < world.wanted(token); produced++) world.say(token, false);
   };
   for (let part = 0; part < limits.answerLag; part++) {
     const next = take(readers.quick);
     await new Promise(setImmediate);
-    sayAll();
+    produceAll();
     await next;
   }
-  t.is(said, limits.answerLag);
+  t.is(produced, limits.answerLag);
   for (let part = 0; part <= limits.answerLag / 2; part++) await take(readers.busy);
   world.clock.advance(limits.answerPatienceMs);
-  const goesOn = readers.quick.next();
+  const resumed = readers.quick.next();
   await new Promise(setImmediate);
-  sayAll();
-  t.false((await goesOn).done);
+  produceAll();
+  t.false((await resumed).done);
   await take(readers.busy);
   await t.throwsAsync(readers.slow.next(), { message: /too slowly/ });
 });
 
-test("13.9 who is far behind is not cut off once nobody else waits for the rest", async (t) => {
+test("13.9 a lagging reader is not dropped if no other reader remains", async (t) => {
   const world = new World();
   const [quick, slow] = [world.ask(), world.ask()];
   const firsts = [quick.next(), slow.next()];
@@ -175,11 +175,11 @@ test("13.9 who is far behind is not cut off once nobody else waits for the rest"
   t.false((await next).done);
 });
 
-test("what is said to change after the first part is news for who asked for it", (t) => {
+test("the snapshot callback runs when the first part arrives", (t) => {
   const world = new World();
-  let moments = 0;
-  void world.ask(() => (moments += 1)).next();
-  t.is(moments, 0);
+  let snapshots = 0;
+  void world.ask(() => (snapshots += 1)).next();
+  t.is(snapshots, 0);
   world.say(world.begun[0]!, false);
-  t.is(moments, 1);
+  t.is(snapshots, 1);
 });

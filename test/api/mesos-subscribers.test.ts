@@ -28,26 +28,26 @@ class World {
   }
 
   subscribe(caller = ANONYMOUS): (EventType | "end" | undefined)[] {
-    const heard: (EventType | "end" | undefined)[] = [];
+    const received: (EventType | "end" | undefined)[] = [];
     const sink = {
-      send: ({ type }: { readonly type?: EventType | undefined }) => void heard.push(type),
+      send: ({ type }: { readonly type?: EventType | undefined }) => void received.push(type),
       whenIdle: (callback: () => void) => callback(),
-      close: () => void heard.push("end"),
-      abort: () => void heard.push("end"),
+      close: () => void received.push("end"),
+      abort: () => void received.push("end"),
     };
     this.operator.subscribe(sink, caller);
-    return heard;
+    return received;
   }
 }
 
 test("Mesos 12.2 a heartbeat comes after the snapshot, and then every 15 seconds", async (t) => {
   const world = new World();
-  const heard = world.subscribe();
+  const received = world.subscribe();
   await new Promise(setImmediate);
-  t.deepEqual(heard, [EventType.SUBSCRIBED, EventType.HEARTBEAT]);
+  t.deepEqual(received, [EventType.SUBSCRIBED, EventType.HEARTBEAT]);
   world.clock.advance(HEARTBEAT_MS);
   world.clock.advance(HEARTBEAT_MS);
-  t.deepEqual(heard.slice(2), [EventType.HEARTBEAT, EventType.HEARTBEAT]);
+  t.deepEqual(received.slice(2), [EventType.HEARTBEAT, EventType.HEARTBEAT]);
 });
 
 test("Mesos 12.2 one subscriber too many ends the oldest stream", async (t) => {
@@ -55,20 +55,20 @@ test("Mesos 12.2 one subscriber too many ends the oldest stream", async (t) => {
   const all = Array.from({ length: limits.operatorStreams + 1 }, () => world.subscribe());
   await new Promise(setImmediate);
   t.is(world.operator.subscribed, limits.operatorStreams);
-  t.deepEqual(all.map((heard) => heard.includes("end")).indexOf(false), 1);
-  t.is(all.filter((heard) => heard.includes("end")).length, 1);
+  t.deepEqual(all.map((received) => received.includes("end")).indexOf(false), 1);
+  t.is(all.filter((received) => received.includes("end")).length, 1);
 });
 
-test("Mesos 12.2 the end of the leadership ends the streams, and who subscribes then is sent to the leader", async (t) => {
+test("Mesos 12.2 the end of the leadership ends the streams, and later subscribers are rejected as not at the leader", async (t) => {
   const world = new World();
-  const heard = world.subscribe();
+  const received = world.subscribe();
   await new Promise(setImmediate);
   world.operator.end();
-  t.is(heard.at(-1), "end");
+  t.is(received.at(-1), "end");
   t.throws(() => world.subscribe(), { message: /not the leader/ });
 });
 
-test("Mesos 20.2: events are for those who may see what they are about", async (t) => {
+test("Mesos 20.2: an event is sent only to subscribers that may view its task and framework", async (t) => {
   const users = { type: "some", values: ["web"] } as const;
   const some = (...values: string[]) => ({ type: "some", values }) as const;
   const entries = {
@@ -78,10 +78,10 @@ test("Mesos 20.2: events are for those who may see what they are about", async (
   const world = new World({ acls: { permissive: false, entries } });
   const [ops, other] = ["ops", "other"].map((principal) => world.subscribe({ principal }));
   await new Promise(setImmediate);
-  const said = [ops!.length, other!.length];
+  const countsBefore = [ops!.length, other!.length];
   const framework = { owner: "ads", user: "web" };
   for (const user of ["web", "root"]) {
     world.operator.say({ kind: "mesosEvent", event: { type: EventType.TASK_ADDED }, seen: { framework, task: { owner: "ads", user } } });
   }
-  t.deepEqual([ops!.slice(said[0]), other!.slice(said[1])], [[EventType.TASK_ADDED], []]);
+  t.deepEqual([ops!.slice(countsBefore[0]), other!.slice(countsBefore[1])], [[EventType.TASK_ADDED], []]);
 });

@@ -1,4 +1,4 @@
-/** Calls at the rate of their principal, as Mesos lets operators set it (Mesos 20.3). */
+/** Tests the per-principal rate limits, which operators configure as in Mesos (Mesos 20.3). */
 import test from "ava";
 import { Numbers } from "../../src/api/leadership.ts";
 import { type Answer, SchedulerSessions } from "../../src/api/scheduler-sessions.ts";
@@ -12,7 +12,7 @@ import { type RateLimits, readRateLimits } from "../../src/model/rate-limits.ts"
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 
-/** The example of Mesos' page, told with numbers that are easier to follow. */
+/** The example from the Mesos documentation, with simpler numbers. */
 function read(): RateLimits {
   const rates = readRateLimits({
     limits: [
@@ -27,54 +27,54 @@ function read(): RateLimits {
   return rates.value;
 }
 
-test("Mesos 20.3: calls come at the rate of their principal; what is beyond its capacity is refused, and others wait for none of it", (t) => {
+test("Mesos 20.3: calls start at their principal's rate, calls beyond its capacity are rejected, and others are not delayed", (t) => {
   const clock = new ManualClock();
   const throttle = new Throttle(read(), clock);
-  const begun: string[] = [];
-  const pass = (principal: string, bytes = 1) => throttle.pass(principal, bytes, () => void begun.push(principal));
+  const started: string[] = [];
+  const pass = (principal: string, bytes = 1) => throttle.pass(principal, bytes, () => void started.push(principal));
   const passAll = (...principals: string[]) => principals.map((each) => pass(each) === undefined);
   t.deepEqual(passAll("foo", "foo", "foo", "foo", "foo"), [true, true, true, true, false]);
   t.is(pass("foo"), "principal 'foo' may make 10 calls per second (--rate-limits), and too many are already queued (3); call less often");
-  t.deepEqual(begun.splice(0), ["foo"]);
+  t.deepEqual(started.splice(0), ["foo"]);
   t.deepEqual(passAll("baz", "baz", "baz", "bar"), [true, true, true, true]);
-  t.deepEqual(begun.splice(0), ["baz", "baz", "baz", "bar"]);
+  t.deepEqual(started.splice(0), ["baz", "baz", "baz", "bar"]);
   t.deepEqual(passAll("qux", "", "quux"), [true, true, false], "all others share one rate");
   t.regex(pass("quux")!, /^all frameworks without their own rate limit/);
-  t.deepEqual(begun.splice(0), ["qux"]);
+  t.deepEqual(started.splice(0), ["qux"]);
   clock.advance(100);
-  t.deepEqual(begun.splice(0), ["foo"]);
+  t.deepEqual(started.splice(0), ["foo"]);
   clock.advance(900);
-  t.deepEqual(begun.splice(0), ["foo", "foo", ""]);
+  t.deepEqual(started.splice(0), ["foo", "foo", ""]);
   clock.advance(10_000);
-  t.deepEqual(passAll("foo", "foo"), [true, true], "nothing is saved up");
-  t.deepEqual(begun.splice(0), ["foo"]);
+  t.deepEqual(passAll("foo", "foo"), [true, true], "idle time does not allow a burst");
+  t.deepEqual(started.splice(0), ["foo"]);
 });
 
-test("other rates count from now on, and who waits by the old ones begins", (t) => {
+test("new rates apply immediately, and calls queued under the old rates start", (t) => {
   const clock = new ManualClock();
   const throttle = new Throttle(read(), clock);
-  const begun: number[] = [];
-  const pass = (call: number) => throttle.pass("foo", 1, () => void begun.push(call)) === undefined;
+  const started: number[] = [];
+  const pass = (call: number) => throttle.pass("foo", 1, () => void started.push(call)) === undefined;
   t.deepEqual([1, 2, 3].map(pass), [true, true, true]);
   throttle.change({ byPrincipal: new Map([["foo", { perSecond: 1, capacity: 1 }]]), others: undefined });
-  t.deepEqual(begun.splice(0), [1, 2, 3]);
+  t.deepEqual(started.splice(0), [1, 2, 3]);
   t.deepEqual([4, 5, 6].map(pass), [true, true, false]);
   clock.advance(1_000);
-  t.deepEqual(begun.splice(0), [4, 5]);
+  t.deepEqual(started.splice(0), [4, 5]);
   throttle.change({ byPrincipal: new Map(), others: undefined });
   t.deepEqual([7, 8, 9].map(pass), [true, true, true]);
 });
 
-test("13.4 where no capacity is given the bytes that wait are bounded", (t) => {
+test("13.4 the queued bytes are bounded even if no capacity is configured", (t) => {
   const throttle = new Throttle(read(), new ManualClock());
   const pass = (bytes: number) => throttle.pass("bar", bytes, () => {}) === undefined;
-  t.true(pass(limits.throttledBytes * 2), "what does not wait is no matter");
+  t.true(pass(limits.throttledBytes * 2), "a call that is not queued does not count");
   t.deepEqual([pass(limits.throttledBytes - 10), pass(11), pass(10), pass(1)], [true, false, true, false]);
   throttle.clear();
   t.true(pass(limits.throttledBytes));
 });
 
-test("Mesos 20.3: a framework is refused with 429, and what waits when the leadership ends is cut like any open call", (t) => {
+test("Mesos 20.3: an excess call gets 429, and queued calls are interrupted like other open calls when the leadership ends", (t) => {
   const clock = new ManualClock();
   const schedulers = new SchedulerSessions(new Numbers(), clock, seededRandom(1), new TelemetryRecorder(), read());
   const inputs: Input[] = [];
@@ -112,7 +112,7 @@ test("Mesos 20.3: a framework is refused with 429, and what waits when the leade
   t.is(inputs.length, 3);
 });
 
-test("what is wrong with rate limits is said with its place", (t) => {
+test("an error in the rate limits names the invalid field", (t) => {
   const wrong: readonly (readonly [unknown, string])[] = [
     [{ limits: [{ qps: 1 }] }, "limits[0]: principal is missing"],
     [{ limits: [{ principal: "a" }, { principal: "a" }] }, "limits[1]: an earlier entry has the same principal"],
@@ -129,12 +129,12 @@ test("what is wrong with rate limits is said with its place", (t) => {
 test("13.17 a principal that fills the common lane neither locks out nor delays another", (t) => {
   const clock = new ManualClock();
   const throttle = new Throttle({ byPrincipal: new Map(), others: { perSecond: 1, capacity: 100 } }, clock);
-  const begun: string[] = [];
-  while (throttle.pass("greedy", 1, () => begun.push("greedy")) === undefined);
+  const started: string[] = [];
+  while (throttle.pass("greedy", 1, () => started.push("greedy")) === undefined);
   t.is(
-    throttle.pass("modest", 1, () => begun.push("modest")),
+    throttle.pass("modest", 1, () => started.push("modest")),
     undefined,
   );
   clock.advance(2_000);
-  t.deepEqual(begun, ["greedy", "greedy", "modest"]);
+  t.deepEqual(started, ["greedy", "greedy", "modest"]);
 });

@@ -1,4 +1,4 @@
-/** What Mesos' operator API answers, whichever way an operator reaches it. */
+/** The contract of the Mesos operator API, which every transport must satisfy. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,10 +10,10 @@ import { accept, pair, RawAgent, RawScheduler, Rig, task, until } from "../hosti
 import { MesosSubscriber } from "../support/mesos-subscriber.ts";
 import type { Answered, EventStream, OperatorWay } from "./operator-ways.ts";
 
-const said = ({ code, message }: Answered): string => `${code} ${message}`.trim();
+const statusLine = ({ code, message }: Answered): string => `${code} ${message}`.trim();
 
-/** Calls without a part of their own. */
-const ask = async (way: OperatorWay, type: Type) => (await way.call({ type })).response!;
+/** Sends a call that has no arguments, and returns its response. */
+const query = async (transport: OperatorWay, type: Type) => (await transport.call({ type })).response!;
 
 async function launch({ scheduler, agent }: { scheduler: RawScheduler; agent: RawAgent }, taskId: string): Promise<void> {
   const offer = scheduler.offers.findLast(({ agentId }) => agentId!.value === agent.agentId)!;
@@ -27,9 +27,9 @@ async function next({ events }: EventStream, type: Event_Type, wanted: (event: E
   return events.items.find(is)!;
 }
 
-/** `name` tells runs in one file apart. */
+/** `name` distinguishes the transports that are tested in one file. */
 export function operatorContract(test: TestFn, name: string, open: (rig: Rig) => OperatorWay): void {
-  const suite = (title: string, run: (t: ExecutionContext, way: OperatorWay, rig: Rig) => Promise<void>): void => {
+  const suite = (title: string, run: (t: ExecutionContext, transport: OperatorWay, rig: Rig) => Promise<void>): void => {
     test(`${name}: ${title}`, async (t) => {
       await using rig = await Rig.start({ rehearsals: 0 });
       await run(t, open(rig), rig);
@@ -37,27 +37,27 @@ export function operatorContract(test: TestFn, name: string, open: (rig: Rig) =>
     });
   };
 
-  suite("Mesos 12.1: of a cluster without anything each question is answered", async (t, way) => {
-    t.is((await ask(way, Type.GET_HEALTH)).getHealth?.healthy, true);
-    t.is((await ask(way, Type.GET_VERSION)).getVersion?.versionInfo?.version, "1.11.0");
-    t.is((await ask(way, Type.GET_FLAGS)).type, Response_Type.GET_FLAGS);
-    const { getMaster } = await ask(way, Type.GET_MASTER);
+  suite("Mesos 12.1: every query succeeds on an empty cluster", async (t, transport) => {
+    t.is((await query(transport, Type.GET_HEALTH)).getHealth?.healthy, true);
+    t.is((await query(transport, Type.GET_VERSION)).getVersion?.versionInfo?.version, "1.11.0");
+    t.is((await query(transport, Type.GET_FLAGS)).type, Response_Type.GET_FLAGS);
+    const { getMaster } = await query(transport, Type.GET_MASTER);
     t.regex(getMaster!.masterInfo!.pid!, /^master@127\.0\.0\.1:\d+$/);
     t.true(getMaster!.startTime! <= getMaster!.electedTime!);
-    t.deepEqual((await ask(way, Type.GET_AGENTS)).getAgents?.agents, []);
-    t.deepEqual((await ask(way, Type.GET_FRAMEWORKS)).getFrameworks?.frameworks, []);
-    t.deepEqual((await ask(way, Type.GET_TASKS)).getTasks?.tasks, []);
-    t.deepEqual((await ask(way, Type.GET_STATE)).getState?.getTasks?.tasks, []);
-    t.deepEqual((await ask(way, Type.GET_ROLES)).getRoles?.roles, []);
-    t.deepEqual((await ask(way, Type.GET_WEIGHTS)).getWeights?.weightInfos, []);
-    t.deepEqual((await ask(way, Type.GET_EXECUTORS)).getExecutors?.executors, []);
-    t.deepEqual((await ask(way, Type.GET_OPERATIONS)).getOperations?.operations, []);
-    t.deepEqual((await ask(way, Type.GET_QUOTA)).getQuota?.status?.configs, []);
-    t.deepEqual((await ask(way, Type.GET_MAINTENANCE_SCHEDULE)).getMaintenanceSchedule?.schedule?.windows, []);
-    t.deepEqual((await ask(way, Type.GET_MAINTENANCE_STATUS)).getMaintenanceStatus?.status?.downMachines, []);
+    t.deepEqual((await query(transport, Type.GET_AGENTS)).getAgents?.agents, []);
+    t.deepEqual((await query(transport, Type.GET_FRAMEWORKS)).getFrameworks?.frameworks, []);
+    t.deepEqual((await query(transport, Type.GET_TASKS)).getTasks?.tasks, []);
+    t.deepEqual((await query(transport, Type.GET_STATE)).getState?.getTasks?.tasks, []);
+    t.deepEqual((await query(transport, Type.GET_ROLES)).getRoles?.roles, []);
+    t.deepEqual((await query(transport, Type.GET_WEIGHTS)).getWeights?.weightInfos, []);
+    t.deepEqual((await query(transport, Type.GET_EXECUTORS)).getExecutors?.executors, []);
+    t.deepEqual((await query(transport, Type.GET_OPERATIONS)).getOperations?.operations, []);
+    t.deepEqual((await query(transport, Type.GET_QUOTA)).getQuota?.status?.configs, []);
+    t.deepEqual((await query(transport, Type.GET_MAINTENANCE_SCHEDULE)).getMaintenanceSchedule?.schedule?.windows, []);
+    t.deepEqual((await query(transport, Type.GET_MAINTENANCE_STATUS)).getMaintenanceStatus?.status?.downMachines, []);
   });
 
-  suite("Mesos 12.1: what is malformed, unknown or not supported is refused with a text", async (t, way) => {
+  suite("Mesos 12.1: malformed, unknown and unsupported calls are rejected with the expected status and message", async (t, transport) => {
     const refusals = {
       "400 Failed to validate master::Call: Expecting 'type' to be present": {},
       "400 Failed to validate master::Call: Expecting 'get_metrics' to be present": { type: Type.GET_METRICS },
@@ -72,18 +72,18 @@ export function operatorContract(test: TestFn, name: string, open: (rig: Rig) =>
       "501 Draining agents are not supported by this version": { type: Type.DRAIN_AGENT, drainAgent: { agentId: { value: "a" } } },
       "501 Maintenance schedules are not supported by this version": { type: Type.START_MAINTENANCE, startMaintenance: { machines: [] } },
     };
-    for (const [expected, call] of Object.entries(refusals)) t.is(said(await way.call(call)), expected.trim());
-    t.regex(said(await way.call({ type: Type.READ_FILE, readFile: { path: "/master/log" } })), /^400 .*read_file\.offset/);
+    for (const [expected, call] of Object.entries(refusals)) t.is(statusLine(await transport.call(call)), expected.trim());
+    t.regex(statusLine(await transport.call({ type: Type.READ_FILE, readFile: { path: "/master/log" } })), /^400 .*read_file\.offset/);
   });
 
-  suite("Mesos 12.1: tasks, frameworks, agents and roles are told as they are", async (t, way, rig) => {
+  suite("Mesos 12.1: the current tasks, frameworks, agents and roles are reported", async (t, transport, rig) => {
     const all = await pair(rig, "web");
     await launch(all, "t1");
     const { agent, scheduler } = all;
     const { launchId } = agent.said("launch")[0]!;
     agent.update(launchId, 1, { state: TaskState.TASK_RUNNING, containerStatus: { containerId: { value: "c1" } } }, TaskState.TASK_RUNNING);
     await until(() => scheduler.updates.length > 0, "an update");
-    const { getState } = await ask(way, Type.GET_STATE);
+    const { getState } = await query(transport, Type.GET_STATE);
     const [one] = getState!.getTasks!.tasks;
     t.deepEqual(
       [one!.taskId!.value, one!.frameworkId!.value, one!.agentId!.value, stateName(one!.state)],
@@ -97,13 +97,13 @@ export function operatorContract(test: TestFn, name: string, open: (rig: Rig) =>
     const [framework] = getState!.getFrameworks!.frameworks;
     t.deepEqual([framework!.frameworkInfo!.id!.value, framework!.active, framework!.connected, framework!.recovered], ["web", true, true, false]);
     t.is(cpus(framework!.allocatedResources), 0.1);
-    const { roles } = (await ask(way, Type.GET_ROLES)).getRoles!;
+    const { roles } = (await query(transport, Type.GET_ROLES)).getRoles!;
     t.deepEqual(
       roles.map((role) => [role.name, role.weight, role.frameworks[0]?.value]),
       [["*", 1, "web"]],
     );
     const metrics = new Map(
-      (await way.call({ type: Type.GET_METRICS, getMetrics: {} })).response!.getMetrics!.metrics.map((each) => [each.name, each.value]),
+      (await transport.call({ type: Type.GET_METRICS, getMetrics: {} })).response!.getMetrics!.metrics.map((each) => [each.name, each.value]),
     );
     const shown = [
       "master/elected",
@@ -119,64 +119,64 @@ export function operatorContract(test: TestFn, name: string, open: (rig: Rig) =>
     );
   });
 
-  suite("Mesos 12.1: files are listed, and read in parts; more is logged for a while", async (t, way, rig) => {
+  suite("Mesos 12.1: files can be listed and read in ranges, and the logging level can be raised", async (t, transport, rig) => {
     const directory = mkdtempSync(join(tmpdir(), "operator-"));
     writeFileSync(join(directory, "log"), "one two");
     rig.files.attach("/master", directory);
-    const { listFiles } = (await way.call({ type: Type.LIST_FILES, listFiles: { path: "/master" } })).response!;
+    const { listFiles } = (await transport.call({ type: Type.LIST_FILES, listFiles: { path: "/master" } })).response!;
     t.deepEqual(
       listFiles!.fileInfos.map(({ path, size }) => [path, size]),
       [["/master/log", 7n]],
     );
-    const read = (path: string, length?: bigint) => way.call({ type: Type.READ_FILE, readFile: { path, offset: 4n, length } });
+    const read = (path: string, length?: bigint) => transport.call({ type: Type.READ_FILE, readFile: { path, offset: 4n, length } });
     const { readFile } = (await read("/master/log", 2n)).response!;
     t.deepEqual([readFile!.size, Buffer.from(readFile!.data!).toString()], [7n, "tw"]);
-    t.regex(said(await read("/master/none")), /^404 /);
-    t.regex(said(await read("/master")), /^400 /);
-    t.is((await ask(way, Type.GET_LOGGING_LEVEL)).getLoggingLevel?.level, 0);
+    t.regex(statusLine(await read("/master/none")), /^404 /);
+    t.regex(statusLine(await read("/master")), /^400 /);
+    t.is((await query(transport, Type.GET_LOGGING_LEVEL)).getLoggingLevel?.level, 0);
     const setLoggingLevel = { level: 1, duration: { nanoseconds: 60_000_000_000n } };
-    t.is(said(await way.call({ type: Type.SET_LOGGING_LEVEL, setLoggingLevel })), "200");
-    t.is((await ask(way, Type.GET_LOGGING_LEVEL)).getLoggingLevel?.level, 1);
+    t.is(statusLine(await transport.call({ type: Type.SET_LOGGING_LEVEL, setLoggingLevel })), "200");
+    t.is((await query(transport, Type.GET_LOGGING_LEVEL)).getLoggingLevel?.level, 1);
     rmSync(directory, { recursive: true });
   });
 
-  suite("Mesos 12.1: an order is answered with 200 once it holds, and refused as Mesos refuses it", async (t, way, rig) => {
+  suite("Mesos 12.1: a command returns 200 once it has taken effect, and an invalid one is rejected as in Mesos", async (t, transport, rig) => {
     const { agent, scheduler } = await pair(rig, "web");
     const agentId = { value: agent.agentId };
-    const weigh = (role: string, weight: number) => way.call({ type: Type.UPDATE_WEIGHTS, updateWeights: { weightInfos: [{ role, weight }] } });
-    t.is(said(await weigh("ads", 2.5)), "200");
+    const weigh = (role: string, weight: number) => transport.call({ type: Type.UPDATE_WEIGHTS, updateWeights: { weightInfos: [{ role, weight }] } });
+    t.is(statusLine(await weigh("ads", 2.5)), "200");
     t.deepEqual(
-      (await ask(way, Type.GET_WEIGHTS)).getWeights?.weightInfos.map(({ role, weight }) => [role, weight]),
+      (await query(transport, Type.GET_WEIGHTS)).getWeights?.weightInfos.map(({ role, weight }) => [role, weight]),
       [["ads", 2.5]],
     );
     t.is(
-      said(await weigh("ads", 0)),
+      statusLine(await weigh("ads", 0)),
       "400 Failed to validate update weights request JSON for role 'ads': Invalid weight '0': Weights must be positive",
     );
-    t.regex(said(await weigh("a//b", 1)), /^400 Failed to validate update weights request JSON: Invalid role 'a\/\/b': /);
+    t.regex(statusLine(await weigh("a//b", 1)), /^400 Failed to validate update weights request JSON: Invalid role 'a\/\/b': /);
 
-    t.is(said(await way.call({ type: Type.REACTIVATE_AGENT, reactivateAgent: { agentId } })), "400 Agent is not deactivated");
-    t.is(said(await way.call({ type: Type.DEACTIVATE_AGENT, deactivateAgent: { agentId } })), "200");
-    const [member] = (await ask(way, Type.GET_AGENTS)).getAgents!.agents;
+    t.is(statusLine(await transport.call({ type: Type.REACTIVATE_AGENT, reactivateAgent: { agentId } })), "400 Agent is not deactivated");
+    t.is(statusLine(await transport.call({ type: Type.DEACTIVATE_AGENT, deactivateAgent: { agentId } })), "200");
+    const [member] = (await query(transport, Type.GET_AGENTS)).getAgents!.agents;
     t.deepEqual([member!.active, member!.deactivated], [false, true]);
-    t.is(said(await way.call({ type: Type.REACTIVATE_AGENT, reactivateAgent: { agentId } })), "200");
-    t.is(said(await way.call({ type: Type.DEACTIVATE_AGENT, deactivateAgent: { agentId: { value: "x" } } })), "400 Unknown agent");
+    t.is(statusLine(await transport.call({ type: Type.REACTIVATE_AGENT, reactivateAgent: { agentId } })), "200");
+    t.is(statusLine(await transport.call({ type: Type.DEACTIVATE_AGENT, deactivateAgent: { agentId: { value: "x" } } })), "400 Unknown agent");
 
-    t.is(said(await way.call({ type: Type.MARK_AGENT_GONE, markAgentGone: { agentId: { value: "x" } } })), "404 Agent 'x' not found");
-    for (const _ of ["first", "again"]) t.is(said(await way.call({ type: Type.MARK_AGENT_GONE, markAgentGone: { agentId } })), "200");
-    t.deepEqual((await ask(way, Type.GET_AGENTS)).getAgents!.agents, []);
+    t.is(statusLine(await transport.call({ type: Type.MARK_AGENT_GONE, markAgentGone: { agentId: { value: "x" } } })), "404 Agent 'x' not found");
+    for (const _ of ["first", "again"]) t.is(statusLine(await transport.call({ type: Type.MARK_AGENT_GONE, markAgentGone: { agentId } })), "200");
+    t.deepEqual((await query(transport, Type.GET_AGENTS)).getAgents!.agents, []);
 
-    const teardown = () => way.call({ type: Type.TEARDOWN, teardown: { frameworkId: { value: "web" } } });
-    t.is(said(await teardown()), "200");
-    t.is(said(await teardown()), "400 No framework found with specified ID");
+    const teardown = () => transport.call({ type: Type.TEARDOWN, teardown: { frameworkId: { value: "web" } } });
+    t.is(statusLine(await teardown()), "200");
+    t.is(statusLine(await teardown()), "400 No framework found with specified ID");
     await until(() => scheduler.ended, "the end of its stream");
-    const { getFrameworks } = await ask(way, Type.GET_FRAMEWORKS);
+    const { getFrameworks } = await query(transport, Type.GET_FRAMEWORKS);
     t.deepEqual([getFrameworks!.frameworks.length, getFrameworks!.completedFrameworks[0]!.frameworkInfo!.id!.value], [0, "web"]);
   });
 
-  suite("Mesos 12.2: SUBSCRIBED with all there is, a HEARTBEAT, then each change", async (t, way, rig) => {
+  suite("Mesos 12.2: a subscriber receives SUBSCRIBED with the full state, a HEARTBEAT, and then each change", async (t, transport, rig) => {
     const before = await pair(rig, "before");
-    const stream = way.subscribe();
+    const stream = transport.subscribe();
     await next(stream, Event_Type.HEARTBEAT);
     t.deepEqual(
       stream.events.items.map(({ type }) => type),
@@ -199,15 +199,15 @@ export function operatorContract(test: TestFn, name: string, open: (rig: Rig) =>
     t.deepEqual([taskUpdated!.frameworkId!.value, taskUpdated!.status!.taskId!.value, taskUpdated!.state], ["before", "t1", TaskState.TASK_RUNNING]);
     new RawScheduler(rig, "before").subscribe();
     await next(stream, Event_Type.FRAMEWORK_UPDATED);
-    await way.call({ type: Type.MARK_AGENT_GONE, markAgentGone: { agentId: { value: agent.agentId } } });
+    await transport.call({ type: Type.MARK_AGENT_GONE, markAgentGone: { agentId: { value: agent.agentId } } });
     await next(stream, Event_Type.AGENT_REMOVED);
-    await way.call({ type: Type.TEARDOWN, teardown: { frameworkId: { value: "after" } } });
+    await transport.call({ type: Type.TEARDOWN, teardown: { frameworkId: { value: "after" } } });
     await next(stream, Event_Type.FRAMEWORK_REMOVED);
 
-    const [told, now] = [new MesosSubscriber(), new MesosSubscriber()];
-    for (const event of stream.events.items) told.hear(event);
-    now.snapshot((await ask(way, Type.GET_STATE)).getState!);
-    t.deepEqual(told.known, now.known);
+    const [fromEvents, fromSnapshot] = [new MesosSubscriber(), new MesosSubscriber()];
+    for (const event of stream.events.items) fromEvents.hear(event);
+    fromSnapshot.snapshot((await query(transport, Type.GET_STATE)).getState!);
+    t.deepEqual(fromEvents.known, fromSnapshot.known);
     stream.leave();
     await until(() => rig.master.mesosOperator.subscribed === 0, "the end of the subscription");
   });

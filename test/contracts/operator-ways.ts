@@ -1,4 +1,4 @@
-/** The ways by which an operator reaches a master, alike for whoever tests what it is answered. */
+/** The transports of the operator API behind one interface, so that the same tests run on each. */
 import { type IncomingMessage, request } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { ANONYMOUS } from "../../src/model/caller.ts";
@@ -16,7 +16,7 @@ export interface Answered {
   readonly response?: Response;
 }
 
-/** Events as an operator has them: SUBSCRIBED is one. */
+/** The events that an operator receives, with the parts of SUBSCRIBED merged into one event. */
 export class EventStream {
   readonly events = new Collector<Event>();
   ended = false;
@@ -81,13 +81,13 @@ function overGrpc(rig: Rig): OperatorWay {
       );
   return {
     call: async (call) => {
-      const answered = { code: 0, message: "" };
+      const result = { code: 0, message: "" };
       const parts: Response[] = [];
       for await (const { item } of open(call) as AsyncIterable<MesosOperatorItem>) {
-        if (item?.$case === "status") Object.assign(answered, { code: item.value.code, message: item.value.message });
+        if (item?.$case === "status") Object.assign(result, { code: item.value.code, message: item.value.message });
         if (item?.$case === "response") parts.push(item.value);
       }
-      return parts.length === 0 ? answered : { ...answered, response: merged(parts) };
+      return parts.length === 0 ? result : { ...result, response: merged(parts) };
     },
     subscribe: () => {
       const stream = new EventStream();
@@ -103,25 +103,25 @@ function overGrpc(rig: Rig): OperatorWay {
 
 function overHttp({ http: port }: Rig, type: "application/json" | "application/x-protobuf"): OperatorWay {
   const isJson = type === "application/json";
-  const open = (call: Partial<Call>, onAnswer: (answer: IncomingMessage) => void) => {
-    const asked = Call.fromPartial(call as never);
-    const sent = request({ port, host: "127.0.0.1", method: "POST", path: "/api/v1", headers: { "content-type": type, accept: type } }, onAnswer);
-    return sent.on("error", () => {}).end(isJson ? encodeJson(Call, asked) : Call.encode(asked).finish());
+  const open = (call: Partial<Call>, onResponse: (incoming: IncomingMessage) => void) => {
+    const fullCall = Call.fromPartial(call as never);
+    const sent = request({ port, host: "127.0.0.1", method: "POST", path: "/api/v1", headers: { "content-type": type, accept: type } }, onResponse);
+    return sent.on("error", () => {}).end(isJson ? encodeJson(Call, fullCall) : Call.encode(fullCall).finish());
   };
   return {
     call: async (call) => {
-      const answer = await new Promise<IncomingMessage>((resolve) => open(call, resolve));
-      const body = await buffer(answer);
-      const code = answer.statusCode!;
-      if (answer.headers["content-type"] !== type) return { code, message: body.toString() };
+      const incoming = await new Promise<IncomingMessage>((resolve) => open(call, resolve));
+      const body = await buffer(incoming);
+      const code = incoming.statusCode!;
+      if (incoming.headers["content-type"] !== type) return { code, message: body.toString() };
       return { code, message: "", response: isJson ? decodeJson(Response, body) : Response.decode(body) };
     },
     subscribe: () => {
       const stream = new EventStream();
-      const sent = open({ type: Call_Type.SUBSCRIBE }, (answer) => {
+      const sent = open({ type: Call_Type.SUBSCRIBE }, (incoming) => {
         const records = new RecordDecoder(2 ** 24);
-        answer.on("error", () => {}).on("close", stream.end);
-        answer.on("data", (chunk: Buffer) => {
+        incoming.on("error", () => {}).on("close", stream.end);
+        incoming.on("data", (chunk: Buffer) => {
           for (const record of records.push(chunk)) stream.hear(isJson ? decodeJson(Event, record) : Event.decode(record));
         });
       });

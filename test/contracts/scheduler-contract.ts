@@ -1,4 +1,4 @@
-/** What the scheduler API answers, whichever way a framework reaches it. */
+/** The contract of the scheduler API, which every transport must satisfy. */
 import type { ExecutionContext, TestFn } from "ava";
 import { type FrameworkInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
@@ -6,19 +6,19 @@ import { RawAgent, Rig, task, until } from "../hostile/rig.ts";
 import { ended, next, subscribe, subscription } from "../support/api-framework.ts";
 import type { Way } from "../support/scheduler-ways.ts";
 
-/** `name` tells runs in one file apart. */
+/** `name` distinguishes the transports that are tested in one file. */
 export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) => Way | Promise<Way>): void {
-  const suite = (title: string, run: (t: ExecutionContext, way: Way, rig: Rig) => Promise<void>): void => {
+  const suite = (title: string, run: (t: ExecutionContext, transport: Way, rig: Rig) => Promise<void>): void => {
     test(`${name}: ${title}`, async (t) => {
       await using rig = await Rig.start({ rehearsals: 0 });
-      using way = await open(rig);
-      await run(t, way, rig);
+      using transport = await open(rig);
+      await run(t, transport, rig);
       t.is(await rig.trouble(), undefined);
     });
   };
 
-  suite("Mesos 4.1: SUBSCRIBED first, then a HEARTBEAT; MasterInfo says where the master is", async (t, way, { http }) => {
-    const { stream } = await subscribe(way);
+  suite("Mesos 4.1: SUBSCRIBED comes first, then a HEARTBEAT, and MasterInfo has the master's address", async (t, transport, { http }) => {
+    const { stream } = await subscribe(transport);
     await next(stream, Event_Type.HEARTBEAT);
     const [first, second] = stream.events.items;
     t.deepEqual([first!.type, second!.type], [Event_Type.SUBSCRIBED, Event_Type.HEARTBEAT]);
@@ -29,11 +29,11 @@ export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) =
     t.deepEqual([address!.hostname, address!.ip, address!.port], ["127.0.0.1", "127.0.0.1", http]);
   });
 
-  suite("a task is launched on an offer, its updates come and are acknowledged", async (t, way, rig) => {
+  suite("a task is launched on an offer, and its updates are delivered and acknowledged", async (t, transport, rig) => {
     const agent = new RawAgent(rig, "a");
     agent.greet();
     await agent.confirmed();
-    const framework = await subscribe(way);
+    const framework = await subscribe(transport);
     const offer = await framework.offer();
     t.deepEqual(await framework.launch(offer.id!.value!, [task("t", agent.agentId)]), { code: 202, message: "" });
     await until(() => agent.said("launch").length === 1, "the launch");
@@ -46,12 +46,12 @@ export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) =
     await until(() => agent.said("kill").length === 1, "the kill");
   });
 
-  suite("Mesos 4.5: calls of whom nobody knows, who is not subscribed, or who names no stream or another one", async (t, way) => {
-    const framework = await subscribe(way);
+  suite("Mesos 4.5: calls from an unknown or unsubscribed framework, or with a missing or wrong stream id, are rejected", async (t, transport) => {
+    const framework = await subscribe(transport);
     const revive = { type: Call_Type.REVIVE };
     const { stream, id } = framework;
     t.deepEqual(await framework.call({ ...revive, frameworkId: { value: "x" } }), { code: 400, message: "Framework cannot be found" });
-    t.is((await way.call(Call.fromPartial({ ...revive, frameworkId: { value: id } }), undefined)).code, 400);
+    t.is((await transport.call(Call.fromPartial({ ...revive, frameworkId: { value: id } }), undefined)).code, 400);
     t.is((await framework.call(revive, "5d1f0ad2-0000-4000-8000-000000000000")).code, 400);
     t.is((await framework.call(revive)).code, 202);
     t.deepEqual(await framework.call({}), { code: 400, message: "Failed to validate scheduler::Call: Expecting 'type' to be present" });
@@ -61,14 +61,14 @@ export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) =
     });
     t.is((await framework.call({ type: Call_Type.UNKNOWN })).code, 501);
     stream.leave();
-    let answer = await framework.call(revive);
-    while (answer.code === 202) answer = await framework.call(revive);
-    t.deepEqual(answer, { code: 403, message: "Framework is not subscribed" });
+    let reply = await framework.call(revive);
+    while (reply.code === 202) reply = await framework.call(revive);
+    t.deepEqual(reply, { code: 403, message: "Framework is not subscribed" });
   });
 
-  suite("Mesos 4.3: who subscribes again takes over; the older stream is told so, and ends", async (t, way) => {
-    const first = await subscribe(way, { id: { value: "f" } });
-    const second = await subscribe(way, { id: { value: "f" } });
+  suite("Mesos 4.3: a new subscription takes over; the older stream receives an ERROR and ends", async (t, transport) => {
+    const first = await subscribe(transport, { id: { value: "f" } });
+    const second = await subscribe(transport, { id: { value: "f" } });
     await ended(first.stream);
     const { error } = await next(first.stream, Event_Type.ERROR);
     t.is(error!.message, "Framework failed over");
@@ -76,9 +76,9 @@ export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) =
     t.is((await second.call({ type: Call_Type.REVIVE })).code, 202);
   });
 
-  suite("Mesos 4.2: what is malformed is refused; what is not allowed is an ERROR, and the end of the stream", async (t, way) => {
+  suite("Mesos 4.2: a malformed SUBSCRIBE is rejected; a disallowed one receives an ERROR and its stream ends", async (t, transport) => {
     const refused = async (info: Partial<FrameworkInfo>, more: object = {}): Promise<string> => {
-      const stream = way.subscribe({ ...subscription(info), ...more });
+      const stream = transport.subscribe({ ...subscription(info), ...more });
       await ended(stream);
       if (stream.refusal?.code === 400) return stream.refusal.message;
       return (await next(stream, Event_Type.ERROR)).error!.message!;
@@ -89,19 +89,19 @@ export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) =
     t.regex(await refused({ failoverTimeout: -1 }), /failover_timeout/);
   });
 
-  suite("Mesos 5: TEARDOWN ends the framework for good, and its stream after the answer", async (t, way) => {
-    const framework = await subscribe(way);
+  suite("Mesos 5: TEARDOWN removes the framework permanently, and ends its stream after the reply", async (t, transport) => {
+    const framework = await subscribe(transport);
     t.deepEqual(await framework.call({ type: Call_Type.TEARDOWN }), { code: 202, message: "" });
     await ended(framework.stream);
-    const again = way.subscribe(subscription({ id: { value: framework.id } }));
+    const again = transport.subscribe(subscription({ id: { value: framework.id } }));
     t.is((await next(again, Event_Type.ERROR)).error!.message, "Framework has been removed");
   });
 
-  suite("Mesos 5: UPDATE_FRAMEWORK takes offer constraints, by which agents are offered from then on", async (t, way, rig) => {
+  suite("Mesos 5: UPDATE_FRAMEWORK sets offer constraints, which apply to later offers", async (t, transport, rig) => {
     const agent = new RawAgent(rig, "a");
     agent.greet();
     await agent.confirmed();
-    const framework = await subscribe(way);
+    const framework = await subscribe(transport);
     const offer = await framework.offer();
     const frameworkInfo = { id: { value: framework.id }, user: "root", name: "renamed", capabilities: [{ type: 6 }], roles: ["*"] };
     const update = (predicate: object) => {
@@ -121,11 +121,11 @@ export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) =
     t.is(framework.stream.events.items.filter(({ type }) => type === Event_Type.OFFERS).length, 2);
   });
 
-  suite("S4, S11: the ways in which frameworks decline, and what has no effect", async (t, way, rig) => {
+  suite("S4, S11: every form of declining an offer is accepted, and so are calls that have no effect", async (t, transport, rig) => {
     const agent = new RawAgent(rig, "a");
     agent.greet();
     await agent.confirmed();
-    const framework = await subscribe(way);
+    const framework = await subscribe(transport);
     const offer = await framework.offer();
     for (const call of [
       {

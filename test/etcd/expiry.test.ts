@@ -26,7 +26,7 @@ function certificate(days: number): Buffer {
   );
 }
 
-test("a certificate is told of while there is time: with a fifth of its life left, and at most 30 days", (t) => {
+test("a certificate causes a warning when a fifth of its lifetime is left, but at most 30 days before it expires", (t) => {
   const now = Date.now();
   const day = validities({ ca: certificate(3_650), certificate: certificate(1) });
   t.deepEqual(
@@ -34,15 +34,15 @@ test("a certificate is told of while there is time: with a fifth of its life lef
     ["etcd-ca", "etcd-cert"],
   );
   t.deepEqual(expiryDoubts(day, now + 0.75 * DAY_MS), []);
-  const [doubt = "", ...others] = expiryDoubts(day, now + 0.85 * DAY_MS);
-  t.regex(doubt, /^the certificate of --etcd-cert expires at \d{4}-\d\d-\d\d \d\d:\d\d UTC: renew the file/);
+  const [warning = "", ...others] = expiryDoubts(day, now + 0.85 * DAY_MS);
+  t.regex(warning, /^the certificate of --etcd-cert expires at \d{4}-\d\d-\d\d \d\d:\d\d UTC: renew the file/);
   t.deepEqual(others, []);
   t.regex(expiryDoubts(day, now + 2 * DAY_MS)[0]!, /expired at/);
   t.is(expiryDoubts(day, now + 3_615 * DAY_MS).length, 1);
   t.is(expiryDoubts(day, now + 3_625 * DAY_MS).length, 2);
 });
 
-test("a file of authorities lasts as long as the last of them", (t) => {
+test("a file of authorities is valid until the last of them expires", (t) => {
   const both = Buffer.concat([certificate(1), certificate(3_650)]);
   t.deepEqual(expiryDoubts(validities({ ca: both }), Date.now() + 2 * DAY_MS), []);
   t.deepEqual(validities({ ca: Buffer.from("no certificate") }), []);

@@ -13,7 +13,7 @@ const node = (name: string, revision: number | undefined, isOwn = false): Member
   isOwn,
 });
 
-test("a new leader comes last, then removes all of its cluster that stand before it, and nothing of others", (t) => {
+test("a new leader appends its node, then removes the earlier nodes of its own cluster only", (t) => {
   const before = [node("1", 5), node("2", undefined), node("3", 0, true), node("4", 0)];
   t.deepEqual(review(before, leads(7, true), false), { add: "leader" });
   const after = [...before, node("5", 7, true), node("6", 0)];
@@ -21,45 +21,45 @@ test("a new leader comes last, then removes all of its cluster that stand before
   t.is(review([node("2", undefined), ...after.slice(4)], leads(7, true), false), "right");
 });
 
-test("a leader takes the place of who spoke for it", (t) => {
+test("a leader replaces the node that a standby published for it", (t) => {
   t.deepEqual(review([node("1", 7)], leads(7, true), false), { add: "leader" });
   t.deepEqual(review([node("1", 7), node("2", 7, true)], leads(7, true), false), { remove: ["1"] });
 });
 
-test("a deposed leader that does not know it yet leaves the next one alone", (t) => {
+test("a deposed leader that is not yet aware of it does not remove its successor's node", (t) => {
   t.is(review([node("5", 9), node("6", 0, true)], leads(7, true), true), "right");
   t.deepEqual(review([node("5", 9)], leads(7, true), true), { add: "candidate" });
 });
 
-test("a standby stands behind a leader only", (t) => {
+test("a standby is published only behind a leader", (t) => {
   t.deepEqual(review([node("1", 7)], undefined, false), { add: "candidate" });
   t.is(review([], undefined, true), "right");
   const alone = [node("2", 0, true), node("3", 0)];
   t.is(review(alone, undefined, false), "wait");
-  t.deepEqual(review(alone, undefined, true), { remove: ["2"] }, "its own");
-  t.deepEqual(review([node("1", 7, true)], undefined, true), { remove: ["1"] }, "it led, or spoke for who did");
+  t.deepEqual(review(alone, undefined, true), { remove: ["2"] }, "it removes only its own node");
+  t.deepEqual(review([node("1", 7, true)], undefined, true), { remove: ["1"] }, "it was the leader, or published the leader's node");
 });
 
-test("a standby speaks for a leader that does not come itself", (t) => {
+test("a standby publishes a leader that does not publish itself", (t) => {
   const members = [node("1", 5), node("2", 0, true)];
   t.is(review(members, leads(7, false), false), "wait");
   t.deepEqual(review(members, leads(7, false), true), { add: "leader" });
-  t.deepEqual(review([...members, node("3", 7)], leads(7, false), true), { remove: ["1", "2"] }, "whoever added it");
+  t.deepEqual(review([...members, node("3", 7)], leads(7, false), true), { remove: ["1", "2"] }, "regardless of which master added the node");
 });
 
-test("ids say epoch and cluster; those of others, and whatever else is there, do not", (t) => {
+test("a member id encodes the epoch and the cluster; foreign and malformed ids give no epoch", (t) => {
   t.deepEqual(epochOf(memberId("abc", epoch(12)), "abc"), epoch(12));
   t.deepEqual(epochOf(memberId("abc", NO_EPOCH), "abc"), NO_EPOCH);
   for (const id of [memberId("abcd", epoch(1)), "7b1bb3c5-1f1a-4b3f-8a6e-0d3b5c5e0a11", "", "1-1-", undefined, null, 5, {}])
     t.is(epochOf(id, "abc"), undefined);
 });
 
-test("nodes are ordered by their numbers, whatever their label", (t) => {
+test("nodes are ordered by sequence number, regardless of their prefix", (t) => {
   const names = ["json.info_0000000010", "log_replicas", "info_0000000009", "0000000011", "json.info_", "x-5", "json.info_-000000002"];
   t.deepEqual(numbered(names), ["json.info_-000000002", "info_0000000009", "json.info_0000000010", "0000000011"]);
 });
 
-/** ZooKeeper and masters with their own pace: each looks, and acts on what it saw some time later. */
+/** A model of ZooKeeper and three masters. Each master reads the nodes, and acts later on that possibly stale view. */
 class World {
   nodes: { readonly number: number; readonly epoch: Epoch; readonly owner: number }[] = [];
   #next = 0;
@@ -74,7 +74,7 @@ class World {
     this.leaders.unshift({ master, epoch: epoch(this.leaders.length + 1) });
   }
 
-  /** Heartbeats may be late, but do not go back. */
+  /** Notifies a master of the newest leader. Notifications may be late, but never go back to an older leader. */
   hear(master: number): void {
     this.masters[master]!.known = this.leaders[0];
   }
@@ -83,24 +83,24 @@ class World {
     this.masters[master]!.seen = [...this.nodes];
   }
 
-  /** Returns whether there was nothing to do. */
+  /** Returns true if the order was already correct. */
   act(master: number, hasWaited: boolean): boolean {
     const { known, seen } = this.masters[master]!;
     if (seen === undefined) return false;
     this.masters[master]!.seen = undefined;
-    const members = seen.map(({ number, epoch: said, owner }) => ({ name: String(number), epoch: said, isOwn: owner === master }));
-    const finding = review(members, known && { epoch: known.epoch, isSelf: known.master === master }, hasWaited);
-    if (typeof finding === "string") return finding === "right";
-    if ("add" in finding) this.nodes.push({ number: this.#next++, epoch: finding.add === "leader" ? known!.epoch : NO_EPOCH, owner: master });
+    const members = seen.map(({ number, epoch: nodeEpoch, owner }) => ({ name: String(number), epoch: nodeEpoch, isOwn: owner === master }));
+    const action = review(members, known && { epoch: known.epoch, isSelf: known.master === master }, hasWaited);
+    if (typeof action === "string") return action === "right";
+    if ("add" in action) this.nodes.push({ number: this.#next++, epoch: action.add === "leader" ? known!.epoch : NO_EPOCH, owner: master });
     else {
-      const removed = finding.remove.map(Number);
+      const removed = action.remove.map(Number);
       if (removed.every((number) => this.nodes.some((each) => each.number === number)))
         this.nodes = this.nodes.filter(({ number }) => !removed.includes(number));
     }
     return false;
   }
 
-  /** The master is cut off for longer than its session lasts; nothing that it sends in it is taken any more. */
+  /** Expires the master's session. Its nodes disappear, and its pending requests are discarded. */
   expire(master: number): void {
     this.masters[master]!.seen = undefined;
     this.nodes = this.nodes.filter(({ owner }) => owner !== master);
@@ -116,27 +116,27 @@ const events = fc.array(
   { maxLength: 60, size: "max" },
 );
 
-test("whatever happens in which order, the newest leader is first in the end, and an older one never replaces it", (t) => {
+test("in any interleaving, the newest leader ends up first and an older one never replaces it", (t) => {
   const property = fc.property(events, (history) => {
     const world = new World();
-    for (const { kind, master: who } of history) {
+    for (const { kind, master: index } of history) {
       const before = world.nodes[0];
-      if (kind === "actLate") world.act(who, true);
-      else if (kind === "act") world.act(who, false);
-      else world[kind as "elect" | "hear" | "expire" | "look"](who);
+      if (kind === "actLate") world.act(index, true);
+      else if (kind === "act") world.act(index, false);
+      else world[kind as "elect" | "hear" | "expire" | "look"](index);
       const isGone = before !== undefined && !world.nodes.includes(before);
-      // Nobody at all: the only one that stood behind was cut off in the same moment.
+      // The list may be empty, if the session of the only node behind the leader expired at the same time.
       const isOlder = world.nodes[0] !== undefined && compareEpochs(world.nodes[0].epoch, before?.epoch ?? NO_EPOCH) < 0;
       assert(!isGone || !isOlder || kind === "expire", "an older leader came back");
     }
     if (world.leaders.length === 0) return;
-    for (const who of [0, 1, 2]) world.hear(who);
+    for (const index of [0, 1, 2]) world.hear(index);
     for (let round = 0, isQuiet = false; !isQuiet; round += 1) {
-      assert(round < 10, "they never agree");
+      assert(round < 10, "the masters do not converge");
       isQuiet = true;
-      for (const who of [0, 1, 2]) {
-        world.look(who);
-        isQuiet = world.act(who, true) && isQuiet;
+      for (const index of [0, 1, 2]) {
+        world.look(index);
+        isQuiet = world.act(index, true) && isQuiet;
       }
     }
     const { master: owner, epoch: newest } = world.leaders[0]!;

@@ -6,7 +6,7 @@ import { runs } from "../support/property-runs.ts";
 
 const bytes = (maxLength: number) => fc.uint8Array({ maxLength, size: "max" }).map((array) => Buffer.from(array));
 
-test("messages are found in a stream however it is cut", (t) => {
+test("messages are recovered from a stream regardless of chunk boundaries", (t) => {
   const property = fc.property(
     fc.array(bytes(60), { maxLength: 12 }),
     fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),
@@ -25,12 +25,12 @@ test("messages are found in a stream however it is cut", (t) => {
   t.notThrows(() => fc.assert(property, runs(100)));
 });
 
-test("lengths that no message has are refused before anything is kept", (t) => {
+test("invalid message lengths are rejected before the body is buffered", (t) => {
   for (const length of [-1, MAX_FRAME_BYTES + 1, 0x48545450])
     t.throws(() => [...new Frames().push(new JuteWriter().int(length).end())], { instanceOf: Malformed });
 });
 
-test("what was written is read", (t) => {
+test("values survive a round trip through the writer and the reader", (t) => {
   const values = fc.record({
     int: fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),
     long: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
@@ -46,12 +46,12 @@ test("what was written is read", (t) => {
 
 const calls: readonly Call<unknown>[] = [getChildren("/a"), getNode("/a"), create("member", "/a/b_", "{}", "open"), remove(["/a", "/b"])];
 
-/** Runs of small numbers are more like an answer than any bytes. */
+/** Sequences of small integers resemble real replies more closely than random bytes do. */
 const plausible = fc
   .array(fc.oneof(fc.integer({ min: -3, max: 9 }), fc.integer()), { maxLength: 40 })
   .map((ints) => ints.reduce((writer, int) => writer.int(int | 0), new JuteWriter()).end());
 
-test("any answer is read, or refused as malformed, within its length", (t) => {
+test("any reply is either decoded or rejected with a protocol error, without reading past its end", (t) => {
   const property = fc.property(fc.oneof(bytes(200), plausible), (message) => {
     for (const read of [
       readWelcome,
@@ -72,6 +72,6 @@ test("any answer is read, or refused as malformed, within its length", (t) => {
   t.notThrows(() => fc.assert(property, runs(3_000)));
 });
 
-test("a list of no items that claims to be long ends at once", (t) => {
+test("an empty list with a huge declared length is rejected immediately", (t) => {
   t.throws(() => getChildren("/a").read(new JuteReader(new JuteWriter().int(2 ** 31 - 1).end())), { instanceOf: Malformed });
 });

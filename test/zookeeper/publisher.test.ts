@@ -16,7 +16,7 @@ import { FakeZooKeeper } from "../support/fake-zookeeper.ts";
 import { selfSigned } from "../support/self-signed.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";
 
-/** Time runs so much faster for the masters of these tests. */
+/** The factor by which the masters' clock runs faster than real time. */
 const PACE = 3;
 const fastClock: Clock = {
   now: () => performance.now() * PACE,
@@ -56,7 +56,7 @@ class Masters implements AsyncDisposable {
     return this;
   }
 
-  /** All that run hear of it, or those that are named. */
+  /** Announces a leader to all running masters, or only to those in `knowing`. */
   lead(master: number, revision: number, knowing: readonly number[] = [...this.#masters.keys()]): this {
     for (const each of knowing) {
       this.#masters
@@ -66,7 +66,7 @@ class Masters implements AsyncDisposable {
     return this;
   }
 
-  /** It knows of no leader any more. */
+  /** Notifies a master that there is no leader. */
   forget(master: number): void {
     this.#masters.get(master)?.publisher.know({ clusterId: "c1" });
   }
@@ -81,7 +81,7 @@ class Masters implements AsyncDisposable {
   }
 }
 
-/** The masters that clients find, in their order. */
+/** Returns the published masters in the order in which clients see them. */
 const found = (zooKeeper: FakeZooKeeper, path = "/mesos"): number[] =>
   zooKeeper.children(path).map(({ data }) => Number(/10\.0\.0\.(\d)/.exec(data)?.[1]));
 
@@ -94,10 +94,10 @@ async function finds(t: ExecutionContext, zooKeeper: FakeZooKeeper, leader: numb
   t.pass();
 }
 
-test("the leader comes first, as Mesos would write it, and the others behind it", async (t) => {
+test("the leader is published first, in Mesos' format, and the standbys after it", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   await using _masters = new Masters(`zk://${zooKeeper.address}/a/mesos`).start(0, 1, 2).lead(1, 5);
-  await eventually("all are there", () => found(zooKeeper, "/a/mesos").length === 3);
+  await eventually("all masters are published", () => found(zooKeeper, "/a/mesos").length === 3);
   const [first] = zooKeeper.children("/a/mesos");
   t.regex(first!.name, /^json\.info_\d{10}$/);
   const info = JSON.parse(first!.data);
@@ -107,39 +107,39 @@ test("the leader comes first, as Mesos would write it, and the others behind it"
   t.deepEqual(zooKeeper.nodes.get("/a/mesos")!.access, ["31 world anyone"]);
 });
 
-test("with credentials only masters may change what all may read", async (t) => {
+test("with credentials, everyone may read the nodes but only masters may change them", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   await using _masters = new Masters(`zk://user:pass@word@${zooKeeper.address}/mesos`).start(0).lead(0, 5);
-  await eventually("it is there", () => found(zooKeeper).length === 1);
+  await eventually("the master is published", () => found(zooKeeper).length === 1);
   t.deepEqual(zooKeeper.credentials, ["digest user:pass@word"]);
   for (const { access } of zooKeeper.nodes.values()) t.deepEqual(access, ["1 world anyone", "31 auth "]);
 });
 
-test("over TLS both sides know each other by their certificates", async (t) => {
+test("over TLS, both sides authenticate with certificates", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-zk-"));
   t.teardown(() => rm(directory, { recursive: true }));
   const [certificate, key] = await selfSigned(directory);
   await using zooKeeper = await FakeZooKeeper.start({ cert: certificate, key, ca: certificate, requestCert: true, rejectUnauthorized: true });
   const url = `zk://${zooKeeper.address.replace("127.0.0.1", "localhost")}/mesos`;
   await using _known = new Masters(url, fastClock, { ca: certificate, certificate, key }).start(0).lead(0, 5);
-  await eventually("it is there", () => found(zooKeeper).length === 1);
-  for (const [tls, trouble] of [
+  await eventually("the master is published", () => found(zooKeeper).length === 1);
+  for (const [tls, expectedError] of [
     [{ ca: certificate }, /requires a valid client certificate/],
     [undefined, /closes the connection/],
   ] as const) {
-    await using stranger = new Masters(url, fastClock, tls).start(1);
-    await eventually("it says why it cannot be published", () => stranger.logged.some(({ error }) => trouble.test(error?.chain[0])));
+    await using untrusted = new Masters(url, fastClock, tls).start(1);
+    await eventually("the master logs why it cannot be published", () => untrusted.logged.some(({ error }) => expectedError.test(error?.chain[0])));
   }
   t.deepEqual(found(zooKeeper), [0]);
 });
 
-test("the next leader comes first at once, while what a dead one left is still there", async (t) => {
+test("the next leader becomes first immediately, before the dead leader's session expires", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   await using masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0, 1, 2).lead(0, 5);
   await finds(t, zooKeeper, 0, [1, 2]);
   const firsts = new Set<number | undefined>();
   const remove = zooKeeper.remove.bind(zooKeeper);
-  // Removals are what may change who is first; all of one request happen before anybody can read.
+  // Only removals can change the first node. All removals of one request happen before any client can read.
   zooKeeper.remove = (path) => {
     remove(path);
     queueMicrotask(() => firsts.add(found(zooKeeper)[0]));
@@ -159,7 +159,7 @@ test("a broken connection changes nothing; an expired session is replaced by ano
   const lists = () => zooKeeper.asked.filter((each) => each === "list /mesos").length;
   const listsBefore = lists();
   zooKeeper.drop();
-  await eventually("both are back", () => lists() >= listsBefore + 2);
+  await eventually("both masters have reconnected", () => lists() >= listsBefore + 2);
   t.deepEqual(zooKeeper.children("/mesos"), before);
   const old = zooKeeper.sessions;
   zooKeeper.expire(...old);
@@ -167,39 +167,40 @@ test("a broken connection changes nothing; an expired session is replaced by ano
   t.false(zooKeeper.sessions.some((session) => old.includes(session)));
 });
 
-test("a standby speaks for a leader that cannot reach ZooKeeper, until it can", async (t) => {
+test("a standby publishes a leader that cannot reach ZooKeeper, until the leader can", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   await using masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(1, 2).lead(0, 5);
   await eventually("the leader is first", () => found(zooKeeper)[0] === 0);
   masters.start(0).lead(0, 5, [0]);
   await finds(t, zooKeeper, 0, [1, 2]);
   await masters.stop(0);
-  t.not(found(zooKeeper)[0], 0, "who stops is gone at once");
+  t.not(found(zooKeeper)[0], 0, "a stopped master is removed immediately");
 });
 
-test("standbys leave when nobody leads", async (t) => {
+test("standbys remove their nodes when there is no leader", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   await using masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0, 1, 2).lead(0, 5);
   await finds(t, zooKeeper, 0, [1, 2]);
   for (const each of [1, 2]) masters.forget(each);
   await masters.stop(0);
-  await eventually("nobody is there", () => found(zooKeeper).length === 0);
+  await eventually("no master is published", () => found(zooKeeper).length === 0);
   t.pass();
 });
 
-/** Each warning as its code and what it says. */
+/** Returns each warning as its error code and message. */
 const warnings = ({ logged }: Masters): string[] =>
   logged.filter(({ level }) => level === "warn").map(({ error }) => `${error.code ?? ""}: ${error.chain[0]}`);
 
-const isTold = (masters: Masters, text: string) => eventually(`told: ${text}`, () => warnings(masters).some((each) => each.includes(text)));
+const waitForWarning = (masters: Masters, text: string) =>
+  eventually(`a warning: ${text}`, () => warnings(masters).some((each) => each.includes(text)));
 
-test("servers that are away, silent or say anything are told once, and the masters go on when one is back", async (t) => {
+test("servers that are down, unresponsive or send garbage cause one warning, and publishing resumes when one recovers", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   await using proxy = await TcpProxy.start(Number(zooKeeper.address.split(":")[1]));
-  const [nobody] = await freePorts(1);
+  const [closedPort] = await freePorts(1);
   zooKeeper.fault = "silent";
-  await using masters = new Masters(`zk://127.0.0.1:${nobody},127.0.0.1:${proxy.port}/mesos`).start(0).lead(0, 5);
-  await isTold(masters, `unavailable: 127.0.0.1:${nobody} refuses connections; 127.0.0.1:${proxy.port} does not answer`);
+  await using masters = new Masters(`zk://127.0.0.1:${closedPort},127.0.0.1:${proxy.port}/mesos`).start(0).lead(0, 5);
+  await waitForWarning(masters, `unavailable: 127.0.0.1:${closedPort} refuses connections; 127.0.0.1:${proxy.port} does not answer`);
   const random = seededRandom(7);
   for (let i = 0; i < 20; i += 1) {
     zooKeeper.fault = { says: Buffer.from(random.hex(1 + i * 3), "hex") };
@@ -210,22 +211,22 @@ test("servers that are away, silent or say anything are told once, and the maste
   zooKeeper.fault = undefined;
   proxy.cut();
   proxy.heal();
-  await eventually("it is there", () => found(zooKeeper).length === 1);
-  await eventually("that is told", () => masters.logged.some(({ msg }) => msg.includes("again")));
+  await eventually("the master is published", () => found(zooKeeper).length === 1);
+  await eventually("the recovery is logged", () => masters.logged.some(({ msg }) => msg.includes("again")));
   t.is(warnings(masters).length, 1, "once");
 });
 
-test("what ZooKeeper refuses is told, and tried again", async (t) => {
+test("a request that ZooKeeper rejects is logged and retried", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   zooKeeper.isLocked = true;
   await using masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0).lead(0, 5);
-  await isTold(masters, "the credentials do not allow it");
+  await waitForWarning(masters, "the credentials do not allow it");
   zooKeeper.isLocked = false;
-  await eventually("it is there", () => found(zooKeeper).length === 1);
+  await eventually("the master is published", () => found(zooKeeper).length === 1);
   t.pass();
 });
 
-test("what no master of this cluster wrote stays, and is told if clients would follow it", async (t) => {
+test("foreign nodes are not removed, and cause a warning if clients would follow them", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   zooKeeper.put("/mesos", "");
   for (const [name, data] of [
@@ -235,8 +236,8 @@ test("what no master of this cluster wrote stays, and is told if clients would f
   ] as const)
     zooKeeper.put(`/mesos/${name}`, data);
   await using masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0, 1).lead(0, 5);
-  await eventually("both are there", () => zooKeeper.nodes.size === 6);
-  await isTold(masters, "conflict: /mesos/json.info_-000000001 was not written by a master of this cluster");
+  await eventually("both masters are published", () => zooKeeper.nodes.size === 6);
+  await waitForWarning(masters, "conflict: /mesos/json.info_-000000001 was not written by a master of this cluster");
   t.pass();
 });
 
@@ -245,53 +246,53 @@ test("a path with a thousand numbered nodes is not read", async (t) => {
   zooKeeper.put("/mesos", "");
   for (let i = 0; i < 1_000; i += 1) zooKeeper.put(`/mesos/x_${i}`, "");
   await using masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0).lead(0, 5);
-  await isTold(masters, "has 1000 numbered nodes");
+  await waitForWarning(masters, "has 1000 numbered nodes");
   t.false(zooKeeper.asked.some((each) => each.startsWith("read")));
 });
 
-test("a leader that stops stays first until the next one is there, so that clients are never sent to who is only next in line", async (t) => {
+test("a stopping leader stays first until its successor is published, so that clients are never sent to a standby", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   const clock = new ManualClock();
   await using masters = new Masters(`zk://${zooKeeper.address}/mesos`, clock).start(0, 1).lead(0, 5);
-  const passing = <T>(ask: () => T) => (clock.advance(10), ask());
-  await eventually("both are there", () => passing(() => found(zooKeeper).length === 2));
-  const wasFollowed: boolean[] = [];
+  const afterTick = <T>(check: () => T) => (clock.advance(10), check());
+  await eventually("both masters are published", () => afterTick(() => found(zooKeeper).length === 2));
+  const hadSuccessor: boolean[] = [];
   const remove = zooKeeper.remove.bind(zooKeeper);
   zooKeeper.remove = (path) => {
-    wasFollowed.push(zooKeeper.children("/mesos").some(({ data }) => data.includes("1-6-c1")));
+    hadSuccessor.push(zooKeeper.children("/mesos").some(({ data }) => data.includes("1-6-c1")));
     remove(path);
   };
-  const looks = zooKeeper.asked.length;
+  const requestsBefore = zooKeeper.asked.length;
   let isStopped = false;
   const stopped = masters.stop(0).then(() => (isStopped = true));
-  // Time stands still, so that it does not give up.
-  await eventually("it looks whether it is followed", () => isStopped || zooKeeper.asked.length > looks);
+  // The clock does not advance here, so the stopping leader does not time out.
+  await eventually("the leader checks for a successor", () => isStopped || zooKeeper.asked.length > requestsBefore);
   t.deepEqual(found(zooKeeper), [0, 1]);
   masters.lead(1, 6);
-  await eventually("the next leader is first", () => passing(() => found(zooKeeper)[0] === 1));
-  await eventually("the last one has left", () => passing(() => isStopped));
+  await eventually("the next leader is first", () => afterTick(() => found(zooKeeper)[0] === 1));
+  await eventually("the old leader has stopped", () => afterTick(() => isStopped));
   await stopped;
   t.deepEqual(found(zooKeeper), [1]);
-  t.deepEqual([...new Set(wasFollowed)], [true]);
+  t.deepEqual([...new Set(hadSuccessor)], [true]);
 });
 
-test("a master stops within a moment, whatever ZooKeeper does", async (t) => {
+test("a master stops promptly even if ZooKeeper does not respond", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   await using masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0).lead(0, 5);
-  await eventually("it is there", () => found(zooKeeper).length === 1);
+  await eventually("the master is published", () => found(zooKeeper).length === 1);
   zooKeeper.fault = "silent";
   masters.lead(0, 6);
-  await eventually("it is in the middle of a look", () => zooKeeper.unheard > 0);
+  await eventually("a request is pending", () => zooKeeper.unheard > 0);
   const since = performance.now();
   await masters.stop(0);
   t.true(performance.now() - since < 1_000);
 });
 
-test("all servers are tried before there is a pause", async (t) => {
+test("all servers are tried before the first backoff delay", async (t) => {
   await using zooKeeper = await FakeZooKeeper.start();
   const others = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
-  // Time stands still: a pause would never end.
+  // The clock does not advance, so a backoff delay would never end.
   await using _masters = new Masters(`zk://${[...others, zooKeeper.address].join(",")}/mesos`, new ManualClock()).start(0).lead(0, 5);
-  await eventually("it is there", () => found(zooKeeper).length === 1);
+  await eventually("the master is published", () => found(zooKeeper).length === 1);
   t.pass();
 });

@@ -1,4 +1,4 @@
-/** A leader decides by its inputs alone: they are plain data, and they carry whatever changes around the machine. */
+/** A leader's decisions depend only on its inputs. They are plain data, and every change in the machine's environment arrives as one. */
 import test, { type ExecutionContext } from "ava";
 import { setImmediate as turn } from "node:timers/promises";
 import { MasterMachine } from "../../../src/core/master/machine.ts";
@@ -36,7 +36,7 @@ function refusalOf(framework: SchedulerClient, id: string): string {
   return eventsOf(framework).find(({ update }) => update?.status?.taskId?.value === id)?.update?.status?.message ?? "";
 }
 
-/** Records all that goes into the machine of the master with this name, and what comes out. Other tests share this process. */
+/** Records the inputs and outputs of one master's machine. It is selected by name, because other tests share this process. */
 function record(t: ExecutionContext, name: string) {
   const recording = { start: undefined as any, draws: [] as unknown[], steps: [] as any[] };
   // oxlint-disable-next-line typescript/unbound-method
@@ -92,13 +92,13 @@ test("the inputs of a leader with secured and audited callers can be cloned, and
   const { operators, mesosOperator } = leader.master;
   const admin = secured("admin");
   operators.subscribe({ send: () => {}, whenIdle: (callback) => callback(), close: () => {} }, true, admin);
-  const asked = Promise.all([
+  const responses = Promise.all([
     operators.call({ allowStale: false, call: { $case: "setWeight", value: { role: "r", weight: 2 } } }, admin),
     mesosOperator.call({ type: OperatorCall.UPDATE_WEIGHTS, updateWeights: { weightInfos: [{ role: "s", weight: 3 }] } }, admin),
     mesosOperator.call({ type: OperatorCall.GET_AGENTS }, admin),
   ]);
   await masters.run(100);
-  await asked;
+  await responses;
 
   const changes = {
     withOlder: () => olderMasterJoins(masters),
@@ -139,14 +139,14 @@ test("13.1 an older master that joins the queue stops a launch that already wait
   await masters.run(1_500);
   const call = launch(framework, "t");
   olderMasterJoins(masters);
-  // The watch goes on without the clock; the mailbox does not.
+  // The watch makes progress without the clock; the mailbox does not.
   for (let turns = 0; turns < 12; turns += 1) await turn();
   t.is(framework.reply(call), undefined);
   await masters.run(100);
   t.regex(refusalOf(framework, "t"), /older version/);
 });
 
-test("3.5, 13.1 a machine that is rebuilt after a full store knows of an older master", async (t) => {
+test("3.5, 13.1 a machine that is rebuilt after the store was full still accounts for an older master", async (t) => {
   await using masters = new Masters();
   await masters.start(["m1"]);
   olderMasterJoins(masters);

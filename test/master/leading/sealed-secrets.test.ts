@@ -1,4 +1,4 @@
-/** Secrets of tasks, on their way through the store (13.16). */
+/** Tests that the secrets of tasks are encrypted in the store and still reach the agent (13.16). */
 import test from "ava";
 import { refusalOf } from "../../../src/core/agent/admission.ts";
 import type { Change } from "../../../src/core/registry/change.ts";
@@ -50,10 +50,10 @@ async function launch(masters: Masters): Promise<AgentClient> {
   return agent;
 }
 
-/** What an agent was sent as the secrets of its task. */
+/** Returns the secrets in the task that was sent to an agent. */
 function received(agent: AgentClient): (string | undefined)[] {
-  const [order] = agent.messages.flatMap(({ body }) => (body?.$case === "launch" ? [body.value] : []));
-  const { command, container } = order!.task!;
+  const [instruction] = agent.messages.flatMap(({ body }) => (body?.$case === "launch" ? [body.value] : []));
+  const { command, container } = instruction!.task!;
   const secrets = [command!.environment!.variables[1]!.secret, container!.volumes[0]!.source!.secret];
   const { credential } = container!.mesos!.image!.docker!;
   return [...secrets.map(({ value }: any) => Buffer.from(value.data).toString()), credential?.secret];
@@ -61,7 +61,7 @@ function received(agent: AgentClient): (string | undefined)[] {
 
 const stored = (masters: Masters): Buffer => Buffer.concat(masters.server.rows().map(({ value }) => value));
 
-test("13.16 whoever reads the store finds no secret of a task, and the next leader delivers them all", async (t) => {
+test("13.16 the store contains no task secret in plain text, and the next leader delivers all of them", async (t) => {
   await using masters = new Masters();
   masters.seal = await KeyFileSeal.of(KEY_FILE);
   await masters.start(["m1", "m2"]);
@@ -72,12 +72,12 @@ test("13.16 whoever reads the store finds no secret of a task, and the next lead
   masters.kill("m1");
   await masters.run(2_000);
   t.deepEqual(masters.node("m2").master.leading, true);
-  // It has not stored the order, so it is sent anew.
+  // The agent has not stored the launch, so the new leader sends it again.
   t.deepEqual(received(await confirmedAgent(masters, "a", undefined, "m2")), [PASSWORD, PASSWORD, PASSWORD]);
   t.false(stored(masters).includes(PASSWORD));
 });
 
-test("13.16 nothing is sealed that a master in the queue could not open", async (t) => {
+test("13.16 secrets are not sealed while a master in the election queue lacks the key", async (t) => {
   for (const other of [undefined, await KeyFileSeal.of("another file of many random digits")]) {
     await using masters = new Masters();
     masters.seal = await KeyFileSeal.of(KEY_FILE);
@@ -89,7 +89,7 @@ test("13.16 nothing is sealed that a master in the queue could not open", async 
   }
 });
 
-test("13.16 a master with another key leaves a row as it is, and an agent takes no task without its secrets", async (t) => {
+test("13.16 a master with a different key preserves a sealed row, and an agent rejects a task whose secrets are missing", async (t) => {
   const [right, wrong] = [await KeyFileSeal.of(KEY_FILE), await KeyFileSeal.of("another file of many random digits")];
   const config = { type: 2, value: { data: Buffer.from("{}") } };
   const info = TaskInfo.fromPartial({
@@ -105,12 +105,12 @@ test("13.16 a master with another key leaves a row as it is, and an agent takes 
   ] as Change[]) {
     const row = encodeChange(change, right);
     t.false(Buffer.from(row.value!).includes(PASSWORD));
-    const kept = changeOf(decodeRow(row, wrong));
-    t.like(kept.table === "tasks" ? kept.record : kept.record.task, {
+    const stillSealed = changeOf(decodeRow(row, wrong));
+    t.like(stillSealed.table === "tasks" ? stillSealed.record : stillSealed.record.task, {
       info: { command: { environment: { variables: [{ name: "PASSWORD", secret: { value: undefined } }] } } },
     });
     t.deepEqual(
-      changeOf(decodeRow(encodeChange(kept, wrong), right)),
+      changeOf(decodeRow(encodeChange(stillSealed, wrong), right)),
       changeOf(decodeRow(encodeChange({ ...change, record: { ...change.record } } as Change))),
     );
   }

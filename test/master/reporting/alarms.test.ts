@@ -3,7 +3,7 @@ import { ManualClock } from "../../../src/async/manual-clock.ts";
 import { MasterReport } from "../../../src/master/reporting/master-report.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 
-test("an alarm is logged once while its cause lasts, and again when it comes back later", (t) => {
+test("an alarm is logged once while its cause persists, and again if it recurs later", (t) => {
   const clock = new ManualClock(1_000_000);
   const { log, lines } = new TelemetryRecorder();
   const report = new MasterReport({ clock } as never);

@@ -1,4 +1,4 @@
-/** What telemetry tells of a committed batch. */
+/** Tests the telemetry for a committed batch. */
 import test from "ava";
 import type { Change } from "../../../src/core/registry/change.ts";
 import { tellCommit } from "../../../src/master/reporting/commit-telemetry.ts";
@@ -6,7 +6,7 @@ import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
-test("launches are those of tasks, without their executors", (t) => {
+test("the launch metric counts tasks but not their executors", (t) => {
   const telemetry = new TelemetryRecorder();
   const executor = { executorId: { value: "e" }, resources: [] };
   const writes = [{ executor }, { taskId: { value: "t" }, executor }].map((info, i): Change => {
@@ -17,10 +17,10 @@ test("launches are those of tasks, without their executors", (t) => {
   t.like(telemetry.measurements, [{ name: "mesarch.launches", value: 1 }]);
 });
 
-test("4.1 the life of a task whose agent is gone is told as it goes to history", (t) => {
+test("4.1 the run span of a task whose agent is gone is recorded when the task moves to the history", (t) => {
   const telemetry = new TelemetryRecorder();
   const traceparent = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
-  const tell = (state: TaskState): void => {
+  const commitToHistory = (state: TaskState): void => {
     const task = TaskRecord.fromPartial({
       launchId: "c".repeat(32),
       info: { taskId: { value: "t" } },
@@ -32,8 +32,8 @@ test("4.1 the life of a task whose agent is gone is told as it goes to history",
     const writes: Change[] = [{ table: "history", id: "f/0", record: { task, at: 0, number: 0 } }];
     tellCommit(telemetry, writes, { from: 1, to: 2, revision: 3, epoch: { generation: 1, revision: 2 } }, undefined);
   };
-  tell(TaskState.TASK_FINISHED);
-  t.deepEqual(telemetry.spans, [], "it was, as its row said so");
-  tell(TaskState.TASK_GONE_BY_OPERATOR);
+  commitToHistory(TaskState.TASK_FINISHED);
+  t.deepEqual(telemetry.spans, [], "the span of a finished task was already recorded from its task row");
+  commitToHistory(TaskState.TASK_GONE_BY_OPERATOR);
   t.like(telemetry.spans[0], { name: "mesarch.task.run", startTime: 10_000, endTime: 20_000 });
 });

@@ -1,4 +1,4 @@
-/** Metrics of a master as exporters made for Mesos read them. */
+/** Tests the master's metrics as Mesos exporters read them. */
 import test from "ava";
 import { AllocationTimes } from "../../../src/master/reporting/allocation-times.ts";
 import { mesosMetrics } from "../../../src/master/reporting/mesos-metrics.ts";
@@ -9,8 +9,8 @@ import { Scenario } from "../../core/master/kit/scenario.ts";
 
 const sources = { host: { cpus: 2, load: [0, 0, 0], memoryBytes: 1, freeMemoryBytes: 1, uptimeSeconds: 1 }, waiting: 0, subscribers: 0 } as const;
 
-/** `mesos_exporter` leaves out each of these lines, and logs an error at every scrape, if one of its metrics is missing. */
-const together = [
+/** If one metric of a group is missing, `mesos_exporter` omits the whole group and logs an error on every scrape. */
+const metricGroups = [
   ["slave_registrations", "slave_reregistrations"],
   ["slave_shutdowns_scheduled", "slave_shutdowns_canceled", "slave_shutdowns_completed", "slave_removals"],
   ["slaves_active", "slaves_inactive", "slaves_disconnected"],
@@ -25,18 +25,18 @@ const together = [
 ];
 
 const statistics = ["", "/count", "/min", "/max", "/p50", "/p90", "/p95", "/p99", "/p999", "/p9999"];
-const ofAllocator = [
+const allocatorMetrics = [
   ...["run_ms", "run_latency_ms"].flatMap((name) => statistics.map((each) => `allocator/mesos/allocation_${name}${each}`)),
   ...["cpus", "mem", "disk"].flatMap((name) => ["total", "offered_or_allocated"].map((each) => `allocator/mesos/resources/${name}/${each}`)),
   ...["allocation_runs", "event_queue_dispatches"].map((name) => `allocator/mesos/${name}`),
   "allocator/event_queue_dispatches",
 ];
 
-test("metrics that are read together are all there, also on a standby", (t) => {
+test("all metrics that exporters read as a group are present, also on a standby", (t) => {
   const s = new Scenario();
   for (const state of [undefined, s.state]) {
     const metrics = mesosMetrics({ state, ...sources });
-    const wanted = [...together.flat().map((name) => `master/${name}`), ...ofAllocator];
+    const wanted = [...metricGroups.flat().map((name) => `master/${name}`), ...allocatorMetrics];
     t.deepEqual(
       wanted.filter((name) => !metrics.has(name)),
       [],
@@ -44,17 +44,17 @@ test("metrics that are read together are all there, also on a standby", (t) => {
   }
 });
 
-test("messages count as valid if those whom they are for are here", (t) => {
+test("a message counts as valid only if its recipient is known", (t) => {
   const s = new Scenario();
   const agent = s.agent();
   const framework = s.subscribe();
   framework.accept([task("t1", agent.id)]);
   agent.update("t1", TaskState.TASK_RUNNING);
   framework.acknowledge();
-  const say = (agentId: string): void => {
+  const sendMessage = (agentId: string): void => {
     framework.call({ type: Call_Type.MESSAGE, message: { agentId: { value: agentId }, executorId: { value: "e" }, data: new Uint8Array() } });
   };
-  for (const id of [agent.id, "nobody", "nobody"]) say(id);
+  for (const id of [agent.id, "nobody", "nobody"]) sendMessage(id);
   const metrics = mesosMetrics({ state: s.state, ...sources });
   const counts = ["status_updates", "status_update_acknowledgements", "framework_to_executor_messages"].map((name) => [
     metrics.get(`master/valid_${name}`),
@@ -67,30 +67,30 @@ test("messages count as valid if those whom they are for are here", (t) => {
   ]);
 });
 
-test("the allocator has given away what is used, and what is offered", (t) => {
+test("offered_or_allocated is the sum of used and offered resources", (t) => {
   const s = new Scenario();
   const agent = s.agent();
-  const given = (): unknown[] => {
+  const cpuMetrics = (): unknown[] => {
     const metrics = mesosMetrics({ state: s.state, ...sources });
     return [metrics.get("allocator/mesos/resources/cpus/total"), metrics.get("allocator/mesos/resources/cpus/offered_or_allocated")];
   };
-  const [total, none] = given();
+  const [total, none] = cpuMetrics();
   t.is(none, 0);
   const framework = s.subscribe();
-  t.deepEqual(given(), [total, total]);
+  t.deepEqual(cpuMetrics(), [total, total]);
   framework.accept([task("t1", agent.id)]);
   const used = mesosMetrics({ state: s.state, ...sources }).get("master/cpus_used");
   t.true(used! > 0);
-  t.deepEqual(given(), [total, used], "the rest is refused for a while");
+  t.deepEqual(cpuMetrics(), [total, used], "the remaining resources are temporarily filtered");
 });
 
-test("statistics of allocations are those of the last thousand", (t) => {
+test("allocation statistics cover the last thousand runs", (t) => {
   const times = new AllocationTimes();
   times.add(5_000, 0);
-  for (let took = 1; took <= 1_000; took++) times.add(took, 2);
+  for (let duration = 1; duration <= 1_000; duration++) times.add(duration, 2);
   const metrics = new Map(times);
-  const told = ["", "/count", "/min", "/max", "/p50", "/p99", "/p9999"].map((each) => metrics.get(`allocator/mesos/allocation_run_ms${each}`));
-  t.deepEqual(told, [1_000, 1_000, 1, 1_000, 500, 990, 1_000]);
+  const values = ["", "/count", "/min", "/max", "/p50", "/p99", "/p9999"].map((each) => metrics.get(`allocator/mesos/allocation_run_ms${each}`));
+  t.deepEqual(values, [1_000, 1_000, 1, 1_000, 500, 990, 1_000]);
   t.deepEqual([metrics.get("allocator/mesos/allocation_runs"), metrics.get("allocator/mesos/allocation_run_latency_ms")], [1_001, 2]);
 });
 

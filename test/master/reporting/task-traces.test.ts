@@ -1,4 +1,4 @@
-/** What a leader tells of single tasks: their lives, from their rows, and the way of each update. */
+/** Tests the leader's spans for individual tasks: the run span, built from the task's row, and the span of each update. */
 import test from "ava";
 import { Tables } from "../../../src/core/registry/tables.ts";
 import type { Output } from "../../../src/core/master/step/output.ts";
@@ -18,7 +18,7 @@ const names = { "mesos.task.id": "t", "mesos.framework.id": "f", "mesos.agent.id
 const row = (more: object): TaskRecord =>
   TaskRecord.fromPartial({ launchId, frameworkId: "f", agentId: "a", info: { taskId: { value: "t" } }, traceparent: accepted, ...more });
 
-test("5.7 the life of a task is told from its row, by whoever leads when it is over, with its exit status and why", (t) => {
+test("5.7 any leader builds the same run span from a task's row, with its exit status and reason", (t) => {
   const status = {
     state: TaskState.TASK_FAILED,
     timestamp: 20,
@@ -31,18 +31,18 @@ test("5.7 the life of a task is told from its row, by whoever leads when it is o
   traceEnd(first, record);
   traceEnd(next, TaskRecord.decode(TaskRecord.encode(record).finish()));
   t.deepEqual(next.spans, first.spans);
-  const [life] = first.spans;
-  t.like(life, { name: "mesarch.task.run", parent: accepted, startTime: 10_000, endTime: 20_000 });
-  t.like(life!.attributes, {
+  const [runSpan] = first.spans;
+  t.like(runSpan, { name: "mesarch.task.run", parent: accepted, startTime: 10_000, endTime: 20_000 });
+  t.like(runSpan!.attributes, {
     ...names,
     "mesos.task.state": "TASK_FAILED",
     "mesos.task.reason": "REASON_CONTAINER_LIMITATION_MEMORY",
     "process.exit.code": 137,
   });
-  t.like(life!.error, { name: "TASK_FAILED", message: "Its memory limit was exceeded" });
+  t.like(runSpan!.error, { name: "TASK_FAILED", message: "Its memory limit was exceeded" });
 });
 
-test("a task that never ran has a life without length; who was killed as asked did not fail", (t) => {
+test("a task that never ran has a span of zero length, and a killed task does not count as failed", (t) => {
   const telemetry = new TelemetryRecorder();
   traceEnd(telemetry, row({ state: TaskState.TASK_KILLED, status: { state: TaskState.TASK_KILLED, timestamp: 20 } }));
   t.like(telemetry.spans[0], { startTime: 20_000, endTime: 20_000, error: undefined, ended: true });
@@ -50,13 +50,13 @@ test("a task that never ran has a life without length; who was killed as asked d
   t.is(telemetry.spans.length, 1);
 });
 
-test("a row that only knows when its task was seen last has no life to tell", (t) => {
+test("a row without a terminal status produces no run span", (t) => {
   const telemetry = new TelemetryRecorder();
   traceEnd(telemetry, row({ state: TaskState.TASK_GONE_BY_OPERATOR, status: { state: TaskState.TASK_RUNNING, timestamp: 20 } }));
   t.deepEqual(telemetry.spans, []);
 });
 
-test("a task that the leader refuses is an error in the trace of its call; one that is only answered is not", (t) => {
+test("a task that the leader rejects is an error in its call's trace; a reconciliation update is not", (t) => {
   const telemetry = new TelemetryRecorder();
   const said = (state: TaskState, reason: Reason): Output => {
     const status = { taskId: { value: "t" }, agentId: { value: "a" }, state, reason, message: "No", source: Source.SOURCE_MASTER };
@@ -73,8 +73,8 @@ test("a task that the leader refuses is an error in the trace of its call; one t
   t.like(telemetry.spans[0]!.error, { name: "TASK_ERROR", message: "No" });
 });
 
-/** A leader's view of one update of a running task. */
-function way() {
+/** Sets up a leader's tracing of one update of a running task. */
+function setUp() {
   const telemetry = new TelemetryRecorder();
   const tables = new Tables();
   const uuid = new Uint8Array(16).fill(7);
@@ -89,8 +89,8 @@ function way() {
   return { telemetry, updates, uuid, said, received, given, acknowledged };
 }
 
-test("the way of an update is one span, until its framework has acknowledged it, however often it comes", (t) => {
-  const { telemetry, updates, uuid, said, received, given, acknowledged } = way();
+test("an update has one span until its framework acknowledges it, however often it is resent", (t) => {
+  const { telemetry, updates, uuid, said, received, given, acknowledged } = setUp();
   received();
   updates.durable(row({ uuid }), 1.5);
   received();
@@ -116,8 +116,8 @@ test("the way of an update is one span, until its framework has acknowledged it,
   });
 });
 
-test("what nobody has acknowledged when a leadership ends is told as far as it came", (t) => {
-  const { telemetry, updates, received, given } = way();
+test("an update that is unacknowledged when the leadership ends gets a span up to its last stage", (t) => {
+  const { telemetry, updates, received, given } = setUp();
   received();
   updates.said(given);
   updates.close();
@@ -125,8 +125,8 @@ test("what nobody has acknowledged when a leadership ends is told as far as it c
   t.is(telemetry.spans[0]!.attributes["mesarch.update.acknowledged"], false);
 });
 
-test("7.2 an update whose uuid is none is not followed, however long that is: an agent may say anything", (t) => {
-  const { telemetry, updates, said } = way();
+test("7.2 an update with an invalid uuid of any length is not traced, because agents are not trusted", (t) => {
+  const { telemetry, updates, said } = setUp();
   const status = { state: TaskState.TASK_RUNNING, uuid: new Uint8Array(1_000_000) };
   updates.received(TaskUpdate.fromPartial({ launchId, seq: 1, status, traceparent: said }));
   updates.close();
