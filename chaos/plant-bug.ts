@@ -1,4 +1,4 @@
-/** Known mistakes in copies of the source: what looks for faults has to find them. */
+/** Plants known bugs in copies of the source, to verify that the fault tests detect them. */
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ export interface SourceBug {
   /** Occurs once in the file. */
   readonly find: string;
   readonly replace: string;
-  /** What it breaks: it is found by one of these, and not by anything else that may go wrong then. */
+  /** The invariants that the bug violates. Only a violation of one of these counts as detection. */
   readonly breaks: readonly string[];
 }
 
@@ -18,13 +18,13 @@ const ROOT = join(import.meta.dirname, "..");
 const LINKED = ["node_modules", ".tools"];
 
 /**
- * Has `look` work on a copy of these parts of the source with the bug in it. Rejects if the source has changed so that the bug has
- * no place any more: it must be given a new one.
+ * Runs the callback on a copy of these parts of the source with the bug applied. Rejects if `find` no longer occurs exactly once,
+ * in which case the bug must be updated.
  */
 export async function withPlanted<T>(
   { name, file, find, replace }: SourceBug,
   parts: readonly string[],
-  look: (tree: string) => Promise<T>,
+  run: (tree: string) => Promise<T>,
 ): Promise<T> {
   const tree = mkdtempSync(join(tmpdir(), "mesarch-planted-"));
   try {
@@ -37,7 +37,7 @@ export async function withPlanted<T>(
       path,
       source.replace(find, () => replace),
     );
-    return await look(tree);
+    return await run(tree);
   } finally {
     rmSync(tree, { recursive: true, force: true });
   }

@@ -1,4 +1,4 @@
-/** I33 and I34: what starts and ends together, and what ends with its executor. */
+/** I33: the tasks of a group start and end together. I34: tasks end with their executor. */
 import { calmFrom } from "./core.ts";
 import type { Evidence } from "./evidence.ts";
 import { type ExecutorVersion, isRestored, type Launch } from "./registry-log.ts";
@@ -6,17 +6,17 @@ import { isEnd } from "./states-table.ts";
 import { type CheckOptions, Tally, type Verdict } from "./verdict.ts";
 import { livedUntil } from "./witnesses.ts";
 
-/** The registry's watcher may tell of an end this long after its framework heard of it. */
+/** The registry watcher may record a termination this long after the framework received it. */
 const WATCH_LAG_MS = 5_000;
 /** An executor has this long to subscribe after its agent was restarted (6.8). */
-const SILENCE_MS = 60_000;
+const RESUBSCRIBE_MS = 60_000;
 
 export function executors(evidence: Evidence, options: CheckOptions): readonly Verdict[] {
-  return [groupsAreOne(evidence, options), endsAreShared(evidence, options)];
+  return [groupsAreAtomic(evidence, options), tasksEndWithExecutor(evidence, options)];
 }
 
-/** I33. Tested: groups of which anything started, or of which one ended before. */
-function groupsAreOne(evidence: Evidence, options: CheckOptions): Verdict {
+/** I33. Tests each group in which a task started, or in which a task failed before any started. */
+function groupsAreAtomic(evidence: Evidence, options: CheckOptions): Verdict {
   const { settleMs, beatGapMs } = options;
   const tally = new Tally("I33");
   for (const group of evidence.registry.byGroup.values()) {
@@ -24,37 +24,37 @@ function groupsAreOne(evidence: Evidence, options: CheckOptions): Verdict {
     const started = Math.min(...lives.flat().map(({ start }) => start.t));
     const due = (since: number): number => evidence.faults.deadline(since, settleMs);
     if (!isPresent(evidence, group[0]!.agent)) continue;
-    if (started === Infinity) nobodyWaits(tally, evidence, group, options);
+    if (started === Infinity) checkIncompleteGroup(tally, evidence, group, options);
     if (due(started) > evidence.horizon) continue;
     tally.tested();
     for (const [index, launch] of group.entries()) {
-      const isThere = lives[index]!.length > 0 || evidence.registry.firstEnd(launch) !== undefined;
-      if (!isThere) tally.violated(`${launch.task} never started, and others of its group did`, launch.versions[0]!.commit);
+      const isAccountedFor = lives[index]!.length > 0 || evidence.registry.firstEnd(launch) !== undefined;
+      if (!isAccountedFor) tally.violated(`${launch.task} never started, and others of its group did`, launch.versions[0]!.commit);
     }
-    // What a custom executor makes of the others is its own matter.
+    // A custom executor decides for itself what happens to the other tasks.
     if (hasProcess(evidence, group[0]!)) continue;
     for (const launch of group) {
       const end = failureOf(evidence, launch);
       if (end === undefined) continue;
-      // An agent that told of it has seen to the others by itself; else it has to hear of it first.
+      // An agent that reported the failure kills the other tasks itself. If the master ended the task, the agent must be informed first.
       const isByMaster = launch.versions.some(({ row }) => row?.settled === true);
       const until = isByMaster ? due(end.t) : evidence.faults.deadlineOn(evidence.hostOf(launch.agent), end.t, settleMs);
       if (until > evidence.horizon) continue;
-      const goesOn = lives.flat().find((life) => livedUntil(life, beatGapMs) > until);
-      if (goesOn !== undefined) tally.violated(`${launch.task} did not finish, and ${goesOn.task} of its group ran on`, end, goesOn.start);
+      const survivor = lives.flat().find((life) => livedUntil(life, beatGapMs) > until);
+      if (survivor !== undefined) tally.violated(`${launch.task} did not finish, and ${survivor.task} of its group ran on`, end, survivor.start);
     }
   }
   return tally.verdict();
 }
 
-/** Of a group that will never be whole: what is left of it ends, too, also in a core that has to do alone. */
-function nobodyWaits(tally: Tally, evidence: Evidence, group: readonly Launch[], options: CheckOptions): void {
+/** If a group can never start completely, its remaining tasks must end too, even in a core that has to work alone. */
+function checkIncompleteGroup(tally: Tally, evidence: Evidence, group: readonly Launch[], options: CheckOptions): void {
   const { registry, faults, horizon } = evidence;
   const [first] = group.flatMap((launch) => failureOf(evidence, launch) ?? []).sort((a, b) => a.t - b.t);
   if (first === undefined) return;
   const since = Math.max(first.t, ...group.map((launch) => registry.undoneAt(launch) ?? 0));
-  const patience = options.settleMs + unheardMs(evidence, group[0]!);
-  const due = Math.min(faults.deadline(since, patience), Math.max(since, calmFrom(evidence, options)) + patience);
+  const timeoutMs = options.settleMs + unheardMs(evidence, group[0]!);
+  const due = Math.min(faults.deadline(since, timeoutMs), Math.max(since, calmFrom(evidence, options)) + timeoutMs);
   if (due > horizon) return;
   tally.tested();
   for (const launch of group) {
@@ -64,7 +64,7 @@ function nobodyWaits(tally: Tally, evidence: Evidence, group: readonly Launch[],
   }
 }
 
-/** What says that it ended otherwise than well. That it had finished may have been taken back by a restore (13.2). */
+/** Returns the commit that records an unsuccessful end. A task that ever finished is excluded: a restore may have undone that (13.2). */
 function failureOf({ registry }: Evidence, launch: Launch) {
   if (launch.versions.some(({ latest }) => latest === "TASK_FINISHED")) return undefined;
   const end = registry.knownEnd(launch);
@@ -72,8 +72,8 @@ function failureOf({ registry }: Evidence, launch: Launch) {
   return state === undefined ? undefined : end!.commit;
 }
 
-/** I34. Tested: ends of executors, of their processes, what they were ordered, and what their frameworks were told. */
-function endsAreShared(evidence: Evidence, { settleMs }: CheckOptions): Verdict {
+/** I34. Tests the termination of executors and their processes, shutdown instructions, and the FAILURE events of frameworks. */
+function tasksEndWithExecutor(evidence: Evidence, { settleMs }: CheckOptions): Verdict {
   const tally = new Tally("I34");
   const { registry, horizon } = evidence;
   const tasks = Map.groupBy(registry.launches.values(), ({ executor }) => executor ?? "");
@@ -95,19 +95,19 @@ function endsAreShared(evidence: Evidence, { settleMs }: CheckOptions): Verdict 
       if (start !== undefined && (exit === undefined || exit.t > due(end.t)))
         tally.violated(`the executor ${executor} ended in the registry, and still ran`, end, start);
       for (const task of own) {
-        // That its framework has not acknowledged the end, or what came before it, keeps nothing going (7.1).
+        // A task counts as ended even if its framework has not acknowledged the terminal update or an earlier one (7.1).
         const over = task.versions.find(({ latest }) => latest !== undefined && isEnd(latest));
         const last = registry.last(task);
-        // A restore took back its launch as well (13.2). Whether it runs all the same is I13's matter.
+        // A restore also undid its launch (13.2). I13 checks whether it runs anyway.
         if (over === undefined && isRestored(last) && last.latest === undefined) continue;
         if (over === undefined || over.commit.t > due(end.t))
           tally.violated(`${task.task} goes on without its executor ${executor}`, end, task.versions[0]!.commit);
       }
     }
-    const ordered = versions.find(({ row, undone }) => row?.killed === true && undone !== true)?.commit;
-    if (ordered !== undefined && due(ordered.t) <= horizon) {
+    const shutdown = versions.find(({ row, undone }) => row?.killed === true && undone !== true)?.commit;
+    if (shutdown !== undefined && due(shutdown.t) <= horizon) {
       tally.tested();
-      if (end === undefined || end.t > due(ordered.t)) tally.violated(`the executor ${executor} was told to end, and goes on`, ordered);
+      if (end === undefined || end.t > due(shutdown.t)) tally.violated(`the executor ${executor} was told to end, and goes on`, shutdown);
     }
     const over = isProcess ? exits.get(launch)?.t : lastEnd(evidence, own);
     if (over === undefined || due(over) > horizon) continue;
@@ -115,12 +115,12 @@ function endsAreShared(evidence: Evidence, { settleMs }: CheckOptions): Verdict 
     if (end === undefined || end.t > due(over))
       tally.violated(`the executor ${executor} is over, and the registry keeps what it took`, exits.get(launch), versions.at(-1)!.commit);
   }
-  endsAreTold(tally, evidence);
+  checkFailureEvents(tally, evidence);
   return tally.verdict();
 }
 
-/** FAILURE is best effort, and no lie. */
-function endsAreTold(tally: Tally, evidence: Evidence): void {
+/** FAILURE is best effort, but must never be sent for an executor that has not ended. */
+function checkFailureEvents(tally: Tally, evidence: Evidence): void {
   const all = [...evidence.registry.executors.values()];
   for (const event of evidence.of("failure")) {
     const { framework, agent, executor } = event.value;
@@ -134,7 +134,7 @@ function endsAreTold(tally: Tally, evidence: Evidence): void {
   }
 }
 
-/** From when on it is ended or deleted, for good. */
+/** Returns the commit from which the executor stays terminated or deleted. */
 function endOf(versions: readonly ExecutorVersion[]) {
   const alive = versions.findLastIndex((version) => !isOver(version));
   return versions[alive + 1]?.commit;
@@ -144,25 +144,25 @@ function isOver({ row }: ExecutorVersion): boolean {
   return row === undefined || isEnd(row.latest);
 }
 
-/** Undefined while any of them has not ended. */
+/** Returns the time at which the last task ended, or undefined if any has not ended. */
 function lastEnd({ registry }: Evidence, tasks: readonly Launch[]): number | undefined {
   const ends = tasks.map((task) => registry.knownEnd(task)?.commit.t ?? Infinity);
   const last = Math.max(...ends);
   return Number.isFinite(last) ? last : undefined;
 }
 
-/** An agent that was restarted cannot know whether a silent executor has the task, and waits so long until it subscribes or is ended. */
+/** A restarted agent cannot know whether a disconnected executor has the task. It waits up to this long for the executor to subscribe. */
 export function unheardMs(evidence: Evidence, launch: Launch): number {
   if (!hasProcess(evidence, launch) || evidence.hasHadTask(launch.executor!)) return 0;
-  return evidence.of("agentStarted").some(({ t, value }) => value.agent === launch.agent && t > launch.versions[0]!.commit.t) ? SILENCE_MS : 0;
+  return evidence.of("agentStarted").some(({ t, value }) => value.agent === launch.agent && t > launch.versions[0]!.commit.t) ? RESUBSCRIBE_MS : 0;
 }
 
-/** Whether it is part of a custom executor. */
+/** Whether the task runs in a custom executor. */
 function hasProcess({ registry }: Evidence, { executor = "" }: Launch): boolean {
   return registry.executors.get(executor)?.some(({ row }) => row?.hasProcess === true) ?? false;
 }
 
-/** Of an agent that is gone or away nobody knows. */
+/** The state of an agent that is gone or disconnected is unknown. */
 function isPresent(evidence: Evidence, agent: string): boolean {
   return evidence.isInReach(agent);
 }

@@ -1,8 +1,8 @@
-/** I36: what a task was given is all that it gets. */
+/** I36: a task cannot use more than its allocated resources. */
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
-/** Tested: tasks that try to take far more. */
+/** Tests the tasks that try to allocate far more memory than their limit. */
 export function limits(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I36");
   tally.tested(evidence.of("witnessStorm").length);

@@ -1,8 +1,8 @@
-/** I32: a snapshot of Mesos' operator API, and all events since, are what the next snapshot has (13.15). */
+/** I32: a snapshot of the Mesos operator API plus all later events equals the next snapshot (13.15). */
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
-/** Tested: things that a newcomer learnt. */
+/** Tests each object in the snapshot of a new subscriber. */
 export function snapshots(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I32");
   for (const event of evidence.of("compared")) {

@@ -47,7 +47,7 @@ async function main(args: readonly string[]): Promise<number> {
   return missed === 0 ? 0 : 1;
 }
 
-/** The invariant that shows it; undefined if all of them held. Rejects if the run did not come to its end. */
+/** Returns the expected invariant that was violated, or undefined if they all held. Rejects if the run did not complete. */
 async function brokenIn(tree: string, { name, run, breaks }: PlantedBug): Promise<string | undefined> {
   const output = await outputOf(tree, ["chaos/real/main.ts", ...run, "--report", join(tree, "report")]);
   if (!/^(?:held|NOT held): /m.test(output)) throw new Error(`"${name}": the run failed:\n${output}`);

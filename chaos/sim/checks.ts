@@ -1,4 +1,4 @@
-/** Checks of tasks as their host carries them out. A task's command line for them says when it falls ill: see `healthOf`. */
+/** Simulates checks and health checks. The command line of a health check sets when its task turns unhealthy: see `healthOf`. */
 import type { Checks, Finding, Probe } from "../../src/ports/checks.ts";
 import type { InnerCommand } from "../../src/ports/containers.ts";
 import type { Chance } from "./chance.ts";
@@ -9,16 +9,16 @@ export interface ChecksWorld {
   readonly time: VirtualTime;
   readonly chance: Chance;
   readonly host: SimHost;
-  /** The agent that asks. */
+  /** The agent process that requests the checks. */
   readonly process: SimProcess;
 }
 
-/** From its start to its finding. */
+/** The typical duration of a check. */
 const CHECK_MS = 20;
-/** How often one comes to no end, and how often the host could not begin it. */
+/** The probabilities that a check hangs, and that the host cannot start it. */
 const HANGS = 0.01;
 const UNDONE = 0.03;
-/** The status that a check finds changes as often. */
+/** The exit status of a check alternates at this interval. */
 const PHASE_MS = 20_000;
 
 export class SimChecks implements Checks {
@@ -34,7 +34,7 @@ export class SimChecks implements Checks {
     const isUndone = chance.happens(UNDONE) && host.mayFail;
     return new Promise((resolve) => {
       time.after(hangs ? timeoutMs : chance.tailed(CHECK_MS), () => {
-        const finding: Finding = isUndone || probe.kind !== "command" ? UNDONE_HERE : this.#find(probe.command, hangs);
+        const finding: Finding = isUndone || probe.kind !== "command" ? NOT_STARTED : this.#find(probe.command, hangs);
         process.deliver(() => resolve(finding));
       });
     });
@@ -43,21 +43,21 @@ export class SimChecks implements Checks {
   #find({ runId, name, command }: InnerCommand, hangs: boolean): Finding {
     const { host } = this.#world;
     const ageMs = host.ageOf(runId);
-    if (ageMs === undefined) return UNDONE_HERE;
+    if (ageMs === undefined) return NOT_STARTED;
     if (name !== "health") return { kind: "exited", status: Math.floor(ageMs / PHASE_MS) % 2 };
-    const isIll = host.mayFail && ageMs >= illFrom(command.value);
-    if (isIll || hangs) host.fellIll(runId);
-    return hangs ? { kind: "failed", reason: "it took too long" } : { kind: "exited", status: isIll ? 1 : 0 };
+    const isUnhealthy = host.mayFail && ageMs >= unhealthyFrom(command.value);
+    if (isUnhealthy || hangs) host.fellIll(runId);
+    return hangs ? { kind: "failed", reason: "it took too long" } : { kind: "exited", status: isUnhealthy ? 1 : 0 };
   }
 }
 
-const UNDONE_HERE: Finding = { kind: "undone", reason: "nothing can be begun here now" };
+const NOT_STARTED: Finding = { kind: "undone", reason: "nothing can be begun here now" };
 
-/** Command line of a health check: its task is ill from this age on. */
-export function healthOf(illFromMs: number): string {
-  return illFromMs === Infinity ? "health" : `health ${illFromMs}`;
+/** Returns the command line of a health check that fails once its task has reached this age. */
+export function healthOf(unhealthyFromMs: number): string {
+  return unhealthyFromMs === Infinity ? "health" : `health ${unhealthyFromMs}`;
 }
 
-function illFrom(command: string): number {
+function unhealthyFrom(command: string): number {
   return Number(command.split(" ")[1] ?? Infinity);
 }

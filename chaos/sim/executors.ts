@@ -1,6 +1,6 @@
 /**
- * Custom executors as frameworks write them: processes that run several tasks, speak to whatever agent answers on their
- * host, and outlive it. They do what they are told without a doubt, so that a task given twice runs twice.
+ * Simulated custom executors: processes that run several tasks, connect to the current agent on their host, and outlive it.
+ * They obey every event without deduplication, so a task that is delivered twice runs twice.
  */
 import type { ExecutorSessions, Peer } from "../../src/api/executor-sessions.ts";
 import { ANONYMOUS } from "../../src/model/caller.ts";
@@ -10,11 +10,11 @@ import type { Chance } from "./chance.ts";
 import type { Schedule, SimProcess } from "./virtual-time.ts";
 import { lengthOf } from "./workload.ts";
 
-/** Where an agent process answers executors. */
+/** The executor API of an agent process. */
 export interface ExecutorDoor {
   readonly process: SimProcess;
   readonly sessions: ExecutorSessions;
-  /** Whether the agent has something to say to the executor of this run that it has not heard. */
+  /** Whether the agent has undelivered events for the executor of this run. */
   readonly isWanted: (runId: string) => boolean;
 }
 
@@ -22,59 +22,59 @@ export interface ExecutorWorld {
   readonly run: string;
   readonly time: Schedule;
   readonly chance: Chance;
-  /** For when it leaves its stream. */
+  /** Decides whether and when the executor disconnects from its stream. */
   readonly moods: Chance;
   readonly framework: string;
   readonly executor: string;
   readonly door: () => ExecutorDoor | undefined;
-  /** Tells of a task like a witness would. Returns what tells of its end. */
+  /** Records the start of a task, as a witness does. Returns a function that records its end. */
   readonly began: (task: string) => (status: number, signal?: string) => void;
   /** Ends the process. */
   readonly exit: (status: number) => void;
-  /** Whether it may be badly written. */
+  /** Whether the executor may misbehave. */
   readonly mayFail: boolean;
 }
 
-/** Nobody asks who they are. */
+/** Executors are not authenticated. */
 const PEER: Peer = { caller: ANONYMOUS, isFromHere: true };
-/** The host's own network. */
-const SAY_MS = 1;
+/** The latency of the loopback network. */
+const LATENCY_MS = 1;
 const BEGIN_MS = 50;
-/** As the agent proposes. */
+/** The maximum backoff that the agent suggests. */
 const BACKOFF_MS = 2_000;
-/** How often one ends without a reason, never says a word, says everything late, says everything twice. */
+/** The probabilities that an executor crashes, never subscribes, delays its updates, or sends them twice. */
 const FAULTS = { dies: 0.1, mute: 0.05, late: 0.1, repeats: 0.2 } as const;
 const LIFE_MS = 20_000;
 const LATE_MS = 3_000;
-/** How many leave their stream for a while, and are well. */
-const STRAYS = 0.4;
-const AWAY_MS = 90_000;
-/** Some end when they had nothing to do for a while. */
-const LEAVES = 0.5;
+/** The probability that a healthy executor disconnects from its stream for a while. */
+const DISCONNECTS = 0.4;
+const DISCONNECTED_MS = 90_000;
+/** The probability that an executor exits when it has been idle for `IDLE_MS`. */
+const EXITS_WHEN_IDLE = 0.5;
 const IDLE_MS = 5_000;
-/** Of a process that ended for no reason that its tasks have. */
+/** The exit status of an executor that fails independently of its tasks. */
 const FAILED = 1;
 const TERMINATED = 143;
 
 export class SimExecutor {
   readonly #world: ExecutorWorld;
   readonly #running = new Map<string, (status: number, signal?: string) => void>();
-  /** Of which the agent has acknowledged nothing yet. */
-  readonly #given = new Map<string, TaskInfo>();
+  /** Tasks for which the agent has not yet acknowledged any update. */
+  readonly #unacknowledgedTasks = new Map<string, TaskInfo>();
   /** Not acknowledged, oldest first, by uuid. */
   readonly #updates = new Map<string, TaskStatus>();
   readonly #lateMs: number;
   readonly #repeats: boolean;
-  readonly #leaves: boolean;
+  readonly #exitsWhenIdle: boolean;
   #alive = true;
   #exitsWith = TERMINATED;
   #subscribed = false;
-  /** Ends the connection. */
+  /** Closes the connection. */
   #hangUp = (): void => {};
-  /** Ends it, and begins another one. */
-  #leave = (): void => {};
+  /** Closes the connection and reconnects. */
+  #reconnect = (): void => {};
   #busyAt = 0;
-  /** The agent's process that it does not listen to, and until when. */
+  /** The agent process from which the executor stays disconnected, and until when. */
   #avoided: SimProcess | undefined;
   #avoidedUntil = 0;
 
@@ -85,18 +85,18 @@ export class SimExecutor {
     const [dies, mute] = [has("dies"), has("mute")];
     this.#lateMs = has("late") ? LATE_MS : 0;
     this.#repeats = has("repeats");
-    this.#leaves = chance.happens(LEAVES);
+    this.#exitsWhenIdle = chance.happens(EXITS_WHEN_IDLE);
     if (dies) this.#after(chance.between(0, 2) * LIFE_MS, () => this.#exit(FAILED));
     if (!mute) this.#after(chance.tailed(BEGIN_MS), () => this.#subscribe());
-    if (moods.happens(STRAYS) && mayFail) this.#after(moods.between(0, 0.5) * LIFE_MS, () => this.#stray());
+    if (moods.happens(DISCONNECTS) && mayFail) this.#after(moods.between(0, 0.5) * LIFE_MS, () => this.#disconnect());
   }
 
-  /** Tasks that run in it, by their ids. */
+  /** The ids of the running tasks. */
   get running(): readonly string[] {
     return [...this.#running.keys()];
   }
 
-  /** Its process has ended, and all tasks with it; `isLost`: with its host. */
+  /** Called when the process has ended, which ends all of its tasks. `isLost` means that its host went down. */
   died(isLost: boolean): void {
     this.#alive = false;
     this.#hangUp();
@@ -111,7 +111,7 @@ export class SimExecutor {
 
   #subscribe(): void {
     const door = this.#world.door();
-    if (door === undefined || this.#avoids(door)) return this.#later();
+    if (door === undefined || this.#avoids(door)) return this.#subscribeLater();
     const { process, sessions } = door;
     let open = true;
     const closed = (): void => {
@@ -121,63 +121,66 @@ export class SimExecutor {
       this.#subscribed = false;
       this.#hangUp();
       this.#hangUp = () => {};
-      this.#later();
+      this.#subscribeLater();
     };
-    this.#leave = closed;
-    const forget = process.onDeath(() => this.#after(SAY_MS, closed));
+    this.#reconnect = closed;
+    const forget = process.onDeath(() => this.#after(LATENCY_MS, closed));
     const unacknowledgedUpdates = [...this.#updates.values()].map((status) => ({ status }));
-    const call = this.#call({ type: CallType.SUBSCRIBE, subscribe: { unacknowledgedTasks: [...this.#given.values()], unacknowledgedUpdates } });
-    this.#say(process, () => {
+    const call = this.#call({
+      type: CallType.SUBSCRIBE,
+      subscribe: { unacknowledgedTasks: [...this.#unacknowledgedTasks.values()], unacknowledgedUpdates },
+    });
+    this.#send(process, () => {
       const end = sessions.subscribe(
         call,
         {
-          event: (event) => this.#hear(() => open && this.#heard(event)),
-          close: (refusal) => this.#hear(() => (refusal !== undefined && refusal.code < 500 ? this.#exit(FAILED) : closed())),
-          abort: () => this.#hear(closed),
+          event: (event) => this.#receive(() => open && this.#onEvent(event)),
+          close: (refusal) => this.#receive(() => (refusal !== undefined && refusal.code < 500 ? this.#exit(FAILED) : closed())),
+          abort: () => this.#receive(closed),
         },
         PEER,
       );
-      this.#hangUp = () => this.#say(process, end);
+      this.#hangUp = () => this.#send(process, end);
       if (!this.#alive) this.#hangUp();
     });
   }
 
-  /** Nobody told it to listen for ever. */
-  #stray(): void {
+  /** Disconnects on purpose: the API does not require an executor to stay subscribed. */
+  #disconnect(): void {
     if (!this.#subscribed) return;
     this.#avoided = this.#world.door()?.process;
-    this.#avoidedUntil = this.#world.time.now + AWAY_MS;
-    this.#leave();
+    this.#avoidedUntil = this.#world.time.now + DISCONNECTED_MS;
+    this.#reconnect();
   }
 
-  /** It comes back when it has something to say, and when it is wanted: whoever does not is ended with all of its tasks. */
+  /** The executor reconnects when it has an update or the agent has an event for it. Otherwise it would be killed with all of its tasks. */
   #avoids({ process, isWanted }: ExecutorDoor): boolean {
     const { run, time } = this.#world;
     return process === this.#avoided && time.now < this.#avoidedUntil && this.#updates.size === 0 && !isWanted(run);
   }
 
-  #later(): void {
+  #subscribeLater(): void {
     this.#after(this.#world.chance.between(0, BACKOFF_MS), () => this.#subscribe());
   }
 
-  #heard({ type, launch, launchGroup, kill, acknowledged, message }: Event): void {
-    if (type === EventType.SUBSCRIBED) this.#began();
+  #onEvent({ type, launch, launchGroup, kill, acknowledged, message }: Event): void {
+    if (type === EventType.SUBSCRIBED) this.#onSubscribed();
     else if (type === EventType.LAUNCH) this.#launch(launch!.task!);
     else if (type === EventType.LAUNCH_GROUP) for (const task of launchGroup!.taskGroup!.tasks) this.#launch(task);
-    else if (type === EventType.KILL) this.#after(SAY_MS, () => this.#end(kill!.taskId!.value!, TaskState.TASK_KILLED, TERMINATED, "TERM"));
+    else if (type === EventType.KILL) this.#after(LATENCY_MS, () => this.#end(kill!.taskId!.value!, TaskState.TASK_KILLED, TERMINATED, "TERM"));
     else if (type === EventType.SHUTDOWN) this.#exit(TERMINATED);
     else if (type === EventType.MESSAGE) this.#answer(Buffer.from(message!.data!).toString());
     else if (type === EventType.ACKNOWLEDGED) {
-      this.#given.delete(acknowledged!.taskId?.value ?? "");
+      this.#unacknowledgedTasks.delete(acknowledged!.taskId?.value ?? "");
       this.#updates.delete(hex(acknowledged!.uuid));
-      this.#leaveWhenIdle();
+      this.#exitWhenIdle();
     }
   }
 
   #launch(task: TaskInfo): void {
     const id = task.taskId!.value!;
     this.#running.set(id, this.#world.began(id));
-    this.#given.set(id, task);
+    this.#unacknowledgedTasks.set(id, task);
     this.#busyAt = this.#world.time.now;
     this.#update(id, TaskState.TASK_RUNNING);
     const ms = lengthOf(task.command?.value ?? Buffer.from(task.data ?? []).toString());
@@ -198,42 +201,42 @@ export class SimExecutor {
     const common = { taskId: { value: task }, executorId: { value: executor }, source: Source.SOURCE_EXECUTOR };
     const status = TaskStatus.fromPartial({ ...common, state, uuid, timestamp: time.now / 1_000 });
     this.#updates.set(hex(uuid), status);
-    const tell = (): void => this.#tell(status);
-    if (this.#lateMs === 0) tell();
-    else this.#after(this.#lateMs, tell);
-    if (this.#repeats) this.#after(chance.between(0, 2_000), tell);
+    const send = (): void => this.#sendUpdate(status);
+    if (this.#lateMs === 0) send();
+    else this.#after(this.#lateMs, send);
+    if (this.#repeats) this.#after(chance.between(0, 2_000), send);
   }
 
-  /** With its own name, so that whoever asked knows whether it was meant. */
+  /** The reply includes the executor's name, so that the sender can verify that the right executor received the message. */
   #answer(text: string): void {
     const door = this.#world.door();
     if (door === undefined) return;
     const data = Buffer.from(`${this.#world.framework}/${this.#world.executor}: ${text}`);
-    this.#say(door.process, () => void door.sessions.call(this.#call({ type: CallType.MESSAGE, message: { data } }), PEER));
+    this.#send(door.process, () => void door.sessions.call(this.#call({ type: CallType.MESSAGE, message: { data } }), PEER));
   }
 
-  /** What happened while the agent had yet to answer was not said with the subscription. */
-  #began(): void {
+  /** Resends the updates, because those created while SUBSCRIBE was in flight were not part of it. */
+  #onSubscribed(): void {
     this.#subscribed = true;
-    for (const status of this.#updates.values()) this.#tell(status);
+    for (const status of this.#updates.values()) this.#sendUpdate(status);
   }
 
-  /** What cannot be said now is said with the next subscription, or once there is one. */
-  #tell(status: TaskStatus): void {
+  /** An update that cannot be sent now is sent with the next SUBSCRIBE, or right after it. */
+  #sendUpdate(status: TaskStatus): void {
     const door = this.#world.door();
     if (!this.#subscribed || door === undefined) return;
-    this.#say(door.process, () => {
+    this.#send(door.process, () => {
       void door.sessions.call(this.#call({ type: CallType.UPDATE, update: { status } }), PEER).then(({ code }) => {
-        if (code !== 202) this.#hear(() => this.#leave());
+        if (code !== 202) this.#receive(() => this.#reconnect());
       });
     });
   }
 
-  #leaveWhenIdle(): void {
+  #exitWhenIdle(): void {
     const { time } = this.#world;
-    if (!this.#leaves) return;
+    if (!this.#exitsWhenIdle) return;
     this.#after(IDLE_MS, () => {
-      const isIdle = this.#running.size + this.#given.size + this.#updates.size === 0 && time.now >= this.#busyAt + IDLE_MS;
+      const isIdle = this.#running.size + this.#unacknowledgedTasks.size + this.#updates.size === 0 && time.now >= this.#busyAt + IDLE_MS;
       if (isIdle) this.#exit(0);
     });
   }
@@ -243,16 +246,16 @@ export class SimExecutor {
     return Call.fromPartial({ ...call, frameworkId: { value: framework }, executorId: { value: executor } });
   }
 
-  #say(process: SimProcess, what: () => void): void {
-    this.#world.time.afterInOrder(SAY_MS, () => process.deliver(what));
+  #send(process: SimProcess, action: () => void): void {
+    this.#world.time.afterInOrder(LATENCY_MS, () => process.deliver(action));
   }
 
-  #hear(what: () => void): void {
-    this.#world.time.afterInOrder(SAY_MS, () => this.#alive && what());
+  #receive(action: () => void): void {
+    this.#world.time.afterInOrder(LATENCY_MS, () => this.#alive && action());
   }
 
-  #after(ms: number, what: () => void): void {
-    this.#world.time.after(ms, () => this.#alive && what());
+  #after(ms: number, action: () => void): void {
+    this.#world.time.after(ms, () => this.#alive && action());
   }
 }
 

@@ -1,13 +1,13 @@
-/** An agent that is cut off while something is launched on it, and back only when its connections are broken: it never hears of that. */
+/** Partitions an agent during a launch, and resets its connections before healing, so that the agent never receives the launch. */
 import type { FrameworksWorld } from "./frameworks.ts";
 import { hostOf } from "./network.ts";
 
-/** Enough for the launch to be answered, and for what its framework does then. */
-const AWAY_MS = 1_000;
+/** Long enough for the master to respond to the launch, and for the framework to react. */
+const PARTITION_MS = 1_000;
 
-/** Whether there is time for it before faults end. */
+/** Whether the partition would end before the fault phase does. */
 export function mayLoseLaunch({ time, healAt }: FrameworksWorld): boolean {
-  return time.now + AWAY_MS < healAt;
+  return time.now + PARTITION_MS < healAt;
 }
 
 export function loseLaunch({ time, network, masters, write }: FrameworksWorld, agent: string): void {
@@ -19,13 +19,13 @@ export function loseLaunch({ time, network, masters, write }: FrameworksWorld, a
         [master, agent],
       ] as const,
   );
-  const tell = (on: boolean): void =>
+  const record = (on: boolean): void =>
     write({ actor: "nemesis", kind: "fault", op: "fault", value: { name: "loseLaunch", targets: paths.map(([from, to]) => `${from}>${to}`), on } });
   for (const [from, to] of paths) network.cut(from, to);
-  tell(true);
-  time.after(AWAY_MS, () => {
+  record(true);
+  time.after(PARTITION_MS, () => {
     for (const master of hosts) network.reset(master, agent);
     for (const [from, to] of paths) network.heal(from, to);
-    tell(false);
+    record(false);
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Clients of Mesos' operator API at whoever leads: one that stays, and newcomers, who must learn from their snapshot what
- * the other was told (13.15). They are in the leader's own process, as only there two streams are at the same point.
+ * Subscribers to the leader's Mesos operator API: a long-lived one, and new ones whose snapshot must equal the state that the long-lived
+ * one built from events (13.15). They run inside the leader's process, because only there can two streams be compared at the same point.
  */
 import { ANONYMOUS } from "../../src/model/caller.ts";
 import type { Master } from "../../src/master/master.ts";
@@ -12,43 +12,43 @@ import type { SimProcess } from "./virtual-time.ts";
 
 const EVERY_MS = 8_000;
 
-/** Until the run ends. */
+/** Runs until the simulation ends. */
 export function keepSubscribing(cluster: SimCluster): void {
   const { time, plan, write } = cluster;
   const chance = new Chance(plan.seed, "subscribers");
-  let stays: Subscriber | undefined;
+  let longLived: Subscriber | undefined;
   const compare = (newcomer: Subscriber): void => {
-    if (stays?.follows !== true || stays.process !== newcomer.process) return;
-    const [told, learnt] = [new Set(stays.knows.known), new Set(newcomer.knows.known)];
-    const [untold, outdated] = [[...learnt.difference(told)], [...told.difference(learnt)]];
-    write({ actor: `operator/${newcomer.process.host}`, kind: "observe", op: "compared", value: { things: learnt.size, untold, outdated } });
+    if (longLived?.follows !== true || longLived.process !== newcomer.process) return;
+    const [fromEvents, fromSnapshot] = [new Set(longLived.knows.known), new Set(newcomer.knows.known)];
+    const [untold, outdated] = [[...fromSnapshot.difference(fromEvents)], [...fromEvents.difference(fromSnapshot)]];
+    write({ actor: `operator/${newcomer.process.host}`, kind: "observe", op: "compared", value: { things: fromSnapshot.size, untold, outdated } });
   };
-  const look = (): void => {
+  const poll = (): void => {
     const { master, process } = cluster.leader ?? {};
     if (master?.leading === true && process?.runs === true) {
-      if (stays === undefined || stays.isOver || stays.process !== process) stays = new Subscriber(master, process);
+      if (longLived === undefined || longLived.isOver || longLived.process !== process) longLived = new Subscriber(master, process);
       else new Subscriber(master, process, compare);
     }
-    time.after(chance.between(0.5, 1.5) * EVERY_MS, look);
+    time.after(chance.between(0.5, 1.5) * EVERY_MS, poll);
   };
-  time.after(EVERY_MS, look);
+  time.after(EVERY_MS, poll);
 }
 
 class Subscriber {
-  /** Of its master. */
+  /** The process of the master that it subscribes to. */
   readonly process: SimProcess;
   readonly knows = new MesosSubscriber();
   isOver = false;
-  /** It knows its snapshot, and hears all that follows. */
+  /** Whether it has its complete snapshot and receives all later events. */
   follows = false;
 
-  /** Leaves once `done` was called, if there is one. */
+  /** If `done` is given, the subscriber calls it after the snapshot and then unsubscribes. */
   constructor({ mesosOperator }: Master, process: SimProcess, done?: (self: Subscriber) => void) {
     this.process = process;
     const { clock } = process;
-    const leave = mesosOperator.subscribe(
+    const unsubscribe = mesosOperator.subscribe(
       {
-        send: (event) => this.#hear(event, done && (() => (done(this), leave()))),
+        send: (event) => this.#receive(event, done && (() => (done(this), unsubscribe()))),
         whenIdle: (callback) => void clock.after(0, callback),
         close: () => void (this.isOver = true),
         abort: () => void (this.isOver = true),
@@ -57,10 +57,10 @@ class Subscriber {
     );
   }
 
-  #hear(event: Event, done: () => void = () => {}): void {
+  #receive(event: Event, done: () => void = () => {}): void {
     this.knows.hear(event);
     if (event.type !== EventType.HEARTBEAT || this.follows) return;
-    // What was said during the snapshot comes with the heartbeat.
+    // Events that occurred during the snapshot arrive together with the heartbeat.
     this.process.clock.after(0, () => {
       if (this.isOver) return;
       this.follows = true;

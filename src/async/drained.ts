@@ -1,10 +1,10 @@
-/** The writing half of a stream of node, as far as its pauses go. */
+/** The backpressure events of a Node writable stream. */
 interface Writable {
   on(event: "drain" | "close", callback: () => void): unknown;
   off(event: "drain" | "close", callback: () => void): unknown;
 }
 
-/** Resolves when it takes more, or never will. */
+/** Resolves when the stream accepts more data or closes. */
 export function drained(stream: Writable): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {

@@ -9,7 +9,7 @@ export interface InsistOptions {
   readonly onProblem: (error: unknown) => void;
 }
 
-/** Tries until it succeeds, with growing pauses. Rejects with the signal's reason only. */
+/** Retries with exponential backoff until an attempt succeeds. Rejects only with the signal's reason. */
 export async function insist<T>(attempt: () => Promise<T>, { clock, random, signal, onProblem }: InsistOptions): Promise<T> {
   for (const pause of backoff({ baseMs: 200, maxMs: 10_000, minMs: 50, random: () => random.uniform() })) {
     try {

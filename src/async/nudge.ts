@@ -1,10 +1,10 @@
 import { onAbort } from "./abort.ts";
 import type { Clock } from "./clock.ts";
 
-/** Lets one waiter look again: sooner than it meant to, or at once if it was busy when something changed. */
+/** Wakes a single waiter before its timeout. A notification that arrives while the waiter is busy ends its next wait immediately. */
 export class Nudge {
   readonly #clock: Clock;
-  #isGiven = false;
+  #isNotified = false;
   #wake: () => void = () => {};
 
   constructor(clock: Clock) {
@@ -12,13 +12,13 @@ export class Nudge {
   }
 
   give(): void {
-    this.#isGiven = true;
+    this.#isNotified = true;
     this.#wake();
   }
 
-  /** Resolves when a nudge was given since the last wait, after `ms`, or when the signal fires: the waiter looks which. */
+  /** Resolves on a notification (including one since the last wait), after `ms`, or when the signal aborts. It does not report which. */
   async wait(ms: number, signal: AbortSignal): Promise<void> {
-    if (!this.#isGiven) {
+    if (!this.#isNotified) {
       const { promise, resolve } = Promise.withResolvers<void>();
       const cancel = this.#clock.after(ms, resolve);
       this.#wake = resolve;
@@ -28,6 +28,6 @@ export class Nudge {
       cancel();
       this.#wake = () => {};
     }
-    this.#isGiven = false;
+    this.#isNotified = false;
   }
 }

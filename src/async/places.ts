@@ -1,24 +1,24 @@
 import { Fifo } from "./fifo.ts";
 
-/** So many at a time; the others wait in line. */
+/** A counting semaphore with a FIFO queue. */
 export class Places {
   readonly #waiting = new Fifo<() => void>();
-  #free: number;
+  #available: number;
 
   constructor(count: number) {
-    this.#free = count;
+    this.#available = count;
   }
 
-  /** Resolves when there is one. Whoever took it gives it back, once. */
+  /** Resolves when a permit is available. The caller must release it exactly once. */
   async take(): Promise<void> {
-    if (this.#free > 0) this.#free -= 1;
+    if (this.#available > 0) this.#available -= 1;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
-  /** Handed on to who has waited for longest, so that nobody overtakes. */
+  /** Passes the permit directly to the oldest waiter, so that a new caller cannot overtake it. */
   giveBack(): void {
     const next = this.#waiting.shift();
-    if (next === undefined) this.#free += 1;
+    if (next === undefined) this.#available += 1;
     else next();
   }
 }

@@ -1,7 +1,7 @@
 import { anySignal, delay } from "./abort.ts";
 import type { Clock } from "./clock.ts";
 
-/** The outcome of the work, which is ended, and the check's error told, as soon as a check fails: at first, then every `everyMs`. */
+/** Runs `check` before the work and then every `everyMs`. A later check that fails aborts the work's signal with its error. */
 export async function whileHolds<T>(
   check: () => Promise<void>,
   everyMs: number,

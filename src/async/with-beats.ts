@@ -1,19 +1,19 @@
 import type { Clock } from "./clock.ts";
 
-/** The same items, with `beat` in each silence of `everyMs` milliseconds. Who stops reading ends them, too. */
-export async function* withBeats<T>(items: AsyncIterable<T>, beat: T, everyMs: number, clock: Clock): AsyncGenerator<T, void> {
+/** Yields the items, and a heartbeat after each `everyMs` without an item. Closing this iterator also closes the source. */
+export async function* withBeats<T>(items: AsyncIterable<T>, heartbeat: T, everyMs: number, clock: Clock): AsyncGenerator<T, void> {
   const source = items[Symbol.asyncIterator]();
   try {
     for (let next = source.next(); ;) {
-      const { promise: silence, resolve } = Promise.withResolvers<void>();
+      const { promise: timeout, resolve } = Promise.withResolvers<void>();
       const cancel = clock.after(everyMs, resolve);
-      const item = await Promise.race([next, silence]).finally(cancel);
+      const item = await Promise.race([next, timeout]).finally(cancel);
       if (item?.done === true) return;
-      yield item === undefined ? beat : item.value;
+      yield item === undefined ? heartbeat : item.value;
       if (item !== undefined) next = source.next();
     }
   } finally {
-    // It may be waiting for what never comes, so nobody waits for it.
+    // Not awaited: the source may be blocked on an item that never arrives.
     void source.return?.();
   }
 }

@@ -13,13 +13,13 @@ const CERTIFICATE_ERRORS: readonly (readonly [error: RegExp, meaning: string])[]
   ],
 ];
 
-/** Returns the words that follow the name of a peer, or undefined if the error is not about a certificate. */
+/** Returns a phrase to follow the peer's name, or undefined if the error is not about a certificate. */
 export function certificateError(details: string): string | undefined {
   return CERTIFICATE_ERRORS.find(([error]) => error.test(details))?.[1];
 }
 
-/** What Node and gRPC say of a connection that there is not, and what it means. */
-const TROUBLES: readonly (readonly [said: RegExp, meaning: string])[] = [
+/** Connection errors of Node and gRPC, with their meaning. */
+const CONNECTION_ERRORS: readonly (readonly [said: RegExp, meaning: string])[] = [
   ...CERTIFICATE_ERRORS,
   [/no answer within|deadline.exceeded/i, "does not answer"],
   [/ECONNREFUSED/, "refuses connections"],
@@ -34,7 +34,7 @@ const TROUBLES: readonly (readonly [said: RegExp, meaning: string])[] = [
   [/^nothing was said$/, "has been silent for too long"],
 ];
 
-/** What follows the name of a peer: "refuses connections". Undefined when the peer said it itself. */
+/** Returns a phrase to follow the peer's name, such as "refuses connections", or undefined if the error is not a connection error. */
 export function connectionTrouble(details: string): string | undefined {
-  return TROUBLES.find(([said]) => said.test(details))?.[1];
+  return CONNECTION_ERRORS.find(([pattern]) => pattern.test(details))?.[1];
 }

@@ -1,6 +1,6 @@
-/** A queue in which parties take turns, however much each of them has in it. What one party has keeps its order. */
+/** A round-robin queue: parties take turns regardless of how many items each has queued. The items of one party stay in FIFO order. */
 export class FairQueue<T> {
-  /** Whose turn it is comes first; nobody is in it without an item. */
+  /** The first entry is served next. No entry is empty. */
   readonly #byParty = new Map<string, Set<T>>();
 
   add(party: string, item: T): void {
@@ -14,7 +14,7 @@ export class FairQueue<T> {
     if (items?.delete(item) === true && items.size === 0) this.#byParty.delete(party);
   }
 
-  /** Takes out the next item; undefined when there is none. */
+  /** Removes and returns the next item, or undefined if the queue is empty. */
   take(): T | undefined {
     for (const [party, items] of this.#byParty) {
       const [item] = items;

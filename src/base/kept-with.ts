@@ -1,16 +1,16 @@
 /**
- * What is known of an object beside what it says, for as long as it lives. Copies lack it. In a `WeakMap` what was made of an
- * object lives on for a while when that dies young. Where it is large, as with parts of long answers, the leader then stands
- * still for tens of milliseconds whenever garbage is collected.
+ * Attaches a value to an object as a non-enumerable symbol property, which copies of the object lack. It replaces a `WeakMap`,
+ * whose values outlive a short-lived key for a while. With large values, such as parts of long responses, that pauses the leader
+ * for tens of milliseconds at each garbage collection.
  */
 export class KeptWith<K extends object, V> {
-  readonly #name = Symbol("kept with it");
+  readonly #name = Symbol("hidden property");
 
   get(key: K): V | undefined {
     return (key as { readonly [name: symbol]: V | undefined })[this.#name];
   }
 
-  /** Of a frozen object nothing is known. */
+  /** Has no effect on a frozen object. */
   set(key: K, value: V | undefined): void {
     Reflect.defineProperty(key, this.#name, { value, writable: true, configurable: true });
   }

@@ -1,11 +1,11 @@
 import { KeptWith } from "./kept-with.ts";
 
-/** Makes something of an object once, however often it is asked for, for as long as the object lives. */
+/** Caches the result of `make` for each object, for the lifetime of that object. */
 export function memoized<K extends object, V extends NonNullable<unknown>>(make: (key: K) => V): (key: K) => V {
-  const known = new KeptWith<K, V>();
+  const cache = new KeptWith<K, V>();
   return (key) => {
-    let made = known.get(key);
-    if (made === undefined) known.set(key, (made = make(key)));
-    return made;
+    let value = cache.get(key);
+    if (value === undefined) cache.set(key, (value = make(key)));
+    return value;
   };
 }

@@ -1,4 +1,4 @@
-/** Certificates in a PEM file, which may hold several and text around them. */
+/** Matches the certificates in a PEM file, which may contain several, with other text between them. */
 const CERTIFICATE = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]+-----END [^-]+-----/g;
 
 export function certificatesIn(pem: Uint8Array): readonly string[] {

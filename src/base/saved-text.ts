@@ -1,7 +1,7 @@
-/** Text files as editors and shells of any system save them. */
+/** Decodes text files in the encodings that editors and shells use on any system. */
 import { MesarchError } from "./errors.ts";
 
-/** By the first bytes. Throws for what is neither UTF-16 nor UTF-8: nobody can tell its letters. */
+/** Detects UTF-16 or UTF-8 from the first bytes. Throws for other encodings, which cannot be identified reliably. */
 export function savedText(bytes: Uint8Array): string {
   const [first, second] = bytes;
   const encoding =

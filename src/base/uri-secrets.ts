@@ -1,9 +1,9 @@
-/** Up to the last `@` before the path, or before the end if a password has a `/` or `?` in it: then the `:` begins no port. */
+/** Matches up to the last `@` before the path. If the `:` starts no port, the password contains `/` or `?`, and the very last `@` ends it. */
 const USER_INFO = /^(?:[^/?]*@|[^/?:[]*:(?!\d*(?:[/?]|$)).*@)/s;
 
 /**
- * The URI, or a text that quotes it, without its user, password and query, where signed links carry their key. A plain path
- * has none of these.
+ * Removes the user, password and query from the URI, or from a string that quotes it. Signed URLs carry their key in the query.
+ * A plain path is returned unchanged.
  */
 export function uriWithoutSecrets(uri: string, text = uri): string {
   const rest = /:\/\/(.*)/s.exec(uri.trim())?.[1] ?? "";
@@ -13,7 +13,7 @@ export function uriWithoutSecrets(uri: string, text = uri): string {
   return query === "" ? plain : plain.replaceAll(query, "?…");
 }
 
-/** The same for the endpoint of a service, which may lack its scheme. The query is dropped without a trace. */
+/** Like `uriWithoutSecrets`, for a service endpoint whose scheme is optional. The query is removed without a placeholder. */
 export function endpointWithoutSecrets(endpoint: string): string {
   const scheme = /^[a-z][a-z\d+.-]*:\/\//i.test(endpoint) ? "" : "any://";
   return uriWithoutSecrets(scheme + endpoint)

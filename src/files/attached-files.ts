@@ -1,6 +1,6 @@
 /**
- * Files under paths of their own, as Mesos shows them to operators: `/master/log`, and later sandboxes. What is attached may
- * be a directory that others write to: nothing in it leads out of it.
+ * Serves files to operators under virtual paths, as Mesos does: `/master/log` and sandboxes. An attached directory may be
+ * writable by other users, so no path is allowed to escape from it.
  */
 import { constants, type Stats } from "node:fs";
 import { type FileHandle, lstat, open, opendir, readFile } from "node:fs/promises";
@@ -10,16 +10,16 @@ import { fromMilliseconds } from "../model/duration.ts";
 import type { FileInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { mountOf, O_PATH, realNameOf, wayTo } from "./open-path.ts";
 
-/** Bytes of one answer: 16 pages of memory in Mesos. */
-const MOST_BYTES = 64 * 1024;
-/** Files of a directory that are listed. */
-const MOST_FILES = 10_000;
+/** Maximum bytes in one response. Mesos returns 16 memory pages. */
+const MAX_READ_BYTES = 64 * 1024;
+/** Maximum entries in a directory listing. */
+const MAX_LISTED_FILES = 10_000;
 /** Characters of a requested path: room for the longest virtual root and a path of PATH_MAX below it. */
 const MAX_PATH_LENGTH = 16 * 1024;
 /** Segments of a virtual root: a work directory, a task's sandbox, and two for each of 32 nested containers. */
 const MAX_ROOT_DEPTH = 128;
 
-/** Virtual paths and what they stand for. */
+/** Maps virtual paths to real paths. */
 export interface FileRoots extends Iterable<readonly [path: string, real: string]> {
   get(path: string): string | undefined;
 }
@@ -33,12 +33,12 @@ export class AttachedFiles {
   readonly #attached = new Map<string, string>();
   readonly #others: FileRoots;
 
-  /** `others`: those that come and go by themselves. */
+  /** `others`: additional roots that the caller maintains. */
   constructor(others: FileRoots = new Map()) {
     this.#others = others;
   }
 
-  /** `path`: of a file or a directory, or what it will be of. */
+  /** `path` is a file or a directory, and need not exist yet. */
   attach(virtualPath: string, path: string): void {
     this.#attached.set(virtualPath, path);
   }
@@ -55,7 +55,7 @@ export class AttachedFiles {
     return this.#find(path)?.root;
   }
 
-  /** What is in a directory, by name; of a file nothing. */
+  /** Lists a directory, sorted by name. Returns an empty list for a file. */
   async list(path: string): Promise<FileInfo[]> {
     const { root, parts } = this.#locate(path);
     await using directory = await openWithin(root, parts);
@@ -64,26 +64,26 @@ export class AttachedFiles {
     const names = (await namesOf(real)).sort();
     const [users, groups] = await Promise.all([namesIn("/etc/passwd"), namesIn("/etc/group")]);
     // Normalized once, so that the cost of each entry does not depend on how the caller spelled the path.
-    const [shown, inner] = [join(path, "/"), join(".", ...parts)];
-    const look = async (name: string): Promise<FileInfo> => {
-      const { nlink, size, mtimeMs, mode, uid, gid } = await this.#look(`${real}/${name}`, { root, parts: [inner, name] });
+    const [displayPath, inner] = [join(path, "/"), join(".", ...parts)];
+    const describe = async (name: string): Promise<FileInfo> => {
+      const { nlink, size, mtimeMs, mode, uid, gid } = await this.#stat(`${real}/${name}`, { root, parts: [inner, name] });
       const owner = { uid: users.get(String(uid)) ?? String(uid), gid: groups.get(String(gid)) ?? String(gid) };
-      return { path: `${shown}${name}`, nlink, size: BigInt(size), mtime: fromMilliseconds(Math.floor(mtimeMs)), mode, ...owner };
+      return { path: `${displayPath}${name}`, nlink, size: BigInt(size), mtime: fromMilliseconds(Math.floor(mtimeMs)), mode, ...owner };
     };
-    // What is gone by now is left out.
-    const files = await Promise.all(names.map((name) => look(name).catch(() => undefined)));
+    // Skip entries that were deleted in the meantime.
+    const files = await Promise.all(names.map((name) => describe(name).catch(() => undefined)));
     return files.filter((file) => file !== undefined);
   }
 
-  async read(path: string, offset: number, length = MOST_BYTES): Promise<{ readonly size: number; readonly data: Uint8Array }> {
+  async read(path: string, offset: number, length = MAX_READ_BYTES): Promise<{ readonly size: number; readonly data: Uint8Array }> {
     await using file = await this.#open(path);
     const found = await file.stat();
     if (found.isDirectory()) throw new MesarchError("invalid", "Cannot read a directory.\n");
-    const wanted = Math.max(0, Math.min(length, MOST_BYTES, found.size - offset));
+    const wanted = Math.max(0, Math.min(length, MAX_READ_BYTES, found.size - offset));
     return { size: found.size, data: await partOf(file, offset, wanted) };
   }
 
-  /** To be read as a whole, and then disposed of. */
+  /** Opens a file for download. The caller must dispose of the result. */
   async open(path: string): Promise<AsyncDisposable & { readonly size: number; content(): AsyncIterable<Uint8Array> }> {
     const file = await this.#open(path);
     const found = await file.stat();
@@ -93,8 +93,8 @@ export class AttachedFiles {
     throw new MesarchError("invalid", "Cannot download a directory.\n");
   }
 
-  /** Where a link leads to is told only if it may be seen. */
-  async #look(real: string, { root, parts }: Located): Promise<Stats> {
+  /** Reports the target of a symbolic link only if the target is accessible, and otherwise the link itself. */
+  async #stat(real: string, { root, parts }: Located): Promise<Stats> {
     const own = await lstat(real);
     if (!own.isSymbolicLink()) return own;
     const target = await openWithin(root, parts).catch(() => undefined);
@@ -102,13 +102,13 @@ export class AttachedFiles {
     return target.stat().finally(() => target.close());
   }
 
-  /** Rejects with what Mesos answers. */
+  /** Rejects with the same errors as Mesos. */
   async #open(path: string): Promise<FileHandle> {
     const { root, parts } = this.#locate(path);
     return openWithin(root, parts);
   }
 
-  /** What is attached there, and the way from it. */
+  /** Splits a virtual path into its attached root and the components below it. */
   #locate(path: string): Located {
     if (path.length > MAX_PATH_LENGTH) throw new MesarchError("invalid", `The path is longer than ${MAX_PATH_LENGTH} characters.\n`);
     const found = this.#find(path);
@@ -120,8 +120,8 @@ export class AttachedFiles {
     if (path.length > MAX_PATH_LENGTH) return undefined;
     const parts = path.split("/").filter((part) => part !== "");
     for (let length = Math.min(parts.length, MAX_ROOT_DEPTH); length > 0; length--) {
-      const beginning = `/${parts.slice(0, length).join("/")}`;
-      const root = this.#attached.get(beginning) ?? this.#others.get(beginning);
+      const prefix = `/${parts.slice(0, length).join("/")}`;
+      const root = this.#attached.get(prefix) ?? this.#others.get(prefix);
       if (root !== undefined) return { root, parts: parts.slice(length) };
     }
     return undefined;
@@ -129,16 +129,16 @@ export class AttachedFiles {
 }
 
 /**
- * What is found is looked at before it is opened, as opening may do something: a link may lead to a device. And it is what was
- * looked at that is opened: the path may lead elsewhere by now.
+ * Inspects the file before opening it, because opening can have side effects: a link may point to a device. It then reopens the
+ * inspected descriptor, because the path may have been redirected in between (TOCTOU).
  */
 async function openWithin(root: string, parts: readonly string[]): Promise<FileHandle> {
   const path = join(root, ...parts);
   await using found = await openAs(path, O_PATH);
   const stat = await found.stat();
   if (parts.length > 0 && !(await isWithin(root, path, found, stat))) throw new MesarchError("invalid", `'${path}' is inaccessible.\n`);
-  if (!stat.isFile() && !stat.isDirectory()) throw new MesarchError("invalid", `'${path}' is no regular file.\n`);
-  // Awaited here: until then `found` has to stay open.
+  if (!stat.isFile() && !stat.isDirectory()) throw new MesarchError("invalid", `'${path}' is not a regular file.\n`);
+  // Awaited here because `found` must stay open until the file is reopened.
   return await openAs(wayTo(found, path), constants.O_RDONLY | constants.O_NONBLOCK, path);
 }
 
@@ -150,8 +150,8 @@ function openAs(name: string, flags: number, path = name): Promise<FileHandle> {
 }
 
 /**
- * Neither `..` nor links nor mounts lead out of a directory; nor does another name of a file that the directory's owner could
- * not read, who may have made it in there.
+ * Rejects escapes from the root through `..`, symbolic links and mounts. Also rejects a file that the root's owner could not
+ * read, because the owner may have hard-linked it into the directory.
  */
 async function isWithin(root: string, name: string, found: FileHandle, { uid, mode }: Stats): Promise<boolean> {
   await using own = await openAs(root, O_PATH);
@@ -173,7 +173,7 @@ async function partOf(file: FileHandle, offset: number, length: number): Promise
 
 async function* contentOf(file: FileHandle, path: string, size: number): AsyncGenerator<Uint8Array, void> {
   for (let offset = 0; offset < size;) {
-    const part = await partOf(file, offset, Math.min(MOST_BYTES, size - offset));
+    const part = await partOf(file, offset, Math.min(MAX_READ_BYTES, size - offset));
     if (part.length === 0) throw new MesarchError("unavailable", `${path} became shorter while it was read`);
     yield part;
     offset += part.length;
@@ -182,11 +182,11 @@ async function* contentOf(file: FileHandle, path: string, size: number): AsyncGe
 
 async function namesOf(directory: string): Promise<string[]> {
   const names: string[] = [];
-  for await (const { name } of await opendir(directory)) if (names.push(name) === MOST_FILES) break;
+  for await (const { name } of await opendir(directory)) if (names.push(name) === MAX_LISTED_FILES) break;
   return names;
 }
 
-/** Of users or groups, by their numbers. */
+/** Maps the numeric ids in `/etc/passwd` or `/etc/group` to names. */
 async function namesIn(table: string): Promise<ReadonlyMap<string, string>> {
   const lines = (await readFile(table, "utf8").catch(() => "")).split("\n").map((line) => line.split(":"));
   return new Map(lines.map(([name = "", , number = ""]) => [number, name]));

@@ -1,6 +1,6 @@
 /**
- * In the sandbox of an executor whose agent takes TLS: the certificates of the agent's authorities, in PEM. What the agent
- * writes and the executor reads.
+ * A PEM file in an executor's sandbox with the agent's CA certificates. The agent writes it if it serves TLS, and the executor
+ * reads it.
  */
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -9,25 +9,25 @@ import { join } from "node:path";
 
 export const AUTHORITIES_FILE = ".agent-authorities.pem";
 
-/** `authorities`: undefined for an agent that takes no TLS. Rejects with a system error. */
+/** `authorities` is undefined if the agent does not serve TLS. Rejects with a system error. */
 export async function writeAuthorities(sandbox: string, authorities: string | undefined): Promise<void> {
   const path = join(sandbox, AUTHORITIES_FILE);
   if (authorities === undefined) return rm(path, { force: true });
   // The sandbox belongs to the task's user, who must not choose where root writes.
-  const draft = `${path}.${randomBytes(8).toString("hex")}`;
+  const temporary = `${path}.${randomBytes(8).toString("hex")}`;
   try {
-    await using file = await open(draft, "wx");
+    await using file = await open(temporary, "wx");
     await file.writeFile(authorities);
-    // Whatever the umask: these are no secret.
+    // Ignore the umask: the certificates are public.
     await file.chmod(0o644);
-    await rename(draft, path);
+    await rename(temporary, path);
   } catch (error) {
-    await rm(draft, { force: true }).catch(() => {});
+    await rm(temporary, { force: true }).catch(() => {});
     throw error;
   }
 }
 
-/** Undefined: there are none. Throws a system error if they cannot be read now. */
+/** Returns undefined if the file does not exist. Throws a system error if it cannot be read. */
 export function readAuthorities(sandbox: string): string | undefined {
   try {
     return readFileSync(join(sandbox, AUTHORITIES_FILE), "utf8");

@@ -1,15 +1,15 @@
-/** How many files and connections this process may have open at once; Infinity where there is no bound. */
+/** Returns this process's soft limit on open file descriptors, or Infinity if it has none. */
 export function openFilesAllowed(): number {
   return (allowed ??= softLimit());
 }
 
-/** Asked for once: the answer is part of a report about the whole process, which takes milliseconds to make. */
+/** Cached, because the limit comes from a diagnostic report that takes milliseconds to generate. */
 let allowed: number | undefined;
 
 function softLimit(): number {
   const report = process.report as typeof process.report & { excludeNetwork: boolean };
   const before = report.excludeNetwork;
-  // It would ask for the names of all peers.
+  // Otherwise the report resolves the host names of all peers.
   report.excludeNetwork = true;
   const { userLimits } = report.getReport() as { readonly userLimits?: { readonly open_files?: { readonly soft?: number | string } } };
   report.excludeNetwork = before;

@@ -1,28 +1,28 @@
-/** Writing a file as a whole: whoever reads it finds what it said before or what it says now, and never a part. */
+/** Atomic file replacement: a reader sees either the old content or the new content, never a partial write. */
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 export interface Replacing {
-  /** Of the file; default: as the umask has it. */
+  /** The file's permission bits. By default the umask decides. */
   readonly mode?: number;
-  /** It says the same after a loss of power. Default false. */
+  /** Whether the new content must survive a power loss. Default false. */
   readonly isDurable?: boolean;
 }
 
-/** A draft that is older has nobody any more who will put it in place. */
+/** A temporary file older than this is assumed to have lost its writer. */
 const ABANDONED_AFTER_MS = 3_600_000;
 
-let drafts = 0;
+let temporaryCount = 0;
 
-/** Rejects with a system error; the file is then as it was, unless only its durability is in doubt. */
+/** Rejects with a system error. The file is then unchanged, unless only the final directory sync failed. */
 export async function replaceFile(path: string, content: string | Uint8Array, { mode, isDurable = false }: Replacing = {}): Promise<void> {
-  const draft = draftOf(path);
+  const temporary = temporaryPath(path);
   try {
-    await writeFile(draft, content, { mode, flush: isDurable });
-    await rename(draft, path);
+    await writeFile(temporary, content, { mode, flush: isDurable });
+    await rename(temporary, path);
   } catch (error) {
-    await rm(draft, { force: true }).catch(() => {});
+    await rm(temporary, { force: true }).catch(() => {});
     throw error;
   }
   if (!isDurable) return;
@@ -30,40 +30,40 @@ export async function replaceFile(path: string, content: string | Uint8Array, { 
   await removeAbandoned(path).catch(() => {});
 }
 
-/** What processes left that died as they wrote the file: a key may be in it. */
+/** Removes temporary files left by writers that crashed, because they may contain a key. */
 async function removeAbandoned(path: string): Promise<void> {
   const directory = dirname(path);
   const start = `${basename(path)}.`;
   for (const name of await readdir(directory)) {
     if (!name.startsWith(start) || !/^\d+\.\d+$/.test(name.slice(start.length))) continue;
-    const draft = join(directory, name);
-    if (Date.now() - (await stat(draft)).mtimeMs > ABANDONED_AFTER_MS) await rm(draft, { force: true });
+    const temporary = join(directory, name);
+    if (Date.now() - (await stat(temporary)).mtimeMs > ABANDONED_AFTER_MS) await rm(temporary, { force: true });
   }
 }
 
-/** The same at once, for who cannot wait. Throws a system error. */
+/** A synchronous `replaceFile`. Throws a system error. */
 export function replaceFileNow(path: string, content: string): void {
-  const draft = draftOf(path);
+  const temporary = temporaryPath(path);
   try {
-    writeFileSync(draft, content);
-    renameSync(draft, path);
+    writeFileSync(temporary, content);
+    renameSync(temporary, path);
   } catch (error) {
     try {
-      rmSync(draft, { force: true });
+      rmSync(temporary, { force: true });
     } catch {
-      // Why it could not be written says more.
+      // The original error is more informative.
     }
     throw error;
   }
 }
 
-/** Makes durable which files there are. */
+/** Makes the directory's entries durable. */
 export async function syncDirectory(path: string): Promise<void> {
   await using directory = await open(path, "r");
   await directory.sync();
 }
 
-/** Others may write the same file, in this process or another. */
-function draftOf(path: string): string {
-  return `${path}.${process.pid}.${(drafts += 1)}`;
+/** The name is unique, because this process or another may write the same file concurrently. */
+function temporaryPath(path: string): string {
+  return `${path}.${process.pid}.${(temporaryCount += 1)}`;
 }

@@ -1,16 +1,16 @@
 /**
- * Who left the network without a word. TCP gives up a connection on which nothing is answered after a quarter of an hour, and
- * Node cannot tell it to do so earlier. Linux says meanwhile how often it has tried; elsewhere nobody is found.
+ * Finds dead TCP peers by their retransmission counts in `/proc/net/tcp`. TCP drops an unacknowledged connection only after about 15
+ * minutes, and Node cannot shorten that. On systems other than Linux, no peer is found.
  */
 import { createReadStream } from "node:fs";
 import { endianness } from "node:os";
 
-/** Of one packet, in a row: some ten seconds. */
+/** Consecutive retransmissions of one packet, which take about ten seconds. */
 const ATTEMPTS = 6;
-/** Local port, address and port of the peer, timer (1: a packet is sent again), attempts so far. */
+/** Captures the local port, the peer's address and port, and the retransmission count. Timer 1 is the retransmission timer. */
 const CONNECTION = /: \w+:(\w{4}) (\w+):(\w{4}) 01 \w+:\w+ 01:\w+ (\w+)/;
 
-/** Of connections to this port, by `peerName`. */
+/** Returns the dead peers of connections to this local port, in the format of `peerName`. */
 export async function silentPeers(port: number, tables: readonly string[] = ["/proc/net/tcp", "/proc/net/tcp6"]): Promise<Set<string>> {
   const found = new Set<string>();
   for (const table of tables) {
@@ -25,13 +25,13 @@ export async function silentPeers(port: number, tables: readonly string[] = ["/p
         }
       }
     } catch {
-      // There is no such table.
+      // This system does not have the table.
     }
   }
   return found;
 }
 
-/** One name, however its address is written. */
+/** Returns a canonical `address:port` for any notation of the address. */
 export function peerName(address: string, port: number): string {
   const [plain = ""] = address.split("%");
   return `${plain.includes(":") ? new URL(`http://[${plain}]`).hostname : plain}:${port}`;
@@ -39,7 +39,7 @@ export function peerName(address: string, port: number): string {
 
 const hex = (digits: string): number => Number.parseInt(digits, 16);
 
-/** From words in the order of the processor. */
+/** Parses an address given as hexadecimal 32-bit words in host byte order. */
 function addressOf(words: string): string {
   const bytes = Buffer.from(words, "hex");
   if (endianness() === "LE") bytes.swap32();

@@ -1,4 +1,4 @@
-/** By what a master knows a server of others, and shows it who it is: etcd, or ZooKeeper. PEM bytes; certificate and key go together. */
+/** A master's TLS client settings for etcd or ZooKeeper, as PEM bytes. The certificate and the key must be given together. */
 export interface ClientTls {
   readonly ca: Uint8Array;
   readonly certificate?: Uint8Array;

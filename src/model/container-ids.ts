@@ -1,10 +1,10 @@
-/** Ids of containers as one text: those of the containers that it lies in first, with periods between them (Mesos 13.2). */
+/** Container ids as single strings: the ancestors' ids come first, separated by periods (Mesos 13.2). */
 import type { ContainerID } from "../wire/gen/mesos/v1/mesos.ts";
 import { idError } from "./ids.ts";
 
-/** What is left of the longest name of a file for those who add to it. */
+/** The maximum length of a file name, minus space for suffixes. */
 const MAX_CONTAINER_ID = 242;
-/** One in another, and so on: each is a container that has to run. */
+/** Nesting is limited because each level is a running container. */
 const MAX_NESTING = 32;
 
 export function containerName({ value = "", parent }: ContainerID): string {
@@ -16,13 +16,13 @@ export function containerIdOf(name: string): ContainerID {
   return end < 0 ? { value: name } : { value: name.slice(end + 1), parent: containerIdOf(name.slice(0, end)) };
 }
 
-/** Of the container that it lies in; undefined for one that lies in none. */
+/** Returns the name of the parent container, or undefined for a top-level container. */
 export function parentName(name: string): string | undefined {
   const end = name.lastIndexOf(".");
   return end < 0 ? undefined : name.slice(0, end);
 }
 
-/** Why it cannot name a container, if so. */
+/** Returns the reason why the id is invalid, or undefined if it is valid. */
 export function containerIdError(id: ContainerID, depth = 1): string | undefined {
   const value = id.value ?? "";
   const error = idError(value);

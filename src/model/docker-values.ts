@@ -1,4 +1,4 @@
-/** Parses values as `docker run` does. Each function returns undefined for a text that Docker rejects. */
+/** Parses values as `docker run` does. Each function returns undefined for a string that Docker rejects. */
 
 /** Returns bytes. Every unit is binary: `64m`, `64MB` and `64MiB` are the same size. */
 export function parseDockerSize(text: string): number | undefined {

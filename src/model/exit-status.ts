@@ -1,8 +1,8 @@
-/** How a process ended: as a shell tells it, on a last status, and as wait(2) gives it. */
+/** A process's exit status: in the shell's format on a terminal task status, and in the format of wait(2). */
 import type { TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
 import { EXIT_STATUS_LABEL } from "./labels.ts";
 
-/** 0 to 255, and `128 + n` for signal n; undefined where the status does not tell. */
+/** Returns 0 to 255, with `128 + n` for signal n, or undefined if the task status has no exit status. */
 export function exitStatusOf(status: Pick<TaskStatus, "labels"> | undefined): number | undefined {
   const text = status?.labels?.labels.find(({ key }) => key === EXIT_STATUS_LABEL)?.value;
   return text !== undefined && /^\d+$/.test(text) ? Number(text) : undefined;

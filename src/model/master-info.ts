@@ -1,21 +1,21 @@
-/** How a master presents itself to whoever speaks Mesos: MasterInfo, in SUBSCRIBED and wherever else one is told of a master. */
+/** Builds the MasterInfo that describes a master to Mesos clients, in SUBSCRIBED and other messages. */
 import { type Address, type DomainInfo, type MasterInfo, MasterInfo_Capability_Type as CapabilityType } from "../wire/gen/mesos/v1/mesos.ts";
 import { parseHostPort } from "./host-port.ts";
 
-/** The Mesos whose API this is. Three plain integers: clients parse it. */
+/** The version of the Mesos API that is implemented. Clients parse it, so it must be three plain integers. */
 export const MESOS_VERSION = "1.11.0";
 
 export interface MasterPlace {
-  /** host:port of its gRPC door. */
+  /** The `host:port` of the gRPC server. */
   readonly address: string;
-  /** Its HTTP API; undefined: it has none, and the gRPC door is told in its place. */
+  /** The address of the HTTP API. If the master has none, the gRPC address is reported instead. */
   readonly http?: Address | undefined;
   readonly domain?: DomainInfo | undefined;
 }
 
-/** `id`: clients expect a new master to have a new one. */
+/** Clients expect a new master to have a new `id`. */
 export function masterInfo(id: string, { address, http, domain }: MasterPlace): MasterInfo {
-  const { hostname, ip, port } = http ?? grpcDoor(address);
+  const { hostname, ip, port } = http ?? grpcAddress(address);
   return {
     id,
     ip: networkOrderIp(ip ?? ""),
@@ -29,12 +29,12 @@ export function masterInfo(id: string, { address, http, domain }: MasterPlace): 
   };
 }
 
-function grpcDoor(address: string): Address {
+function grpcAddress(address: string): Address {
   const { host, port } = parseHostPort(address) ?? { host: address, port: 0 };
   return networkOrderIp(host) === 0 ? { hostname: host, port } : { hostname: host, ip: host, port };
 }
 
-/** An IPv4 address as MasterInfo.ip has it: in network order, read as a little-endian number. 0 for anything else. */
+/** Encodes an IPv4 address for MasterInfo.ip: network byte order, read as a little-endian number. Returns 0 for other strings. */
 function networkOrderIp(host: string): number {
   const match = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/.exec(host);
   if (match === null) return 0;

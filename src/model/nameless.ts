@@ -1,4 +1,4 @@
-/** What is told to those who should say who they are, and do not. */
+/** The error for an unauthenticated caller when authentication is required. */
 export const NAMELESS = Object.freeze({
   message: "this cluster requires authentication: present a certificate, a token or a password",
   remedy: "Log in with mesarch login, or specify your identity file with --identity.",

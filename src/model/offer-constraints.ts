@@ -1,6 +1,6 @@
 /**
- * Offer constraints: which agents a framework wants to be offered in a role, by attributes, hostname, region and zone. They
- * are read once, and each agent is judged once.
+ * Offer constraints select the agents that a framework is offered in a role, by attributes, hostname, region and zone. They
+ * are parsed once, and evaluated once per agent.
  */
 import { printable } from "../base/printable.ts";
 import { type AgentInfo, type Attribute, Value_Type } from "../wire/gen/mesos/v1/mesos.ts";
@@ -15,7 +15,7 @@ import { type Checked, accept, refuse } from "./checked.ts";
 import { limits } from "./limits.ts";
 import { readPattern } from "./patterns/pattern.ts";
 
-/** What offers are decided by, beside resources. Never changed: an agent that has become another gets new ones. */
+/** The properties of an agent that constraints test. Immutable: an agent that changes gets a new object. */
 export interface AgentFacts {
   readonly hostname: string;
   readonly region: string | undefined;
@@ -28,50 +28,50 @@ export function factsOf(info: AgentInfo | undefined): AgentFacts {
   return { hostname: info?.hostname ?? "", region: region?.name, zone: zone?.name, attributes: info?.attributes ?? [] };
 }
 
-/** An attribute that an agent has. One that is no text has none, and passes all that is asked of its text, as in Mesos. */
-interface Found {
+/** An attribute that is present. As in Mesos, one that is not of type TEXT has no `text` and satisfies every text predicate. */
+interface FoundAttribute {
   readonly text: string | undefined;
 }
 
 interface Constraint {
   readonly holds: (agent: AgentFacts) => boolean;
-  /** What a look may cost, in comparisons for each character. */
+  /** The worst-case cost of an evaluation, in comparisons per character. */
   readonly size: number;
 }
 
-/** The constraints of one role, in groups: an agent fits if all of one group hold. */
+/** The constraints of one role. An agent matches if it satisfies every constraint of at least one group. */
 export class RoleConstraints {
   readonly size: number;
   readonly #groups: readonly (readonly Constraint[])[];
-  readonly #verdicts = new WeakMap<AgentFacts, boolean>();
+  readonly #results = new WeakMap<AgentFacts, boolean>();
 
   constructor(groups: readonly (readonly Constraint[])[]) {
     this.#groups = groups;
     this.size = groups.flat().reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Whether `admits` has to look. */
+  /** Whether `admits` has no cached result for this agent. */
   isNew(agent: AgentFacts): boolean {
-    return !this.#verdicts.has(agent);
+    return !this.#results.has(agent);
   }
 
   admits(agent: AgentFacts): boolean {
-    let verdict = this.#verdicts.get(agent);
-    if (verdict === undefined) {
-      verdict = this.#groups.some((group) => group.every(({ holds }) => holds(agent)));
-      this.#verdicts.set(agent, verdict);
+    let result = this.#results.get(agent);
+    if (result === undefined) {
+      result = this.#groups.some((group) => group.every(({ holds }) => holds(agent)));
+      this.#results.set(agent, result);
     }
-    return verdict;
+    return result;
   }
 }
 
-/** Those of a framework, as it gave them and by role. */
+/** A framework's constraints, both as submitted and compiled by role. */
 export interface FrameworkConstraints {
   readonly given: OfferConstraints | undefined;
   readonly byRole: ReadonlyMap<string, RoleConstraints>;
 }
 
-/** @param roles of the framework: there are no constraints for others. */
+/** @param roles the framework's roles. Constraints for other roles are invalid. */
 export function readOfferConstraints(given: OfferConstraints | undefined, roles: readonly string[]): Checked<FrameworkConstraints> {
   const byRole = readRoles(given, roles);
   return byRole.ok ? accept({ given, byRole: byRole.value }) : refuse(`Offer constraints are not valid: ${byRole.error}`);
@@ -117,7 +117,7 @@ function readConstraint({ selector, predicate }: AttributeConstraint): Checked<C
   return accept({ holds: (agent) => holds(find(agent)), size });
 }
 
-function finderOf({ attributeName, pseudoattributeType }: Selector): ((agent: AgentFacts) => Found | undefined) | undefined {
+function finderOf({ attributeName, pseudoattributeType }: Selector): ((agent: AgentFacts) => FoundAttribute | undefined) | undefined {
   if (attributeName !== undefined) {
     return ({ attributes }) => {
       const found = attributes.find(({ name }) => name === attributeName);
@@ -135,7 +135,7 @@ const PSEUDOATTRIBUTES: ReadonlyMap<unknown, "hostname" | "region" | "zone"> = n
 ]);
 
 interface Test {
-  readonly holds: (found: Found | undefined) => boolean;
+  readonly holds: (found: FoundAttribute | undefined) => boolean;
   readonly size: number;
 }
 
@@ -155,7 +155,7 @@ function testOf({ exists, notExists, textEquals, textNotEquals, textMatches, tex
   return accept(textTest((text) => pattern.value.matches(text), textMatches !== undefined, 1 + pattern.value.size));
 }
 
-/** @param wanted what is to come of the text; an attribute that is missing counts as one with another text. */
+/** @param wanted the required result of the comparison. A missing attribute counts as a mismatch. */
 function textTest(is: (text: string) => boolean, wanted: boolean, size: number): Test {
   return { holds: (found) => (found === undefined ? !wanted : found.text === undefined || is(found.text) === wanted), size };
 }

@@ -1,27 +1,27 @@
-/** How many calls a second frameworks may make, by their principal, in the form of Mesos. */
+/** Limits on framework calls per second, by principal, in the format of Mesos. */
 import type { Checked } from "./checked.ts";
 import { readWritten, type Written } from "./written.ts";
 
 export interface Rate {
   readonly perSecond: number;
-  /** Calls that may wait for their turn. */
+  /** The maximum number of queued calls. */
   readonly capacity: number;
 }
 
 export interface RateLimits {
-  /** Undefined for one that has no limit. */
+  /** An undefined value means that the principal is unlimited. */
   readonly byPrincipal: ReadonlyMap<string, Rate | undefined>;
-  /** Of all others together; undefined: they have none. */
+  /** The limit that all other principals share. Undefined if they are unlimited. */
   readonly others: Rate | undefined;
 }
 
 export function readRateLimits(value: unknown): Checked<RateLimits> {
-  return readWritten(value, (whole) => {
+  return readWritten(value, (root) => {
     const {
       limits,
       aggregate_default_qps: qps,
       aggregate_default_capacity: capacity,
-    } = whole.members(["limits", "aggregate_default_qps", "aggregate_default_capacity"]);
+    } = root.members(["limits", "aggregate_default_qps", "aggregate_default_capacity"]);
     const byPrincipal = new Map<string, Rate | undefined>();
     for (const entry of limits?.items() ?? []) {
       const given = entry.members(["principal", "qps", "capacity"]);

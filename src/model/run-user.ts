@@ -50,14 +50,14 @@ export function effectiveUser({ command, frameworkUser = "", container, imageUse
   return named || (isDocker || grantedUsers.includes(imageUser) ? imageUser : "") || frameworkUser;
 }
 
-/** Applies to the result of `effectiveUser` for an unrestricted run. Undefined: the run is refused, as Docker refuses such a user. */
+/** Applies to the result of `effectiveUser` for an unrestricted run. Returns undefined if the run must be refused, as Docker would. */
 export function unknownUserRule({ command, container, imageUser = "" }: UserSources): UnknownUser | undefined {
   if (parameterValues(container?.docker?.parameters, "user").length > 0) return undefined;
   if (container?.docker !== undefined) return { instead: imageUser };
   return command?.user || imageUser === "" ? "host" : undefined;
 }
 
-/** Variables that the task's own take precedence over. */
+/** Returns default variables. The task's own variables take precedence. */
 export function loginEnvironment(login: Login | undefined, sandbox: string): Readonly<Record<string, string>> {
   return login === undefined ? {} : { HOME: login.home || sandbox, USER: login.name, LOGNAME: login.name };
 }

@@ -1,13 +1,13 @@
 /**
- * What the SDK and a master of mesarch say to each other over HTTP besides what Mesos says. Who knows none of it is served
- * as by Mesos, and who does not say it is taken for one.
+ * Extensions of the Mesos HTTP API between the SDK and a mesarch master. A client that does not use them gets plain Mesos
+ * behaviour, and a master that does not send them is assumed to be Mesos.
  */
 
-/** Of a request: a NumberedCall in base64, whose call is the body. */
+/** Request header: a base64 NumberedCall, whose call is the request body. */
 export const CALL_HEADER = "mesarch-call";
-/** Of the answer to a request that has one: a Reply in base64, without its message. */
+/** Response header, sent if the request had `CALL_HEADER`: a base64 Reply without its message. */
 export const REPLY_HEADER = "mesarch-reply";
-/** Answered without end: a record for each LeaderView, as protobuf. Addresses are those of HTTP APIs. */
+/** Streams one protobuf record for each LeaderView, indefinitely. The addresses are those of the HTTP APIs. */
 export const LEADER_PATH = "/mesarch/v1/leader";
-/** How a port that takes TLS only begins its answer to a plain request. */
+/** The start of the response to a plaintext request on a TLS-only port. */
 export const HTTPS_ONLY = "This port takes HTTPS only";

@@ -1,4 +1,4 @@
-/** Secrets that a framework gives to its tasks by their value. Those that are only named would have to be asked for elsewhere, which this version does not do. */
+/** Secrets that a framework passes to its tasks by value. References would need an external resolver, which this version lacks. */
 import { type Environment_Variable, type Secret, Secret_Type as SecretType } from "../wire/gen/mesos/v1/mesos.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -9,19 +9,19 @@ export function secretError({ type, reference, value }: Secret): string | undefi
   return value === undefined ? "a secret of type VALUE must have a value set" : undefined;
 }
 
-/** Whether a message has any, wherever in it: variables and volumes have a `secret`, and an image its `config`, or a `credential`. */
+/** Searches a message at any depth for secrets: the `secret` of a variable or volume, and the `config` or `credential` of an image. */
 export function hasSecrets(message: unknown): boolean {
   if (typeof message !== "object" || message === null || message instanceof Uint8Array) return false;
   const { secret, config, credential } = message as { readonly secret?: unknown; readonly config?: unknown; readonly credential?: unknown };
   return typeof (secret ?? config ?? credential) === "object" || Object.values(message).some(hasSecrets);
 }
 
-/** As it is stored where it is sealed (13.16): masters take no such secret. */
+/** A sealed secret is stored as an empty message (13.16). Masters reject an empty secret from a framework. */
 export function isEmpty({ type, reference, value }: Secret): boolean {
   return type === undefined && reference === undefined && value === undefined;
 }
 
-/** Undefined if no variable can hold it. */
+/** Returns undefined if an environment variable cannot hold the value: it is not UTF-8, or contains NUL. */
 export function textOfSecret({ value }: Secret): string | undefined {
   try {
     const text = utf8.decode(value?.data);
@@ -31,7 +31,7 @@ export function textOfSecret({ value }: Secret): string | undefined {
   }
 }
 
-/** What a program finds in it. */
+/** Returns the value of the variable as the process sees it. */
 export function valueOf({ value, secret }: Environment_Variable): string {
   return value ?? (secret && textOfSecret(secret)) ?? "";
 }

@@ -1,10 +1,10 @@
-/** Changes what may be secret in a message, wherever in it that is: it is found by the names of fields. */
+/** Transforms the fields of a message that may hold secrets. They are found by field name, at any depth. */
 
-/** In which there is nothing secret, and much else. */
+/** Large fields that hold no secrets, and are skipped. */
 const PLAIN: ReadonlySet<string> = new Set(["resources", "labels", "limits", "status", "statuses", "discovery", "arguments"]);
 
-/** The same message with fields as `of` gives them, asked for in the order of their names; a copy only where something differs. */
-export function withFields<T>(message: T, of: (name: string, value: unknown) => unknown): T {
+/** Replaces each object field with the result of the callback, in order of field name. Copies only the objects that change. */
+export function withFields<T>(message: T, transform: (name: string, value: unknown) => unknown): T {
   if (typeof message !== "object" || message === null || message instanceof Uint8Array) return message;
   const fields = message as Record<string, unknown>;
   const names = Object.keys(fields);
@@ -12,8 +12,8 @@ export function withFields<T>(message: T, of: (name: string, value: unknown) => 
   for (const name of Array.isArray(fields) ? names : names.sort()) {
     const value = fields[name];
     if (typeof value !== "object" || PLAIN.has(name)) continue;
-    const given = of(name, value);
-    const changed = given === value ? withFields(value, of) : given;
+    const transformed = transform(name, value);
+    const changed = transformed === value ? withFields(value, transform) : transformed;
     if (changed !== value) (copy ??= copyOf(fields))[name] = changed;
   }
   return (copy as T | undefined) ?? message;

@@ -1,39 +1,39 @@
 /**
- * What people wrote into a file, taken apart member by member: what is wrong with it is said with its place. Scalars may come
- * as they were written, so that "true" is true.
+ * Validates a parsed configuration file member by member, and reports each error with its path. Scalars may arrive as
+ * strings, so "true" counts as true.
  *
- *     readWritten({ limits: [{ principal: "ads", qps: -1 }] }, (whole) => …)    // "limits[0].qps: must be a number greater than 0"
+ *     readConfigTree({ limits: [{ principal: "ads", qps: -1 }] }, (root) => …)    // "limits[0].qps: must be a number greater than 0"
  */
 import { printable } from "../base/printable.ts";
 import { suggestion } from "../base/suggest.ts";
 import { accept, type Checked, refuse } from "./checked.ts";
 
-class Unreadable extends Error {}
+class InvalidValueError extends Error {}
 
 export class Written {
   readonly #value: unknown;
-  readonly #place: string;
+  readonly #path: string;
 
-  constructor(value: unknown, place: string) {
+  constructor(value: unknown, path: string) {
     this.#value = value;
-    this.#place = place;
+    this.#path = path;
   }
 
-  /** Only these may be there; one that is null is not. */
+  /** Rejects members that are not in `known`. A null member counts as absent. */
   members<const N extends string>(known: readonly N[]): { readonly [K in N]?: Written } {
     const value = this.#value;
     if (typeof value !== "object" || value === null || Array.isArray(value)) return this.wrong("must be an object, as {…}");
     const unknown = Object.keys(value).find((name) => !known.includes(name as N));
     if (unknown !== undefined) this.wrong(`there is no member "${printable(unknown).slice(0, 100)}"${suggestion(unknown.slice(0, 100), known)}`);
     const given = Object.entries(value).filter(([, each]) => each !== null);
-    return Object.fromEntries(given.map(([name, each]) => [name, new Written(each, this.#place === "" ? name : `${this.#place}.${name}`)])) as {
+    return Object.fromEntries(given.map(([name, each]) => [name, new Written(each, this.#path === "" ? name : `${this.#path}.${name}`)])) as {
       readonly [K in N]?: Written;
     };
   }
 
   items(): Written[] {
     if (!Array.isArray(this.#value)) return this.wrong("must be a list, as […]");
-    return this.#value.map((each, i) => new Written(each, `${this.#place}[${i}]`));
+    return this.#value.map((each, i) => new Written(each, `${this.#path}[${i}]`));
   }
 
   text(): string {
@@ -42,27 +42,27 @@ export class Written {
   }
 
   isTrue(): boolean {
-    const word = this.text();
-    return word === "true" || (word === "false" ? false : this.wrong("must be true or false"));
+    const text = this.text();
+    return text === "true" || (text === "false" ? false : this.wrong("must be true or false"));
   }
 
-  /** Greater than 0. */
+  /** Returns a finite number greater than 0. */
   amount(): number {
     const value = Number(this.text() || NaN);
     return value > 0 && value < Infinity ? value : this.wrong("must be a number greater than 0");
   }
 
-  /** Says so of this place. */
-  wrong(what: string): never {
-    throw new Unreadable(this.#place === "" ? what : `${this.#place}: ${what}`);
+  /** Throws an error that names the path of this node. */
+  wrong(message: string): never {
+    throw new InvalidValueError(this.#path === "" ? message : `${this.#path}: ${message}`);
   }
 }
 
-export function readWritten<T>(value: unknown, read: (whole: Written) => T): Checked<T> {
+export function readWritten<T>(value: unknown, read: (root: Written) => T): Checked<T> {
   try {
     return accept(read(new Written(value, "")));
   } catch (error) {
-    if (error instanceof Unreadable) return refuse(error.message);
+    if (error instanceof InvalidValueError) return refuse(error.message);
     throw error;
   }
 }

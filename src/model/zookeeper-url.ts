@@ -1,33 +1,32 @@
-/** Where masters are looked up in ZooKeeper, as Mesos writes it: `zk://user:password@host:port,…/path`. */
+/** The ZooKeeper location for master discovery, in the format of Mesos: `zk://user:password@host:port,…/path`. */
 import { accept, type Checked, refuse } from "./checked.ts";
 import type { ClientTls } from "./client-tls.ts";
 import { defaultPorts, readAddress } from "./host-port.ts";
 
 export interface ZooKeeperUrl {
-  /** `host:port` of each. */
+  /** Each server as `host:port`. */
   readonly servers: readonly string[];
-  /** Without a slash at its end; empty: the root. */
+  /** Has no trailing slash. The root is the empty string. */
   readonly path: string;
-  /** `user:password`, as they are: nothing is escaped. */
+  /** `user:password`, taken literally without unescaping. */
   readonly credentials?: string;
 }
 
-/** How it is reached. */
 export interface ZooKeeperAccess extends ZooKeeperUrl {
-  /** Absent: the connection is plain. */
+  /** Without it, the connection is not encrypted. */
   readonly tls?: ClientTls | undefined;
 }
 
-/** What is wrong is said without the credentials. */
+/** Error messages never contain the credentials. */
 export function readZooKeeperUrl(text: string): Checked<ZooKeeperUrl> {
   const [, given] = /^zk:\/\/(.*)$/is.exec(text) ?? [];
   if (given === undefined) return refuse("a ZooKeeper URL must have the form zk://host:port,host:port/path");
   const slash = given.indexOf("/");
-  const [place, path] = slash < 0 ? [given, ""] : [given.slice(0, slash), given.slice(slash).replace(/(?<!\/)\/+$/, "")];
-  const at = place.lastIndexOf("@");
-  const credentials = place.slice(0, Math.max(0, at));
+  const [authority, path] = slash < 0 ? [given, ""] : [given.slice(0, slash), given.slice(slash).replace(/(?<!\/)\/+$/, "")];
+  const at = authority.lastIndexOf("@");
+  const credentials = authority.slice(0, Math.max(0, at));
   if (at >= 0 && !/^[^:]+:./.test(credentials)) return refuse("the credentials in a ZooKeeper URL must have the form user:password");
-  const servers = place
+  const servers = authority
     .slice(at + 1)
     .split(",")
     .map((server) => readAddress(server.trim(), defaultPorts.zooKeeper, []));

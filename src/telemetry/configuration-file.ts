@@ -1,7 +1,7 @@
 /**
- * The file that OTEL_CONFIG_FILE names, in the declarative format of OpenTelemetry. It says what the variables say, so it is
- * read as them: then it has one meaning here, in the exporters, and in tasks that are told where to report. Only loaded
- * when there is one.
+ * Translates the OpenTelemetry declarative configuration file (OTEL_CONFIG_FILE) into the equivalent environment variables, so that
+ * this process, the exporters and tasks that inherit the settings all interpret it the same way. This module is loaded only if
+ * a file is configured.
  */
 import {
   type AttributeNameValueConfigModel,
@@ -22,10 +22,10 @@ import type { Environment } from "./configuration.ts";
 
 type Signal = "TRACES" | "METRICS" | "LOGS";
 
-/** Of any exporter, by its name. */
+/** The options of any exporter, keyed by the exporter's name. */
 type Exporter = Readonly<Record<string, object | null | undefined>>;
 
-/** Of OTLP, over HTTP and gRPC. */
+/** OTLP connection options, for both HTTP and gRPC. */
 type Connection = NonNullable<OtlpHttpMetricExporterConfigModel> & NonNullable<OtlpGrpcExporterConfigModel>;
 
 interface Prometheus {
@@ -33,13 +33,13 @@ interface Prometheus {
   readonly port?: number | null;
 }
 
-/** Of severities, which may have a number behind them. */
+/** Maps severities to log levels, after any numeric suffix is removed. */
 const logLevels: Readonly<Record<string, string>> = { trace: "verbose", fatal: "error" };
 
 export interface Translated {
-  /** They say the same as the file. */
+  /** The variables that are equivalent to the file. */
   readonly variables: Environment;
-  /** What of the file nothing here obeys, as paths in it. */
+  /** The paths of the settings in the file that are not supported. */
   readonly ignored: readonly string[];
 }
 
@@ -69,7 +69,7 @@ class Translation implements Translated {
     this.#tracer(tracer);
     this.#meter(meter);
     this.#logger(logger);
-    // What instruments other programs, and what other distributions add, is nobody's concern here.
+    // Settings for instrumentation libraries and other distributions do not apply here, and are not reported as ignored.
     this.#ignore("", { ...rest, "instrumentation/development": undefined, distribution: undefined });
   }
 
@@ -106,7 +106,7 @@ class Translation implements Translated {
     this.#ignore("meter_provider", others);
   }
 
-  /** `simple` would have each span wait for its own export: what it names gets batches, too. */
+  /** A `simple` processor would export each span separately, so it is treated as a batch processor. */
   #processors(signal: Signal, queue: string, path: string, processors: readonly SpanProcessorConfigModel[]): void {
     const exporters = processors.map(({ batch, simple, ...others }, index) => {
       const { exporter = {}, ...options }: Partial<BatchSpanProcessorConfigModel> = batch ?? simple ?? {};
@@ -117,7 +117,7 @@ class Translation implements Translated {
     this.#exporters(signal, path, exporters);
   }
 
-  /** A signal of which the file says nothing is not exported. */
+  /** A signal that the file does not configure is not exported. */
   #exporters(signal: Signal, path: string, exporters: readonly Exporter[]): void {
     const names = new Set<string>();
     for (const [index, exporter] of exporters.entries()) {
@@ -186,7 +186,7 @@ class Translation implements Translated {
     this.#ignore(path, { attribute_value_depth_limit: depth });
   }
 
-  /** What is null stands for the default. */
+  /** Null selects the default. */
   #set(name: string, value: string | number | boolean | null | undefined): void {
     if (value !== undefined && value !== null && value !== "") this.variables[`OTEL_${name}`] = String(value);
   }
@@ -197,7 +197,7 @@ class Translation implements Translated {
   }
 }
 
-/** As variables have pairs. */
+/** Formats key-value pairs for an OTEL_* variable. */
 function pairsOf(pairs: readonly (readonly [string, string])[]): string {
   return pairs.map((pair) => pair.map(encodeURIComponent).join("=")).join();
 }

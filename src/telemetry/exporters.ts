@@ -1,4 +1,4 @@
-/** The exporters of OpenTelemetry, each loaded only if it is used. They read the variables of their connections themselves. */
+/** The OpenTelemetry exporters, each loaded on demand. They read their connection settings from the environment themselves. */
 import type { MeterProvider } from "@opentelemetry/api";
 import type { LogRecordExporter } from "@opentelemetry/sdk-logs";
 import type { PushMetricExporter } from "@opentelemetry/sdk-metrics";
@@ -7,7 +7,7 @@ import type { Exporter } from "./configuration.ts";
 
 type Pushed = Exclude<Exporter, "prometheus">;
 
-/** `selfObsMeterProvider`: of the metrics in which an exporter tells of itself. */
+/** `selfObsMeterProvider` receives the exporter's metrics about itself. */
 interface Options {
   readonly selfObsMeterProvider?: MeterProvider;
 }
@@ -35,7 +35,7 @@ export const logExporters: Exporters<LogRecordExporter> = {
   console: async () => new (await import("@opentelemetry/sdk-logs")).ConsoleLogRecordExporter(),
 };
 
-/** `onProblem`: with an exporter that does not take its variables, and is left out: telemetry keeps no process from its work. */
+/** An exporter that rejects its settings is reported to `onProblem` and skipped, because telemetry must not stop a process. */
 export async function createExporters<T>(
   all: Exporters<T>,
   names: readonly Exporter[],

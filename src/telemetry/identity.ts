@@ -1,13 +1,13 @@
-/** What a process says of itself, wherever its metrics, spans and logs are seen. */
+/** The resource attributes that identify a process in its metrics, spans and logs. */
 
 export interface Facts {
   /** Default of `service.name`, one per role. */
   readonly service: string;
   /** `service.version`. */
   readonly version: string;
-  /** `mesarch.name`: this process among its equals. */
+  /** `mesarch.name`: distinguishes this process from others in the same role. */
   readonly name: string;
-  /** `service.instance.id`: the same after a restart, so that its series go on. Default: the name. */
+  /** `service.instance.id`: stable across restarts, so that its time series continue. Defaults to the name. */
   readonly instance?: string | undefined;
 }
 
@@ -20,7 +20,7 @@ export class Identity {
     this.#facts = facts;
   }
 
-  /** By their names in OpenTelemetry. */
+  /** Keyed by the OpenTelemetry attribute names. */
   get attributes(): Readonly<Record<string, string>> {
     const { service, version, name, instance = name } = this.#facts;
     return {
@@ -37,9 +37,9 @@ export class Identity {
     this.#known.resolve();
   }
 
-  /** The cluster as soon as it is known; undefined if that takes longer than `patience`. */
-  async cluster(patience: Promise<unknown>): Promise<string | undefined> {
-    await Promise.race([this.#known.promise, patience]);
+  /** Resolves to the cluster id once it is known, or to undefined if `timeout` resolves first. */
+  async cluster(timeout: Promise<unknown>): Promise<string | undefined> {
+    await Promise.race([this.#known.promise, timeout]);
     return this.#cluster;
   }
 }

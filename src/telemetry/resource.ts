@@ -1,4 +1,4 @@
-/** What all that is exported says of its process. Only loaded when something is exported. */
+/** The OpenTelemetry resource that describes this process. Loaded only when a signal is exported. */
 import {
   defaultResource,
   detectResources,
@@ -14,22 +14,22 @@ import {
 import { delay } from "../async/abort.ts";
 import type { Identity } from "./identity.ts";
 
-/** Nothing is sent before the cluster is known, so that series have one name; unless that takes this long, in milliseconds. */
+/** Exports wait up to this long for the cluster id, so that each time series keeps one identity. */
 const CLUSTER_MS = 10_000;
 
 /** Our attributes; OTEL_RESOURCE_ATTRIBUTES and OTEL_SERVICE_NAME win over them. */
 export function createResource(identity: Identity, stopping: AbortSignal): Resource {
-  const patience = delay(CLUSTER_MS, stopping).catch(() => {});
-  const own = resourceFromAttributes({ ...identity.attributes, "service.namespace": identity.cluster(patience) });
-  const detected = detectResources({ detectors: [hostDetector, osDetector, discreet(processDetector)] });
+  const timeout = delay(CLUSTER_MS, stopping).catch(() => {});
+  const own = resourceFromAttributes({ ...identity.attributes, "service.namespace": identity.cluster(timeout) });
+  const detected = detectResources({ detectors: [hostDetector, osDetector, withoutCommandLine(processDetector)] });
   return defaultResource()
     .merge(detected)
     .merge(own)
     .merge(detectResources({ detectors: [envDetector] }));
 }
 
-/** Without the command line: it is long, and may say what is nobody's business. */
-function discreet(detector: ResourceDetector): ResourceDetector {
+/** Omits the command line, which is long and may contain secrets. */
+function withoutCommandLine(detector: ResourceDetector): ResourceDetector {
   return {
     detect(configuration) {
       const { attributes = {} } = detector.detect(configuration);

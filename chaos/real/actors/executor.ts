@@ -1,7 +1,6 @@
 /**
- * An executor that serves many tasks, each a witness of its own, and writes down its own life like one. Its id says how it
- * behaves: `steady`; `late`, which says everything a while later; `twice`, which says everything twice, and of an end the second
- * time that it was another.
+ * An executor that runs many witness tasks, and records its own lifetime as a witness does. Its id selects its behaviour: `steady`;
+ * `late`, which delays every update; or `twice`, which sends every update twice, and repeats TASK_FINISHED as TASK_FAILED.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,29 +12,29 @@ import { CommandInfo, type TaskInfo, TaskState } from "../../../src/wire/gen/mes
 
 const BEAT_MS = 200;
 const LATE_MS = 2_000;
-/** What it has to end by itself when it is told to shut down. */
-const LAST_MS = 500;
+/** The default grace period of a task, which also applies on shutdown. */
+const GRACE_MS = 500;
 
-const { WITNESSES: witnesses = "", MESOS_SANDBOX: sandbox = "", MESOS_AGENT_ID: agent = "", MESOS_EXECUTOR_ID: manner = "" } = process.env;
+const { WITNESSES: witnesses = "", MESOS_SANDBOX: sandbox = "", MESOS_AGENT_ID: agent = "", MESOS_EXECUTOR_ID: behaviour = "" } = process.env;
 const launch = basename(sandbox);
 const running = new Map<string, { readonly child: ChildProcess; isKilled: boolean }>();
 
-function say(kind: string, ...words: readonly string[]): void {
+function record(kind: string, ...fields: readonly string[]): void {
   const [uptime] = readFileSync("/proc/uptime", "latin1").split(" ");
-  appendFileSync(join(witnesses, `executor-${launch}`), `${[kind, uptime, launch, ...words].join(" ")}\n`);
+  appendFileSync(join(witnesses, `executor-${launch}`), `${[kind, uptime, launch, ...fields].join(" ")}\n`);
 }
 
-say("executor", manner, agent);
-say("alive", manner, agent);
-setInterval(() => say("alive", manner, agent), BEAT_MS);
+record("executor", behaviour, agent);
+record("alive", behaviour, agent);
+setInterval(() => record("alive", behaviour, agent), BEAT_MS);
 
 const session = await connectExecutor();
 
-async function tell(task: string, state: TaskState): Promise<void> {
-  if (manner === "late") await delay(LATE_MS);
+async function sendUpdate(task: string, state: TaskState): Promise<void> {
+  if (behaviour === "late") await delay(LATE_MS);
   await Promise.all([
     session.update(task, state),
-    ...(manner === "twice" ? [session.update(task, state === TaskState.TASK_FINISHED ? TaskState.TASK_FAILED : state)] : []),
+    ...(behaviour === "twice" ? [session.update(task, state === TaskState.TASK_FINISHED ? TaskState.TASK_FAILED : state)] : []),
   ]);
 }
 
@@ -51,10 +50,10 @@ async function run(task: TaskInfo): Promise<void> {
   const own = { child, isKilled: false };
   running.set(id, own);
   const ended = once(child, "exit");
-  void tell(id, TaskState.TASK_RUNNING);
+  void sendUpdate(id, TaskState.TASK_RUNNING);
   const [status] = (await ended) as [number | null];
   running.delete(id);
-  await tell(id, own.isKilled ? TaskState.TASK_KILLED : status === 0 ? TaskState.TASK_FINISHED : TaskState.TASK_FAILED);
+  await sendUpdate(id, own.isKilled ? TaskState.TASK_KILLED : status === 0 ? TaskState.TASK_FINISHED : TaskState.TASK_FAILED);
 }
 
 async function end(id: string, graceMs: number): Promise<void> {
@@ -69,8 +68,8 @@ async function end(id: string, graceMs: number): Promise<void> {
 const tasks = new Set<Promise<void>>();
 for await (const event of session.events) {
   if (event.type === "launch") tasks.add(run(event.task));
-  else if (event.type === "kill") void end(event.taskId, event.graceMs ?? LAST_MS);
-  else if (event.type === "shutdown") for (const id of running.keys()) void end(id, LAST_MS);
+  else if (event.type === "kill") void end(event.taskId, event.graceMs ?? GRACE_MS);
+  else if (event.type === "shutdown") for (const id of running.keys()) void end(id, GRACE_MS);
 }
 await Promise.all(tasks);
 process.exit();

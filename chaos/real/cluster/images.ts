@@ -1,6 +1,6 @@
 /**
- * Images for tasks, as `docker save` would write them: places for the host's own programs, which are mounted there, and some
- * ballast, so that it takes a while to unpack them.
+ * Task images in the format of `docker save`. They contain mount points for the host's programs, and random padding so that
+ * unpacking takes some time.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,13 +9,13 @@ import { run } from "../host/tools.ts";
 
 const COUNT = 3;
 const BALLAST_BYTES = 8 * 2 ** 20;
-/** What a shell needs. */
+/** The directories that a shell needs. */
 const PROGRAMS = ["/bin", "/lib", "/lib64", "/usr"];
 
 /** Directories of the host that a task in such an image needs. */
 export const mountedPrograms: readonly string[] = PROGRAMS.filter((path) => existsSync(path));
 
-/** Files of all images, given where the witnesses of the run write. */
+/** Returns the paths of all image archives, which are derived from the run's witness directory. */
 export function imageFiles(witnesses: string): readonly string[] {
   return Array.from({ length: COUNT }, (_, index) => `${witnesses}-image-${index + 1}.tar`);
 }

@@ -1,9 +1,9 @@
-/** Sets of characters, by their code points, as regular expressions name them. */
+/** The character classes of regular expressions, as sets of code points. */
 
 export interface CharSet {
-  /** -1 stands for no character: it is in no set but inverse ones. */
+  /** The code -1 means "no character", and is a member only of inverted sets. */
   readonly has: (code: number) => boolean;
-  /** Comparisons that `has` may take. */
+  /** The maximum number of comparisons that `has` makes. */
   readonly size: number;
 }
 
@@ -17,7 +17,7 @@ export const PERL_SETS: ReadonlyMap<string, CharSet> = new Map([
   ["w", WORD],
 ]);
 
-/** `[:alpha:]` and its like. */
+/** POSIX classes such as `[:alpha:]`. */
 export const POSIX_SETS: ReadonlyMap<string, CharSet> = new Map([
   ["alnum", ranges("09", "AZ", "az")],
   ["alpha", ranges("AZ", "az")],
@@ -59,14 +59,14 @@ export function inverse({ has, size }: CharSet): CharSet {
   return { has: (code) => !has(code), size };
 }
 
-/** With the other case of each letter in it. */
+/** Adds the other case of each letter in the set. */
 export function caseless({ has, size }: CharSet): CharSet {
   const hasOther = (char: string): boolean =>
     [char.toLowerCase(), char.toUpperCase()].some((other) => other.length === char.length && has(other.codePointAt(0)!));
   return { has: (code) => has(code) || (code >= 0 && hasOther(String.fromCodePoint(code))), size: 3 * size };
 }
 
-/** From the first character of each pair to its second. */
+/** Each pair of characters is an inclusive range. */
 function ranges(...pairs: readonly string[]): CharSet {
   return union(pairs.map((pair) => range(pair.charCodeAt(0), pair.charCodeAt(1))));
 }

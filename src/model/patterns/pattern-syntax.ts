@@ -1,30 +1,30 @@
 /**
- * Regular expressions as RE2 reads them (https://github.com/google/re2/wiki/Syntax), for patterns that have to match a
- * whole text: groups capture nothing, and a lazy repetition is like any other. Bytes (`\C`) are not known here.
+ * A parser for the syntax of RE2 (https://github.com/google/re2/wiki/Syntax). Patterns must match the whole string, so groups
+ * do not capture and lazy repetitions equal greedy ones. `\C` (any byte) is not supported.
  */
 import { type CharSet, PERL_SETS, POSIX_SETS, caseless, inverse, range, unicodeSet, union } from "./char-sets.ts";
 
-/** What must hold between two characters; -1: there is none. */
+/** A zero-width assertion about two adjacent characters. The code -1 means the start or the end of the string. */
 export type Edge = (before: number, after: number) => boolean;
 
-/** A pattern as a tree. */
+/** The syntax tree of a pattern. */
 export type Syntax =
   | { readonly kind: "char"; readonly set: CharSet }
   | { readonly kind: "edge"; readonly edge: Edge }
   | { readonly kind: "all" | "any"; readonly parts: readonly Syntax[] }
   | { readonly kind: "repeat"; readonly part: Syntax; readonly least: number; readonly most: number };
 
-/** Groups within groups. */
+/** The maximum nesting depth of groups. */
 const MAX_DEPTH = 200;
-/** Of a counted repetition, as in RE2. */
+/** The maximum count of a repetition, as in RE2. */
 const MAX_REPEAT = 1_000;
 
 const NEWLINE = 10;
 const isWord = PERL_SETS.get("w")!.has;
-/** What a repetition begins with. */
+/** The characters that can start a repetition operator. */
 const REPETITIONS = "*+?{";
 
-const EDGES = {
+const ASSERTIONS = {
   "\\A": (before) => before === -1,
   "\\z": (_, after) => after === -1,
   "\\b": (before, after) => isWord(before) !== isWord(after),
@@ -33,8 +33,8 @@ const EDGES = {
   $: (_, after) => after === -1 || after === NEWLINE,
 } satisfies Record<string, Edge>;
 
-/** Without the flag `m`, lines do not count. */
-const WHOLE_TEXT: ReadonlyMap<string, keyof typeof EDGES> = new Map([
+/** Without the flag `m`, these anchors match only at the start and the end of the string. */
+const WHOLE_TEXT: ReadonlyMap<string, keyof typeof ASSERTIONS> = new Map([
   ["^", "\\A"],
   ["$", "\\z"],
 ]);
@@ -48,14 +48,14 @@ const CONTROLS: ReadonlyMap<string, number> = new Map([
   ["v", 11],
 ]);
 
-/** Why a pattern is none. */
+/** The pattern is invalid. */
 export class PatternError extends Error {}
 
 export function parsePattern(text: string): Syntax {
   return new Parser(text).parse();
 }
 
-/** What `(?…)` sets, up to the end of its group. */
+/** The flags that `(?…)` sets until the end of the enclosing group. */
 interface Flags {
   readonly i: boolean;
   readonly m: boolean;
@@ -80,32 +80,32 @@ class Parser {
 
   #choice(): Syntax {
     const parts = [this.#sequence()];
-    while (this.#take(/\|/y)) parts.push(this.#sequence());
+    while (this.#consume(/\|/y)) parts.push(this.#sequence());
     return parts.length === 1 ? parts[0]! : { kind: "any", parts };
   }
 
   #sequence(): Syntax {
     const parts: Syntax[] = [];
-    while (this.#at < this.#text.length && !this.#sees("|") && !this.#sees(")")) {
-      // Most are letters and digits that mean themselves.
+    while (this.#at < this.#text.length && !this.#nextIs("|") && !this.#nextIs(")")) {
+      // Fast path: most characters are literal letters and digits.
       if (isWord(this.#text.charCodeAt(this.#at))) parts.push(this.#char(range(this.#codePoint())));
-      else if (this.#take(/\\Q/y)) parts.push(...this.#quoted());
-      else if (!this.#take(/\\E/y) && !this.#setFlags(this.#take(/\(\?([imsU]*)(?:-([imsU]+))?\)/y))) parts.push(this.#item());
+      else if (this.#consume(/\\Q/y)) parts.push(...this.#quoted());
+      else if (!this.#consume(/\\E/y) && !this.#setFlags(this.#consume(/\(\?([imsU]*)(?:-([imsU]+))?\)/y))) parts.push(this.#item());
       const part = parts.at(-1);
       if (part !== undefined) parts[parts.length - 1] = this.#repeated(part);
     }
     return parts.length === 1 ? parts[0]! : { kind: "all", parts };
   }
 
-  /** Up to `\E` every character means itself. */
+  /** Every character up to `\E` is a literal. */
   #quoted(): Syntax[] {
-    const [, text = ""] = this.#take(/((?:(?!\\E)[^])*)(?:\\E)?/y)!;
+    const [, text = ""] = this.#consume(/((?:(?!\\E)[^])*)(?:\\E)?/y)!;
     return Array.from(text, (char) => this.#char(range(char.codePointAt(0)!)));
   }
 
   #repeated(part: Syntax): Syntax {
     if (!REPETITIONS.includes(this.#text.charAt(this.#at))) return part;
-    const found = this.#take(/(?:[*+?]|\{(\d+)(?:(,)(\d*))?\})\??/y);
+    const found = this.#consume(/(?:[*+?]|\{(\d+)(?:(,)(\d*))?\})\??/y);
     if (found === undefined) return part;
     if (this.#at < this.#text.length && this.#isRepetition()) throw new PatternError(`'${found[0]}' cannot be repeated itself`);
     const [sign, least, comma, most] = found;
@@ -122,11 +122,11 @@ class Parser {
 
   #item(): Syntax {
     if (this.#isRepetition()) throw new PatternError("there is nothing to repeat");
-    if (this.#sees("(")) return this.#group();
-    if (this.#take(/\[/y)) return this.#char(this.#charClass());
-    if (this.#take(/\./y)) return { kind: "char", set: this.#flags.s ? range(0, Infinity) : inverse(range(NEWLINE)) };
-    const edge = this.#take(/[$^]|\\[AzbB]/y)?.[0] as keyof typeof EDGES | undefined;
-    if (edge !== undefined) return { kind: "edge", edge: EDGES[this.#flags.m ? edge : (WHOLE_TEXT.get(edge) ?? edge)] };
+    if (this.#nextIs("(")) return this.#group();
+    if (this.#consume(/\[/y)) return this.#char(this.#charClass());
+    if (this.#consume(/\./y)) return { kind: "char", set: this.#flags.s ? range(0, Infinity) : inverse(range(NEWLINE)) };
+    const edge = this.#consume(/[$^]|\\[AzbB]/y)?.[0] as keyof typeof ASSERTIONS | undefined;
+    if (edge !== undefined) return { kind: "edge", edge: ASSERTIONS[this.#flags.m ? edge : (WHOLE_TEXT.get(edge) ?? edge)] };
     return this.#char(this.#escapedSet() ?? range(this.#codePoint()));
   }
 
@@ -134,7 +134,7 @@ class Parser {
     return { kind: "char", set: this.#flags.i ? caseless(set) : set };
   }
 
-  /** As a `(?i-s)` says, or the beginning of a group. */
+  /** Applies the flags of `(?i-s)` or `(?i-s:`. Returns false if there was no such token. */
   #setFlags(found: RegExpExecArray | undefined): boolean {
     if (found === undefined) return false;
     const [, on = "", off = ""] = found;
@@ -146,22 +146,22 @@ class Parser {
 
   #group(): Syntax {
     const outside = this.#flags;
-    if (!this.#setFlags(this.#take(/\(\?([imsU]*)(?:-([imsU]+))?:/y)) && !this.#take(/\((?:\?P?<\w+>|(?!\?))/y)) {
+    if (!this.#setFlags(this.#consume(/\(\?([imsU]*)(?:-([imsU]+))?:/y)) && !this.#consume(/\((?:\?P?<\w+>|(?!\?))/y)) {
       throw new PatternError(`a group cannot begin with '${this.#text.slice(this.#at, this.#at + 3)}'`);
     }
     if (++this.#depth > MAX_DEPTH) throw new PatternError(`there are more than ${MAX_DEPTH} groups within each other`);
     const syntax = this.#choice();
-    if (!this.#take(/\)/y)) throw new PatternError("a ')' is missing");
+    if (!this.#consume(/\)/y)) throw new PatternError("a ')' is missing");
     this.#depth -= 1;
     this.#flags = outside;
     return syntax;
   }
 
-  /** After its `[`. */
+  /** The opening `[` is already consumed. */
   #charClass(): CharSet {
-    const isInverse = this.#take(/\^/y) !== undefined;
+    const isInverse = this.#consume(/\^/y) !== undefined;
     const sets: CharSet[] = [];
-    while (sets.length === 0 || !this.#take(/\]/y)) {
+    while (sets.length === 0 || !this.#consume(/\]/y)) {
       if (this.#at >= this.#text.length) throw new PatternError("a ']' is missing");
       const named = this.#posixSet() ?? this.#escapedSet();
       if (named !== undefined) {
@@ -169,29 +169,29 @@ class Parser {
         continue;
       }
       const first = this.#codePoint();
-      const last = this.#take(/-(?!\])/y) ? this.#codePoint() : first;
+      const last = this.#consume(/-(?!\])/y) ? this.#codePoint() : first;
       if (last < first) throw new PatternError("a range of characters ends before it begins");
       sets.push(range(first, last));
     }
     return isInverse ? this.#inverse(union(sets)) : union(sets);
   }
 
-  /** Without regard to case, the other case of what is excluded is excluded, too. */
+  /** In case-insensitive mode, both cases of an excluded letter are excluded. */
   #inverse(set: CharSet): CharSet {
     return inverse(this.#flags.i ? caseless(set) : set);
   }
 
   /** `[:alpha:]`, within a class. */
   #posixSet(): CharSet | undefined {
-    const found = this.#take(/\[:(\^?)(\w+):\]/y);
+    const found = this.#consume(/\[:(\^?)(\w+):\]/y);
     return found && this.#named(POSIX_SETS.get(found[2]!), found, found[1] === "^");
   }
 
-  /** `\d`, `\pN`, `\P{Greek}` and their like. */
+  /** Escapes such as `\d`, `\pN` and `\P{Greek}`. */
   #escapedSet(): CharSet | undefined {
-    const perl = this.#take(/\\([dsw])/iy);
+    const perl = this.#consume(/\\([dsw])/iy);
     if (perl !== undefined) return this.#named(PERL_SETS.get(perl[1]!.toLowerCase()), perl, /[A-Z]/.test(perl[1]!));
-    const unicode = this.#take(/\\(p)(?:\{(\^?)(\w+)\}|([A-Z]))/iy);
+    const unicode = this.#consume(/\\(p)(?:\{(\^?)(\w+)\}|([A-Z]))/iy);
     if (unicode === undefined) return undefined;
     const [, sign, not, name, letter] = unicode;
     return this.#named(unicodeSet(name ?? letter!), unicode, (sign === "P") !== (not === "^"));
@@ -202,36 +202,36 @@ class Parser {
     return isInverse ? this.#inverse(set) : set;
   }
 
-  /** One character, as itself or escaped. */
+  /** Consumes one literal or escaped character. */
   #codePoint(): number {
-    if (!this.#sees("\\")) {
+    if (!this.#nextIs("\\")) {
       const code = this.#text.codePointAt(this.#at);
       if (code === undefined) throw new PatternError("a ']' is missing");
       this.#at += code > 0xffff ? 2 : 1;
       return code;
     }
-    const number = this.#take(/\\(?:x([0-9a-fA-F]{2})|x\{([0-9a-fA-F]{1,6})\}|(0[0-7]{0,2}|[1-7][0-7]{1,2}))/y);
+    const number = this.#consume(/\\(?:x([0-9a-fA-F]{2})|x\{([0-9a-fA-F]{1,6})\}|(0[0-7]{0,2}|[1-7][0-7]{1,2}))/y);
     if (number !== undefined) {
       const code = number[3] === undefined ? parseInt(number[1] ?? number[2]!, 16) : parseInt(number[3], 8);
       if (code <= 0x10ffff) return code;
     }
-    const [escape, char = ""] = number ?? this.#take(/\\(.?)/suy)!;
+    const [escape, char = ""] = number ?? this.#consume(/\\(.?)/suy)!;
     const code = /[^a-z\d]/i.test(char) ? char.codePointAt(0) : CONTROLS.get(char);
     if (code === undefined) throw new PatternError(`'${escape}' has no meaning`);
     return code;
   }
 
-  #sees(char: string): boolean {
+  #nextIs(char: string): boolean {
     return this.#text[this.#at] === char;
   }
 
-  /** @param token sticky. */
+  /** @param token must have the sticky flag. */
   #match(token: RegExp): RegExpExecArray | undefined {
     token.lastIndex = this.#at;
     return token.exec(this.#text) ?? undefined;
   }
 
-  #take(token: RegExp): RegExpExecArray | undefined {
+  #consume(token: RegExp): RegExpExecArray | undefined {
     const found = this.#match(token);
     this.#at += found?.[0].length ?? 0;
     return found;

@@ -1,6 +1,6 @@
 /**
- * Regular expressions of others, in the syntax of RE2. All ways through a pattern are followed at once, so a text costs at
- * most its length times the pattern's size. JavaScript's own try them in turn, and can be made to try for ever.
+ * Matches untrusted regular expressions in RE2 syntax by simulating a Thompson NFA, so a match costs at most the string's length times
+ * the pattern's size. JavaScript's own engine backtracks, and a hostile pattern can make it take exponential time.
  */
 import type { CharSet } from "./char-sets.ts";
 import { type Checked, accept, refuse } from "../checked.ts";
@@ -8,21 +8,21 @@ import { limits } from "../limits.ts";
 import { type Edge, type Syntax, PatternError, parsePattern } from "./pattern-syntax.ts";
 
 export interface Pattern {
-  /** Whether it matches the whole text. One that is longer than `limits.matchedText` matches nothing. */
+  /** Whether the pattern matches the whole string. A string longer than `limits.matchedText` never matches. */
   matches(text: string): boolean;
-  /** Comparisons that a character may take. */
+  /** The maximum number of comparisons per character. */
   readonly size: number;
 }
 
-/** A place in a pattern. What follows is reached by a character of `set`, else where `edge` holds, else at once. */
-class Place {
-  readonly next: Place[];
+/** An NFA state. Its transitions consume a character of `set` if there is one, or require `edge`, or are epsilon transitions. */
+class State {
+  readonly next: State[];
   readonly set: CharSet | undefined;
   readonly edge: Edge | undefined;
-  /** The turn in which it was reached last. */
+  /** The last step in which this state was visited. */
   turn = 0;
 
-  constructor(next: Place[], set?: CharSet, edge?: Edge) {
+  constructor(next: State[], set?: CharSet, edge?: Edge) {
     this.next = next;
     this.set = set;
     this.edge = edge;
@@ -32,21 +32,21 @@ class Place {
 export function readPattern(text: string): Checked<Pattern> {
   try {
     if (text.length > limits.patternText) throw new PatternError("it is too complex");
-    return accept(new Places(parsePattern(text)));
+    return accept(new Nfa(parsePattern(text)));
   } catch (error) {
     if (error instanceof PatternError) return refuse(error.message);
     throw error;
   }
 }
 
-class Places implements Pattern {
-  readonly #end = new Place([]);
-  readonly #start: Place;
+class Nfa implements Pattern {
+  readonly #end = new State([]);
+  readonly #start: State;
   #size = 0;
   #turn = 0;
 
   constructor(syntax: Syntax) {
-    this.#start = this.#before(this.#end, syntax);
+    this.#start = this.#compile(this.#end, syntax);
   }
 
   get size(): number {
@@ -55,60 +55,60 @@ class Places implements Pattern {
 
   matches(text: string): boolean {
     if (text.length > limits.matchedText) return false;
-    let places = [this.#start];
+    let states = [this.#start];
     let before = -1;
     for (const char of text) {
       const code = char.codePointAt(0)!;
-      const reached: Place[] = [];
-      for (const { set, next } of this.#waiting(places, before, code)) if (set!.has(code)) reached.push(next[0]!);
+      const reached: State[] = [];
+      for (const { set, next } of this.#closure(states, before, code)) if (set!.has(code)) reached.push(next[0]!);
       if (reached.length === 0) return false;
-      places = reached;
+      states = reached;
       before = code;
     }
-    this.#waiting(places, before, -1);
+    this.#closure(states, before, -1);
     return this.#end.turn === this.#turn;
   }
 
-  /** The places that wait for a character, from these on. */
-  #waiting(places: Place[], before: number, after: number): Place[] {
+  /** Returns the states in the epsilon closure that consume a character. */
+  #closure(states: State[], before: number, after: number): State[] {
     const turn = ++this.#turn;
-    const waiting: Place[] = [];
-    // Grows while it is gone through.
-    for (const place of places) {
-      if (place.turn === turn) continue;
-      place.turn = turn;
-      if (place.set !== undefined) waiting.push(place);
-      else if (place.edge === undefined || place.edge(before, after)) for (const next of place.next) if (next.turn !== turn) places.push(next);
+    const waiting: State[] = [];
+    // A work list: it grows during the iteration.
+    for (const state of states) {
+      if (state.turn === turn) continue;
+      state.turn = turn;
+      if (state.set !== undefined) waiting.push(state);
+      else if (state.edge === undefined || state.edge(before, after)) for (const next of state.next) if (next.turn !== turn) states.push(next);
     }
     return waiting;
   }
 
-  /** Where this part begins, if `next` follows it. */
-  #before(next: Place, syntax: Syntax): Place {
+  /** Compiles `syntax` followed by `next`, and returns its start state. */
+  #compile(next: State, syntax: Syntax): State {
     this.#count(syntax.kind === "char" ? syntax.set.size : 1);
     switch (syntax.kind) {
       case "char":
-        return new Place([next], syntax.set);
+        return new State([next], syntax.set);
       case "edge":
-        return new Place([next], undefined, syntax.edge);
+        return new State([next], undefined, syntax.edge);
       case "all":
-        return syntax.parts.reduceRight((then, part) => this.#before(then, part), next);
+        return syntax.parts.reduceRight((then, part) => this.#compile(then, part), next);
       case "any":
-        return new Place(syntax.parts.map((part) => this.#before(next, part)));
+        return new State(syntax.parts.map((part) => this.#compile(next, part)));
       case "repeat":
         return this.#repeated(next, syntax);
     }
   }
 
-  #repeated(next: Place, { part, least, most }: Extract<Syntax, { kind: "repeat" }>): Place {
+  #repeated(next: State, { part, least, most }: Extract<Syntax, { kind: "repeat" }>): State {
     let begin = next;
     if (most === Infinity) {
-      begin = new Place([next]);
-      begin.next.push(this.#before(begin, part));
+      begin = new State([next]);
+      begin.next.push(this.#compile(begin, part));
     } else {
-      for (let i = least; i < most; i++) begin = new Place([next, this.#before(begin, part)]);
+      for (let i = least; i < most; i++) begin = new State([next, this.#compile(begin, part)]);
     }
-    for (let i = 0; i < least; i++) begin = this.#before(begin, part);
+    for (let i = 0; i < least; i++) begin = this.#compile(begin, part);
     return begin;
   }
 

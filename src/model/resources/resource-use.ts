@@ -1,10 +1,10 @@
 import { ResourceBag } from "./resource-bag.ts";
 import { Resources } from "./resources.ts";
 
-/** What the tasks of one framework use of an agent in one role. The registry and the allocator both count it this way. */
+/** The resources that one framework's tasks use on an agent in one role. The registry and the allocator both use this accounting. */
 export class ResourceUse {
   used = Resources.none;
-  /** Used a second time: ports or set items already in `used`. Only after an agent brought clashing tasks. */
+  /** Resources whose ports or set items are already in `used`. This happens only after an agent registers with conflicting tasks. */
   readonly clashing = new ResourceBag();
 
   get isEmpty(): boolean {
@@ -16,7 +16,7 @@ export class ResourceUse {
     else this.used = this.used.add(resources);
   }
 
-  /** False, and nothing changes, if they are not in use. */
+  /** Returns false and changes nothing if the resources are not in use. */
   release(resources: Resources): boolean {
     if (this.clashing.take(resources)) return true;
     const left = this.used.subtract(resources);

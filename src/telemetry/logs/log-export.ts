@@ -1,4 +1,4 @@
-/** Hands the lines of the log, as they are printed, to an OpenTelemetry logger. Only loaded when logs are exported. */
+/** Forwards printed log lines to an OpenTelemetry logger. Loaded only when logs are exported. */
 import { ROOT_CONTEXT, SeverityNumber, trace, type Attributes, type Logger } from "@opentelemetry/api";
 import type { describeError } from "./logger.ts";
 
@@ -14,12 +14,12 @@ interface Line extends Attributes {
 
 const severities = { debug: SeverityNumber.DEBUG, info: SeverityNumber.INFO, warn: SeverityNumber.WARN, error: SeverityNumber.ERROR };
 
-/** Every line says them, and the resource does, too. */
-const OF_PROCESS = ["service", "role", "name", "pid"];
+/** Fields that are omitted because the resource already carries them. */
+const PROCESS_FIELDS = ["service", "role", "name", "pid"];
 
 export function exportLine(logger: Logger, text: string): void {
   const { level, time, msg, trace_id: traceId, span_id: spanId, trace_flags: flags, error, ...rest } = JSON.parse(text) as Line;
-  const fields = Object.fromEntries(Object.entries(rest).filter(([name]) => !OF_PROCESS.includes(name)));
+  const fields = Object.fromEntries(Object.entries(rest).filter(([name]) => !PROCESS_FIELDS.includes(name)));
   logger.emit({
     timestamp: new Date(time),
     severityNumber: severities[level],
@@ -30,7 +30,7 @@ export function exportLine(logger: Logger, text: string): void {
   });
 }
 
-/** As OpenTelemetry's conventions name them. */
+/** Uses the names of the OpenTelemetry semantic conventions. */
 function exceptionAttributes({ code, chain, remedy, stack }: NonNullable<Line["error"]>): Attributes {
   return {
     "exception.type": code ?? "Error",

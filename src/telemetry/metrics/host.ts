@@ -1,9 +1,9 @@
-/** What this host has and how busy it is. */
+/** The capacity and load of this host. */
 import { cpus, freemem, loadavg, totalmem } from "node:os";
 
 export interface HostLoad {
   readonly cpus: number;
-  /** Of the last minute, 5 and 15 minutes. */
+  /** The load averages over 1, 5 and 15 minutes. */
   readonly load: readonly [number, number, number];
   readonly memoryBytes: number;
   readonly freeMemoryBytes: number;
@@ -21,7 +21,7 @@ export function hostLoad(): HostLoad {
   };
 }
 
-/** As Mesos names them. */
+/** Uses the metric names of Mesos. */
 export function hostMetrics({ cpus: total, load, memoryBytes, freeMemoryBytes }: HostLoad): [name: string, value: number][] {
   return [
     ["system/cpus_total", total],

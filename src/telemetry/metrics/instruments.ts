@@ -18,15 +18,15 @@ export interface Histogram<K extends string> {
 
 export type Report<K extends string = string> = (value: number, ...attributes: MetricAttributes<K>) => void;
 
-/** Shows a present value, asked for only when metrics are collected: costs nothing in between. */
+/** An observed value. It is read only when metrics are collected, and costs nothing in between. */
 export interface Gauge<K extends string> {
-  /** `read` reports each present value, at once or soon; returns what ends it, say when a leadership ends. */
+  /** Registers a callback that reports the current values and may be asynchronous. Returns a function that unregisters it. */
   observe(read: (report: Report<K>) => void | Promise<void>): () => void;
 }
 
 export type MetricAttributes<K extends string> = [K] extends [never] ? [] : [attributes: Readonly<Record<K, string>>];
 
-/** Attribute keys, each with its values as far as they are known: events that are counted begin at 0 for each. */
+/** Attribute keys with their known values. A counter starts at 0 for each of these values. */
 export type Keys<K extends string = string> = Readonly<Record<K, readonly string[]>>;
 
 export interface Declaration<Kind extends InstrumentKind = InstrumentKind, K extends string = string> {
@@ -41,8 +41,8 @@ export interface Declaration<Kind extends InstrumentKind = InstrumentKind, K ext
 }
 
 /**
- * A gauge is a value of which sums make no sense, such as a revision; an updowncounter one that may be added up over
- * processes; a total what a counter has come to, where something else counts.
+ * A gauge cannot be summed meaningfully (a revision, for example). An updowncounter can be summed across processes. A total is
+ * the observed value of a counter that is maintained elsewhere.
  */
 export type InstrumentKind = "counter" | "histogram" | "gauge" | "updowncounter" | "total";
 
@@ -72,19 +72,19 @@ function histogram<const K extends string = never>(
   return { kind: "histogram", name, unit, description, keys: keys ?? ({} as Keys<K>), boundaries };
 }
 
-/** From a fast commit to a store in trouble. */
-const SECONDS_OF_A_COMMIT = [0.001, 0.002, 0.004, 0.006, 0.008, 0.012, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5];
-/** From a seen crash to an expired lease and beyond. */
-const SECONDS_OF_A_FAILOVER = [0.01, 0.025, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 0.75, 1, 1.5, 2, 3, 5, 10, 30];
+/** Covers the range from a fast commit to a degraded store. */
+const COMMIT_SECONDS = [0.001, 0.002, 0.004, 0.006, 0.008, 0.012, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5];
+/** Covers the range from a detected crash to an expired lease and beyond. */
+const FAILOVER_SECONDS = [0.01, 0.025, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 0.75, 1, 1.5, 2, 3, 5, 10, 30];
 /** From a forked command to a large image pulled. */
-const SECONDS_OF_A_START = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 60, 300];
-/** Of the garbage collector, from a young generation to a pause that peers notice. */
-const SECONDS_OF_A_PAUSE = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
+const START_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 60, 300];
+/** Covers garbage collections from a minor one to a pause that peers notice. */
+const PAUSE_SECONDS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1];
 const ROWS = [1, 2, 4, 8, 16, 32, 64, 96, 128, 256, 512];
 
 const CAUSES = ["bootstrap", "crash", "silence", "stuck", "handover", "expiry"];
 
-/** As Mesos names them; what is final comes last. */
+/** The Mesos names, with the terminal states last. */
 export const taskStates = Object.freeze([
   "TASK_STAGING",
   "TASK_STARTING",
@@ -102,18 +102,18 @@ export const taskStates = Object.freeze([
   "TASK_GONE_BY_OPERATOR",
 ]);
 
-/** Of the cluster only its leader tells. */
+/** Only the leader reports cluster-wide metrics. */
 export const masterMetrics = Object.freeze({
   leaderStatus: upDownCounter("mesarch.leader.status", "{leader}", "1 on the leading master, 0 on a standby"),
   failoverDuration: histogram(
     "mesarch.failover.duration", "s", "Time from the old leader's last sign of life to the end of a phase",
-    SECONDS_OF_A_FAILOVER, { phase: failoverPhases },
+    FAILOVER_SECONDS, { phase: failoverPhases },
   ),
   failovers: counter("mesarch.failover.total", "{failover}", "Leadership takeovers, by cause", { cause: CAUSES }),
   standbyLag: gauge("mesarch.standby.lag", "{revision}", "Registry revisions by which this standby lags behind the leader's last write"),
   commitDuration: histogram(
     "mesarch.registry.commit.duration", "s", "Duration of a registry commit, by outcome",
-    SECONDS_OF_A_COMMIT, { outcome: ["committed", "passed"] },
+    COMMIT_SECONDS, { outcome: ["committed", "passed"] },
   ),
   batchRows: histogram("mesarch.registry.batch.rows", "{row}", "Rows per registry commit", ROWS),
   mailboxDepth: gauge("mesarch.mailbox.depth", "{item}", "Inputs queued for the leader's state machine"),
@@ -130,7 +130,7 @@ export const agentMetrics = Object.freeze({
   taskUpdates: counter("mesarch.task.updates", "{update}", "Task status updates accepted, by state", { state: taskStates }),
   taskStartDuration: histogram(
     "mesarch.agent.task.start.duration", "s", "Time from the launch message to the running task, on the agent",
-    SECONDS_OF_A_START,
+    START_SECONDS,
   ),
   agentTasksCpu: gauge(
     "mesarch.agent.tasks.cpu", "{cpu}", "CPU cores used by the agent's tasks since the last collection, and cores denied to them by throttling",
@@ -142,7 +142,7 @@ export const agentMetrics = Object.freeze({
   agentTasksLimited: counter("mesarch.agent.tasks.limited", "{task}", "Tasks killed for exceeding a limit", { resource: ["mem", "disk"] }),
 });
 
-/** Of masters and agents alike; those of the process are named as OpenTelemetry's conventions have it. */
+/** Metrics of both masters and agents. Process metrics follow the OpenTelemetry semantic conventions. */
 export const daemonMetrics = Object.freeze({
   epoch: gauge("mesarch.epoch", "{revision}", "Revision of the latest epoch that this process has followed or led"),
   fencedWrites: counter("mesarch.fenced.writes", "{write}", "Writes and messages rejected because of a stale epoch"),
@@ -152,7 +152,7 @@ export const daemonMetrics = Object.freeze({
   processUptime: gauge("process.uptime", "s", "Time since the process started"),
   heapUsed: upDownCounter("v8js.memory.heap.used", "By", "JavaScript heap memory in use", { "v8js.heap.space.name": [] }),
   heapLimit: gauge("mesarch.heap.limit", "By", "JavaScript heap size at which the process runs out of memory and exits"),
-  collections: histogram("v8js.gc.duration", "s", "Garbage collection pauses, recorded once metrics have first been collected", SECONDS_OF_A_PAUSE, {
+  collections: histogram("v8js.gc.duration", "s", "Garbage collection pauses, recorded once metrics have first been collected", PAUSE_SECONDS, {
     "v8js.gc.type": ["minor", "major", "incremental", "weakcb"],
   }),
   eventLoopDelayMedian: gauge("nodejs.eventloop.delay.p50", "s", "Median event loop delay since the last collection"),

@@ -1,4 +1,4 @@
-/** Hands the metrics of this process to an OpenTelemetry meter. Only loaded when metrics are exported. */
+/** Registers this process's metrics with an OpenTelemetry meter. Loaded only when metrics are exported. */
 
 import type { Attributes, Meter, ObservableResult } from "@opentelemetry/api";
 

@@ -1,6 +1,6 @@
 /**
- * The metrics of a process: counted here from its start, whether anybody asks or not, and read by whoever does. So a
- * page that is scraped and an exporter tell the same, and a process that nobody watches pays a few additions.
+ * The metrics of a process, recorded from its start whether or not they are collected. The Prometheus page and the exporters
+ * therefore report the same values, and an unmonitored process pays only for a few additions.
  */
 import { buildInstruments, type Counter, type Declaration, type Gauge, type Histogram, type Instruments, type Report } from "./instruments.ts";
 
@@ -11,7 +11,7 @@ export interface Point {
   readonly value: number;
 }
 
-/** How many measurements were at most as large as each boundary, and larger than the one before; the last: larger than all. */
+/** Non-cumulative bucket counts. Each boundary is an inclusive upper bound, and the last bucket counts values above all boundaries. */
 export interface Distribution {
   readonly attributes: Attributes;
   readonly counts: readonly number[];
@@ -24,7 +24,7 @@ export class Metrics {
   readonly instruments: Instruments;
   readonly all: readonly Metric[];
 
-  /** `own`: those that this kind of process has; nothing comes of the rest. */
+  /** `own`: the metrics of this kind of process. The other instruments exist, but are never reported. */
   constructor(own: readonly Declaration[]) {
     const all: Metric[] = [];
     this.all = all;
@@ -47,7 +47,7 @@ function create(declaration: Declaration): Metric {
   }
 }
 
-/** What has been counted, by attributes. */
+/** The time series of one metric, by attribute values. */
 class Series<T extends { readonly attributes: Attributes }> {
   readonly #keys: readonly string[];
   readonly #create: (attributes: Attributes) => T;
@@ -56,7 +56,7 @@ class Series<T extends { readonly attributes: Attributes }> {
   constructor({ keys }: Declaration, create: (attributes: Attributes) => T) {
     this.#keys = Object.keys(keys);
     this.#create = create;
-    // From the start on, so that the first event is seen as a rise.
+    // Create the known series at zero, so that the first event shows as an increase.
     for (const attributes of combinations(Object.entries(keys))) this.of(attributes);
   }
 
@@ -99,7 +99,7 @@ export class Tally implements Counter<string> {
 
 export class Spread implements Histogram<string> {
   readonly declaration: Declaration;
-  /** Is told of every measurement, too: for who adds them up by other rules. */
+  /** Also receives every measurement, for an exporter that does its own aggregation. */
   listener: ((value: number, attributes?: Attributes) => void) | undefined;
   readonly #boundaries: readonly number[];
   readonly #series: Series<{ readonly attributes: Attributes; readonly counts: number[]; sum: number }>;
@@ -139,7 +139,7 @@ export class Reading implements Gauge<string> {
     return () => void this.#reads.delete(read);
   }
 
-  /** Resolves once all is reported. What cannot be read is left out. */
+  /** Resolves once all callbacks have finished. Callbacks that fail are ignored. */
   async read(report: Report): Promise<void> {
     await Promise.allSettled([...this.#reads].map(async (read) => read(report)));
   }

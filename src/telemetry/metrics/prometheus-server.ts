@@ -1,11 +1,11 @@
-/** The page for Prometheus on a port of its own, as OpenTelemetry has it, for who sets that up for all programs alike. */
+/** Serves Prometheus metrics on a dedicated port, as the standard OpenTelemetry Prometheus exporter does. */
 import { createServer } from "node:http";
 import type { TelemetryConfiguration } from "../configuration.ts";
 import type { Logger } from "../logs/logger.ts";
 
 export const PAGE_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
-/** For as long as the process lives. */
+/** The server runs until the process exits. */
 export function servePage({ host, port }: TelemetryConfiguration["prometheus"], page: () => Promise<string>, log: Logger): void {
   const server = createServer(({ url }, response) => {
     if (url?.split("?")[0] !== "/metrics") return void response.writeHead(404).end();

@@ -1,13 +1,13 @@
 /**
- * Metrics as Prometheus scrapes them: its text format, version 0.0.4. The names are those that a collector of
- * OpenTelemetry gives to the same metrics, so that one query fits both ways.
+ * Renders metrics in the Prometheus text format, version 0.0.4. The names equal those that an OpenTelemetry collector
+ * gives the same metrics, so that one query works for both.
  */
 import type { Declaration } from "./instruments.ts";
 import { type Distribution, type Metric, type Point, Reading, Spread } from "./metrics.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
-/** `target`: what is known of the process itself. */
+/** `target`: the labels of `target_info`, which describe the process. */
 export async function prometheusPage(metrics: readonly Metric[], target: Labels): Promise<string> {
   const parts = [family("target_info", "gauge", "What this process is", [line("target_info", target, 1)])];
   for (const metric of metrics) {
@@ -43,19 +43,19 @@ function family(name: string, type: string, help: string, lines: readonly string
 }
 
 function line(name: string, labels: Labels, value: number): string {
-  const pairs = Object.entries(labels).map(([key, text]) => `${plain(key)}="${text.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`);
+  const pairs = Object.entries(labels).map(([key, text]) => `${sanitize(key)}="${text.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`);
   return `${name}${pairs.length === 0 ? "" : `{${pairs.join(",")}}`} ${value}\n`;
 }
 
 const UNITS: Readonly<Record<string, string>> = { s: "seconds", By: "bytes" };
 
-/** Unit and kind end the name; units in braces only explain. */
+/** Appends the suffixes for the unit and the kind. Units in braces are annotations and add no suffix. */
 export function prometheusName({ name, unit, kind }: Declaration): string {
-  const ending = [UNITS[unit], isCounted(kind) ? "total" : kind === "gauge" && unit === "1" ? "ratio" : undefined];
-  const words = plain(name)
+  const suffixes = [UNITS[unit], isCounted(kind) ? "total" : kind === "gauge" && unit === "1" ? "ratio" : undefined];
+  const parts = sanitize(name)
     .split("_")
-    .filter((word) => !ending.includes(word));
-  return [...words, ...ending.filter((word) => word !== undefined)].join("_");
+    .filter((part) => !suffixes.includes(part));
+  return [...parts, ...suffixes.filter((part) => part !== undefined)].join("_");
 }
 
 function typeOf({ kind }: Declaration): string {
@@ -66,6 +66,6 @@ function isCounted(kind: Declaration["kind"]): boolean {
   return kind === "counter" || kind === "total";
 }
 
-function plain(name: string): string {
+function sanitize(name: string): string {
   return name.replace(/[^a-zA-Z0-9]+/g, "_");
 }

@@ -1,4 +1,4 @@
-/** What a process takes of its host, and how its event loop fares. Measuring begins when it is first asked for. */
+/** Metrics of the process's resource usage and event loop. Measurement starts at the first collection. */
 import { constants, monitorEventLoopDelay, performance, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import type { Instruments } from "./instruments.ts";
@@ -20,8 +20,8 @@ export function observeRuntime(instruments: Instruments): void {
 
 /** Milliseconds between samples of the event loop's delay: also the smallest delay that can be seen. */
 const RESOLUTION_MS = 10;
-/** Two who collect must not hide from each other what happened: each is told at least of this long. */
-const SHARED_MS = 15_000;
+/** The minimum window of each report, so that one collector cannot reset measurements before another has seen them. */
+const WINDOW_MS = 15_000;
 
 interface Delays {
   readonly median: number;
@@ -46,7 +46,7 @@ function observeEventLoop(instruments: Instruments): void {
 
 class EventLoop {
   readonly #delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
-  #before = NO_DELAYS;
+  #previous = NO_DELAYS;
   #begunAt = performance.now();
   #utilization = performance.eventLoopUtilization();
 
@@ -54,18 +54,18 @@ class EventLoop {
     this.#delay.enable();
   }
 
-  /** The worst of the present interval and of the one before it. */
+  /** Returns the maximum of the current window and the previous one. */
   read(): Delays {
     const present = this.#present();
-    const worst = (of: keyof Delays): number => Math.max(present[of], this.#before[of]);
-    const told = { median: worst("median"), high: worst("high"), longest: worst("longest"), utilization: worst("utilization") };
-    if (performance.now() - this.#begunAt >= SHARED_MS) {
-      this.#before = present;
+    const worst = (of: keyof Delays): number => Math.max(present[of], this.#previous[of]);
+    const delays = { median: worst("median"), high: worst("high"), longest: worst("longest"), utilization: worst("utilization") };
+    if (performance.now() - this.#begunAt >= WINDOW_MS) {
+      this.#previous = present;
       this.#begunAt = performance.now();
       this.#utilization = performance.eventLoopUtilization();
       this.#delay.reset();
     }
-    return told;
+    return delays;
   }
 
   #present(): Delays {

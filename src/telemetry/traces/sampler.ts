@@ -9,14 +9,14 @@ export interface Sampled {
   readonly name: SpanName;
   readonly traceId: string;
   readonly parent: TraceContext | undefined;
-  /** Another process began it, or will: it is part of a trace that is kept. */
+  /** Another process starts this span, earlier or later, as part of a sampled trace. */
   readonly isShared: boolean;
 }
 
-/** Whether a span is kept. */
+/** Decides whether a span is sampled. */
 export type Sampler = (span: Sampled) => boolean;
 
-/** The configured sampler, except that a ratio keeps every failover and handover, and what another process has kept. */
+/** Returns the configured sampler. A ratio sampler also keeps every failover, every handover, and spans that another process sampled. */
 export function createSampler({ root, parentBased, ratio }: SamplerConfiguration): Sampler {
   const share = new TraceIdRatioBasedSampler(ratio);
   return ({ name, traceId, parent, isShared }) => {

@@ -1,7 +1,7 @@
 /**
- * Spans as the processors and exporters of OpenTelemetry read them. Its tracer would take several times as long to make them:
- * here attributes, links and times get their form when they are sent, so that what is never sent costs little. Only loaded
- * when spans are exported.
+ * A tracer whose spans the OpenTelemetry processors and exporters can read. The standard tracer takes several times as long per span.
+ * This one converts attributes, links and times only on export, so a span that is never sent costs little. Loaded only when spans
+ * are exported.
  */
 
 import { SpanKind as OtelSpanKind, SpanStatusCode, TraceFlags, type HrTime, type Link, type SpanContext, type SpanStatus } from "@opentelemetry/api";
@@ -18,7 +18,7 @@ import { type EventName, spanKind, type SpanName } from "./spans.ts";
 import type { Attributes, Span, SpanKind, SpanOptions } from "../telemetry.ts";
 import { formatTraceparent, parseTraceparent, type TraceContext } from "./traceparent.ts";
 
-/** Further ones are not even parsed. */
+/** Links beyond this limit are not parsed. */
 const MAX_LINKS = 128;
 const DEFAULT_LIMITS = { attributeCountLimit: 128, attributeValueLengthLimit: Infinity, eventCountLimit: 128, linkCountLimit: MAX_LINKS };
 
@@ -35,14 +35,14 @@ export interface TracerOptions {
   readonly scope: InstrumentationScope;
   readonly sampler: Sampler;
   readonly limits: TelemetryConfiguration["spanLimits"];
-  /** Hears of each span that is kept, once it has ended. */
+  /** Called when a sampled span ends. */
   readonly onEnd: (span: EndedSpan) => void;
 }
 
-/** What all spans of a tracer have. */
+/** The state that all spans of a tracer share. */
 type Common = Pick<TracerOptions, "resource" | "scope" | "onEnd"> & { readonly limits: typeof DEFAULT_LIMITS };
 
-/** Returns what starts spans. */
+/** Returns a function that starts spans. */
 export function createTracer({ sampler, limits, ...options }: TracerOptions): (name: SpanName, options?: SpanOptions) => Span {
   const common: Common = { ...options, limits: { ...DEFAULT_LIMITS, ...limits } };
   const random = new RandomIdGenerator();
@@ -56,7 +56,7 @@ export function createTracer({ sampler, limits, ...options }: TracerOptions): (n
   };
 }
 
-/** To be read as a span of OpenTelemetry once it has ended. */
+/** Can be read as an OpenTelemetry `ReadableSpan` once it has ended. */
 class ExportedSpan implements Span, ReadableSpan {
   readonly name: SpanName;
   readonly kind: OtelSpanKind;
@@ -69,7 +69,7 @@ class ExportedSpan implements Span, ReadableSpan {
   readonly #events: TimedEvent[] = [];
   readonly #linked: SpanOptions["links"];
   readonly #attributes: Attributes[];
-  /** Milliseconds since 1970; and on the clock that never jumps, where it started now. */
+  /** The start in Unix milliseconds. `#startedAt` is the start on the monotonic clock, and is set only if no start time was given. */
   readonly #start: number;
   readonly #startedAt: number | undefined;
   #end = 0;
@@ -125,7 +125,7 @@ class ExportedSpan implements Span, ReadableSpan {
     return toHrTime(this.#start);
   }
 
-  /** A moment lasts a nanosecond: Jaeger warns of a span without length, as if time had gone back. */
+  /** An instantaneous span lasts one nanosecond, because Jaeger warns about a zero duration as if time had gone backwards. */
   get endTime(): HrTime {
     const [seconds, nanoseconds] = toHrTime(this.#end);
     return [seconds, nanoseconds + (this.#end === this.#start ? 1 : 0)];
@@ -171,7 +171,7 @@ class ExportedSpan implements Span, ReadableSpan {
     return (this.#links ??= toLinks(this.#linked ?? []));
   }
 
-  /** Without what is undefined, and within the limits. */
+  /** Drops undefined attributes and applies the limits. */
   #clean(): ReturnType<typeof cleanSimpleAttributes> {
     return (this.#cleaned ??= cleanSimpleAttributes(Object.assign({}, ...this.#attributes), this.#common.limits));
   }

@@ -1,4 +1,4 @@
-/** What becomes of executors: processes of frameworks, which run many tasks. */
+/** Faults of custom executors, the framework processes that run many tasks. */
 import type { Chance } from "../../../sim/chance.ts";
 import { signalProcess } from "../../../../src/containers/host/process-identity.ts";
 import { type ExecutorProcess, executorsIn } from "../../host/processes.ts";
@@ -10,13 +10,13 @@ function someExecutor({ cluster }: World, chance: Chance): ExecutorProcess {
   return chance.pick(all);
 }
 
-/** It and its tasks are over; whoever wants them launches others. */
+/** Ends the executor and its tasks. There is nothing to undo, because the framework launches replacements. */
 async function kill({ launch, identity }: ExecutorProcess): Promise<Struck> {
   signalProcess(identity, "SIGKILL");
   return { targets: [`executor/${launch}`], undo: async () => {} };
 }
 
-/** Its tasks go on. */
+/** The executor's tasks keep running. */
 async function freeze({ launch, identity }: ExecutorProcess): Promise<Struck> {
   signalProcess(identity, "SIGSTOP");
   return { targets: [`executor/${launch}`], undo: async () => void signalProcess(identity, "SIGCONT") };

@@ -1,4 +1,4 @@
-/** What becomes of the containerd that an agent keeps its images with. Containers that run do not need it. */
+/** Faults of the containerd that stores an agent's images. Running containers do not depend on it. */
 import type { Chance } from "../../../sim/chance.ts";
 import { type ProcessIdentity, signalProcess } from "../../../../src/containers/host/process-identity.ts";
 import { containerdIn } from "../../host/processes.ts";

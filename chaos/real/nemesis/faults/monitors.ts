@@ -1,11 +1,11 @@
-/** What becomes of monitors: the small shells that watch over tasks while agents come and go. */
+/** Faults of monitors, the small shells that supervise tasks across agent restarts. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { signalProcess } from "../../../../src/containers/host/process-identity.ts";
 import { type MonitorProcess, monitorsIn } from "../../host/processes.ts";
 import { type FaultKind, NobodyToStrike } from "../fault.ts";
 
-/** That of a task which has begun to tell of itself. */
+/** Returns the monitor's task, if its witness has started writing. */
 function taskOf(witnesses: string, { launch }: MonitorProcess): string | undefined {
   return readdirSync(witnesses).find((task) => readFileSync(join(witnesses, task), "utf8").split("\n", 1)[0]!.split(" ")[5] === launch);
 }
@@ -24,7 +24,7 @@ export const monitorFaults: readonly FaultKind[] = [
       const task = taskOf(cluster.witnesses, monitor);
       if (task === undefined) throw new NobodyToStrike("monitor of a task that runs");
       signalProcess(monitor.identity, "SIGKILL");
-      // It may be that of an executor, which has other tasks, too.
+      // The monitor may belong to an executor that also runs other tasks.
       return { targets: [`task/${task}`, `executor/${monitor.launch}`], undo: async () => {} };
     },
   },
