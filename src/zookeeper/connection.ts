@@ -99,7 +99,7 @@ export class Connection implements Disposable {
     return this.#closed.signal;
   }
 
-  /** Replies arrive in request order. Rejects with `ZooKeeperError`, or with the connection's error, in which case the outcome is unknown. */
+  /** Replies arrive in request order. Rejects with `ZooKeeperRefusal`, or with the connection's error, in which case the outcome is unknown. */
   call<T>(call: Call<T>): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     if (this.#closed.signal.aborted) reject(this.#closed.signal.reason);

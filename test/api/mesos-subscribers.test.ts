@@ -59,7 +59,7 @@ test("Mesos 12.2 one subscriber too many ends the oldest stream", async (t) => {
   t.is(all.filter((received) => received.includes("end")).length, 1);
 });
 
-test("Mesos 12.2 the end of the leadership ends the streams, and later subscribers are rejected as not at the leader", async (t) => {
+test("Mesos 12.2 when the leadership ends, the streams end and new subscriptions are rejected", async (t) => {
   const world = new World();
   const received = world.subscribe();
   await new Promise(setImmediate);
