@@ -2,7 +2,7 @@ import test from "ava";
 import { ManualClock } from "../../src/async/manual-clock.ts";
 import { withBeats } from "../../src/async/with-beats.ts";
 
-test("a silence is filled with beats, and what comes after it is not lost", async (t) => {
+test("heartbeats are sent while the source is idle, and the next item is not lost", async (t) => {
   const clock = new ManualClock();
   const later = Promise.withResolvers<string>();
   let isClosed = false;

@@ -1,7 +1,7 @@
 import test from "ava";
 import { KeptWith } from "../../src/base/kept-with.ts";
 
-test("what is kept with an object is no part of it, and of no copy", (t) => {
+test("a hidden property is not enumerated, serialized or copied", (t) => {
   const [first, second] = [new KeptWith<object, string>(), new KeptWith<object, string>()];
   const object = { a: 1 };
   first.set(object, "x");

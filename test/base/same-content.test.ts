@@ -11,7 +11,7 @@ const same: readonly (readonly [unknown, unknown])[] = [
   [{ a: Uint8Array.of(1, 2) }, { a: Buffer.from([1, 2]) }],
   [{ a: NaN }, { a: NaN }],
   [{}, Object.create(null)],
-  // Decoded, and made here.
+  // A decoded message and a constructed one.
   [{ a: { value: "x", _unknownFields: {} } }, { a: { value: "x" } }],
 ];
 const different: readonly (readonly [unknown, unknown])[] = [
@@ -29,7 +29,7 @@ const different: readonly (readonly [unknown, unknown])[] = [
   [{ value: "x", _unknownFields: { 9: [Uint8Array.of(1)] } }, { value: "x" }],
 ];
 
-test("messages are the same that say the same, either way round", (t) => {
+test("messages are compared by content, symmetrically", (t) => {
   for (const [a, b] of same) t.deepEqual([sameContent(a, b), sameContent(b, a)], [true, true], JSON.stringify([a, b], text));
   for (const [a, b] of different) t.deepEqual([sameContent(a, b), sameContent(b, a)], [false, false], JSON.stringify([a, b], text));
 });

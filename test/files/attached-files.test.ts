@@ -22,7 +22,7 @@ const textOf = async (path: string, offset = 0, length?: number) => {
   return [size, Buffer.from(data).toString()];
 };
 
-test("a file is read from anywhere, and says its size", async (t) => {
+test("a read starts at any offset and reports the file's size", async (t) => {
   t.deepEqual(await textOf("/master/log"), [10, "0123456789"]);
   t.deepEqual(await textOf("/master/log", 3, 4), [10, "3456"]);
   t.deepEqual(await textOf("/master/log/", 10), [10, ""]);
@@ -33,7 +33,7 @@ test("a file is read from anywhere, and says its size", async (t) => {
   for (const path of ["/master/logs", "/master", "/sandbox/nothing", ""]) await t.throwsAsync(files.read(path, 0, 1), { code: "not_found" }, path);
 });
 
-test("a directory is listed by name, with what Mesos tells of a file; of a file nothing is", async (t) => {
+test("a directory listing is sorted by name and has the fields of Mesos; listing a file returns nothing", async (t) => {
   const listed = await files.list("/sandbox");
   t.deepEqual(
     listed.map(({ path }) => path),
@@ -44,25 +44,25 @@ test("a directory is listed by name, with what Mesos tells of a file; of a file 
   t.deepEqual(await files.list("/master/log"), []);
 });
 
-test("13.10 nothing in an attached directory leads out of it", async (t) => {
+test("13.10 a path cannot escape from an attached directory", async (t) => {
   t.deepEqual(await textOf("/sandbox/alias"), [5, "hello"]);
   for (const path of ["/sandbox/leak", "/sandbox/../log", "/sandbox/inner/../../log"]) {
     await t.throwsAsync(files.read(path, 0, 1), { code: "invalid", message: /is inaccessible/ }, path);
   }
 });
 
-test("13.10 a device is not even opened, and of a link that leads out only the link is told", async (t) => {
+test("13.10 a device is never opened, and a listing does not reveal the target of an escaping link", async (t) => {
   symlinkSync("/dev/zero", join(root, "box/inner/device"));
   files.attach("/device", "/dev/zero");
-  await t.throwsAsync(files.read("/device", 0, 1), { code: "invalid", message: /no regular file/ });
+  await t.throwsAsync(files.read("/device", 0, 1), { code: "invalid", message: /not a regular file/ });
   await t.throwsAsync(files.read("/sandbox/inner/device", 0, 1), { code: "invalid", message: /is inaccessible/ });
   const byName = new Map((await files.list("/sandbox")).map((file) => [file.path, file]));
   t.like(byName.get("/sandbox/alias"), { size: 5n });
   t.like(byName.get("/sandbox/leak"), { size: BigInt("/etc/passwd".length) });
 });
 
-test("13.10 a task's user cannot have root read what is not for him, by another name of it", async (t) => {
-  // Only root can read for others.
+test("13.10 a task's user cannot read a protected file through a hard link", async (t) => {
+  // Only root can read files on behalf of other users.
   if (process.getuid?.() !== 0) return t.pass();
   mkdirSync(join(root, "his"));
   writeFileSync(join(root, "secret"), "x", { mode: 0o600 });
@@ -74,7 +74,7 @@ test("13.10 a task's user cannot have root read what is not for him, by another 
   await t.throwsAsync(files.read("/his/secret", 0, 1), { code: "invalid", message: /is inaccessible/ });
 });
 
-test("a file is read as a whole while it grows; one that becomes shorter breaks off", async (t) => {
+test("a download keeps its initial size if the file grows, and fails if the file shrinks", async (t) => {
   const path = join(root, "growing");
   files.attach("/growing", path);
   writeFileSync(path, Buffer.alloc(100_000, "a"));

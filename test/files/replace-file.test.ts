@@ -10,7 +10,7 @@ function folder(t: ExecutionContext): string {
   return path;
 }
 
-test("whoever writes a file at the same time leaves one of the texts as a whole, and nothing else", async (t) => {
+test("concurrent writers leave one complete version and no temporary files", async (t) => {
   const root = folder(t);
   const path = join(root, "file");
   const texts = ["a", "b", "c", "d"].map((letter) => letter.repeat(1_000_000));
@@ -22,7 +22,7 @@ test("whoever writes a file at the same time leaves one of the texts as a whole,
   t.deepEqual(readdirSync(root), ["file"]);
 });
 
-test("where a file cannot be replaced all is as before", async (t) => {
+test("a failed replacement changes nothing", async (t) => {
   const root = folder(t);
   mkdirSync(join(root, "directory"));
   writeFileSync(join(root, "directory", "file"), "");
@@ -31,7 +31,7 @@ test("where a file cannot be replaced all is as before", async (t) => {
   t.deepEqual(readdirSync(root), ["directory"]);
 });
 
-test("drafts of processes that died as they wrote are removed, and nothing that is named otherwise", async (t) => {
+test("temporary files of crashed writers are removed, and other files are kept", async (t) => {
   const root = folder(t);
   const names = ["key.17.1", "key.17.1.pem", "key.old", "other.17.1", "key.18.1"];
   for (const name of names) {

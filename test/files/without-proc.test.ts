@@ -1,4 +1,4 @@
-/** Files where there is no /proc that leads to them whatever becomes of their names. */
+/** File access on hosts without /proc, where an open file can be reached only by its path. */
 import "../support/without-proc.ts";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import { removeTree } from "../../src/files/remove-tree.ts";
 const root = mkdtempSync(join(tmpdir(), "mesarch-files-"));
 test.after.always(() => rmSync(root, { recursive: true, force: true }));
 
-test("without /proc, files are listed and read, and nothing leads out of their directory", async (t) => {
+test("without /proc, files can be listed and read, and no path escapes from its directory", async (t) => {
   mkdirSync(join(root, "box/inner"), { recursive: true });
   writeFileSync(join(root, "box/stdout"), "hello");
   symlinkSync("/etc/passwd", join(root, "box/leak"));
@@ -26,7 +26,7 @@ test("without /proc, files are listed and read, and nothing leads out of their d
     await t.throwsAsync(files.read(path, 0), { code: "invalid", message: /is inaccessible/ }, path);
 });
 
-test("without /proc, the sandbox of a launched container is seen in that of its task, and goes", async (t) => {
+test("without /proc, a launched container's sandbox is linked into its task's sandbox, and can be removed", async (t) => {
   const [sandbox, own] = [join(root, "task"), join(root, "own")];
   for (const directory of [sandbox, own]) mkdirSync(directory);
   writeFileSync(join(own, "stdout"), "hello");
@@ -37,7 +37,7 @@ test("without /proc, the sandbox of a launched container is seen in that of its 
   t.false(existsSync(own));
 });
 
-test("without /proc, what has a mount in it is kept whole", async (t) => {
+test("without /proc, a directory tree that contains a mount is not removed", async (t) => {
   const point = join(root, "mounted (1)/on it");
   mkdirSync(point, { recursive: true });
   if (spawnSync("mount", ["-t", "tmpfs", "tmpfs", point]).status !== 0) return t.pass("needs a mount");

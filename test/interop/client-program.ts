@@ -1,4 +1,4 @@
-/** A program in another language, which says on standard output what it hears of the cluster. */
+/** A client program in another language, which prints the events that it receives to standard output. */
 import { createInterface } from "node:readline";
 import type { ExecutionContext } from "ava";
 import { LocalProcess } from "../../src/dev/local-process.ts";
@@ -9,10 +9,10 @@ export class ClientProgram extends LocalProcess {
   readonly #name: string;
   #read = 0;
 
-  /** It ends with the test at the latest, and what it wrote is shown when that fails. */
+  /** The program is killed when the test ends, and its output is printed if the test fails. */
   constructor(t: ExecutionContext, command: readonly string[], env: Readonly<Record<string, string>> = {}) {
     super();
-    this.#name = command.find((word) => /\/frameworks\//.test(word)) ?? command[0]!;
+    this.#name = command.find((arg) => /\/frameworks\//.test(arg)) ?? command[0]!;
     const child = this.spawn({ command, env: { ...process.env, ...env } });
     const errors: string[] = [];
     createInterface(child.stdout!).on("line", this.#lines.add);
@@ -23,10 +23,10 @@ export class ClientProgram extends LocalProcess {
     });
   }
 
-  /** Resolves with the first line that begins so, after those that were waited for before. */
-  async says(begin: string): Promise<string> {
-    const find = (lines: readonly string[]): number => lines.findIndex((line, i) => i >= this.#read && line.startsWith(begin));
-    await this.#lines.until(`"${begin}" from ${this.#name}`, (lines) => find(lines) >= 0, 60_000);
+  /** Resolves with the first line that has this prefix and follows the previously matched line. */
+  async says(prefix: string): Promise<string> {
+    const find = (lines: readonly string[]): number => lines.findIndex((line, i) => i >= this.#read && line.startsWith(prefix));
+    await this.#lines.until(`"${prefix}" from ${this.#name}`, (lines) => find(lines) >= 0, 60_000);
     const found = find(this.#lines.items);
     this.#read = found + 1;
     return this.#lines.items[found]!;

@@ -1,4 +1,4 @@
-/** OpenTelemetry's own collector takes what masters and agents export, and passes it on as the manual says. */
+/** The OpenTelemetry collector accepts the exports of masters and agents, and forwards them as the manual describes. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -17,17 +17,17 @@ class Host {
 
 const example = join(import.meta.dirname, "../../examples/monitoring/collector.yaml");
 
-/** Name and type of each metric of a page. */
+/** Returns the type of each metric on a Prometheus page, by name. */
 function typesIn(page: string): Map<string, string> {
   return new Map([...page.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name, type]) => [name!, type!]));
 }
 
-test.serial.runIf(Host.isReady)("the configuration of the manual is valid", async (t) => {
+test.serial.runIf(Host.isReady)("the collector configuration in the manual is valid", async (t) => {
   await t.notThrowsAsync(promisify(execFile)(OtelCollector.program, ["validate", `--config=${example}`]));
 });
 
 for (const protocol of ["grpc", "http/protobuf"] as const) {
-  test.serial.runIf(Host.isReady)(`metrics have the names and values of our own page, lines and spans one trace, over ${protocol}`, async (t) => {
+  test.serial.runIf(Host.isReady)(`exported metrics match our Prometheus page, and logs and spans share a trace, over ${protocol}`, async (t) => {
     const collector = await startCollector(t);
     Object.assign(process.env, {
       OTEL_EXPORTER_OTLP_ENDPOINT: collector.endpoints[protocol],
@@ -52,14 +52,14 @@ for (const protocol of ["grpc", "http/protobuf"] as const) {
     const own = await telemetry.metricsPage();
     await telemetry[Symbol.asyncDispose]();
 
-    const passedOn = await eventually("the metrics", async () => {
+    const forwarded = await eventually("the metrics", async () => {
       const page = await collector.metrics();
       return page.includes("mesarch_launches_total") && page;
     });
-    const there = typesIn(passedOn);
-    for (const [name, type] of typesIn(own)) if (name !== "v8js_gc_duration_seconds") t.is(there.get(name), type, name);
+    const forwardedTypes = typesIn(forwarded);
+    for (const [name, type] of typesIn(own)) if (name !== "v8js_gc_duration_seconds") t.is(forwardedTypes.get(name), type, name);
     const value = (name: string): string | undefined =>
-      passedOn
+      forwarded
         .split("\n")
         .find((line) => line.startsWith(`${name}{`) && line.includes('instance="m1"') && line.includes('job="c1/mesarch-master"'))
         ?.split(" ")

@@ -1,4 +1,4 @@
-/** Executors made in other languages go on when a leader dies, and when their agent does; so do their tasks. */
+/** Executors written in other languages, and their tasks, survive the death of the leader and of their agent. */
 import { readFile } from "node:fs/promises";
 import test, { type ExecutionContext } from "ava";
 import { freePorts } from "../../src/dev/free-ports.ts";
@@ -31,13 +31,13 @@ function tasksOn(command: string, offer: Offer, cluster: ProcessCluster, ids: re
   });
 }
 
-/** Cook gives each job an executor of its own, and the command in JSON. */
+/** Cook gives each job its own executor, and passes the command as JSON. */
 function cookJob(task: TaskInfo): TaskInfo {
   const data = Buffer.from(JSON.stringify({ command: Buffer.from(task.data!).toString() }));
   return { ...task, data, executor: { ...task.executor!, executorId: task.taskId } };
 }
 
-/** Acknowledges all, and resolves with the first of each of these tasks that is in this state. */
+/** Acknowledges every update, and resolves with each task's first status in this state. */
 async function reach(session: SchedulerSession, ids: readonly string[], state: TaskState): Promise<TaskStatus[]> {
   const reached = new Map<string, TaskStatus>();
   while (reached.size < ids.length) {
@@ -49,17 +49,17 @@ async function reach(session: SchedulerSession, ids: readonly string[], state: T
   return ids.map((id) => reached.get(id)!);
 }
 
-/** What Cook's executor says next under this name, in a message. */
-async function told(session: SchedulerSession, name: string): Promise<unknown> {
+/** Returns this field of the next message from Cook's executor that has it. */
+async function nextField(session: SchedulerSession, name: string): Promise<unknown> {
   const { data } = await nextEvent(session, "message");
-  const said = JSON.parse(Buffer.from(data).toString());
-  return name in said ? said[name] : told(session, name);
+  const received = JSON.parse(Buffer.from(data).toString());
+  return name in received ? received[name] : nextField(session, name);
 }
 
 async function echoes(t: ExecutionContext, session: SchedulerSession, agentId: string, data: Uint8Array): Promise<void> {
   await session.message(agentId, "runner", data);
-  const said = await nextEvent(session, "message");
-  t.is(Buffer.compare(said.data, data), 0);
+  const received = await nextEvent(session, "message");
+  t.is(Buffer.compare(received.data, data), 0);
 }
 
 async function servesManyTasks(t: ExecutionContext, command: string): Promise<void> {
@@ -83,7 +83,7 @@ async function servesManyTasks(t: ExecutionContext, command: string): Promise<vo
   t.deepEqual([...finished!.data!], [...ALL_BYTES]);
   t.like(finished!.labels, { labels: [{ key: "code", value: "0" }] });
 
-  // What happens while its agent is away is told when it is back.
+  // A task that ends while its agent is down is reported after the agent restarts.
   const agent = cluster.agents[0]!;
   await cluster.kill(agent);
   witnesses.end("b", 3);
@@ -108,24 +108,24 @@ for (const mediaType of ["json", "x-protobuf"]) {
   );
 }
 
-test.serial.runIf(Executors.cook)("Cook's executor: its job goes on without its agent, and the exit code is told", async (t) => {
+test.serial.runIf(Executors.cook)("Cook's executor: its job survives an agent restart, and the exit code is reported", async (t) => {
   const [http] = await freePorts(1);
   const cluster = await ownCluster(t, { masters: 1, agents: 1, agentFlags: [`--http-port=${http}`] });
   await using session = await connectScheduler({ masters: cluster.addresses, framework: { name: "cook" } });
   const { offers } = await nextEvent(session, "offers");
   const tasks = tasksOn(Python.command("-m cook"), offers[0]!, cluster, ["job"]);
   await session.launch(offers[0]!, tasks.map(cookJob));
-  const directory = await told(session, "sandbox-directory");
+  const directory = await nextField(session, "sandbox-directory");
   await reach(session, ["job"], TaskState.TASK_RUNNING);
   await cluster.witnesses.started(["job"]);
 
   const agent = cluster.agents[0]!;
   await cluster.kill(agent);
   agent.start();
-  // It says the end of its job once, and only while it has an agent.
+  // The executor reports the end of its job only once, and only while it is connected to an agent.
   await eventually("the executor subscribes again", async () => (await readFile(`${directory}/executor.log`, "utf8")).includes("re-registered"));
   cluster.witnesses.end("job", 3);
-  t.is(await told(session, "exit-code"), 3);
+  t.is(await nextField(session, "exit-code"), 3);
   await reach(session, ["job"], TaskState.TASK_FAILED);
   t.is(cluster.witnesses.starts("job").length, 1);
   await session.teardown();

@@ -1,4 +1,4 @@
-/** Frameworks made with clients of other languages survive every way in which a leadership ends, and the death of an agent. */
+/** Frameworks built on clients in other languages survive every kind of leader change, and the death of an agent. */
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { freePorts } from "../../src/dev/free-ports.ts";
@@ -23,15 +23,15 @@ class Clients {
   });
 }
 
-interface Place {
+interface Setup {
   readonly cluster: ProcessCluster;
-  /** By HTTP: of the master that leads first, and of the one that leads next. */
+  /** The HTTP addresses of the initial leader and of the standby. */
   readonly masters: readonly [leader: string, standby: string];
   readonly standby: Member;
   readonly agent: string;
 }
 
-async function start(t: ExecutionContext, masterFlags: readonly string[] = []): Promise<Place> {
+async function start(t: ExecutionContext, masterFlags: readonly string[] = []): Promise<Setup> {
   const ports = await freePorts(3);
   const cluster = await ownCluster(t, { masters: 2, agents: 1, httpPorts: ports, masterFlags, agentFlags: [`--http-port=${ports[2]}`] });
   t.timeout(240_000);
@@ -42,7 +42,7 @@ async function start(t: ExecutionContext, masterFlags: readonly string[] = []): 
 
 const ids = ["a", "b", "c"];
 
-/** What a framework is to run: the id and the command of each task. */
+/** Returns the arguments for a framework program: the id and the command of each task. */
 function tasksOf(cluster: ProcessCluster): string[] {
   return ids.flatMap((id) => {
     const { value, environment } = cluster.witnesses.task(id).command!;
@@ -50,10 +50,10 @@ function tasksOf(cluster: ProcessCluster): string[] {
   });
 }
 
-interface Ways {
-  /** What it says first. */
+interface FrameworkOptions {
+  /** The first line that the framework is expected to print. */
   readonly begins?: string;
-  /** The only master that it knows, which therefore has to live. */
+  /** The only master that the framework knows, which therefore must stay alive. */
   readonly known?: Member;
 }
 
@@ -63,12 +63,12 @@ async function resubscribed(framework: ClientProgram): Promise<void> {
   await framework.says("a TASK_RUNNING");
 }
 
-/** It follows its tasks to their ends. */
+/** Checks that the framework tracks its tasks until they end. */
 async function outlivesLeaderAndAgent(
   t: ExecutionContext,
   cluster: ProcessCluster,
   framework: ClientProgram,
-  { begins = "SUBSCRIBED", known }: Ways = {},
+  { begins = "SUBSCRIBED", known }: FrameworkOptions = {},
 ): Promise<void> {
   await framework.says(begins);
   await cluster.witnesses.started(ids);
@@ -85,7 +85,7 @@ async function outlivesLeaderAndAgent(
   }
   await cluster.whole();
 
-  // On a busy machine it may have come to lead since the start.
+  // On a busy machine, the known master may have become the leader in the meantime.
   if ((await cluster.leader()) === known) await cluster.operator.stepDown();
   const killed = await cluster.leader();
   await cluster.kill(killed);
@@ -93,7 +93,7 @@ async function outlivesLeaderAndAgent(
   await framework.says("SUBSCRIBED");
   await framework.says("a TASK_FINISHED");
 
-  // What happens while its agent is away is told when it is back.
+  // A task that ends while its agent is down is reported after the agent restarts.
   const agent = cluster.agents[0]!;
   await cluster.kill(agent);
   cluster.witnesses.end("b", 3);
@@ -108,7 +108,7 @@ async function outlivesLeaderAndAgent(
   t.deepEqual(started, [1, 1, 1]);
 }
 
-test.serial.runIf(Clients.pymesos)("pymesos: a scheduler finds leaders in ZooKeeper, an operator follows by way of a standby", async (t) => {
+test.serial.runIf(Clients.pymesos)("pymesos: a scheduler finds leaders in ZooKeeper, and an operator subscribes through a standby", async (t) => {
   await using zooKeeper = await ZooKeeperServer.start();
   const url = `zk://${zooKeeper.address}/mesos`;
   const { cluster, masters, standby, agent } = await start(t, [`--zk=${url}`, "--http-relay"]);
@@ -129,19 +129,19 @@ test.serial.runIf(Clients.pymesos)("pymesos: a scheduler and its executor", asyn
   const url = `zk://${zooKeeper.address}/mesos`;
   const { cluster } = await start(t, [`--zk=${url}`]);
   const framework = new ClientProgram(t, [Python.program, sourceOf("framework.py"), url, Python.executor, ...tasksOf(cluster)], Python.env);
-  // What it told its executor came back.
+  // The executor echoed the framework's message.
   await outlivesLeaderAndAgent(t, cluster, framework, { begins: "MESSAGE a" });
 });
 
 for (const mediaType of ["json", "x-protobuf"]) {
   test.serial.runIf(Clients.go)(`Go's standard library, ${mediaType}: a framework that knows all masters`, async (t) => {
     const { cluster, masters } = await start(t);
-    // The standby first: it redirects.
+    // List the standby first, to exercise the redirect.
     await outlivesLeaderAndAgent(t, cluster, new ClientProgram(t, [Go.framework, mediaType, masters.toReversed().join(","), ...tasksOf(cluster)]));
   });
 }
 
-test.serial.runIf(Clients.rxjava)("mesos-rxjava: a framework that asks a standby who leads", async (t) => {
+test.serial.runIf(Clients.rxjava)("mesos-rxjava: a framework that finds the leader through a standby", async (t) => {
   const { cluster, masters, standby } = await start(t);
   const framework = new ClientProgram(t, [...Java.command, sourceOf("Framework.java"), masters[1], ...tasksOf(cluster)]);
   await outlivesLeaderAndAgent(t, cluster, framework, { known: standby });

@@ -1,9 +1,9 @@
-/** What the host must have for a program to be tried here. */
+/** The host's prerequisites for each interoperability test. */
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 
-/** scripts/interop brings clients there. */
+/** scripts/interop installs the clients here. */
 const tools = join(import.meta.dirname, "../../.tools");
 
 /** Whether a command succeeds. */
@@ -11,20 +11,20 @@ function succeeds(program: string, ...args: readonly string[]): boolean {
   return spawnSync(program, args, { stdio: "ignore", env: { ...process.env, ...Python.env } }).status === 0;
 }
 
-/** Whether nothing is missing; says what is. `needs`: what to do about it if it is not there. */
+/** Returns whether all prerequisites are met, and prints the missing ones. Each key of `needs` is the remedy for one prerequisite. */
 export function isEquipped(client: string, needs: Readonly<Record<string, boolean>>): boolean {
   const missing = Object.keys(needs).filter((need) => needs[need] === false);
   if (missing.length > 0) console.error(`${client} is skipped; to include it: ${missing.join("; ")}`);
   return missing.length === 0;
 }
 
-/** Debian's, with its packages and others in .tools. */
+/** Debian's Python, with its own packages and those in .tools. */
 export class Python {
   static readonly program = "/usr/bin/python3";
   static readonly env = { PYTHONPATH: [join(tools, "clients/python"), join(tools, "usr/lib/python3/dist-packages")].join(":") };
   static readonly executor = Python.command(join(import.meta.dirname, "frameworks/executor.py"));
 
-  /** For a shell. */
+  /** Returns a shell command line. */
   static command(args: string): string {
     return `PYTHONPATH=${Python.env.PYTHONPATH} exec ${Python.program} ${args}`;
   }
@@ -34,7 +34,6 @@ export class Python {
   }
 }
 
-/** OpenTelemetry's. */
 export class OtelCollector {
   static readonly program = join(tools, "otelcol/otelcol");
   static readonly isBuilt = existsSync(OtelCollector.program);
@@ -48,7 +47,7 @@ export class Jaeger {
 export class Java {
   static readonly isInstalled = succeeds("java", "-version");
   static readonly hasClients = existsSync(join(tools, "clients/java/.made-from"));
-  /** Runs a file of source. */
+  /** Runs a source file. */
   static readonly command = ["java", "-cp", join(tools, "clients/java/*")];
 }
 

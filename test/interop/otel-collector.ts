@@ -1,4 +1,4 @@
-/** OpenTelemetry's collector and Jaeger as processes, for one test each. */
+/** Runs the OpenTelemetry collector and Jaeger as processes, for the duration of one test. */
 import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,7 +10,7 @@ import { Jaeger, OtelCollector } from "./host.ts";
 
 const quiet = { metrics: { level: "none" }, logs: { level: "error" } };
 
-/** Runs with this configuration until the test is over; returns where its files may lie. JSON is YAML, too. */
+/** Runs the program until the test ends, and returns its temporary directory. The configuration is JSON, which is valid YAML. */
 function run(t: ExecutionContext, program: string, configure: (directory: string) => object): string {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-interop-"));
   const file = join(directory, "configuration.json");
@@ -31,16 +31,16 @@ function receivers(grpc: number, http: number): object {
   return { otlp: { protocols: { grpc: { endpoint: `127.0.0.1:${grpc}` }, http: { endpoint: `127.0.0.1:${http}` } } } };
 }
 
-/** `passOn`: where spans go besides, over HTTP. */
+/** `passOn`: an OTLP/HTTP endpoint to which spans are also forwarded. */
 export async function startCollector(t: ExecutionContext, { passOn }: { readonly passOn?: string } = {}) {
   const [grpc, http, page] = (await freePorts(3)) as [number, number, number];
   const pipeline = (...exporters: string[]): object => ({ receivers: ["otlp"], exporters });
-  const directory = run(t, OtelCollector.program, (place) => ({
+  const directory = run(t, OtelCollector.program, (root) => ({
     receivers: receivers(grpc, http),
     exporters: {
       prometheus: { endpoint: `127.0.0.1:${page}` },
-      "file/traces": { path: join(place, "traces.json"), flush_interval: "100ms" },
-      "file/logs": { path: join(place, "logs.json"), flush_interval: "100ms" },
+      "file/traces": { path: join(root, "traces.json"), flush_interval: "100ms" },
+      "file/logs": { path: join(root, "logs.json"), flush_interval: "100ms" },
       ...(passOn && { otlphttp: { endpoint: passOn } }),
     },
     service: {
@@ -61,7 +61,7 @@ export async function startCollector(t: ExecutionContext, { passOn }: { readonly
   };
 }
 
-/** Keeps all in memory. */
+/** Uses in-memory storage. */
 export async function startJaeger(t: ExecutionContext) {
   const [grpc, http, query, queryGrpc] = (await freePorts(4)) as [number, number, number, number];
   run(t, Jaeger.program, () => ({
@@ -78,8 +78,8 @@ export async function startJaeger(t: ExecutionContext) {
     },
   }));
   const ask = async <T>(path: string): Promise<T> => {
-    const answer = await fetch(`http://127.0.0.1:${query}/api/${path}`);
-    return ((await answer.json()) as { readonly data: T }).data;
+    const response = await fetch(`http://127.0.0.1:${query}/api/${path}`);
+    return ((await response.json()) as { readonly data: T }).data;
   };
   await eventually("Jaeger", async () => (await ask<unknown>("services").catch(() => undefined)) !== undefined);
   return { endpoint: `http://127.0.0.1:${http}`, ask };

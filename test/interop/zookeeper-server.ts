@@ -1,4 +1,4 @@
-/** Apache ZooKeeper as a process of ours, on loopback and in a folder that goes with it. */
+/** Runs Apache ZooKeeper as a child process, on loopback and in a temporary directory. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { eventually } from "../support/eventually.ts";
 
-/** Where Debian has it, with all that it needs. */
+/** Debian's jar, which references all of its dependencies. */
 const JAR = "/usr/share/java/zookeeper.jar";
 
 export class ZooKeeperServer implements AsyncDisposable {
@@ -42,7 +42,7 @@ export class ZooKeeperServer implements AsyncDisposable {
     return server;
   }
 
-  /** On the data that there are. Resolves when it takes connections. */
+  /** Starts the server on its existing data. Resolves when it accepts connections. */
   async start(): Promise<void> {
     await using log = await open(join(this.#directory, "log"), "a");
     const args = [
@@ -54,7 +54,7 @@ export class ZooKeeperServer implements AsyncDisposable {
     ];
     this.#process = spawn("java", args, { stdio: ["ignore", log.fd, log.fd], detached: true });
     const [host, port] = this.address.split(":") as [string, string];
-    await eventually("ZooKeeper takes connections", async () => {
+    await eventually("ZooKeeper accepts connections", async () => {
       const socket = connect(Number(port), host);
       return once(socket, "connect")
         .then(() => true)
@@ -69,7 +69,7 @@ export class ZooKeeperServer implements AsyncDisposable {
     await once(process, "exit");
   }
 
-  /** As after the loss of its disk. */
+  /** Simulates the loss of the server's disk. */
   async forget(): Promise<void> {
     await rm(join(this.#directory, "data"), { recursive: true });
   }

@@ -1,4 +1,4 @@
-/** A client that knows nothing but ZooKeeper finds the leader, whatever happens to masters and to ZooKeeper. */
+/** A client that uses only ZooKeeper finds the leader through failures of masters and of ZooKeeper. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -19,7 +19,7 @@ class Host {
 
 const PATH = "/mesos/cluster";
 
-/** What a client reads at each change. */
+/** Records the masters that a ZooKeeper client reads after each change. */
 class Client implements Disposable {
   readonly seen = new Collector<{ readonly at: number; readonly masters: readonly string[] }>();
   readonly #process: ChildProcess;
@@ -38,14 +38,14 @@ class Client implements Disposable {
   }
 }
 
-test.serial.runIf(Host.isReady)("each leader is found, and nobody else: whatever happens to leaders and to ZooKeeper", async (t) => {
+test.serial.runIf(Host.isReady)("clients find each leader and never a non-leader, through failures of leaders and of ZooKeeper", async (t) => {
   await using zooKeeper = await ZooKeeperServer.start();
   const httpPorts = await freePorts(3);
   await using cluster = await ProcessCluster.start({ agents: 0, httpPorts, masterFlags: [`--zk=zk://user:secret@${zooKeeper.address}${PATH}`] });
   using client = new Client(zooKeeper.address);
   const httpOf = (name: string): string => `127.0.0.1:${httpPorts[cluster.masters.findIndex((master) => master.name === name)]}`;
   const isFound = (leader: Member, masters: readonly string[]): boolean => masters[0] === httpOf(leader.name) && masters.length > 1;
-  /** Resolves when a client finds whoever leads after `old`, with others behind it. */
+  /** Resolves when the client lists the successor of `old` first, followed by other masters. */
   const agree = (old?: Member, reader = client): Promise<Member> =>
     eventually("the leader is found", async () => {
       const leader = await cluster.leader();
@@ -78,7 +78,7 @@ test.serial.runIf(Host.isReady)("each leader is found, and nobody else: whatever
   await cluster.kill(old);
   await agree(old);
 
-  // Who reads while it changes looks again. A busy host may have had more leaders than were asked for here.
+  // A client that reads during a change ("gone") reads again. A busy host may have had more leader changes than this test caused.
   const seen = client.seen.items.map(({ masters }) => masters[0]).filter((first) => first !== undefined && first !== "gone");
   const found = seen.filter((first, i) => first !== seen[i - 1]);
   const led = cluster.masters
@@ -92,7 +92,7 @@ test.serial.runIf(Host.isReady)("each leader is found, and nobody else: whatever
   await zooKeeper.kill();
   await zooKeeper.forget();
   await zooKeeper.start();
-  // One that saw the old data is not let in any more.
+  // ZooKeeper rejects a client that has seen the lost data.
   using another = new Client(zooKeeper.address);
   await agree(undefined, another);
 });

@@ -17,7 +17,7 @@ function info(attributes: string, more: Partial<AgentInfo> = {}): AgentInfo {
 
 const on = (attributeName: string, predicate: Predicate): AttributeConstraint => ({ selector: { attributeName }, predicate });
 
-/** Whether role `a` with these groups is offered that agent; or why they are refused. */
+/** Returns whether role `a` with these groups is offered the agent, or the error if the constraints are invalid. */
 function fits(groups: readonly (readonly AttributeConstraint[])[], agent: AgentInfo, role = "a"): boolean | string {
   const roleConstraints = { [role]: { groups: groups.map((group) => ({ attributeConstraints: [...group] })) } };
   const read = readOfferConstraints({ roleConstraints }, ["a"]);
@@ -37,11 +37,11 @@ for (const [name, predicate, expected] of [
     for (const [agent, attributes] of Object.entries(agents)) {
       t.is(fits([[on("x", predicate)]], info(attributes)), expected[agent as keyof typeof agents], attributes);
     }
-    t.is(fits([[on("x", predicate)]], info("y:1;x:[1-9]")), expected.number, "a range is no text either");
+    t.is(fits([[on("x", predicate)]], info("y:1;x:[1-9]")), expected.number, "a range is not of type TEXT either");
   });
 }
 
-test("an offer constraint looks at the first attribute of a name", (t) => {
+test("an offer constraint uses the first attribute with its name", (t) => {
   const attributes = ["x:a", "x:b"].flatMap((text) => info(text).attributes);
   t.true(fits([[on("x", { textEquals: { value: "a" } })]], info("", { attributes })));
   t.false(fits([[on("x", { textEquals: { value: "b" } })]], info("", { attributes })));
@@ -53,7 +53,7 @@ test("offer constraints on hostname, region and zone", (t) => {
   t.true(fits([[of(Pseudoattribute.HOSTNAME, { textMatches: { regex: "web-\\d" } })]], agent));
   t.true(fits([[of(Pseudoattribute.REGION, { textEquals: { value: "eu" } }), of(Pseudoattribute.ZONE, { textEquals: { value: "rack1" } })]], agent));
   t.false(fits([[of(Pseudoattribute.ZONE, { exists: {} })]], info("")), "an agent without a domain");
-  t.false(fits([[on("hostname", { exists: {} })]], agent), "an attribute of that name is another matter");
+  t.false(fits([[on("hostname", { exists: {} })]], agent), "an attribute named hostname is not the pseudoattribute");
 });
 
 test("an agent fits if all offer constraints of one group hold", (t) => {
@@ -64,7 +64,7 @@ test("an agent fits if all offer constraints of one group hold", (t) => {
   t.deepEqual(["", "z:1", "y:1", "x:1;y:1"].map(either), [true, true, false, true]);
 });
 
-test("offer constraints are for the role that they name, and none exclude nobody", (t) => {
+test("offer constraints apply only to the role that they name, and are optional", (t) => {
   const groups = [{ attributeConstraints: [on("x", { exists: {} })] }];
   const read = readOfferConstraints({ roleConstraints: { a: { groups } } }, ["a", "b"]);
   t.deepEqual(read.ok && [...read.value.byRole.keys()], ["a"]);
@@ -103,7 +103,7 @@ for (const [what, groups, error] of [
   });
 }
 
-test("offer constraints are refused for roles that the framework has not", (t) => {
+test("offer constraints are refused for roles that the framework does not have", (t) => {
   for (const role of ["b", "__proto__", "constructor"]) {
     const groups = [{ attributeConstraints: [on("x", { exists: {} })] }];
     const read = readOfferConstraints({ roleConstraints: Object.fromEntries([[role, { groups }]]) }, ["a"]);
@@ -111,13 +111,13 @@ test("offer constraints are refused for roles that the framework has not", (t) =
   }
 });
 
-test("an agent is judged once for the same offer constraints", (t) => {
+test("offer constraints are evaluated once per agent", (t) => {
   const read = readOfferConstraints({ roleConstraints: { a: { groups: [{ attributeConstraints: [on("x", { exists: {} })] }] } } }, ["a"]);
   const constraints = read.ok ? read.value.byRole.get("a")! : undefined;
   const [before, after] = [factsOf(info("x:1")), factsOf(info("y:1"))];
   t.true(constraints?.isNew(before));
   t.true(constraints?.admits(before));
   t.false(constraints?.isNew(before));
-  t.true(constraints?.isNew(after), "one that came back with other attributes is another");
+  t.true(constraints?.isNew(after), "an agent that reregisters with other attributes is evaluated again");
   t.false(constraints?.admits(after));
 });

@@ -27,7 +27,7 @@ for (const [text, problem] of [
   });
 }
 
-test("a password is not repeated in what is said of it", (t) => {
+test("error messages do not contain the password", (t) => {
   for (const text of ["zk://user:se/cret@h:1/x", "zk://user:secret@h_:x/y", "zk://user:secret@h:1//y"])
     t.notRegex(JSON.stringify(readZooKeeperUrl(text)), /se.?cret/);
 });

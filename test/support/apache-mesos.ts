@@ -1,4 +1,4 @@
-/** Masters that answer as those of Apache Mesos do: without headers of ours, and 202 to every call. */
+/** A fake Apache Mesos master: it sends no mesarch headers, and responds 202 to every call. */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { Call, Call_Type, Event, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
@@ -7,19 +7,19 @@ import { Arrivals } from "./arrivals.ts";
 
 export interface Heard {
   readonly call: Call;
-  /** The stream that it names. */
+  /** The value of the Mesos-Stream-Id header. */
   readonly stream: string | undefined;
   readonly headers: IncomingMessage["headers"];
 }
 
 export class MesosMaster implements Disposable {
   readonly heard = new Arrivals<Heard>();
-  /** host:port of who leads; undefined: nobody. */
+  /** The leader's `host:port`, or undefined if there is no leader. */
   leader: string | undefined;
   heartbeatSeconds = 15;
-  /** Kinds of calls whose connection it ends instead of answering. */
+  /** Call types for which it closes the connection instead of responding, once each. */
   readonly drops = new Set<Call_Type>();
-  /** Kinds of calls that it refuses, once each: status and text. */
+  /** Call types that it rejects with this status and body, once each. */
   readonly refusals = new Map<Call_Type, readonly [status: number, text: string]>();
   readonly #server = createServer((request, response) => void this.#serve(request, response));
   readonly #sockets = new Set<Socket>();

@@ -1,23 +1,23 @@
-/** A framework that uses the scheduler API as it is, whichever way it reaches a master. */
+/** A framework that uses the raw scheduler API over any transport. */
 import type { FrameworkInfo, TaskInfo, TaskState, TaskStatus } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, type Event, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Said, Stream, Way } from "./scheduler-ways.ts";
 
-/** A framework that is subscribed. */
+/** A subscribed framework. */
 export class ApiFramework {
   readonly stream: Stream;
   readonly id: string;
-  readonly #way: Way;
+  readonly #transport: Way;
 
-  constructor(way: Way, stream: Stream, id: string) {
-    this.#way = way;
+  constructor(transport: Way, stream: Stream, id: string) {
+    this.#transport = transport;
     this.stream = stream;
     this.id = id;
   }
 
-  /** `stream`: named instead of its own; undefined: none. */
+  /** `stream`: a stream id to send instead of the framework's own. */
   call(call: object, stream: string | undefined = this.stream.id): Promise<Said> {
-    return this.#way.call(Call.fromPartial({ frameworkId: { value: this.id }, ...call } as never), stream);
+    return this.#transport.call(Call.fromPartial({ frameworkId: { value: this.id }, ...call } as never), stream);
   }
 
   async offer() {
@@ -34,7 +34,7 @@ export class ApiFramework {
     return this.call({ type: Call_Type.ACKNOWLEDGE, acknowledge: { uuid, taskId, agentId } });
   }
 
-  /** Each update as it comes, until the stream ends: an agent says nothing more of a task before that. */
+  /** Acknowledges each update until the stream ends. An agent sends a task's next update only after the acknowledgement. */
   async acknowledgeAll(): Promise<void> {
     const { events } = this.stream;
     for (let seen = 0; !this.stream.ended; seen += 1) {
@@ -50,7 +50,7 @@ export class ApiFramework {
   }
 }
 
-/** The first one of this type that comes, or has come. */
+/** Resolves with the first matching event of this type, which may have arrived already. */
 export async function next({ events }: Stream, type: Event_Type, wanted: (event: Event) => boolean = () => true): Promise<Event> {
   const is = (event: Event): boolean => event.type === type && wanted(event);
   await events.until(`an event of type ${type}`, (items) => items.some(is));
@@ -64,8 +64,8 @@ export function subscription(info: Partial<FrameworkInfo> = {}): Call {
   return Call.fromPartial({ type: Call_Type.SUBSCRIBE, frameworkId: info.id, subscribe: { frameworkInfo } } as never);
 }
 
-export async function subscribe(way: Way, info: Partial<FrameworkInfo> = {}): Promise<ApiFramework> {
-  const stream = way.subscribe(subscription(info));
+export async function subscribe(transport: Way, info: Partial<FrameworkInfo> = {}): Promise<ApiFramework> {
+  const stream = transport.subscribe(subscription(info));
   const { subscribed } = await next(stream, Event_Type.SUBSCRIBED);
-  return new ApiFramework(way, stream, subscribed!.frameworkId!.value!);
+  return new ApiFramework(transport, stream, subscribed!.frameworkId!.value!);
 }

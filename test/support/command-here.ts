@@ -1,9 +1,9 @@
-/** A `mesarch` command in the test's own process: for what it says and does, at a tenth of the processor time. */
+/** Runs a `mesarch` command inside the test's process, at a tenth of the CPU time of a child process. */
 import { runCli } from "../../src/cli/program.ts";
 import { memoryIo } from "./memory-io.ts";
 import { processEnv } from "./mesarch-process.ts";
 
-/** How it ended, and what it wrote. */
+/** The exit code and output of a command. */
 export interface Said {
   readonly code: number;
   readonly out: string;

@@ -1,4 +1,4 @@
-/** Runs what it is given until that is killed. */
+/** An executor that reports each task as running until it is killed, and echoes messages. */
 import { connectExecutor, TaskState } from "../../src/sdk/index.ts";
 
 const executor = await connectExecutor();

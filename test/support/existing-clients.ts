@@ -1,4 +1,4 @@
-/** Clients made for Apache Mesos, as their registry has them (tools/clients). */
+/** Unmodified Apache Mesos clients from the npm registry (tools/clients). */
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";

@@ -4,7 +4,7 @@ import { framed, Frames, JuteReader, JuteWriter } from "../../src/zookeeper/jute
 
 interface FakeNode {
   readonly data: string;
-  /** Session of an ephemeral node; 0n: it stays. */
+  /** The session of an ephemeral node, or 0n for a persistent node. */
   readonly owner: bigint;
   /** Scheme and permissions of each entry of its access list. */
   readonly access: readonly string[];
@@ -19,19 +19,19 @@ interface Client {
 
 const [NO_NODE, NO_AUTH, NODE_EXISTS] = [-101, -102, -110];
 
-/** One ZooKeeper server in memory, with as much of the protocol as a master speaks, and with faults. Answers are written apart from the client's code. */
+/** An in-memory ZooKeeper server with fault injection, limited to the requests of a master. It builds responses independently of the client. */
 export class FakeZooKeeper implements AsyncDisposable {
   readonly nodes = new Map<string, FakeNode>();
-  /** What was asked, in order: `create /mesos`. */
+  /** The requests in order, such as `create /mesos`. */
   readonly asked: string[] = [];
   readonly #server: Server;
   readonly #clients = new Set<Client>();
   readonly #sessions = new Map<bigint, string>();
-  /** "silent": takes connections and says nothing. A text is said in place of every answer. */
+  /** "silent" accepts connections and never responds. An object supplies bytes that replace every response. */
   fault: "silent" | { readonly says: Buffer } | undefined;
-  /** How often something came while it was silent. */
+  /** The number of chunks received while silent. */
   unheard = 0;
-  /** Nobody may write. */
+  /** Rejects the creation of nodes with NO_AUTH. */
   isLocked = false;
   timeoutMs = 4_000;
   #nextSession = 1n;
@@ -56,17 +56,17 @@ export class FakeZooKeeper implements AsyncDisposable {
     return [...this.#sessions.keys()];
   }
 
-  /** Credentials of those who are connected. */
+  /** The credentials of the connected clients. */
   get credentials(): readonly string[] {
     return [...this.#clients].map(({ credentials }) => credentials);
   }
 
-  /** Connections break; sessions go on. */
+  /** Closes all connections and keeps their sessions. */
   drop(): void {
     for (const { socket } of this.#clients) socket.destroy();
   }
 
-  /** As after a client's silence, or a server's loss of its data. */
+  /** Expires sessions, as after a client timeout or the loss of the server's data. */
   expire(...sessions: readonly bigint[]): void {
     for (const session of sessions) {
       this.#sessions.delete(session);
@@ -75,7 +75,7 @@ export class FakeZooKeeper implements AsyncDisposable {
     }
   }
 
-  /** By somebody else. */
+  /** Creates a node on behalf of another client. */
   put(path: string, data: string): void {
     this.#add(path, { data, owner: 0n, access: [] });
   }
@@ -84,7 +84,7 @@ export class FakeZooKeeper implements AsyncDisposable {
     if (this.nodes.delete(path)) this.#changed(path);
   }
 
-  /** What clients read under a path, in their order. */
+  /** Returns the children of a path, sorted by name. */
   children(path: string): { readonly name: string; readonly data: string }[] {
     const names = this.#names(path).toSorted();
     return names.map((name) => ({ name, data: this.nodes.get(`${path}/${name}`)!.data }));
@@ -106,13 +106,13 @@ export class FakeZooKeeper implements AsyncDisposable {
       if (this.fault === "silent") return void (this.unheard += 1);
       if (this.fault !== undefined) return void socket.write(this.fault.says);
       for (const frame of frames.push(chunk)) {
-        if (client.session === 0n) this.#welcome(client, new JuteReader(frame));
-        else this.#answer(client, new JuteReader(frame));
+        if (client.session === 0n) this.#handshake(client, new JuteReader(frame));
+        else this.#respond(client, new JuteReader(frame));
       }
     });
   }
 
-  #welcome(client: Client, hello: JuteReader): void {
+  #handshake(client: Client, hello: JuteReader): void {
     hello.int();
     hello.long();
     hello.int();
@@ -136,7 +136,7 @@ export class FakeZooKeeper implements AsyncDisposable {
     if (client.session === -1n) client.socket.end();
   }
 
-  #answer(client: Client, request: JuteReader): void {
+  #respond(client: Client, request: JuteReader): void {
     const [number, type] = [request.int(), request.int()];
     const reply = (code: number, body = Buffer.alloc(0)): void => {
       if (!client.socket.destroyed)

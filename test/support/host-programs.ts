@@ -1,4 +1,4 @@
-/** Programs that not every host has. `scripts/test` unpacks them into .tools; importing this puts them last on PATH. */
+/** Programs that some hosts lack. `scripts/test` unpacks them into .tools, and importing this module appends them to PATH. */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 
@@ -10,5 +10,5 @@ export function hasProgram(name: string): boolean {
   return spawnSync("sh", ["-c", 'command -v "$0"', name]).status === 0;
 }
 
-/** For `test.runIf`: tasks can be containers. */
+/** For `test.runIf`: whether tasks can run as containers. */
 export const Runc = { possible: process.getuid?.() === 0 && hasProgram("runc") };

@@ -1,4 +1,4 @@
-/** Partial messages as the whole that they merge into, by the rules of protobuf: lists are appended, messages merged, other fields replaced. */
+/** Merges partial messages by the rules of protobuf: lists are appended, messages are merged, and other fields are replaced. */
 export function merged<T extends object>(parts: readonly T[]): T {
   return parts.reduce((whole, part) => merge(whole, part) as T);
 }

@@ -1,4 +1,4 @@
-/** What a client of Mesos' operator API knows: the snapshot, and what it was told since. */
+/** The cluster state as a subscriber of the Mesos operator API builds it, from the snapshot and the later events. */
 import { isTerminal, stateName } from "../../src/model/task-state.ts";
 import type { Event, Response_GetState } from "../../src/wire/gen/mesos/v1/master/master.ts";
 import type { Task } from "../../src/wire/gen/mesos/v1/mesos.ts";
@@ -6,19 +6,19 @@ import type { Task } from "../../src/wire/gen/mesos/v1/mesos.ts";
 export class MesosSubscriber {
   readonly agents = new Set<string>();
   readonly frameworks = new Set<string>();
-  /** `<framework> <task>` to the name of its state. */
+  /** Maps `<framework> <task>` to the name of the task's state. */
   readonly tasks = new Map<string, string>();
-  /** Of these an update may still come: the one with which they ended, after others that nobody had acknowledged. */
+  /** Terminated tasks. Their terminal update may still arrive, queued behind unacknowledged ones. */
   readonly #ended = new Set<string>();
-  /** What did not fit what was known before. */
+  /** Events that contradicted the known state. */
   readonly surprises: string[] = [];
 
-  /** All of it, to be compared. */
+  /** The whole state, in a form that can be compared. */
   get known(): readonly string[] {
     return [...this.agents, ...this.frameworks, ...[...this.tasks].map(([key, state]) => `${key} ${state}`), ...this.surprises].sort();
   }
 
-  /** A part of the snapshot. */
+  /** Applies one part of the snapshot. */
   snapshot({ getTasks, getFrameworks, getAgents }: Response_GetState): void {
     for (const task of [...(getTasks?.tasks ?? []), ...(getTasks?.unreachableTasks ?? [])]) this.#task(task);
     for (const { frameworkInfo } of getFrameworks?.frameworks ?? []) this.frameworks.add(frameworkInfo!.id!.value!);
@@ -27,10 +27,10 @@ export class MesosSubscriber {
 
   hear({ subscribed, agentAdded, agentRemoved, frameworkAdded, frameworkUpdated, frameworkRemoved, taskAdded, taskUpdated }: Event): void {
     if (subscribed?.getState !== undefined) this.snapshot(subscribed.getState);
-    if (agentAdded !== undefined) this.#enter(this.agents, "agent", agentAdded.agent!.agentInfo!.id!.value!);
-    if (agentRemoved !== undefined) this.#leave(this.agents, "agent", agentRemoved.agentId!.value!);
-    if (frameworkAdded !== undefined) this.#enter(this.frameworks, "framework", frameworkAdded.framework!.frameworkInfo!.id!.value!);
-    if (frameworkRemoved !== undefined) this.#leave(this.frameworks, "framework", frameworkRemoved.frameworkInfo!.id!.value!);
+    if (agentAdded !== undefined) this.#add(this.agents, "agent", agentAdded.agent!.agentInfo!.id!.value!);
+    if (agentRemoved !== undefined) this.#remove(this.agents, "agent", agentRemoved.agentId!.value!);
+    if (frameworkAdded !== undefined) this.#add(this.frameworks, "framework", frameworkAdded.framework!.frameworkInfo!.id!.value!);
+    if (frameworkRemoved !== undefined) this.#remove(this.frameworks, "framework", frameworkRemoved.frameworkInfo!.id!.value!);
     const updated = frameworkUpdated?.framework?.frameworkInfo?.id?.value;
     if (updated !== undefined && !this.frameworks.has(updated)) this.surprises.push(`unknown framework ${updated} was updated`);
     if (taskAdded !== undefined) this.#task(taskAdded.task!);
@@ -44,7 +44,7 @@ export class MesosSubscriber {
     this.#set(`${frameworkId!.value} ${taskId!.value}`, state!);
   }
 
-  /** What is over may be forgotten by now. */
+  /** Terminated tasks are left out, because the master may have forgotten them. */
   #set(key: string, state: number): void {
     if (isTerminal(state)) {
       this.tasks.delete(key);
@@ -52,12 +52,12 @@ export class MesosSubscriber {
     } else this.tasks.set(key, stateName(state));
   }
 
-  #enter(all: Set<string>, what: string, id: string): void {
+  #add(all: Set<string>, what: string, id: string): void {
     if (all.has(id)) this.surprises.push(`${what} ${id} was added twice`);
     all.add(id);
   }
 
-  #leave(all: Set<string>, what: string, id: string): void {
+  #remove(all: Set<string>, what: string, id: string): void {
     if (!all.delete(id)) this.surprises.push(`unknown ${what} ${id} was removed`);
   }
 }

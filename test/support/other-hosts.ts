@@ -1,4 +1,4 @@
-/** Hosts unlike this one, on this one: a process is started there by a command that takes its own as last words. */
+/** Emulates other kinds of host on this one. Each is a wrapper command that takes the process's command line as its last arguments. */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 
@@ -8,10 +8,10 @@ export interface OtherHost {
 }
 
 const preload = new URL("enter-host.ts", import.meta.url).href;
-/** `scripts/test` brings BusyBox. */
+/** `scripts/test` installs BusyBox here. */
 const tools = join(import.meta.dirname, "../../.tools");
 
-/** The environment that has masters and agents run on these hosts, by their names, where that is possible. */
+/** Returns the environment that runs masters and agents on these hosts, by name. Hosts that cannot be emulated are skipped. */
 export function placed(hosts: Readonly<Record<string, OtherHost>>): Record<string, string> {
   const commands = Object.entries(hosts).flatMap(([name, { possible, command }]) => (possible ? [[name, command]] : []));
   return { NODE_OPTIONS: `--import=${preload}`, HOSTS: JSON.stringify(Object.fromEntries(commands)) };
@@ -22,7 +22,7 @@ function host(...command: readonly string[]): OtherHost {
   return { possible: spawnSync("env", [...command, ...readCheckout]).status === 0, command };
 }
 
-/** The process is the first one there, as `docker run` has it, and control groups are not to be had. */
+/** The process runs as PID 1, as under `docker run`, and cgroups are unavailable. */
 export const Container = host(
   ...["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--ipc", "--uts"],
   ...["sh", "-ec", 'mount -t tmpfs -o ro tmpfs /sys; exec "$@"', "sh"],
@@ -37,10 +37,10 @@ const HIDE_TOOLS = `
   for place in /usr/local/sbin /usr/local/bin /usr/sbin /sbin /usr/bin /bin; do [ ! -d $place ] || "$0/busybox/mount" -o rbind "$0/busybox" $place; done
   exec "$@"`;
 
-/** Wherever programs are looked for there are those of BusyBox, and Node. */
+/** The standard program directories contain only BusyBox and Node. */
 export const BusyBox = host("unshare", "--mount", "sh", "-ec", HIDE_TOOLS, tools);
 
-/** Of POSIX. With them go ps(1) and mount(8), which are let see what is hidden from all others. */
+/** The POSIX utilities. ps(1) and mount(8) are added separately, and are the only programs that can see /proc. */
 const POSIX_TOOLS =
   "awk basename cat chgrp chmod chown cp cut date df dirname du env expr find grep head id kill ln logname ls mkdir mkfifo mv nice nohup " +
   "pathchk printf pwd readlink rm rmdir sed sh sleep sort stty sync tail tee test touch tr true tty uname uniq wc xargs";
@@ -61,10 +61,10 @@ END
   for place in /usr/local/sbin /usr/local/bin /usr/sbin /sbin /usr/bin /bin; do [ ! -d $place ] || /sys/linux/mount -o rbind /sys/tools $place; done
   exec "$@"`;
 
-/** What only Linux has is not there: /proc, control groups, and tools such as setsid(1). */
+/** A host without Linux features: no /proc, no cgroups, and no tools such as setsid(1). */
 export const Posix = host("unshare", "--mount", "sh", "-ec", HIDE_LINUX, "sh");
 
-/** `nobody` runs a service that keeps its files to itself. */
+/** The service runs as `nobody`, with umask 077. */
 export const ServiceUser = {
   name: "nobody",
   id: 65534,

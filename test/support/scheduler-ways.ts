@@ -1,4 +1,4 @@
-/** The ways by which a framework reaches a master, alike for whoever tests what it is answered. */
+/** The transports from a framework to a master, behind one interface, so that the same tests run over each of them. */
 import { Agent, type IncomingMessage, request } from "node:http";
 import type { Answer } from "../../src/api/scheduler-sessions.ts";
 import { LeaderViews } from "../../src/api/leader-views.ts";
@@ -15,16 +15,16 @@ import { Collector } from "./collector.ts";
 export interface Said {
   readonly code: number;
   readonly message: string;
-  /** Where a master that does not lead sends it. */
+  /** The redirect target, from a master that is not the leader. */
   readonly location?: string;
 }
 
-/** A subscription as its framework has it. */
+/** The framework's side of a subscription. */
 export class Stream {
   readonly events = new Collector<Event>();
-  /** Why it was refused before it began. */
+  /** Set if the subscription was rejected. */
   refusal: Said | undefined;
-  /** What calls name. */
+  /** The stream id that calls must send. */
   id = "";
   ended = false;
   leave: () => void = () => {};
@@ -42,7 +42,7 @@ export class Stream {
 
 export interface Way extends Disposable {
   subscribe(call: Call): Stream;
-  /** `stream`: the id that it names, if any. */
+  /** `stream`: the stream id to send, if any. */
   call(call: Call, stream: string | undefined): Promise<Said>;
 }
 
@@ -51,7 +51,7 @@ export const ways: Readonly<Record<string, (rig: Rig) => Way | Promise<Way>>> = 
   gRPC: overGrpc,
   "HTTP and JSON": ({ http }) => overHttp(http, "application/json"),
   "HTTP and protobuf": ({ http }) => overHttp(http, "application/x-protobuf"),
-  "HTTP, by a standby that passes on": relayed,
+  "HTTP, relayed by a standby": relayed,
 };
 
 function inProcess({ master: { schedulers } }: Rig): Way {
@@ -65,8 +65,8 @@ function inProcess({ master: { schedulers } }: Rig): Way {
       return stream;
     },
     call: async (call, subscription) => {
-      const answer = await new Promise<Answer>((resolve) => schedulers.call({ call, subscription, traceparent: "" }, ANONYMOUS, 0, resolve));
-      return answer.kind === "status" ? said(answer) : { code: 0, message: answer.kind };
+      const response = await new Promise<Answer>((resolve) => schedulers.call({ call, subscription, traceparent: "" }, ANONYMOUS, 0, resolve));
+      return response.kind === "status" ? resultOf(response) : { code: 0, message: response.kind };
     },
     [Symbol.dispose]: () => {},
   };
@@ -99,7 +99,7 @@ function overGrpc(rig: Rig): Way {
       new Promise((resolve) => {
         const sent = open(call, subscription);
         sent.on("data", ({ items }: SchedulerEvents) => {
-          for (const { item } of items) if (item?.$case === "reply") resolve(said(item.value));
+          for (const { item } of items) if (item?.$case === "reply") resolve(resultOf(item.value));
           sent.end();
         });
       }),
@@ -118,20 +118,20 @@ async function relayed({ address, http: port, telemetry: { log } }: Rig): Promis
     log,
     services: () => ({ views, schedulers: undefined as never }),
   });
-  const way = overHttp(standby.port, "application/json");
+  const transport = overHttp(standby.port, "application/json");
   const dispose = (): void => {
-    way[Symbol.dispose]();
+    transport[Symbol.dispose]();
     standby.close();
     views.close();
   };
-  return { ...way, [Symbol.dispose]: dispose };
+  return { ...transport, [Symbol.dispose]: dispose };
 }
 
-/** Of a master at that port. `always`: headers of every request. */
+/** Connects to the master on this port. `always`: headers to add to every request. */
 export function overHttp(port: number, type: "application/json" | "application/x-protobuf", always: Readonly<Record<string, string>> = {}): Way {
   const agent = new Agent({ keepAlive: true });
   const isJson = type === "application/json";
-  const send = (call: Call, headers: Record<string, string>, onAnswer: (answer: IncomingMessage) => void): (() => void) => {
+  const send = (call: Call, headers: Record<string, string>, onResponse: (response: IncomingMessage) => void): (() => void) => {
     const sent = request(
       {
         agent,
@@ -141,7 +141,7 @@ export function overHttp(port: number, type: "application/json" | "application/x
         path: "/api/v1/scheduler",
         headers: { "content-type": type, accept: type, ...always, ...headers },
       },
-      onAnswer,
+      onResponse,
     );
     sent.on("error", () => {}).end(isJson ? encodeJson(Call, call) : Call.encode(call).finish());
     return () => sent.destroy();
@@ -149,12 +149,12 @@ export function overHttp(port: number, type: "application/json" | "application/x
   return {
     subscribe: (call) => {
       const stream = new Stream();
-      stream.leave = send(call, {}, (answer) => {
-        if (answer.statusCode !== 200) return void textOf(answer).then((refusal) => stream.refuse(refusal));
-        stream.id = String(answer.headers["mesos-stream-id"]);
+      stream.leave = send(call, {}, (response) => {
+        if (response.statusCode !== 200) return void textOf(response).then((refusal) => stream.refuse(refusal));
+        stream.id = String(response.headers["mesos-stream-id"]);
         const records = new RecordDecoder(2 ** 24);
-        answer.on("error", () => {}).on("close", () => stream.end());
-        answer.on("data", (chunk: Buffer) => {
+        response.on("error", () => {}).on("close", () => stream.end());
+        response.on("data", (chunk: Buffer) => {
           for (const record of records.push(chunk)) stream.events.add(isJson ? decodeJson(Event, record) : Event.decode(record));
         });
       });
@@ -162,17 +162,17 @@ export function overHttp(port: number, type: "application/json" | "application/x
     },
     call: (call, subscription) =>
       new Promise(
-        (resolve) => void send(call, subscription === undefined ? {} : { "Mesos-Stream-Id": subscription }, (answer) => resolve(textOf(answer))),
+        (resolve) => void send(call, subscription === undefined ? {} : { "Mesos-Stream-Id": subscription }, (response) => resolve(textOf(response))),
       ),
     [Symbol.dispose]: () => agent.destroy(),
   };
 }
 
-const said = ({ code, message }: Said): Said => ({ code, message });
+const resultOf = ({ code, message }: Said): Said => ({ code, message });
 
-async function textOf(answer: IncomingMessage): Promise<Said> {
+async function textOf(response: IncomingMessage): Promise<Said> {
   let message = "";
-  for await (const chunk of answer) message += String(chunk);
-  const { location } = answer.headers;
-  return { code: answer.statusCode!, message, ...(location === undefined ? {} : { location }) };
+  for await (const chunk of response) message += String(chunk);
+  const { location } = response.headers;
+  return { code: response.statusCode!, message, ...(location === undefined ? {} : { location }) };
 }

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 
 const MOUNTS = "/proc/self/mountinfo";
 
-/** For a directory whose agents were killed: what they had mounted there for tasks keeps it from being removed. */
+/** Unmounts the task mounts that killed agents left below the directory, so that it can be removed. */
 export function unmountBelow(directory: string): void {
   if (!existsSync(MOUNTS)) return;
   const points = [...readFileSync(MOUNTS, "utf8").matchAll(/^(?:\S+ ){4}(\S+)/gm)].map(([, point]) => point!);

@@ -1,14 +1,14 @@
-/** Hides /proc from this process, as on hosts that have none. To be imported before the product, which looks for it when it is loaded. */
+/** Hides /proc from this process. Import this before the product, which checks for /proc at load time. */
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 
-type Call = (...words: unknown[]) => unknown;
+type Call = (...args: unknown[]) => unknown;
 
 for (const functions of [fs, fs.promises] as unknown as Record<string, Call>[]) {
   for (const [name, original] of Object.entries(functions)) {
-    // What begins with a capital is a class.
+    // Capitalized names are classes.
     if (typeof original !== "function" || !/^[a-z]/.test(name)) continue;
-    const apply = (target: Call, self: unknown, [path, ...words]: unknown[]): unknown => Reflect.apply(target, self, [hidden(path), ...words]);
+    const apply = (target: Call, self: unknown, [path, ...args]: unknown[]): unknown => Reflect.apply(target, self, [hidden(path), ...args]);
     functions[name] = new Proxy(original, { apply });
   }
 }

@@ -1,8 +1,8 @@
-/** As much of a browser's XMLHttpRequest as clients need to read a stream of text. */
+/** The subset of a browser's XMLHttpRequest that clients need to read a text stream. */
 export class XmlHttpRequest extends EventTarget {
   status = 0;
   statusText = "";
-  /** All that came so far. */
+  /** The text received so far. */
   response = "";
   readonly #abort = new AbortController();
   readonly #headers = new Headers();
@@ -20,8 +20,8 @@ export class XmlHttpRequest extends EventTarget {
 
   send(body: string | null): void {
     void this.#read(body).then(
-      () => this.#tell("load"),
-      () => this.#tell(this.#abort.signal.aborted ? "abort" : "error"),
+      () => this.#emit("load"),
+      () => this.#emit(this.#abort.signal.aborted ? "abort" : "error"),
     );
   }
 
@@ -30,16 +30,16 @@ export class XmlHttpRequest extends EventTarget {
   }
 
   async #read(body: string | null): Promise<void> {
-    const answer = await fetch(this.#url, { method: this.#method, headers: this.#headers, body, signal: this.#abort.signal });
-    this.status = answer.status;
-    this.statusText = answer.statusText;
-    for await (const text of answer.body!.pipeThrough(new TextDecoderStream())) {
+    const response = await fetch(this.#url, { method: this.#method, headers: this.#headers, body, signal: this.#abort.signal });
+    this.status = response.status;
+    this.statusText = response.statusText;
+    for await (const text of response.body!.pipeThrough(new TextDecoderStream())) {
       this.response += text;
-      this.#tell("progress");
+      this.#emit("progress");
     }
   }
 
-  #tell(type: string): void {
+  #emit(type: string): void {
     this.dispatchEvent(new Event(type));
   }
 }

@@ -16,7 +16,7 @@ async function read(t: ExecutionContext, text: string): Promise<Translated> {
   return readConfigurationFile(file);
 }
 
-test("a file says what the variables say", async (t) => {
+test("a configuration file is translated into the equivalent variables", async (t) => {
   const { variables, ignored } = await read(
     t,
     `file_format: "1.0"
@@ -69,7 +69,7 @@ meter_provider:
   t.deepEqual([traces, metrics, logs, warnings], [["grpc", "console"], ["http/json", "prometheus"], [], []]);
 });
 
-test("what nothing obeys is named", async (t) => {
+test("unsupported settings are reported as ignored", async (t) => {
   const { ignored } = await read(
     t,
     `file_format: "1.0"
@@ -92,7 +92,7 @@ meter_provider: { readers: [{ periodic: { exporter: { console: } } }], views: [{
   ]);
 });
 
-test("a file that is not valid says where", async (t) => {
+test("the error for an invalid file names the location", async (t) => {
   await t.throwsAsync(read(t, 'file_format: "1.0"\ntracer_provider: { processors: [{ batch: {} }] }\n'), {
     message: /processors\/0\/batch.*exporter/,
   });

@@ -1,14 +1,14 @@
-/** What makes a trace look broken to people. */
+/** Finds the structural defects of a trace. */
 interface Linked {
   readonly name: string;
   readonly spanId: string;
   readonly parentSpanId?: string;
 }
 
-/** What is wrong with a trace that should have one beginning and every parent; `known`: a span that is not ours to send. */
+/** Reports a trace without exactly one root, and spans whose parent is missing. `known`: an external parent span that we do not export. */
 export function gaps(spans: readonly Linked[], known: string | undefined): string[] {
   const ids = new Set(spans.map(({ spanId }) => spanId));
-  const tops = new Set(spans.filter(({ parentSpanId }) => !parentSpanId || parentSpanId === known).map(({ spanId }) => spanId));
+  const roots = new Set(spans.filter(({ parentSpanId }) => !parentSpanId || parentSpanId === known).map(({ spanId }) => spanId));
   const orphans = spans.filter(({ parentSpanId }) => parentSpanId && parentSpanId !== known && !ids.has(parentSpanId));
-  return [...(tops.size === 1 ? [] : [`${tops.size} beginnings`]), ...orphans.map(({ name }) => `${name} without its parent`)];
+  return [...(roots.size === 1 ? [] : [`${roots.size} beginnings`]), ...orphans.map(({ name }) => `${name} without its parent`)];
 }

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from "ava";
 import { calm, SMALL, type Story } from "../history-builder.ts";
 import { accepted as acceptedWith, rejected, untested, verdictOn } from "../verdicts.ts";
 
-/** These tasks do not beat. */
+/** These tasks write no heartbeats. */
 const accepted = (t: ExecutionContext, story: Story, invariant: string): void => acceptedWith(t, story, invariant, { beatGapMs: Infinity });
 
 const done = (story: Story): Story => story.after(60_000).phase("final");
@@ -36,13 +36,13 @@ function runs(story: Story, task: string): Story {
 
 const group = (hasProcess = false): Story => launched(launched(executor(calm(), hasProcess), "t1", "g"), "t2", "g");
 
-test("I33: a group of which only a part starts is found", (t) => {
+test("I33: a group that starts only partly is a violation", (t) => {
   rejected(t, done(runs(group(), "t1")), "I33", /t2 never started, and others of its group did/);
   accepted(t, done(runs(runs(group(), "t1"), "t2")), "I33");
   untested(t, runs(group(), "t1").after(5_000).phase("final"), "I33");
 });
 
-test("I33: what waits for another of its group that ended before it began is found", (t) => {
+test("I33: a task that keeps waiting after another of its group ended before starting is a violation", (t) => {
   const waits = /t2 waits for another of its group, which has ended/;
   const killed = (hasProcess = false): Story => {
     const marked = group(hasProcess).kill("t1").row("t1", { killed: true }).ok();
@@ -56,14 +56,14 @@ test("I33: what waits for another of its group that ended before it began is fou
   untested(t, done(group()), "I33");
 });
 
-test("I33: so it is where something else stays broken, once all is calm", (t) => {
+test("I33: a waiting task is also a violation after healing, while an unrelated fault persists", (t) => {
   const killed = (): Story => group().row("t1", { killed: true }).row("t1", { state: "TASK_KILLED", settled: true }).phase("healed");
   rejected(t, done(killed().fault("broken", "master/m2")), "I33", /t2 waits for another of its group/);
   untested(t, killed().fault("broken", "master/m2").after(15_000).phase("final"), "I33");
   untested(t, done(killed().fault("broken", "agent/h-s1")), "I33");
 });
 
-test("I33: what runs on after another of its group failed is found", (t) => {
+test("I33: a task that keeps running after another of its group failed is a violation", (t) => {
   const both = (hasProcess = false): Story => runs(runs(group(hasProcess), "t1"), "t2");
   rejected(t, done(both().exits("t1", 1).ended("t1", "TASK_FAILED")), "I33", /t1 did not finish, and t2 of its group ran on/, {
     beatGapMs: Infinity,
@@ -77,21 +77,21 @@ test("I33: what runs on after another of its group failed is found", (t) => {
   accepted(t, done(both(true).exits("t1", 1).ended("t1", "TASK_FAILED")), "I33");
 });
 
-test("I10: a group may end before a full disk lets its agent write down which of its tasks failed", (t) => {
+test("I10: a group may be killed while a full disk keeps its agent from recording which task failed", (t) => {
   const first = (status: number): Story =>
     runs(runs(group(), "t1"), "t2").fault("fullDisk", "agent/h-s1").exits("t1", status).signal("t2").exits("t2", 143).after(5_000);
   t.not(verdictOn(first(1).events, "I10").outcome, "violated");
   rejected(t, first(0), "I10", /t2 got TERM, and nobody had asked for it/);
 });
 
-test("I33: what finished before a restore, of which the leader then finds nothing, ends no other of its group", (t) => {
+test("I33: a task that finished before a restore and is then reported gone does not end its group", (t) => {
   const both = runs(runs(group(), "t1"), "t2");
   const backup = both.revision;
   const restored = both.finished("t1").restored(backup).failsOver("m2", "2-30");
   accepted(t, done(restored.row("t1", { state: "TASK_GONE", settled: true }).toldByMaster("t1", "TASK_GONE")), "I33");
 });
 
-test("I33: who is killed outright says nothing of it, and falls silent", (t) => {
+test("I33: a task that is killed without recording its exit counts as ended when its heartbeats stop", (t) => {
   const killed = (): Story =>
     runs(group(), "t1").beats("t1", 1_000).kill("t1").row("t1", { killed: true }).ok().signal("t1").beats("t1", 400).ended("t1", "TASK_KILLED");
   const isOver = (story: Story): Story => done(executor(story, false, "TASK_FINISHED").commit({ table: "task", id: "E" }));
@@ -100,7 +100,7 @@ test("I33: who is killed outright says nothing of it, and falls silent", (t) => 
   rejected(t, isOver(other(killed()).beats("t1", 50_000)), "I33", /t1 did not finish, and t1 of its group ran on/);
 });
 
-test("I33: the agent ends the rest of a group by itself, whatever is broken elsewhere", (t) => {
+test("I33: the agent must end the rest of a group itself, regardless of faults elsewhere", (t) => {
   const cut = (target: string): Story =>
     runs(runs(group(), "t1"), "t2").fault("cut", target).exits("t1", 1).ended("t1", "TASK_FAILED").after(60_000).exits("t2", 0).over("cut");
   rejected(t, done(cut("master/m1")), "I33", /t2 of its group ran on/, { beatGapMs: Infinity });
@@ -110,7 +110,7 @@ test("I33: the agent ends the rest of a group by itself, whatever is broken else
 const inExecutor = (): Story => runs(launched(begins(executor(calm(), true)), "t1"), "t1");
 const isGone = (story: Story): Story => executor(story, true, "TASK_FINISHED").commit({ table: "task", id: "E" });
 
-test("I34: an executor whose process is over, and whose row stays, is found", (t) => {
+test("I34: an executor whose row remains after its process exited is a violation", (t) => {
   rejected(t, done(exits(inExecutor().finished("t1"))), "I34", /executor e is over, and the registry keeps what it took/);
   accepted(t, done(isGone(exits(inExecutor().finished("t1")))), "I34");
   accepted(
@@ -122,29 +122,29 @@ test("I34: an executor whose process is over, and whose row stays, is found", (t
   );
 });
 
-test("I34: so is one without a process that stays after its last task", (t) => {
+test("I34: an executor without a process whose row remains after its last task is a violation", (t) => {
   const alone = (): Story => runs(launched(executor(calm(), false), "t1", "g"), "t1");
   rejected(t, done(alone().finished("t1")), "I34", /executor e is over/);
   accepted(t, done(isGone(alone().finished("t1"))), "I34");
 });
 
-test("I34: a task that goes on without its executor, and a process without its row, are found", (t) => {
+test("I34: a task that outlives its executor, and a process that outlives its row, are violations", (t) => {
   rejected(t, done(isGone(exits(inExecutor()))), "I34", /t1 goes on without its executor e/);
   rejected(t, done(isGone(inExecutor().finished("t1"))), "I34", /executor e ended in the registry, and still ran/);
 });
 
-test("I34: a task has ended when its agent says so, whatever its framework has acknowledged", (t) => {
-  const unheard = (hasProcess: boolean): Story =>
+test("I34: a task has ended once its agent reports it, regardless of acknowledgements", (t) => {
+  const unacknowledged = (hasProcess: boolean): Story =>
     launched(executor(calm(), hasProcess), "t1").witnessStarts("t1").journals("t1", "TASK_RUNNING").written("t1").told("t1").exits("t1");
   const known = (story: Story): Story => story.journals("t1", "TASK_FINISHED").row("t1", { latest: "TASK_FINISHED" });
   for (const hasProcess of [false, true]) {
-    t.is(verdictOn(done(isGone(known(unheard(hasProcess)))).events, "I34").outcome, "held");
-    rejected(t, done(isGone(unheard(hasProcess))), "I34", /t1 goes on without its executor e/);
+    t.is(verdictOn(done(isGone(known(unacknowledged(hasProcess)))).events, "I34").outcome, "held");
+    rejected(t, done(isGone(unacknowledged(hasProcess))), "I34", /t1 goes on without its executor e/);
   }
-  rejected(t, done(known(unheard(false))), "I34", /executor e is over, and the registry keeps what it took/);
+  rejected(t, done(known(unacknowledged(false))), "I34", /executor e is over, and the registry keeps what it took/);
 });
 
-test("I34: what a restore took back before its agent had it does not go on; what it left does", (t) => {
+test("I34: a task that a restore undid before delivery need not end with its executor, but one that it kept must", (t) => {
   const restored = (story: Story, backup: number): Story => done(story.restored(backup).failsOver("m2", "2-30"));
   accepted(t, restored(launched(executor(calm(), true), "t1"), calm().revision), "I34");
   const without = launched(calm(), "t1");
@@ -152,7 +152,7 @@ test("I34: what a restore took back before its agent had it does not go on; what
   rejected(t, restored(executor(without, true), backup), "I34", /t1 goes on without its executor e/);
 });
 
-test("I34: an executor that was told to end and goes on, and one whose end is told too early, are found", (t) => {
+test("I34: an executor that survives a shutdown, and a premature FAILURE event, are violations", (t) => {
   const marked = (story: Story): Story => executor(story, true, "TASK_RUNNING", true);
   rejected(t, done(marked(inExecutor())), "I34", /executor e was told to end, and goes on/);
   accepted(t, done(isGone(exits(marked(inExecutor()).finished("t1")))), "I34");
@@ -166,12 +166,12 @@ test("I34: an executor that was told to end and goes on, and one whose end is to
     ),
     "I34",
   );
-  const told = (story: Story): Story => story.observe("failure", "framework/f1", { framework: "f1", agent: "s1", executor: "e" });
-  rejected(t, done(told(inExecutor())), "I34", /f1 was told that the executor e has ended, and it has not/);
-  accepted(t, done(told(isGone(exits(inExecutor().finished("t1"))))), "I34");
+  const failureReported = (story: Story): Story => story.observe("failure", "framework/f1", { framework: "f1", agent: "s1", executor: "e" });
+  rejected(t, done(failureReported(inExecutor())), "I34", /f1 was told that the executor e has ended, and it has not/);
+  accepted(t, done(failureReported(isGone(exits(inExecutor().finished("t1"))))), "I34");
 });
 
-test("I11: after a restart of its agent an executor that never said a word has a minute before a kill must be done", (t) => {
+test("I11: after an agent restart, the kill deadline is a minute longer if the executor never subscribed", (t) => {
   const killed = (story: Story): Story => story.kill("t2").row("t2", { killed: true }).ok();
   const silent = (hasProcess = true): Story => launched(begins(executor(calm(), hasProcess)), "t2");
   const restarted = (story: Story): Story => story.starts("s1").obeys("s1");
@@ -185,14 +185,14 @@ test("I11: after a restart of its agent an executor that never said a word has a
   rejected(t, ends(killed(restarted(launched(inExecutor(), "t2"))).after(60_000)), "I11", late);
 });
 
-test("I11: a task that never began may be killed once another of its group is dropped, and one that did may not", (t) => {
+test("I11: when a task of a group is dropped, only the tasks that never started may be killed", (t) => {
   const dropped = (story: Story): Story =>
     story.row("t1", { state: "TASK_DROPPED", settled: true }).row("t2", { killed: true }).ordered("kill", "t2");
   accepted(t, dropped(group()), "I11");
   rejected(t, dropped(group().witnessStarts("t2")), "I11", /row of t2 is marked to be killed, and nobody had asked/);
 });
 
-test("I35: an executor that is ended is found, unless somebody asked for it or it never had a task", (t) => {
+test("I35: terminating an executor is a violation, unless it was requested or the executor never had a task", (t) => {
   const shutDown = (story: Story): Story => story.call("shutdown", "framework/f1", { framework: "f1", agent: "s1", executor: "e" });
   rejected(t, done(isGone(exits(inExecutor().finished("t1"), 143))), "I35", /executor e was ended, and nobody had asked for it/);
   accepted(t, done(isGone(exits(inExecutor().finished("t1"), 0))), "I35");
@@ -209,11 +209,11 @@ test("I35: a task may be killed once its agent has forgotten another of its grou
   rejected(t, killed(runs(runs(group(), "t2"), "t1").finished("t1")), "I35", /t2 got TERM/);
 });
 
-test("I3: the end of an executor is acknowledged once it is marked", (t) => {
+test("I3: the shutdown of an executor is acknowledged only after its row is marked", (t) => {
   const shutDown = (story: Story): Story => story.call("shutdown", "framework/f1", { framework: "f1", agent: "s1", executor: "e" });
   rejected(t, shutDown(inExecutor()).ok(), "I3", /end of e was acknowledged at revision \d+ without a mark/);
   accepted(t, executor(shutDown(inExecutor()), true, "TASK_RUNNING", true).ok(), "I3");
-  // Launched in the batch that the answer rests on, perhaps behind the call.
+  // The executor was launched in the batch that the response depends on, possibly after the call.
   accepted(t, executor(shutDown(calm()), true).ok(), "I3");
 });
 

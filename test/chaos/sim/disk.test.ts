@@ -1,4 +1,4 @@
-/** An agent's simulated disk: the history has all that its journal holds. */
+/** An agent's simulated disk reports every record in its journal to the history. */
 import test from "ava";
 import { Chance } from "../../../chaos/sim/chance.ts";
 import { SimDisk } from "../../../chaos/sim/disk.ts";
@@ -7,7 +7,7 @@ import { JournalRecord } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 
 const written = Array.from({ length: 20 }, (_, i) => JournalRecord.fromPartial({ record: { $case: "forgotten", value: { launchId: `${i}` } } }));
 
-/** What was heard of a journal, and what it holds, after its writer was killed in this way. */
+/** Kills the writer with `kill`, and returns the records that were reported and those that the journal stored. */
 async function afterDeath(kill: (disk: SimDisk, process: SimProcess) => void) {
   const time = new VirtualTime(new Chance(1, "ties").random);
   const disk = new SimDisk(time, new Chance(2, "disk"), 10);
@@ -23,13 +23,13 @@ async function afterDeath(kill: (disk: SimDisk, process: SimProcess) => void) {
   return { heard, held: disk.journal.map((bytes) => JournalRecord.decode(bytes)) };
 }
 
-test("what an agent wrote is heard of although it was killed before it knew", async (t) => {
+test("a completed write is reported even if the agent is killed before the write returns", async (t) => {
   const { heard, held } = await afterDeath((disk, process) => (disk.onWritten = () => process.kill()));
   t.deepEqual(held, written);
   t.deepEqual(heard, held);
 });
 
-test("of a torn write that part is heard of which the journal has", async (t) => {
+test("a torn write reports exactly the records that reached the journal", async (t) => {
   const { heard, held } = await afterDeath((_, process) => process.kill());
   t.true(held.length > 0 && held.length < written.length, `${held.length}`);
   t.deepEqual(heard, held);

@@ -1,4 +1,4 @@
-/** What faults do to a simulated cluster. */
+/** The effects of faults on a simulated cluster. */
 import test from "ava";
 import { SimCluster } from "../../../chaos/sim/cluster.ts";
 import { strikes } from "../../../chaos/sim/faults.ts";
@@ -9,7 +9,7 @@ import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 const FAULT = { at: 0, name: "mistakeBackup", target: 0, forMs: 2_000 } as const;
 
-/** A copy is taken of the second batch; each agent has acted on the batch of this number, or on none. */
+/** Builds a cluster with a backup at batch 2. `actedOn` is the batch that each agent has acted on, if any. */
 function clusterWith(actedOn: readonly (number | undefined)[]): SimCluster {
   const cluster = new SimCluster({ ...drawPlan(1), agents: actedOn.length });
   const epoch = { generation: 1, revision: 3 };
@@ -24,13 +24,13 @@ function clusterWith(actedOn: readonly (number | undefined)[]): SimCluster {
   for (const [i, n] of actedOn.entries()) {
     const mark = n === undefined ? undefined : { epoch, reign: "r", n, seal: new Uint8Array() };
     const record = { $case: "forgotten", value: { launchId: "0" } } as const;
-    // Not every record has one.
+    // Not every record has a mark.
     cluster.agents[i]!.disk.journal = [{ record, actedOn: mark }, { record }].map((each) => JournalRecord.encode(each).finish());
   }
   return cluster;
 }
 
-test("9.6 an old copy of the store is met only by agents that have acted on something newer", (t) => {
+test("9.6 an old copy of the store is reachable only by agents that have acted on a newer batch", (t) => {
   const cluster = clusterWith([3, 2, undefined]);
   const reaching = (): string[] => cluster.agents.map(({ name }) => name).filter((name) => cluster.network.passes(name, "m1"));
   const struck = strikes.mistakeBackup(cluster, FAULT);
@@ -40,7 +40,7 @@ test("9.6 an old copy of the store is met only by agents that have acted on some
   for (const master of cluster.masters) master.kill();
 });
 
-test("9.6 nor is it there at all if no agent can know better", (t) => {
+test("9.6 an old copy of the store is not installed if no agent could detect it", (t) => {
   const cluster = clusterWith([2, undefined]);
   t.truthy(cluster.server.oldCopy(FAULT.target));
   t.is(strikes.mistakeBackup(cluster, FAULT), undefined);

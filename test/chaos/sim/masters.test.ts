@@ -1,4 +1,4 @@
-/** What simulated masters write into the history. */
+/** The events that simulated masters write to the history. */
 import test from "ava";
 import { Chance } from "../../../chaos/sim/chance.ts";
 import { MasterNode } from "../../../chaos/sim/masters.ts";
@@ -8,7 +8,7 @@ import { VirtualTime } from "../../../chaos/sim/virtual-time.ts";
 import type { Unrecorded } from "../../../chaos/history/event.ts";
 
 for (const mistaken of [false, true]) {
-  test(`9.6 who leads on ${mistaken ? "a wrong copy of the store is no" : "the right store is"} part of the history`, async (t) => {
+  test(`9.6 a leadership on ${mistaken ? "a wrong copy of the store is not" : "the right store is"} recorded in the history`, async (t) => {
     const time = new VirtualTime(new Chance(1, "ties").random);
     const network = new Network(time, new Chance(1, "network"), { latencyMs: 1, keepaliveMs: 30_000 });
     const events: Unrecorded[] = [];

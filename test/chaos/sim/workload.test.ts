@@ -1,10 +1,10 @@
-/** What simulated frameworks remember of their tasks. */
+/** How simulated frameworks track their tasks. */
 import test from "ava";
 import { Chance } from "../../../chaos/sim/chance.ts";
 import { Workload } from "../../../chaos/sim/workload.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
-test("a task that was unknown when asked about, and was launched again meanwhile, is remembered when it runs", (t) => {
+test("a task that is relaunched during a reconciliation that reports it unknown is tracked again when it runs", (t) => {
   const chance = new Chance(1, "workload");
   const workload = new Workload({ name: "f", services: 1, jobs: 0, jobMs: 0 }, chance, chance, chance, () => 1);
   const [task] = workload.next("a", 1);

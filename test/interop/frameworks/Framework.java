@@ -19,15 +19,15 @@ import org.apache.mesos.v1.scheduler.Protos.Event;
 import rx.Observable;
 
 /**
- * Runs commands as tasks of a framework made with mesos-rxjava: each once, until all have ended. Prints what it hears.
+ * A mesos-rxjava framework that runs each command once as a task, prints the events that it receives, and exits when all tasks have ended.
  *
  * <p>Framework.java MASTER ID COMMAND [ID COMMAND ...]
  */
 final class Framework {
-  /** As this client leaves the choice of an id to the framework. */
+  /** This client requires the framework to choose its own id. */
   private static final FrameworkID ID = FrameworkID.newBuilder().setValue("rxjava-" + UUID.randomUUID()).build();
 
-  /** Reconciliation may tell of a task before its agent does. */
+  /** Reconciliation may report a task before its agent does. */
   private static final Set<TaskState> LIVE = Set.of(TaskState.TASK_STAGING, TaskState.TASK_STARTING, TaskState.TASK_RUNNING);
 
   private static final Map<String, String> waiting = new LinkedHashMap<>();
@@ -75,7 +75,7 @@ final class Framework {
     return calls;
   }
 
-  /** Without tasks it declines. */
+  /** A launch without tasks declines the offer. */
   private static Optional<SinkOperation<Call>> launch(Offer offer) {
     Offer.Operation.Launch.Builder launch = Offer.Operation.Launch.newBuilder();
     waiting.forEach((id, command) -> launch.addTaskInfos(

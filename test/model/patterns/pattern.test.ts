@@ -27,7 +27,7 @@ for (const [pattern, matching, other] of [
   ["\\Qa.b*\\E+", ["a.b*", "a.b**"], ["axb*"]],
   ["(?P<zone>a)(?<rack>b){,2}", ["ab{,2}"], ["ab"]],
 ] as const) {
-  test(`a pattern as RE2 reads it: ${JSON.stringify(pattern)}`, (t) => {
+  test(`a pattern matches as in RE2: ${JSON.stringify(pattern)}`, (t) => {
     for (const text of matching) t.true(matches(pattern, text), text);
     for (const text of other) t.false(matches(pattern, text), text);
   });
@@ -53,19 +53,19 @@ for (const [pattern, error] of [
   ["a|".repeat(3000), "it is too complex"],
   ["(".repeat(300), "there are more than 200 groups within each other"],
 ] as const) {
-  test(`a pattern that is none, or too large: ${JSON.stringify(pattern.slice(0, 30))}`, (t) => {
+  test(`an invalid or oversized pattern is rejected: ${JSON.stringify(pattern.slice(0, 30))}`, (t) => {
     t.is(matches(pattern, ""), error);
   });
 }
 
-test("13.4 no pattern and no text can make matching long", (t) => {
-  // Each would keep an engine that tries one way after the other busy for years.
+test("13.4 matching is fast for every pattern and every string", (t) => {
+  // Each of these would take a backtracking engine years.
   t.false(matches("(a*)*b", "a".repeat(256)));
   t.true(matches("(?:a?){200}a{200}", "a".repeat(200)));
-  t.false(matches("a*", "a".repeat(257)), "what is longer than a name matches nothing");
+  t.false(matches("a*", "a".repeat(257)), "a string above the length limit never matches");
 });
 
-/** Patterns that mean the same to JavaScript. */
+/** Patterns that have the same meaning in RE2 and JavaScript. */
 const { shared } = fc.letrec<{ shared: string }>((tie) => ({
   shared: fc.oneof(
     { maxDepth: 4 },
@@ -76,7 +76,7 @@ const { shared } = fc.letrec<{ shared: string }>((tie) => ({
   ),
 }));
 
-test("what a pattern matches is what JavaScript says where both read it alike", (t) => {
+test("matching agrees with JavaScript's RegExp on the syntax that both share", (t) => {
   const texts = fc.stringMatching(/^[ab1\n-]{0,6}$/);
   const same = fc.property(shared, texts, (pattern, text) => matches(pattern, text) === new RegExp(`^(?:${pattern})$`).test(text));
   t.notThrows(() => fc.assert(same, runs(2_000)));

@@ -3,7 +3,7 @@ import { ManualClock } from "../../../src/async/manual-clock.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { Verbosity } from "../../../src/telemetry/logs/verbosity.ts";
 
-test("more is logged for as long as it was asked for, and then as before", (t) => {
+test("a raised logging level reverts after the requested duration", (t) => {
   const { log } = new TelemetryRecorder();
   log.level = "warn";
   const clock = new ManualClock();

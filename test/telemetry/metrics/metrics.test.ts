@@ -9,7 +9,7 @@ async function page(metrics: Metrics): Promise<string[]> {
   return (await prometheusPage(metrics.all, {})).split("\n");
 }
 
-test("a page tells what was counted, measured and is there; events from 0 on, and nothing of other kinds of processes", async (t) => {
+test("the page shows counters from 0, histograms and gauges, and omits the metrics of other kinds of process", async (t) => {
   const metrics = new Metrics(Object.values(masterMetrics));
   const { instruments } = metrics;
   instruments.launches.add(2);
@@ -50,21 +50,21 @@ test("labels cannot break out of their quotes", async (t) => {
   t.regex(await prometheusPage([], { "mesarch.name": 'a"b\\c\nd' }), /^target_info\{mesarch_name="a\\"b\\\\c\\nd"\} 1$/m);
 });
 
-test("names are those that OpenTelemetry's collector makes of them", (t) => {
+test("names match those that the OpenTelemetry collector generates", (t) => {
   const named = (kind: Declaration["kind"], name: string, unit: string) => prometheusName({ kind, name, unit, description: "", keys: {} });
   t.is(named("counter", "mesarch.failover.total", "{failover}"), "mesarch_failover_total");
   t.is(named("total", "process.cpu.time", "s"), "process_cpu_time_seconds_total");
   t.is(named("gauge", "nodejs.eventloop.utilization", "1"), "nodejs_eventloop_utilization_ratio");
   t.is(named("updowncounter", "process.memory.usage", "By"), "process_memory_usage_bytes");
   t.is(named("gauge", "mesarch.epoch", "{revision}"), "mesarch_epoch");
-  // A gauge of unit 1 is one for every translator, so states need another.
+  // Translators treat every gauge of unit 1 as a ratio, so state gauges need another unit.
   const ratios = Object.values(declarations)
     .map(prometheusName)
     .filter((name) => name.endsWith("_ratio"));
   t.deepEqual(ratios, ["nodejs_eventloop_utilization_ratio"]);
 });
 
-test("a process tells of its own processor time, memory and event loop", async (t) => {
+test("a process reports its own CPU time, memory and event loop metrics", async (t) => {
   const metrics = new Metrics(Object.values(daemonMetrics));
   observeRuntime(metrics.instruments);
   const values = new Map((await page(metrics)).map((line) => [line.split(" ")[0], Number(line.split(" ")[1])]));

@@ -21,7 +21,7 @@ function tracer(limits: TracerOptions["limits"] = {}, sampler: TracerOptions["sa
   return { startSpan, ended };
 }
 
-test("a span has what was set until its first end, and no attribute without a value", (t) => {
+test("a span keeps the attributes set before its first end, and omits undefined ones", (t) => {
   const { startSpan, ended } = tracer();
   const span = startSpan("mesarch.commit", { parent, startTime: 1_000.5, attributes: { "mesos.task.id": "t", "mesos.agent.id": undefined } });
   span.set({ "mesarch.epoch": "1-2" });
@@ -31,7 +31,7 @@ test("a span has what was set until its first end, and no attribute without a va
   const [read] = ended;
   t.deepEqual(read!.attributes, { "mesos.task.id": "t", "mesarch.epoch": "1-2", "error.type": "Error" });
   t.deepEqual(read!.status, { code: SpanStatusCode.ERROR, message: "no" });
-  // Clocks differ: it does not end before it began, nor at that moment, which Jaeger would take for an error.
+  // Clocks can differ, but a span must end after it starts: Jaeger treats even a zero duration as an error.
   t.deepEqual(
     [read!.startTime, read!.endTime, read!.duration],
     [
@@ -44,7 +44,7 @@ test("a span has what was set until its first end, and no attribute without a va
   t.is(read!.spanContext().spanId, parseTraceparent(span.traceparent)!.spanId);
 });
 
-test("limits hold for attributes, their length, events and links, and what they cost is counted", (t) => {
+test("limits apply to attributes, their length, events and links, and dropped items are counted", (t) => {
   const { startSpan, ended } = tracer({ attributeCountLimit: 1, attributeValueLengthLimit: 2, eventCountLimit: 1, linkCountLimit: 1 });
   const span = startSpan("mesarch.update", {
     links: [parent, undefined, "junk", other],
@@ -59,7 +59,7 @@ test("limits hold for attributes, their length, events and links, and what they 
   t.deepEqual([read!.links.map(({ context }) => context.spanId), read!.droppedLinksCount], [["d".repeat(16)], 1]);
 });
 
-test("a span that is not kept passes on that its trace is not, and nobody hears of it", (t) => {
+test("an unsampled span propagates that decision and is not exported", (t) => {
   const { startSpan, ended } = tracer({}, () => false);
   const span = startSpan("mesarch.accept", { parent });
   span.end();
