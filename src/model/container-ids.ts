@@ -29,7 +29,7 @@ export function containerIdError(id: ContainerID, depth = 1): string | undefined
   if (error !== undefined) return error;
   if (value.length > MAX_CONTAINER_ID) return `'ContainerID.value' is longer than ${MAX_CONTAINER_ID} characters`;
   if (/[. ]/.test(value)) return `'ContainerID.value' '${value}' contains invalid characters`;
-  if (depth > MAX_NESTING) return `more than ${MAX_NESTING} containers in one another`;
+  if (depth > MAX_NESTING) return `more than ${MAX_NESTING} levels of nested containers`;
   const above = id.parent && containerIdError(id.parent, depth + 1);
   return above && `'ContainerID.parent' is invalid: ${above}`;
 }

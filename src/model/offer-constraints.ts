@@ -83,7 +83,7 @@ function readRoles(constraints: OfferConstraints | undefined, roles: readonly st
   let size = 0;
   let patternText = 0;
   for (const [role, { groups }] of Object.entries(constraints?.roleConstraints ?? {})) {
-    const of = `those of role '${printable(role)}'`;
+    const of = `the constraints of role '${printable(role)}'`;
     if (!own.has(role)) return refuse(`${of} are not for one of the framework's roles`);
     if (groups.length === 0) return refuse(`${of} have no group`);
     const all: Constraint[][] = [];
@@ -148,7 +148,7 @@ function testOf({ exists, notExists, textEquals, textNotEquals, textMatches, tex
     return accept(textTest((text) => text === value, textEquals !== undefined, 1));
   }
   const matches = textMatches ?? textNotMatches;
-  if (matches === undefined) return refuse("a predicate is of no known type");
+  if (matches === undefined) return refuse("a predicate has an unknown type");
   const { regex = "" } = matches;
   const pattern = readPattern(regex);
   if (!pattern.ok) return refuse(`the pattern '${printable(regex.slice(0, 200))}' cannot be used: ${pattern.error}`);

@@ -38,7 +38,7 @@ export class Written {
 
   text(): string {
     const value = this.#value;
-    return typeof value === "string" || typeof value === "number" || typeof value === "boolean" ? String(value) : this.wrong("must be a text");
+    return typeof value === "string" || typeof value === "number" || typeof value === "boolean" ? String(value) : this.wrong("must be a string");
   }
 
   isTrue(): boolean {

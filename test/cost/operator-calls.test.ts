@@ -112,7 +112,7 @@ for (const [part, example] of Object.entries(agentCalls)) {
 
 test("13.7 the depth of a container id is bounded", (t) => {
   t.is(agentCallError(nestedLaunch(`a${".a".repeat(31)}`)), undefined);
-  t.regex(agentCallError(nestedLaunch(`a${".a".repeat(32)}`))!, /more than 32 containers in one another/);
+  t.regex(agentCallError(nestedLaunch(`a${".a".repeat(32)}`))!, /more than 32 levels of nested containers/);
 });
 
 test("13.7 the roles of a requested token are read and written in linear time", (t) => {

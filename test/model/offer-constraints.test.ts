@@ -73,28 +73,28 @@ test("offer constraints apply only to the role that they name, and are optional"
 });
 
 for (const [what, groups, error] of [
-  ["without a group", [], "those of role 'a' have no group"],
-  ["with an empty group", [[]], "those of role 'a' have an empty group"],
+  ["without a group", [], "the constraints of role 'a' have no group"],
+  ["with an empty group", [[]], "the constraints of role 'a' have an empty group"],
   [
     "with an unknown selector",
     [[{ selector: { pseudoattributeType: 9 as Pseudoattribute }, predicate: { exists: {} } }]],
-    "those of role 'a': a selector names neither an attribute nor a known pseudoattribute",
+    "the constraints of role 'a': a selector names neither an attribute nor a known pseudoattribute",
   ],
-  ["with an unknown predicate", [[on("x", {})]], "those of role 'a': a predicate is of no known type"],
+  ["with an unknown predicate", [[on("x", {})]], "the constraints of role 'a': a predicate has an unknown type"],
   [
     "with an invalid pattern",
     [[on("x", { textMatches: { regex: "[a-d" } })]],
-    "those of role 'a': the pattern '[a-d' cannot be used: a ']' is missing",
+    "the constraints of role 'a': the pattern '[a-d' cannot be used: a ']' is missing",
   ],
   [
     "with an invalid pattern to avoid",
     [[on("x", { textNotMatches: { regex: "[a-d" } })]],
-    "those of role 'a': the pattern '[a-d' cannot be used: a ']' is missing",
+    "the constraints of role 'a': the pattern '[a-d' cannot be used: a ']' is missing",
   ],
   [
     "with a pattern that is too complex",
     [[on("x", { textMatches: { regex: "(a+){500}" } })]],
-    "those of role 'a': the pattern '(a+){500}' cannot be used: it is too complex",
+    "the constraints of role 'a': the pattern '(a+){500}' cannot be used: it is too complex",
   ],
   ["that are too many", [Array.from({ length: 10_001 }, () => on("x", { exists: {} }))], "they are too complex together"],
 ] as const) {
@@ -107,7 +107,7 @@ test("offer constraints are refused for roles that the framework does not have",
   for (const role of ["b", "__proto__", "constructor"]) {
     const groups = [{ attributeConstraints: [on("x", { exists: {} })] }];
     const read = readOfferConstraints({ roleConstraints: Object.fromEntries([[role, { groups }]]) }, ["a"]);
-    t.like(read, { ok: false, error: `Offer constraints are not valid: those of role '${role}' are not for one of the framework's roles` });
+    t.like(read, { ok: false, error: `Offer constraints are not valid: the constraints of role '${role}' are not for one of the framework's roles` });
   }
 });
 

@@ -149,7 +149,7 @@ class Parser {
     if (!this.#setFlags(this.#consume(/\(\?([imsU]*)(?:-([imsU]+))?:/y)) && !this.#consume(/\((?:\?P?<\w+>|(?!\?))/y)) {
       throw new PatternError(`a group cannot begin with '${this.#text.slice(this.#at, this.#at + 3)}'`);
     }
-    if (++this.#depth > MAX_DEPTH) throw new PatternError(`there are more than ${MAX_DEPTH} groups within each other`);
+    if (++this.#depth > MAX_DEPTH) throw new PatternError(`there are more than ${MAX_DEPTH} levels of nested groups`);
     const syntax = this.#choice();
     if (!this.#consume(/\)/y)) throw new PatternError("a ')' is missing");
     this.#depth -= 1;

@@ -303,7 +303,7 @@ test("Mesos 20.2: an error in an ACL file is reported with its location", (t) =>
       { run_tasks: [{ principals: { type: "admin" }, users: ANY }] },
       'run_tasks[0].principals.type: "admin" must be SOME, ANY or NONE; put names in "values"',
     ],
-    [{ run_tasks: [{ principals: { values: [{}] }, users: ANY }] }, "run_tasks[0].principals.values[0]: must be a text"],
+    [{ run_tasks: [{ principals: { values: [{}] }, users: ANY }] }, "run_tasks[0].principals.values[0]: must be a string"],
     [{ view_flags: [{ principals: ANY, flags: some("zk") }] }, "view_flags[0].flags: must have the type ANY or NONE: Mesos does not tell them apart"],
     [{ get_endpoints: [{ principals: ANY, paths: some("/state") }] }, /get_endpoints\[0\]\.paths: "\/state" must be one of \/containerizer/] as never,
   ];

@@ -51,7 +51,7 @@ for (const [pattern, error] of [
   ["(((){1000}){1000}){1000}", "it is too complex"],
   [`[${"ab".repeat(1000)}]`, "it is too complex"],
   ["a|".repeat(3000), "it is too complex"],
-  ["(".repeat(300), "there are more than 200 groups within each other"],
+  ["(".repeat(300), "there are more than 200 levels of nested groups"],
 ] as const) {
   test(`an invalid or oversized pattern is rejected: ${JSON.stringify(pattern.slice(0, 30))}`, (t) => {
     t.is(matches(pattern, ""), error);

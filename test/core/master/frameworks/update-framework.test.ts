@@ -132,7 +132,7 @@ test("Mesos 4.2: invalid offer constraints are refused by an ERROR event", (t) =
   const framework = new Scenario().subscribe(inRole("a"), { offerConstraints: ssd("a", { textMatches: { regex: "(" } }) });
   t.deepEqual(
     framework.events.map(({ error }) => error?.message),
-    ["Offer constraints are not valid: those of role 'a': the pattern '(' cannot be used: a ')' is missing"],
+    ["Offer constraints are not valid: the constraints of role 'a': the pattern '(' cannot be used: a ')' is missing"],
   );
   t.false(framework.open);
 });
