@@ -7,7 +7,7 @@ import type { Version } from "./transfer.ts";
 /** Appends the content to an empty file and returns its version, or returns "keep" if the `cached` version is to be used. */
 export type Load = (file: FileHandle, cached: Version | undefined, signal: AbortSignal) => Promise<Version | undefined | "keep">;
 
-/** Kept at most, however small they are. */
+/** Limits the number of cached files, regardless of their size. */
 const MAX_FILES = 1_000;
 
 interface Entry {
@@ -18,7 +18,7 @@ interface Entry {
   /** Undefined if a change of the source cannot be detected. */
   version: Version | undefined;
   loading: { readonly done: Promise<void>; readonly controller: AbortController } | undefined;
-  /** Those who wait for it or read it. */
+  /** The number of callers that are waiting for the file or reading it. */
   users: number;
 }
 
@@ -27,7 +27,7 @@ interface Entry {
  * callers share one load. Only this process can read the files, so no task changes what another one gets.
  */
 export class FetchCache {
-  /** 0: nothing is to be kept. */
+  /** 0 disables the cache. */
   readonly maxBytes: number;
   readonly #directory: string;
   /** Least recently used first. */
@@ -39,15 +39,15 @@ export class FetchCache {
     this.maxBytes = maxBytes;
   }
 
-  /** Begins empty, whatever an earlier process left in the directory, which is made when it is needed: the disk may be full. */
+  /** Discards the files of an earlier process. The directory is created on first use, because the disk may be full at startup. */
   static async open(directory: string, maxBytes: number): Promise<FetchCache> {
     await rm(directory, { recursive: true, force: true }).catch(() => {});
     return new FetchCache(directory, maxBytes);
   }
 
   /**
-   * What `use` makes of the file, which is open for it alone. Rejects as `load` and `use` do, and with the signal's reason.
-   * A load goes on as long as anybody waits for it.
+   * Calls `use` with its own descriptor of the cached file, and returns the result. Rejects with the error of `load` or `use`, or with
+   * the signal's reason. A load continues as long as at least one caller waits for it.
    */
   async use<T>(key: string, load: Load, signal: AbortSignal, use: (file: number) => Promise<T>): Promise<T> {
     const entry = this.#entries.get(key) ?? { path: this.#newPath(), size: undefined, version: undefined, loading: undefined, users: 0 };
@@ -60,7 +60,7 @@ export class FetchCache {
       return await use(file.fd);
     } finally {
       entry.users -= 1;
-      await this.#makeRoom(key, entry);
+      await this.#evict(key, entry);
     }
   }
 
@@ -76,7 +76,7 @@ export class FetchCache {
     if (entry.loading !== undefined) return entry.loading.done;
     const controller = new AbortController();
     const done = this.#load(entry, load, controller.signal).finally(() => (entry.loading = undefined));
-    // All callers may have left when it fails.
+    // The load may fail after all callers have stopped waiting.
     done.catch(() => {});
     entry.loading = { done, controller };
     return done;
@@ -98,16 +98,16 @@ export class FetchCache {
     }
   }
 
-  /** After the use of an entry. One that nobody waits for any more, or that is too large to be kept, goes before others do. */
-  async #makeRoom(key: string, entry: Entry): Promise<void> {
+  /** Runs after each use of an entry. If that entry is unused and is incomplete or too large to cache, it is evicted before any other. */
+  async #evict(key: string, entry: Entry): Promise<void> {
     if (entry.users === 0) await this.#cancelLoad(key, entry);
-    if (entry.users === 0 && !(entry.size !== undefined && entry.size <= this.maxBytes)) await this.#forget(key, entry);
+    if (entry.users === 0 && !(entry.size !== undefined && entry.size <= this.maxBytes)) await this.#removeEntry(key, entry);
     let bytes = this.usedBytes;
     for (const [oldKey, old] of this.#entries) {
       if (bytes <= this.maxBytes && this.#entries.size <= MAX_FILES) return;
       if (old.users > 0) continue;
       bytes -= old.size ?? 0;
-      await this.#forget(oldKey, old);
+      await this.#removeEntry(oldKey, old);
     }
   }
 
@@ -121,13 +121,13 @@ export class FetchCache {
     else this.#entries.set(key, entry);
   }
 
-  async #forget(key: string, entry: Entry): Promise<void> {
+  async #removeEntry(key: string, entry: Entry): Promise<void> {
     if (this.#entries.get(key) === entry) this.#entries.delete(key);
     await remove(entry.path);
   }
 }
 
-/** What cannot be removed now goes with the next start. */
+/** Errors are ignored, because the directory is emptied at the next start. */
 function remove(path: string): Promise<void> {
   return rm(path, { force: true }).catch(() => {});
 }

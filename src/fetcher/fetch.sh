@@ -1,21 +1,21 @@
-# Brings one URI into a sandbox, the working directory, as the user of its task. The agent writes this to the standard
-# input of a shell, after these variables, and ends all of it by closing that input, as its own death does too.
+# Fetches one URI into a sandbox, which is the working directory, as the task's user. The agent writes the variables below and
+# this script to the standard input of a shell. When that input closes, by an abort or the agent's death, all processes are killed.
 #
-#   request   what curl(1) is told, or
+#   request   the configuration for curl(1), or
 #   file      a path on this host (`otherwise` is tried if it is missing; nothing is read if it has the version `cached`), or
-#   uri       what the client of Hadoop can read, which is in $HADOOP_HOME or on the PATH; without any, descriptor 3 has the content
-#   name      the path in the sandbox; empty: the content goes to standard output
-#   link      not empty: a symbolic link with this name leads to it, unless the name is taken
-#   program   not empty: it can be executed
-#   archive   tar, zip or gz, if it is to be unpacked
-#   gunzipped the name of what is in a gz
-#   drop      not empty: only what was in it stays
+#   uri       a URI for the Hadoop client, which is in $HADOOP_HOME or on the PATH; if all three are empty, descriptor 3 is read
+#   name      the path in the sandbox; if empty, the content goes to standard output
+#   link      if set, a symbolic link with this name points to the file, unless the name is taken
+#   program   if set, the file is made executable
+#   archive   tar, zip or gz, if the file is to be unpacked
+#   gunzipped the file name for the content of a gz archive
+#   drop      if set, only the content of the archive is kept
 #
 # Descriptor 5 receives a report on the transfer, in the form of HTTP headers: see transfer.ts.
-# Exit status: 0, 2 without the content, 3 if it cannot be unpacked, 4 if it cannot be put into the sandbox.
+# Exit status: 0 on success, 2 if the content cannot be read, 3 if it cannot be unpacked, 4 if it cannot be put into the sandbox.
 
-# Everything is made in a new directory first: what is in the sandbox already may be links to anywhere, and an empty place
-# has none that tar(1) or unzip(1) would follow. Then cp(1) links it into the sandbox, and replaces links on its way.
+# Files are first created in a new directory. The sandbox may contain symbolic links to any path, whereas an empty directory has none
+# that tar(1) or unzip(1) could follow. Then cp(1) hard-links the files into the sandbox, and replaces symbolic links in its way.
 bring() {
   new=$(mktemp -d ./.fetched.XXXXXX) || exit 4
   trap clean_up EXIT
@@ -85,7 +85,7 @@ read_file() {
   cat "$file"
 }
 
-# To unzip(1), 1 is a warning.
+# For unzip(1), exit status 1 is only a warning.
 unpack() {
   case $archive in
     tar) tar -xof "$1" -C "$2" ;;
@@ -110,7 +110,7 @@ main() {
   if [ -n "$name" ]; then bring; else content || exit 2; fi
 }
 
-# One command, so that the shell has read all of it before something else reads this input.
+# This is one compound command, so that the shell has read all of it before end_with_agent reads standard input.
 {
   exec 4<&0
   end_with_agent <&4 > /dev/null 2>&1 5>&- &

@@ -24,30 +24,30 @@ import { conditionOf, hasChanged, isTemporary, parseTransfer, type Transfer, typ
 import { type Outcome, type Person, runScript, type Surroundings } from "./user-shell.ts";
 
 export interface SandboxFetcherOptions {
-  /** Those of the containers, which keep the marks of what is fetched. */
+  /** The parent of the containers' run directories. A run's ledger records that its fetch is complete. */
   readonly runs: string;
   readonly cache: FetchCache;
-  /** Which it adds to; it may have them in common with others. */
+  /** The counters to increment. They may be shared with other fetchers. */
   readonly counts?: FetchCounts;
-  /** Default: what the tools of this host turn out to do. */
+  /** Default: detected by probing the tools of this host. */
   readonly tools?: HostTools | undefined;
-  /** A server that sends nothing for so long is given up, and so is a disk or a file server that does not answer. */
+  /** A fetch fails if a server, a disk or a file server does not respond for this long. */
   readonly stallMs: number;
-  /** What sandboxes may take of the disk; default: anything. */
+  /** The disk limits of sandboxes. Default: no limits. */
   readonly limits?: Pick<DiskLimits, "empty"> | undefined;
-  /** Where relative paths begin. */
+  /** The base directory of relative paths. */
   readonly frameworksHome?: string | undefined;
-  /** Where Hadoop is installed. Default: `HADOOP_HOME` of this process, else its client is on the PATH. */
+  /** The Hadoop installation. Default: `HADOOP_HOME` of this process, or else the client on the PATH. */
   readonly hadoopHome?: string | undefined;
   readonly clock?: Clock;
 }
 
-/** Between two looks at the disk, and at what is done there. */
-const LOOK_MS = 1_000;
-/** More than the time allows: curl(1) gives a silent server up itself, and says so. */
-const SPARED_LOOKS = 2;
-/** What is shown of a URI, and lines of what a tool says of it. */
-const MAX_SHOWN = 200;
+/** The interval between checks of the free disk space and of the fetch's progress. */
+const CHECK_INTERVAL_MS = 1_000;
+/** Extra checks beyond the stall timeout, so that curl(1) times out first on a silent server and reports its own error. */
+const GRACE_CHECKS = 2;
+/** Limits for error messages: the characters of a URI, and the lines of a tool's stderr. */
+const MAX_URI_LENGTH = 200;
 const MAX_LINES = 3;
 /** A server that is silent for so long during a revalidation counts as down, and the cached file is used. */
 const REVALIDATION_MS = 5_000;
@@ -61,7 +61,10 @@ interface Attempt {
   readonly error: MesarchError | undefined;
 }
 
-/** Brings each URI into the sandbox by fetch.sh, one after the other as Mesos does, and those of all tasks at once: there are no more than the agent has resources for. */
+/**
+ * Fetches URIs into sandboxes with fetch.sh. The URIs of one task are fetched in sequence, as in Mesos. Tasks fetch concurrently
+ * without a limit, because the agent's resources already bound their number.
+ */
 export class SandboxFetcher implements Fetcher {
   readonly #options: SandboxFetcherOptions;
   #tools: Promise<HostTools> | undefined;
@@ -73,7 +76,7 @@ export class SandboxFetcher implements Fetcher {
   async fetch(order: FetchOrder, signal: AbortSignal): Promise<void> {
     const { runs, counts = { succeeded: 0, failed: 0 } } = this.#options;
     const runDirectory = join(runs, order.runId);
-    // With the mark there may be a monitor on its way, for which the sandbox has to stay as it is. Without, there is none.
+    // Once the ledger has the `fetched` mark, a monitor may be starting, so the sandbox must not change. Without the mark, no monitor exists.
     if ((await readLedger(runDirectory))?.fetched === true) return;
     try {
       await this.#fetchAll(order, signal);
@@ -92,62 +95,62 @@ export class SandboxFetcher implements Fetcher {
       if (fallbackUser === undefined || toMesarchError(error).code !== "invalid") throw error;
       return findRunAccount({ user: fallbackUser }, tools.changeUser);
     });
-    const person = { account, tools };
-    const makeAnew = async (): Promise<void> => {
+    const scriptUser = { account, tools };
+    const recreateSandbox = async (): Promise<void> => {
       await this.#empty(runId, sandbox);
-      await makeSandbox(sandbox, person.account);
+      await makeSandbox(sandbox, scriptUser.account);
     };
-    await makeAnew();
+    await recreateSandbox();
     try {
-      const bringAll = async (either: AbortSignal): Promise<void> => {
-        for (const uri of uris) await this.#bring(uri, person, sandbox, either);
+      const fetchUris = async (combined: AbortSignal): Promise<void> => {
+        for (const uri of uris) await this.#fetchUri(uri, scriptUser, sandbox, combined);
       };
-      await whileHolds(() => checkRoom(sandbox), LOOK_MS, bringAll, signal, this.#options.clock ?? systemClock);
-      await checkLogs(sandbox, person.account);
+      await whileHolds(() => checkRoom(sandbox), CHECK_INTERVAL_MS, fetchUris, signal, this.#options.clock ?? systemClock);
+      await checkLogs(sandbox, scriptUser.account);
     } catch (error) {
-      // Half of what a task needs is of no use, and may fill the disk.
-      const cause = signal.aborted ? "" : inOneLine(error);
-      await makeAnew()
-        .then(() => leaveCause(cause, sandbox, person.account))
+      // A partial fetch is useless to the task, and may fill the disk.
+      const cause = signal.aborted ? "" : failureLine(error);
+      await recreateSandbox()
+        .then(() => writeFailure(cause, sandbox, scriptUser.account))
         .catch(() => {});
       throw error;
     }
   }
 
-  /** What an earlier process of the agent was fetching goes on in the old directory, if at all, which is no more. */
+  /** Removes the sandbox. A fetch left by an earlier agent process can then write only to the deleted directory. */
   async #empty(runId: string, sandbox: string): Promise<void> {
     if (!existsSync(sandbox)) return;
     const { limits } = this.#options;
     await (limits === undefined ? removeTree(sandbox) : limits.empty(runId));
   }
 
-  async #bring(uri: Uri, person: Person, sandbox: string, signal: AbortSignal): Promise<void> {
+  async #fetchUri(uri: Uri, scriptUser: Person, sandbox: string, signal: AbortSignal): Promise<void> {
     const { cache, frameworksHome, stallMs } = this.#options;
     try {
-      const wanted = readUri({ ...uri, cache: uri.cache === true && cache.maxBytes > 0 }, frameworksHome);
-      const { source, name, link = "", archive = "", gunzipped } = wanted;
+      const plan = readUri({ ...uri, cache: uri.cache === true && cache.maxBytes > 0 }, frameworksHome);
+      const { source, name, link = "", archive = "", gunzipped } = plan;
       const from = this.#variablesOf(source, stallMs);
-      const to = { name, link, archive, gunzipped, program: wanted.isExecutable ? "yes" : "", drop: wanted.dropsArchive ? "yes" : "" };
+      const to = { name, link, archive, gunzipped, program: plan.isExecutable ? "yes" : "", drop: plan.dropsArchive ? "yes" : "" };
       const run = (variables: Variables, input?: number): Promise<Transfer> =>
-        this.#retry(() => this.#run(person, variables, { directory: sandbox, input }, signal), signal);
-      const load: Load = (file, cached, loading) => this.#load(person, source, file, cached, loading);
-      const key = JSON.stringify([person.account?.uid, source]);
-      await (wanted.isCached ? cache.use(key, load, signal, (input) => run(to, input)) : run({ ...from, ...to }));
+        this.#retry(() => this.#run(scriptUser, variables, { directory: sandbox, input }, signal), signal);
+      const load: Load = (file, cached, loading) => this.#load(scriptUser, source, file, cached, loading);
+      const key = JSON.stringify([scriptUser.account?.uid, source]);
+      await (plan.isCached ? cache.use(key, load, signal, (input) => run(to, input)) : run({ ...from, ...to }));
     } catch (error) {
       signal.throwIfAborted();
       const { code, message, remedy } = toMesarchError(error);
       const { value = "" } = uri;
       // Tools quote what they were given, and this becomes the task's status.
-      throw new MesarchError(code, `${shownAs(value)}: ${uriWithoutSecrets(value, message)}`, { remedy, cause: error });
+      throw new MesarchError(code, `${displayUri(value)}: ${uriWithoutSecrets(value, message)}`, { remedy, cause: error });
     }
   }
 
   /** Loads a file into the cache. The cached version stays in use unless the source shows that it has other content. */
-  async #load(person: Person, source: Source, file: FileHandle, cached: Version | undefined, signal: AbortSignal): ReturnType<Load> {
+  async #load(scriptUser: Person, source: Source, file: FileHandle, cached: Version | undefined, signal: AbortSignal): ReturnType<Load> {
     const { stallMs } = this.#options;
     const download = async (variables: Variables): Promise<Attempt> => {
       await file.truncate(0);
-      return this.#run(person, variables, { directory: "/", output: file.fd }, signal);
+      return this.#run(scriptUser, variables, { directory: "/", output: file.fd }, signal);
     };
     if (cached !== undefined) {
       const { transfer, error } = await download(this.#variablesOf(source, Math.min(stallMs, REVALIDATION_MS), cached));
@@ -171,16 +174,16 @@ export class SandboxFetcher implements Fetcher {
   }
 
   /** Runs fetch.sh once. Rejects with a system error, or the signal's reason. */
-  async #run(person: Person, variables: Variables, around: Surroundings, signal: AbortSignal): Promise<Attempt> {
+  async #run(scriptUser: Person, variables: Variables, io: Surroundings, signal: AbortSignal): Promise<Attempt> {
     const { stallMs, clock = systemClock } = this.#options;
     let pid: number | undefined;
-    const watch = new StandstillWatch(() => pid, Math.ceil(stallMs / LOOK_MS) + SPARED_LOOKS);
-    const work = (either: AbortSignal): Promise<Outcome> => runScript(person, variables, around, either, (started) => (pid = started));
+    const detector = new StandstillWatch(() => pid, Math.ceil(stallMs / CHECK_INTERVAL_MS) + GRACE_CHECKS);
+    const work = (combined: AbortSignal): Promise<Outcome> => runScript(scriptUser, variables, io, combined, (started) => (pid = started));
     let outcome: Outcome;
     try {
-      outcome = await whileHolds(async () => watch.look(), LOOK_MS, work, signal, clock);
+      outcome = await whileHolds(async () => detector.look(), CHECK_INTERVAL_MS, work, signal, clock);
     } catch (error) {
-      // The watch has found a stall.
+      // The stall detector has aborted the script.
       if (!signal.aborted && error instanceof MesarchError) return { transfer: parseTransfer(""), error };
       throw error;
     }
@@ -229,7 +232,7 @@ function remedyOf(status: number, { request, uri }: Variables): string | undefin
   return undefined;
 }
 
-/** A run whose output has nowhere to go would not start, and look like a fault of the host. */
+/** Checks that the log files can be opened. Otherwise the run would fail to start, and that would look like a fault of the host. */
 async function checkLogs(sandbox: string, account: Account | undefined): Promise<void> {
   for (const name of ["stdout", "stderr"] as const) {
     try {
@@ -241,17 +244,17 @@ async function checkLogs(sandbox: string, account: Account | undefined): Promise
   }
 }
 
-/** People look there for it, as Mesos writes it there. */
-async function leaveCause(cause: string, sandbox: string, account: Account | undefined): Promise<void> {
+/** Writes the cause of a failure to the sandbox's stderr, where Mesos users expect it. */
+async function writeFailure(cause: string, sandbox: string, account: Account | undefined): Promise<void> {
   await using stderr = await openOutput(sandbox, "stderr", account);
   await stderr.write(cause);
 }
 
-function inOneLine(error: unknown): string {
+function failureLine(error: unknown): string {
   return `Failed to fetch ${toMesarchError(error).message}\n`;
 }
 
-/** Without what may be secret in it. */
-function shownAs(uri: string): string {
-  return printable(uriWithoutSecrets(uri).trim()).slice(0, MAX_SHOWN);
+/** Formats a URI for messages, without the parts that may be secret. */
+function displayUri(uri: string): string {
+  return printable(uriWithoutSecrets(uri).trim()).slice(0, MAX_URI_LENGTH);
 }

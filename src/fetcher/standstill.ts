@@ -1,26 +1,29 @@
 import { MesarchError } from "../base/errors.ts";
 import { turnsOf } from "../containers/statistics/usage.ts";
 
-/** Finds processes that wait for a disk or a file server that does not answer. It counts looks: time may pass while this process stands still itself. */
+/**
+ * Detects a process tree that is blocked on an unresponsive disk or file server. It counts checks instead of measuring time,
+ * because this process may itself be paused.
+ */
 export class StandstillWatch {
   readonly #pid: () => number | undefined;
-  readonly #most: number;
-  #seen: string | undefined;
-  #looks = 0;
+  readonly #maxIdleChecks: number;
+  #lastActivity: string | undefined;
+  #idleChecks = 0;
 
-  /** `pid`: of the process that started the others, once it is there. `most`: looks that may find nothing new. */
-  constructor(pid: () => number | undefined, most: number) {
+  /** `pid` returns the root of the tree once it has started. `maxIdleChecks` consecutive checks without progress are a stall. */
+  constructor(pid: () => number | undefined, maxIdleChecks: number) {
     this.#pid = pid;
-    this.#most = most;
+    this.#maxIdleChecks = maxIdleChecks;
   }
 
-  /** Throws if they have stood still for too long. */
+  /** Throws `unavailable` if the processes have stalled. */
   look(): void {
     const pid = this.#pid();
-    const seen = pid === undefined ? undefined : turnsOf(pid);
-    this.#looks = seen !== undefined && seen === this.#seen ? this.#looks + 1 : 0;
-    this.#seen = seen;
-    if (this.#looks >= this.#most)
+    const activity = pid === undefined ? undefined : turnsOf(pid);
+    this.#idleChecks = activity !== undefined && activity === this.#lastActivity ? this.#idleChecks + 1 : 0;
+    this.#lastActivity = activity;
+    if (this.#idleChecks >= this.#maxIdleChecks)
       throw new MesarchError("unavailable", "the fetch has stalled: a disk or file server is not responding", {
         remedy: "Check the file systems on the agent's host.",
       });

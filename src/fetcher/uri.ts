@@ -1,10 +1,10 @@
-/** What a URI of a command means: from where, to where in the sandbox, and whether it is unpacked. */
+/** Interprets a URI of a command: its source, its destination in the sandbox, and whether it is unpacked. */
 import { MesarchError } from "../base/errors.ts";
 import type { CommandInfo_URI } from "../wire/gen/mesos/v1/mesos.ts";
 
 export type Archive = "tar" | "zip" | "gz";
 
-/** What neither curl(1) nor the host has may be known to the client of Hadoop. */
+/** A URI with a scheme that is neither supported by curl(1) nor local is passed to the Hadoop client. */
 export type Source =
   | { readonly kind: "remote"; readonly url: string }
   | { readonly kind: "local"; readonly path: string; readonly decodedPath?: string }
@@ -17,7 +17,7 @@ export interface Wanted {
   /** The file name in the URI's path, if `name` differs from it by a query, a fragment or percent-encoding. */
   readonly link: string | undefined;
   readonly isExecutable: boolean;
-  /** What it is unpacked as. */
+  /** The archive format, if the file is to be unpacked. */
   readonly archive: Archive | undefined;
   /** The name of the content, if `archive` is gz. */
   readonly gunzipped: string;
@@ -35,10 +35,10 @@ const ARCHIVES: readonly (readonly [Archive, RegExp])[] = [
   ["gz", /\.gz$/],
 ];
 const LOGS = ["stdout", "stderr"];
-/** Of a name, to Linux. */
+/** NAME_MAX of Linux. */
 const MAX_NAME_BYTES = 255;
 
-/** Throws `invalid`. `home`: where relative paths begin. */
+/** `home` is the base directory of relative paths. Throws `invalid`. */
 export function readUri({ value = "", executable, extract, cache, outputFile }: CommandInfo_URI, home: string | undefined): Wanted {
   const text = value.trim();
   if (/\p{Cc}/u.test(text)) throw new MesarchError("invalid", "it contains characters that are not allowed in a URI");
@@ -95,7 +95,7 @@ function isFileName(name: string): boolean {
 }
 
 function sourceOf(text: string, home: string | undefined): Source {
-  // A blank is the one character that people leave as it is.
+  // Users often leave spaces unencoded.
   if (REMOTE.test(text)) return { kind: "remote", url: text.replaceAll(" ", "%20") };
   const path = text.replace(LOCAL, "");
   // Mesos takes the path of a file URI literally, so that is tried first.

@@ -7,25 +7,24 @@ import type { HostTools } from "../containers/host/host-tools.ts";
 import { DEFAULT_PATH, launcher, quote } from "../containers/monitor/launch-script.ts";
 
 const SCRIPT = readFileSync(new URL("./fetch.sh", import.meta.url), "utf8");
-/** What curl(1) and the client of Hadoop are told by their surroundings: the agent's are those of the host. */
-const PASSED_ON = /^(?:(?:https?|ftps?|all|no)_proxy|SSL_CERT_(?:FILE|DIR)|CURL_CA_BUNDLE|JAVA_HOME|HADOOP_(?:HOME|CONF_DIR))$/i;
-/** Of what is said on standard error. */
-const MAX_COMPLAINT = 4_096;
+/** The variables that configure curl(1) and the Hadoop client. They are inherited from the agent, because they describe the host. */
+const INHERITED_VARIABLES = /^(?:(?:https?|ftps?|all|no)_proxy|SSL_CERT_(?:FILE|DIR)|CURL_CA_BUNDLE|JAVA_HOME|HADOOP_(?:HOME|CONF_DIR))$/i;
+const MAX_STDERR = 4_096;
 /** Only the end of a report is kept: it has the last response. */
 const MAX_REPORT = 65_536;
-/** A process that waits for a disk or a file server cannot be ended; nobody waits for it. */
-const END_MS = 2_000;
+/** How long to wait for an aborted script. A process that is blocked on a disk or a file server cannot be killed, and is abandoned. */
+const KILL_TIMEOUT_MS = 2_000;
 
-/** The user that a script runs as, which it cannot do more than. */
+/** The user that the script runs as. The script has only this user's permissions. */
 export interface Person {
-  /** Undefined: who we are. */
+  /** Undefined for the user of this process. */
   readonly account: Account | undefined;
   readonly tools: HostTools;
 }
 
 export interface Surroundings {
   readonly directory: string;
-  /** Open files: descriptor 3 and standard output. Default: none. */
+  /** Open files that become descriptor 3 and standard output. Default: none. */
   readonly input?: number | undefined;
   readonly output?: number | undefined;
 }
@@ -38,43 +37,44 @@ export interface Outcome {
 }
 
 /**
- * Runs fetch.sh with these variables. They reach nobody else, as URIs may hold passwords. When the signal fires, or this process dies, all of it is ended.
- * Rejects with the signal's reason or a system error. `onStart`: with the pid.
+ * Runs fetch.sh with these variables. They are passed on standard input, hidden from other processes, because URIs may hold passwords.
+ * The script and its children are killed when the signal fires or this process dies. `onStart` receives the pid of the shell.
+ * Rejects with the signal's reason or a system error.
  */
 export async function runScript(
   { account, tools }: Person,
   variables: Readonly<Record<string, string>>,
-  around: Surroundings,
+  io: Surroundings,
   signal: AbortSignal,
   onStart: (pid: number | undefined) => void = () => {},
 ): Promise<Outcome> {
   signal.throwIfAborted();
-  const passedOn = Object.entries(process.env).filter(([name]) => PASSED_ON.test(name));
+  const inherited = Object.entries(process.env).filter(([name]) => INHERITED_VARIABLES.test(name));
   const lines = [
-    ...[["PATH", DEFAULT_PATH], ["LC_ALL", "C.UTF-8"], ...passedOn].map(([name, value]) => `export ${name}=${quote(value!)}`),
+    ...[["PATH", DEFAULT_PATH], ["LC_ALL", "C.UTF-8"], ...inherited].map(([name, value]) => `export ${name}=${quote(value!)}`),
     ...Object.entries(variables).map(([name, value]) => `${name}=${quote(value)}`),
   ];
-  const [program, ...words] = launcher(account, tools, true);
+  const [program, ...args] = launcher(account, tools, true);
   const { promise, resolve, reject } = Promise.withResolvers<Outcome>();
-  const shell = spawn(program!, words, {
-    cwd: around.directory,
+  const shell = spawn(program!, args, {
+    cwd: io.directory,
     detached: true,
     env: { PATH: DEFAULT_PATH },
-    stdio: ["pipe", around.output ?? "ignore", "pipe", around.input ?? "ignore", "ignore", "pipe"],
+    stdio: ["pipe", io.output ?? "ignore", "pipe", io.input ?? "ignore", "ignore", "pipe"],
   });
   onStart(shell.pid);
-  let complaint = "";
-  shell.stderr!.setEncoding("utf8").on("data", (text: string) => (complaint = (complaint + text).slice(0, MAX_COMPLAINT)));
+  let stderr = "";
+  shell.stderr!.setEncoding("utf8").on("data", (text: string) => (stderr = (stderr + text).slice(0, MAX_STDERR)));
   let report = "";
   (shell.stdio.at(5) as Readable).setEncoding("latin1").on("data", (text: string) => (report = (report + text).slice(-MAX_REPORT)));
   shell.once("error", reject);
-  shell.once("close", (status) => resolve({ status: status ?? 128, complaint, report }));
-  // Nobody reads on when it has ended.
+  shell.once("close", (status) => resolve({ status: status ?? 128, complaint: stderr, report }));
+  // The write fails if the shell has already exited.
   shell.stdin!.on("error", () => {});
   shell.stdin!.write(`${lines.join("\n")}\n${SCRIPT}`);
   const stopListening = onAbort(signal, () => {
     shell.stdin!.destroy();
-    setTimeout(() => reject(signal.reason), END_MS).unref();
+    setTimeout(() => reject(signal.reason), KILL_TIMEOUT_MS).unref();
   });
   try {
     const outcome = await promise;

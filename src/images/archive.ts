@@ -1,4 +1,4 @@
-/** Reads an image from a file that `docker save` made, or that has the layout of OCI: a tar file without compression. */
+/** Reads an image from an uncompressed tar file that `docker save` wrote, or that contains an OCI image layout. */
 import type { FileHandle } from "node:fs/promises";
 import { MesarchError } from "../base/errors.ts";
 import type { UserIds } from "../model/run-user.ts";
@@ -8,7 +8,7 @@ import type { ArchiveReference } from "./reference.ts";
 import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
 import { type Entry, readIndex } from "./tar.ts";
 
-const PIECE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 const LAYER = "application/vnd.oci.image.layer.v1.tar";
 
 export class ArchiveSource implements Source {
@@ -16,7 +16,7 @@ export class ArchiveSource implements Source {
   readonly #file: FileHandle;
   readonly #entries: ReadonlyMap<string, Entry>;
   readonly #tag: string | undefined;
-  /** Of what goes by another name than that of its digest. */
+  /** Maps digests to paths in the archive, for blobs that are not stored under their digest. */
   readonly #names = new Map<string, string>();
 
   private constructor(path: string, file: FileHandle, entries: ReadonlyMap<string, Entry>, tag: string | undefined) {
@@ -40,13 +40,13 @@ export class ArchiveSource implements Source {
   }
 
   async document(digest: string | undefined): Promise<Uint8Array> {
-    if (digest !== undefined) return this.#whole(this.#nameOf(digest));
-    // Docker writes both by now; the layers of OCI's are as they were in the registry.
+    if (digest !== undefined) return this.#readFile(this.#nameOf(digest));
+    // Recent versions of Docker write both formats. The OCI layout has the layers as they were in the registry.
     const isLayout = this.#entries.has("index.json");
     const name = isLayout ? "index.json" : "manifest.json";
-    const bytes = await this.#whole(name);
+    const bytes = await this.#readFile(name);
     try {
-      return isLayout ? this.#ofLayout(bytes) : await this.#ofDocker(bytes);
+      return isLayout ? this.#filterIndex(bytes) : await this.#convertDockerManifest(bytes);
     } catch (cause) {
       throw cause instanceof MesarchError ? cause : new MesarchError("invalid", `${name} in ${this.name} is damaged`, { cause });
     }
@@ -57,9 +57,9 @@ export class ArchiveSource implements Source {
     for (let at = offset; at < Math.min(size, entry.size);) {
       signal.throwIfAborted();
       const { buffer, bytesRead } = await this.#file.read(
-        Buffer.allocUnsafe(PIECE_BYTES),
+        Buffer.allocUnsafe(CHUNK_BYTES),
         0,
-        Math.min(PIECE_BYTES, entry.size - at),
+        Math.min(CHUNK_BYTES, entry.size - at),
         entry.offset + at,
       );
       if (bytesRead === 0) throw new MesarchError("invalid", `${this.name} is truncated`);
@@ -72,20 +72,20 @@ export class ArchiveSource implements Source {
     await this.#file.close();
   }
 
-  /** The one of this tag, if any is. */
-  #ofLayout(bytes: Uint8Array): Uint8Array {
+  /** Restricts the index to the manifests with the requested tag. Returns the whole index if none has it. */
+  #filterIndex(bytes: Uint8Array): Uint8Array {
     const index = JSON.parse(new TextDecoder().decode(bytes)) as { manifests: { annotations?: Record<string, string> }[] };
     const tagged = index.manifests.filter(({ annotations = {} }) =>
-      ["io.containerd.image.name", "org.opencontainers.image.ref.name"].some((key) => this.#isMeant(annotations[key])),
+      ["io.containerd.image.name", "org.opencontainers.image.ref.name"].some((key) => this.#matchesTag(annotations[key])),
     );
     return tagged.length === 0 ? bytes : Buffer.from(JSON.stringify({ ...index, manifests: tagged }));
   }
 
-  /** As a manifest of OCI's. The digests of layers are those in the image's configuration, as they are not compressed. */
-  async #ofDocker(bytes: Uint8Array): Promise<Uint8Array> {
+  /** Converts Docker's manifest.json to an OCI manifest. The layers are uncompressed, so their digests are the configuration's diff IDs. */
+  async #convertDockerManifest(bytes: Uint8Array): Promise<Uint8Array> {
     const images = JSON.parse(new TextDecoder().decode(bytes)) as { Config: string; RepoTags?: string[] | null; Layers: string[] }[];
-    const { Config, Layers } = images.find(({ RepoTags }) => RepoTags?.some((tag) => this.#isMeant(tag))) ?? images[0]!;
-    const config = await this.#whole(Config);
+    const { Config, Layers } = images.find(({ RepoTags }) => RepoTags?.some((tag) => this.#matchesTag(tag))) ?? images[0]!;
+    const config = await this.#readFile(Config);
     const { diffIds } = readConfigFile(config);
     const describe = (mediaType: string, digest: string, name: string): Descriptor => {
       this.#names.set(digest, name);
@@ -99,7 +99,7 @@ export class ArchiveSource implements Source {
     return Buffer.from(JSON.stringify(manifest));
   }
 
-  #isMeant(tag: string | undefined): boolean {
+  #matchesTag(tag: string | undefined): boolean {
     return tag !== undefined && this.#tag !== undefined && (tag === this.#tag || tag.endsWith(`/${this.#tag}`) || tag === this.#tag.split(":")[1]);
   }
 
@@ -115,7 +115,7 @@ export class ArchiveSource implements Source {
     });
   }
 
-  async #whole(name: string): Promise<Uint8Array> {
+  async #readFile(name: string): Promise<Uint8Array> {
     const { offset, size } = this.#entry(name);
     if (size > MAX_DOCUMENT_BYTES) throw new MesarchError("invalid", `${name} in ${this.name} is too large`);
     const { buffer, bytesRead } = await this.#file.read(Buffer.alloc(size), 0, size, offset);

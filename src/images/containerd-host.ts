@@ -1,11 +1,11 @@
 /**
- * The containerd that keeps an agent's images: the one that an option names, or the host's, or one of the agent's own. What was
- * decided when the first image was wanted holds for good, since the files of tasks are there:
+ * Finds or starts the containerd that stores an agent's images: the one named by an option, the host's, or the agent's own. The choice
+ * is made when the first image is needed and is permanent, because that containerd then holds the files of tasks.
  *
  *     <directory>
- *     ├── containerd.sock     of its own; a link: to that of the host
- *     ├── config.toml, log    of its own, as the rest
- *     ├── lock, pid           held while it runs
+ *     ├── containerd.sock     the socket of the agent's own containerd, or a symbolic link to the host's
+ *     ├── config.toml, log    these and the following exist only for the agent's own containerd
+ *     ├── lock, pid           the lock is held while containerd runs
  *     └── data, state
  */
 import { spawn } from "node:child_process";
@@ -19,22 +19,23 @@ import { makeDirectory } from "../files/make-directory.ts";
 import { Containerd, isGone } from "./containerd.ts";
 
 export interface ContainerdHostOptions {
-  /** Absolute; made when it is needed. */
+  /** An absolute path. The directory is created on first use. */
   readonly directory: string;
-  /** Socket of the one to use, or `own`. Default: as above. */
+  /** The socket of the containerd to use, or `own`. Default: the host's containerd if it responds, or else the agent's own. */
   readonly socket?: string | undefined;
-  /** Where the host's own listens, if it has one. */
+  /** The socket of the host's containerd, which may not exist. */
   readonly hostSocket: string;
 }
 
-const ANSWER_MS = 5_000;
-const START_MS = 30_000;
-/** Of an address of a socket, to Linux; it adds a suffix for another one. */
+const CONNECT_TIMEOUT_MS = 5_000;
+const START_TIMEOUT_MS = 30_000;
+/** Linux limits the length of a socket path, and containerd appends a suffix to name its second socket. */
 const MAX_SOCKET_BYTES = 107 - ".ttrpc".length;
 
 /**
- * `$1`: its directory. The lock belongs to the open file, and so to containerd and nobody else. What it was started with is
- * written anew each time. What it mounts while it unpacks is seen by nobody else, and ends with it. Status 75: another one runs, or is about to.
+ * Starts containerd in the directory `$1`, or exits with 75 if another instance is running or starting. The lock belongs to the open
+ * file, so only containerd holds it. The configuration is rewritten before each start. A private mount namespace hides the mounts that
+ * containerd makes while unpacking, and removes them when it exits.
  * containerd applies its umask to the directories of layers, which every user of a container must be able to enter.
  */
 const START = `
@@ -45,15 +46,15 @@ flock -n 9 || [ $? -ne 1 ] || exit 75
 echo $$ > pid
 exec > log 2>&1
 exec unshare --mount --propagation slave containerd --config config.toml`;
-const TAKEN = 75;
-const MISSING = 127;
+const EXIT_LOCKED = 75;
+const EXIT_NOT_FOUND = 127;
 
 export class ContainerdHost implements AsyncDisposable {
   readonly #options: ContainerdHostOptions;
   readonly #socket: string;
   readonly #end = new AbortController();
-  /** Also those that were lost, as long as somebody may speak to them. */
-  readonly #found = new DisposableStack();
+  /** All clients, including those that were reported lost, because callers may still be using them. */
+  readonly #clients = new DisposableStack();
   #current: Promise<Containerd> | undefined;
 
   constructor(options: ContainerdHostOptions) {
@@ -61,45 +62,45 @@ export class ContainerdHost implements AsyncDisposable {
     this.#socket = join(options.directory, "containerd.sock");
   }
 
-  get #isNamed(): boolean {
+  get #hasExplicitSocket(): boolean {
     return ![undefined, "own"].includes(this.#options.socket);
   }
 
-  /** Whether there ever was an image here. */
+  /** Whether a containerd has been chosen, so that it may hold images. */
   async isUsed(): Promise<boolean> {
-    return this.#isNamed || (await lstat(this.#socket).catch(() => undefined)) !== undefined;
+    return this.#hasExplicitSocket || (await lstat(this.#socket).catch(() => undefined)) !== undefined;
   }
 
-  /** The same for all; started if need be. Rejects with `refused` or `unavailable`, or the signal's reason. */
+  /** Returns the shared client, and starts containerd if necessary. Rejects with `refused` or `unavailable`, or the signal's reason. */
   reach(signal: AbortSignal): Promise<Containerd> {
     if (this.#current === undefined) {
-      const current = this.#find().then((found) => this.#found.use(found));
+      const current = this.#find().then((found) => this.#clients.use(found));
       this.#current = current;
       current.catch(() => this.#current === current && (this.#current = undefined));
     }
     return abortable(this.#current, signal);
   }
 
-  /** It does not answer any more: the next one who wants it looks for it again. Others may still be finding that out. */
+  /** Discards a client that stopped responding, so that the next caller reconnects. Several callers may report the same client. */
   async lost(containerd: Containerd): Promise<void> {
     if ((await this.#current?.catch(() => undefined)) === containerd) this.#current = undefined;
   }
 
-  /** It goes on. */
+  /** Closes the clients. containerd keeps running. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#end.abort(new DOMException("the image store is shutting down", "AbortError"));
     await this.#current?.catch(() => {});
-    this.#found.dispose();
+    this.#clients.dispose();
   }
 
   async #find(): Promise<Containerd> {
     this.#end.signal.throwIfAborted();
     const { socket, hostSocket, directory } = this.#options;
-    if (this.#isNamed) return this.#connect(socket!, "Start it, or specify another socket with --containerd.");
-    const ours = await lstat(this.#socket).catch(() => undefined);
-    if (ours?.isSymbolicLink())
+    if (this.#hasExplicitSocket) return this.#connect(socket!, "Start it, or specify another socket with --containerd.");
+    const socketStat = await lstat(this.#socket).catch(() => undefined);
+    if (socketStat?.isSymbolicLink())
       return this.#connect(this.#socket, `Start the host's containerd: it stores this agent's images, as recorded in ${this.#socket}.`);
-    if (ours === undefined && socket === undefined && (await lstat(hostSocket).catch(() => undefined)) !== undefined) {
+    if (socketStat === undefined && socket === undefined && (await lstat(hostSocket).catch(() => undefined)) !== undefined) {
       const found = await this.#connect(hostSocket, "").catch(() => undefined);
       if (found !== undefined) {
         await makeDirectory(directory, 0o700);
@@ -111,9 +112,9 @@ export class ContainerdHost implements AsyncDisposable {
   }
 
   async #connect(socket: string, remedy: string): Promise<Containerd> {
-    using patience = withDeadline(this.#end.signal, ANSWER_MS);
+    using deadline = withDeadline(this.#end.signal, CONNECT_TIMEOUT_MS);
     try {
-      return await Containerd.connect(socket, patience.signal);
+      return await Containerd.connect(socket, deadline.signal);
     } catch (cause) {
       this.#end.signal.throwIfAborted();
       if (cause instanceof MesarchError) throw cause;
@@ -121,7 +122,7 @@ export class ContainerdHost implements AsyncDisposable {
     }
   }
 
-  /** Or finds the one that runs. */
+  /** Starts the agent's own containerd, or connects to it if it is already running. */
   async #start(): Promise<Containerd> {
     const { directory } = this.#options;
     const [unusable] = /[:,\\]/.exec(directory) ?? [];
@@ -139,21 +140,21 @@ export class ContainerdHost implements AsyncDisposable {
     }
     await makeDirectory(directory, 0o700);
     await writeFile(join(directory, "config.toml"), configuration(directory), { mode: 0o600 });
-    using patience = withDeadline(this.#end.signal, START_MS);
+    using deadline = withDeadline(this.#end.signal, START_TIMEOUT_MS);
     for (;;) {
       using attempt = spawnContainerd(directory);
-      using either = anySignal([patience.signal, attempt.signal]);
+      using combined = anySignal([deadline.signal, attempt.signal]);
       try {
-        return await Containerd.connect(this.#socket, either.signal);
+        return await Containerd.connect(this.#socket, combined.signal);
       } catch (cause) {
         this.#end.signal.throwIfAborted();
-        // Somebody ended it, before or after it listened.
-        if ((attempt.wasKilled || isGone(cause)) && !patience.signal.aborted) continue;
+        // containerd was killed, before or after it began to listen.
+        if ((attempt.wasKilled || isGone(cause)) && !deadline.signal.aborted) continue;
         const remedy = "Install containerd (Debian package containerd), or specify its socket with --containerd.";
         if (attempt.isMissing)
           throw new MesarchError("refused", "container images require containerd, which is not installed on this host", { remedy, cause });
-        const said = lastLine(await readFile(join(directory, "log"), "utf8").catch(() => ""));
-        const why = said || (cause as Error).message;
+        const lastLogLine = lastLine(await readFile(join(directory, "log"), "utf8").catch(() => ""));
+        const why = lastLogLine || (cause as Error).message;
         throw new MesarchError("unavailable", `containerd could not be started: ${why}`, { remedy: `See ${join(directory, "log")}.`, cause });
       }
     }
@@ -165,7 +166,7 @@ interface Attempt extends ScopedSignal {
   readonly isMissing: boolean;
 }
 
-/** The signal fires if it ends, unless that is because another one runs already. */
+/** The signal fires when the process exits, unless it exits because another instance is already running. */
 function spawnContainerd(directory: string): Attempt {
   const child = spawn("/bin/sh", ["-c", START, "sh", directory], {
     detached: true,
@@ -175,7 +176,7 @@ function spawnContainerd(directory: string): Attempt {
   });
   child.unref();
   const failed = new AbortController();
-  const end = (status: number | null): unknown => status !== TAKEN && failed.abort(new Error(`exited with status ${status}`));
+  const end = (status: number | null): unknown => status !== EXIT_LOCKED && failed.abort(new Error(`exited with status ${status}`));
   child.once("error", (error) => failed.abort(error)).once("exit", end);
   return {
     signal: failed.signal,
@@ -183,7 +184,7 @@ function spawnContainerd(directory: string): Attempt {
       return child.signalCode !== null;
     },
     get isMissing() {
-      return child.exitCode === MISSING;
+      return child.exitCode === EXIT_NOT_FOUND;
     },
     [Symbol.dispose]: () => void child.off("exit", end),
   };
@@ -193,7 +194,7 @@ function lastLine(text: string): string {
   return printable(text.trim().split("\n").at(-1) ?? "").slice(0, 300);
 }
 
-/** Nothing but images: no containers, and nothing outside its directory. */
+/** Configures containerd to store only images: it runs no containers and writes nothing outside its directory. */
 function configuration(directory: string): string {
   const path = (name: string): string => JSON.stringify(join(directory, name));
   return `version = 2

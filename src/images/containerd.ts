@@ -1,4 +1,4 @@
-/** What we ask of containerd, each question as a promise. */
+/** A promise-based gRPC client for containerd. */
 import { existsSync } from "node:fs";
 import { type Client, type ClientReadableStream, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { onAbort } from "../async/abort.ts";
@@ -14,16 +14,16 @@ import type { Descriptor } from "./manifest.ts";
 import { rejectsOverlay } from "./overlay-probe.ts";
 import { inPieces } from "./source.ts";
 
-/** What is ours there, among what others keep in it. */
+/** The containerd namespace that separates our objects from those of other clients. */
 const NAMESPACE = "mesarch";
-/** Layers on top of each other without copies where the disk can do that, which most can; else copies. */
+/** In order of preference. overlayfs stacks layers without copying and works on most file systems; native copies them. */
 const SNAPSHOTTERS = ["overlayfs", "native"];
-const ANSWER_MS = 60_000;
-/** For what grows with an image, as long as it answers other questions meanwhile. */
-const LONG_MS = 3_600_000;
-/** Of a blob in one message, of which it takes up to 16 MiB. */
-const PIECE_BYTES = 1024 * 1024;
-/** One of a crashed process ends by itself. */
+const CALL_TIMEOUT_MS = 60_000;
+/** The timeout of calls whose duration grows with the image. It applies only while containerd responds to health checks. */
+const LONG_CALL_TIMEOUT_MS = 3_600_000;
+/** The size of a blob's chunk in one message. containerd accepts messages of up to 16 MiB. */
+const CHUNK_BYTES = 1024 * 1024;
+/** Leases expire, so that those of a crashed process are released. */
 const LEASE_MS = 24 * 3_600_000;
 
 interface Method<Q, A> {
@@ -32,7 +32,7 @@ interface Method<Q, A> {
   readonly responseDeserialize: (value: Buffer) => A;
 }
 
-interface Circumstances {
+interface ContainerdCallOptions {
   readonly signal?: AbortSignal | undefined;
   readonly lease?: string | undefined;
 }
@@ -40,36 +40,36 @@ interface Circumstances {
 export class Containerd implements Disposable {
   readonly socket: string;
   readonly #client: Client;
-  readonly #answerMs: number;
+  readonly #timeoutMs: number;
   #snapshotter = "";
   #directory: string | undefined;
 
-  private constructor(socket: string, answerMs: number) {
+  private constructor(socket: string, timeoutMs: number) {
     this.socket = socket;
-    this.#answerMs = answerMs;
+    this.#timeoutMs = timeoutMs;
     this.#client = openClient(`unix:${socket}`, { kind: "local" });
   }
 
   /**
-   * Tries until it answers. Rejects with the signal's reason, or with `refused` if it keeps no file systems here.
-   * `answerMs`: the longest time for an answer.
+   * Retries until containerd responds. Rejects with the signal's reason, or with `refused` if it has no usable snapshotter.
+   * `timeoutMs` is the timeout of ordinary calls.
    */
-  static async connect(socket: string, signal: AbortSignal, answerMs = ANSWER_MS): Promise<Containerd> {
-    const containerd = new Containerd(socket, answerMs);
+  static async connect(socket: string, signal: AbortSignal, timeoutMs = CALL_TIMEOUT_MS): Promise<Containerd> {
+    const containerd = new Containerd(socket, timeoutMs);
     try {
       await connected(containerd.#client, signal);
       const { plugins } = await containerd.ask(IntrospectionService.plugins, { filters: ["type==io.containerd.snapshotter.v1"] }, { signal });
-      const able = SNAPSHOTTERS.flatMap((name) => plugins.filter(({ id, initErr }) => id === name && initErr === undefined));
-      const overlayRoot = able[0]?.id === "overlayfs" ? able[0].exports["root"] : undefined;
-      if (overlayRoot !== undefined && existsSync(overlayRoot) && (await rejectsOverlay(overlayRoot, signal))) able.shift();
+      const usable = SNAPSHOTTERS.flatMap((name) => plugins.filter(({ id, initErr }) => id === name && initErr === undefined));
+      const overlayRoot = usable[0]?.id === "overlayfs" ? usable[0].exports["root"] : undefined;
+      if (overlayRoot !== undefined && existsSync(overlayRoot) && (await rejectsOverlay(overlayRoot, signal))) usable.shift();
       signal.throwIfAborted();
-      if (able[0] === undefined)
+      if (usable[0] === undefined)
         throw new MesarchError("refused", `containerd at ${socket} can use neither of the snapshotters ${SNAPSHOTTERS.join(" and ")}`, {
           remedy: "Enable its native snapshotter, or move its data to a file system that supports overlay mounts.",
         });
-      containerd.#snapshotter = able[0].id;
+      containerd.#snapshotter = usable[0].id;
       // The native snapshotter does not export its directory, which is beside that of the overlay snapshotter.
-      const root = able[0].exports["root"] ?? overlayRoot;
+      const root = usable[0].exports["root"] ?? overlayRoot;
       if (root !== undefined && existsSync(root)) containerd.#directory = root;
       return containerd;
     } catch (error) {
@@ -82,53 +82,53 @@ export class Containerd implements Disposable {
     return this.#snapshotter;
   }
 
-  /** On the disk where it keeps the files of images; undefined if that is not seen from here. */
+  /** A directory on the disk that holds the files of images. Undefined if it is not visible to this process. */
   get directory(): string | undefined {
     return this.#directory;
   }
 
-  /** Rejects with a status of gRPC, or the signal's reason. */
-  ask<Q, A>(method: Method<Q, A>, question: Q, { signal, lease }: Circumstances = {}): Promise<A> {
-    return this.#ask(method, question, this.#answerMs, signal, lease);
+  /** Makes a unary call. Rejects with a gRPC status, or the signal's reason. */
+  ask<Q, A>(method: Method<Q, A>, request: Q, { signal, lease }: ContainerdCallOptions = {}): Promise<A> {
+    return this.#call(method, request, this.#timeoutMs, signal, lease);
   }
 
-  /** The same of what may take long. */
-  askAtLeisure<Q, A>(method: Method<Q, A>, question: Q, { signal, lease }: Circumstances = {}): Promise<A> {
-    return this.#whileItAnswers((either) => this.#ask(method, question, LONG_MS, either, lease), signal);
+  /** Like `call`, for operations that may take long. */
+  askAtLeisure<Q, A>(method: Method<Q, A>, request: Q, { signal, lease }: ContainerdCallOptions = {}): Promise<A> {
+    return this.#withHealthCheck((combined) => this.#call(method, request, LONG_CALL_TIMEOUT_MS, combined, lease), signal);
   }
 
-  /** One that hangs keeps its connections. */
-  #whileItAnswers<T>(work: (signal: AbortSignal) => Promise<T>, signal = new AbortController().signal): Promise<T> {
+  /** Aborts the work when a health check fails. This is needed because a hung containerd keeps its connections open. */
+  #withHealthCheck<T>(work: (signal: AbortSignal) => Promise<T>, signal = new AbortController().signal): Promise<T> {
     const check = async (): Promise<void> => void (await this.ask(IntrospectionService.plugins, { filters: [`id==${this.#snapshotter}`] }));
-    return whileHolds(check, this.#answerMs / 4, work, signal, systemClock);
+    return whileHolds(check, this.#timeoutMs / 4, work, signal, systemClock);
   }
 
-  #ask<Q, A>(method: Method<Q, A>, question: Q, patienceMs: number, signal: AbortSignal | undefined, lease: string | undefined): Promise<A> {
+  #call<Q, A>(method: Method<Q, A>, request: Q, timeoutMs: number, signal: AbortSignal | undefined, lease: string | undefined): Promise<A> {
     return new Promise((resolve, reject) => {
-      const settle = (error: ServiceError | null, answer?: A): void => {
+      const settle = (error: ServiceError | null, response?: A): void => {
         stopListening();
-        if (error === null) resolve(answer!);
+        if (error === null) resolve(response!);
         else reject(signal?.aborted ? signal.reason : error);
       };
       const { path, requestSerialize, responseDeserialize } = method;
-      const options = { deadline: Date.now() + patienceMs };
-      const call = this.#client.makeUnaryRequest(path, requestSerialize, responseDeserialize, question, headers(lease), options, settle);
+      const options = { deadline: Date.now() + timeoutMs };
+      const call = this.#client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, headers(lease), options, settle);
       const stopListening = onAbort(signal, () => call.cancel());
     });
   }
 
-  /** The same of what it answers in parts. */
-  async askAll<Q, A>({ path, requestSerialize, responseDeserialize }: Method<Q, A>, question: Q): Promise<A[]> {
-    const options = { deadline: Date.now() + this.#answerMs };
-    const answers: ClientReadableStream<A> = this.#client.makeServerStreamRequest(
+  /** Makes a server-streaming call, and returns all responses. */
+  async askAll<Q, A>({ path, requestSerialize, responseDeserialize }: Method<Q, A>, request: Q): Promise<A[]> {
+    const options = { deadline: Date.now() + this.#timeoutMs };
+    const responses: ClientReadableStream<A> = this.#client.makeServerStreamRequest(
       path,
       requestSerialize,
       responseDeserialize,
-      question,
+      request,
       headers(),
       options,
     );
-    return answers.toArray();
+    return responses.toArray();
   }
 
   async read(digest: string): Promise<Uint8Array> {
@@ -137,12 +137,12 @@ export class Containerd implements Disposable {
   }
 
   /**
-   * Keeps a blob, unless it is there. `source` gives its bytes from an offset on, as an earlier attempt may have got that far,
-   * under the same `ref`. Nobody else may use that at the same time: it would keep all others from writing for a while.
-   * Rejects with a status, with `invalid` if they are not those of its digest, and as `source` does.
+   * Stores a blob unless it exists. `source` yields its bytes from an offset, so that an earlier write with the same `ref` is resumed.
+   * A `ref` must not be used concurrently: that would block all other writes for a while.
+   * Rejects with a gRPC status, with `invalid` if the bytes do not match the digest, or with the error of `source`.
    */
   write(ref: string, blob: Descriptor, lease: string, signal: AbortSignal, source: (offset: number) => AsyncIterable<Uint8Array>): Promise<void> {
-    return this.#whileItAnswers((either) => this.#write(ref, blob, lease, either, source), signal);
+    return this.#withHealthCheck((combined) => this.#write(ref, blob, lease, combined, source), signal);
   }
 
   async #write(
@@ -160,18 +160,18 @@ export class Containerd implements Disposable {
       headers(lease),
     );
     const stopListening = onAbort(signal, () => call.cancel());
-    const answers = call[Symbol.asyncIterator]() as AsyncIterator<WriteContentResponse>;
-    const say = async (action: WriteAction, offset: number, data: Uint8Array = new Uint8Array()): Promise<number> => {
+    const responses = call[Symbol.asyncIterator]() as AsyncIterator<WriteContentResponse>;
+    const send = async (action: WriteAction, offset: number, data: Uint8Array = new Uint8Array()): Promise<number> => {
       call.write({ action, ref, offset, data, total: blob.size, expected: action === WriteAction.WRITE ? "" : blob.digest });
-      const stopWaiting = systemClock.after(LONG_MS, () => call.cancel());
-      const { value, done } = await answers.next().finally(stopWaiting);
+      const stopWaiting = systemClock.after(LONG_CALL_TIMEOUT_MS, () => call.cancel());
+      const { value, done } = await responses.next().finally(stopWaiting);
       if (done === true) throw Object.assign(new Error("containerd closed the stream"), { code: status.UNAVAILABLE, details: "" });
       return (value as WriteContentResponse).offset;
     };
     try {
-      let offset = await say(WriteAction.STAT, 0);
-      for await (const data of inPieces(source(offset), PIECE_BYTES)) offset = await say(WriteAction.WRITE, offset, data);
-      await say(WriteAction.COMMIT, offset);
+      let offset = await send(WriteAction.STAT, 0);
+      for await (const data of inPieces(source(offset), CHUNK_BYTES)) offset = await send(WriteAction.WRITE, offset, data);
+      await send(WriteAction.COMMIT, offset);
     } catch (error) {
       signal.throwIfAborted();
       if (hasStatus(error, status.ALREADY_EXISTS)) return;
@@ -185,18 +185,18 @@ export class Containerd implements Disposable {
     }
   }
 
-  /** What is made under a lease is not taken for garbage before that ends. */
+  /** Objects created under a lease are not garbage-collected until the lease ends. */
   async beginLease(id: string): Promise<void> {
     const expire = new Date(Date.now() + LEASE_MS).toISOString().replace(/\.\d+/, "");
     await this.ask(LeasesService.create, { id, labels: { "containerd.io/gc.expire": expire } });
   }
 
-  /** Resolves when the garbage is collected: the room of all that nothing refers to any more is free. */
+  /** Resolves after garbage collection has freed the space of all unreferenced objects. */
   async endLease(id: string): Promise<void> {
     await this.askAtLeisure(LeasesService.delete, { id, sync: true });
   }
 
-  /** It does so by itself at its leisure. */
+  /** Forces a garbage collection, which containerd would otherwise run at a time of its choosing. */
   async collectGarbage(): Promise<void> {
     const id = `mesarch-${crypto.randomUUID()}`;
     await this.beginLease(id);
@@ -219,7 +219,7 @@ export function hasStatus(error: unknown, ...codes: readonly status[]): boolean 
   return isStatus(error) && codes.includes(error.code);
 }
 
-/** It went away while we spoke, whatever was under way. */
+/** Whether the connection to containerd was lost during a call of any kind. */
 export function isGone(error: unknown): boolean {
   return (
     hasStatus(error, status.UNAVAILABLE, status.CANCELLED) ||
@@ -227,12 +227,15 @@ export function isGone(error: unknown): boolean {
   );
 }
 
-/** What another containerd had begun when it was killed takes the place of the next root. Whoever meets it removes it, and fails. */
+/**
+ * Whether a call failed because a killed containerd left a directory at the path of the next snapshot. The failing call removes that
+ * directory, so it can be retried.
+ */
 export function wasInTheWay(error: unknown): boolean {
   return isStatus(error) && /failed to rename: .*: (?:file exists|directory not empty)/.test(error.details);
 }
 
-/** A status as an error of ours; anything else as it is. */
+/** Converts a gRPC status to a `MesarchError`. Returns other errors unchanged. */
 export function inWords(error: unknown): unknown {
   if (!isStatus(error)) return error;
   const details = printable(error.details || error.message).slice(0, 500);

@@ -1,4 +1,4 @@
-/** Root file systems of runs: the images they are made of are kept, found and removed here, by containerd. */
+/** Provides the root file systems of runs. Their images are stored, looked up and removed through containerd. */
 import { chmod, statfs } from "node:fs/promises";
 import { status } from "@grpc/grpc-js";
 import { type Clock, systemClock } from "../async/clock.ts";
@@ -22,32 +22,32 @@ import { SharedWork } from "./shared-work.ts";
 import { Sources, type SourcesOptions } from "./sources.ts";
 
 export interface ImagesOptions extends SourcesOptions {
-  /** For a containerd of its own; absolute, made when it is needed. */
+  /** The absolute path of the directory for the agent's own containerd. It is created on first use. */
   readonly directory: string;
-  /** Socket of the containerd to use, or `own`. Default: the host's if there is one, else its own. */
+  /** The socket of the containerd to use, or `own`. Default: the host's containerd if there is one, or else the agent's own. */
   readonly containerd?: string | undefined;
-  /** While less than this share of the disk is free, images that no run uses are removed, but for the `kept` ones. */
+  /** While less than this share of the disk is free, unused images are removed, except for those in `kept`. */
   readonly freeShare: number;
   readonly kept?: readonly string[];
-  /** Of one that takes long to come, now and then. */
+  /** Called periodically during a slow pull. */
   readonly onProgress?: (image: string, line: string) => void;
   /** Called after each successful pull. */
   readonly onPulled?: (durationMs: number) => void;
-  /** Unused ones could not be removed. */
+  /** Called when unused images could not be removed. */
   readonly onProblem: (error: unknown) => void;
-  /** Where the containerd of a host listens; for tests. */
+  /** Overrides the socket of the host's containerd, for tests. */
   readonly hostSocket?: string;
 }
 
 const HOST_SOCKET = "/run/containerd/containerd.sock";
-/** Labels of the file systems of runs. */
+/** The labels of a run's snapshots. */
 const [ROOT, RUN, AGENT] = ["containerd.io/gc.root", "mesarch/run", "mesarch/agent"] as const;
-/** How often work is taken up again when containerd went away under it. */
+/** Limits the attempts of an operation that is interrupted because containerd died. */
 const MAX_ATTEMPTS = 5;
-const LOOK_AT_DISK_MS = 1_000;
+const DISK_CHECK_INTERVAL_MS = 1_000;
 const COLLECT_MS = 60_000;
 
-/** Starts nothing before the first image is wanted. Throws `invalid` for a `kept` one that is none. */
+/** Starts no process until the first image is needed. Throws `invalid` if `kept` has an invalid reference. */
 export function openImages(options: ImagesOptions): Images {
   trustHostAuthorities();
   return new ContainerdImages(options);
@@ -69,11 +69,11 @@ class ContainerdImages implements Images {
   readonly #parts = new SharedWork<void>();
   readonly #end = new AbortController();
   readonly #kept: readonly string[];
-  /** Runs that have a root here, or may have. */
+  /** The runs that may have a root file system. */
   readonly #runs = new Set<string>();
-  /** Whether those of earlier processes are among them. */
-  #knowsAll = false;
-  /** Of all pulls that overlap, as they share layers. */
+  /** Whether `#runs` includes the runs of earlier agent processes. */
+  #hasRecoveredRuns = false;
+  /** Concurrent pulls share one containerd lease, because they share layers. */
   #lease: Lease | undefined;
   #cancel = (): void => {};
 
@@ -87,46 +87,46 @@ class ContainerdImages implements Images {
     this.#schedule();
   }
 
-  async rootFor(runId: string, wanted: WantedImage, signal: AbortSignal): Promise<RootFileSystem> {
-    const reference = this.#sources.parse(wanted.reference);
+  async rootFor(runId: string, request: WantedImage, signal: AbortSignal): Promise<RootFileSystem> {
+    const reference = this.#sources.parse(request.reference);
     this.#runs.add(runOf(runId));
-    const { sandbox, user } = wanted;
-    const usesSandbox = sandbox !== undefined && reference.kind === "registry" && wanted.credentials === undefined;
+    const { sandbox, user } = request;
+    const usesSandbox = sandbox !== undefined && reference.kind === "registry" && request.credentials === undefined;
     const { warning, ...fetched } = usesSandbox ? await readSandboxCredentials(sandbox, user) : {};
     try {
-      return await this.#insist((containerd) => this.#rootFor(containerd, runId, reference, { ...wanted, ...fetched }, signal), signal);
+      return await this.#withContainerd((containerd) => this.#rootFor(containerd, runId, reference, { ...request, ...fetched }, signal), signal);
     } catch (error) {
       signal.throwIfAborted();
       const { code, message, remedy } = toMesarchError(error);
       const note = warning !== undefined && (code === "refused" || code === "not_found") ? `; ${warning}` : "";
-      throw new MesarchError(code, `image ${printable(wanted.reference)}: ${message}${note}`, { remedy, cause: error });
+      throw new MesarchError(code, `image ${printable(request.reference)}: ${message}${note}`, { remedy, cause: error });
     }
   }
 
   async release(runId: string): Promise<void> {
-    // Most tasks have none, and need not wait for containerd.
-    if (this.#knowsAll && !this.#runs.has(runId)) return;
+    // Most tasks have no image, and need not wait for containerd.
+    if (this.#hasRecoveredRuns && !this.#runs.has(runId)) return;
     await this.#releaseAll((run) => run === runId, `labels."${RUN}"==${JSON.stringify(runId)}`);
     this.#runs.delete(runId);
   }
 
   async releaseOthers(runIds: Iterable<string>): Promise<void> {
     const present = new Set(runIds);
-    // Others may have come meanwhile.
+    // Runs in `#runs` may have started after the caller made its list.
     const isOther = (run: string): boolean => !present.has(run) && !this.#runs.has(run);
     const left = await this.#releaseAll(isOther, `labels."${AGENT}"==${JSON.stringify(this.#options.directory)}`);
     for (const runId of left) this.#runs.add(runId);
-    this.#knowsAll = true;
+    this.#hasRecoveredRuns = true;
   }
 
   async prune(excluded: readonly string[]): Promise<void> {
     const kept = new Set([...this.#kept, ...excluded.map((reference) => nameOf(this.#sources.parse(reference)))]);
     if (!(await this.#host.isUsed())) return;
-    await this.#insist(async (containerd) => {
+    await this.#withContainerd(async (containerd) => {
       const { images } = await containerd.ask(ImagesService.list, {});
       const used = new Set((await this.#roots(containerd, `labels."${RUN}"`)).map(({ parent }) => parent));
       const unused = images.filter(({ name, labels }) => !kept.has(name) && !used.has(knownImage(containerd.snapshotter, labels)?.chainId ?? ""));
-      for (const { name } of unused) await containerd.ask(ImagesService.delete, { name }).catch(unlessMissing);
+      for (const { name } of unused) await containerd.ask(ImagesService.delete, { name }).catch(ignoreNotFound);
       await containerd.collectGarbage();
     });
   }
@@ -137,8 +137,8 @@ class ContainerdImages implements Images {
     await this.#host[Symbol.asyncDispose]();
   }
 
-  /** Also when containerd dies meanwhile: what it has got by then is kept, and all steps may be repeated. */
-  async #insist<T>(work: (containerd: Containerd) => Promise<T>, signal: AbortSignal = this.#end.signal): Promise<T> {
+  /** Retries the work if containerd dies during it. containerd keeps the data that it has received, and every step is idempotent. */
+  async #withContainerd<T>(work: (containerd: Containerd) => Promise<T>, signal: AbortSignal = this.#end.signal): Promise<T> {
     for (let attempt = 1; ; attempt += 1) {
       const containerd = await this.#host.reach(signal);
       try {
@@ -151,26 +151,27 @@ class ContainerdImages implements Images {
     }
   }
 
-  async #rootFor(containerd: Containerd, runId: string, reference: Reference, wanted: WantedImage, signal: AbortSignal): Promise<RootFileSystem> {
+  async #rootFor(containerd: Containerd, runId: string, reference: Reference, request: WantedImage, signal: AbortSignal): Promise<RootFileSystem> {
     const { snapshotter } = containerd;
     const key = `run-${runId}`;
-    const made = await containerd.ask(SnapshotsService.stat, { snapshotter, key }, { signal }).catch(unlessMissing);
-    const before = made?.info && knownImage(snapshotter, made.info.labels);
-    if (before !== undefined) {
+    const existing = await containerd.ask(SnapshotsService.stat, { snapshotter, key }, { signal }).catch(ignoreNotFound);
+    const existingImage = existing?.info && knownImage(snapshotter, existing.info.labels);
+    if (existingImage !== undefined) {
       const { mounts } = await containerd.ask(SnapshotsService.mounts, { snapshotter, key }, { signal });
-      return this.#describe(containerd, before, mounts);
+      return this.#describe(containerd, existingImage, mounts);
     }
     const name = nameOf(reference);
-    const { isCached, credentials, user } = wanted;
-    const proof = await accessProof(reference, wanted);
+    const { isCached, credentials, user } = request;
+    const proof = await accessProof(reference, request);
     // Checking an archive costs only a stat, so it is done for every run.
     const revision = isCached && reference.kind === "registry" ? undefined : await this.#revisionOf(reference, credentials, signal);
     const labelled = { proof, revision: reference.kind === "archive" ? revision : undefined };
     const pullKey = JSON.stringify([name, credentials, proof, revision]);
-    const bring = (): Promise<KnownImage> => this.#pulls.join(pullKey, (whole) => this.#pull(containerd, reference, wanted, labelled, whole), signal);
-    const found = (await containerd.ask(ImagesService.get, { name }, { signal }).catch(unlessMissing))?.image;
+    const pullImage = (): Promise<KnownImage> =>
+      this.#pulls.join(pullKey, (shared) => this.#pull(containerd, reference, request, labelled, shared), signal);
+    const found = (await containerd.ask(ImagesService.get, { name }, { signal }).catch(ignoreNotFound))?.image;
     const prepare = async (known?: KnownImage): Promise<RootFileSystem> => {
-      const image = known ?? (await bring());
+      const image = known ?? (await pullImage());
       const labels = { ...imageLabels(snapshotter, image), [ROOT]: "mesarch", [RUN]: runOf(runId), [AGENT]: this.#options.directory };
       const { mounts } = await containerd.ask(SnapshotsService.prepare, { snapshotter, key, parent: image.chainId ?? "", labels }, { signal });
       // A containerd that this agent did not start may have a umask that keeps all users but root out of the root directory.
@@ -181,7 +182,7 @@ class ContainerdImages implements Images {
     const isUsable = isCurrent && (user === undefined || provesAccess(found.labels, proof));
     return prepare(isUsable ? knownImage(snapshotter, found.labels) : undefined).catch((error: unknown) => {
       if (!hasStatus(error, status.NOT_FOUND)) throw error;
-      // Somebody removed it just now, or a part of it; or, while it was brought, an image that had its lower layers.
+      // The image or one of its layers was just removed, or an image that shared its lower layers was removed during the pull.
       return prepare();
     });
   }
@@ -189,7 +190,7 @@ class ContainerdImages implements Images {
   /** Runs that are launched together share one request to the registry. */
   #revisionOf(reference: Reference, credentials: string | undefined, signal: AbortSignal): Promise<string | undefined> {
     const key = JSON.stringify([reference, credentials]);
-    return this.#revisions.join(key, (whole) => this.#sources.revision(reference, credentials, whole), signal);
+    return this.#revisions.join(key, (shared) => this.#sources.revision(reference, credentials, shared), signal);
   }
 
   async #describe(containerd: Containerd, { config }: KnownImage, mounts: readonly Mount[]): Promise<RootFileSystem> {
@@ -203,30 +204,41 @@ class ContainerdImages implements Images {
   async #pull(
     containerd: Containerd,
     reference: Reference,
-    wanted: WantedImage,
+    request: WantedImage,
     labels: Pick<PullOptions, "proof" | "revision">,
     signal: AbortSignal,
   ): Promise<KnownImage> {
     const { directory } = containerd;
     const checkDisk = async (): Promise<void> => (directory === undefined ? undefined : checkRoom(directory));
     const name = nameOf(reference);
-    const tell = (line: string): void => this.#options.onProgress?.(name, line);
+    const reportProgress = (line: string): void => this.#options.onProgress?.(name, line);
     const startedAt = this.#clock.now();
-    await using source = await this.#sources.open(reference, wanted.credentials, wanted.user);
-    const scope = await privateScope(reference, wanted);
-    const bring = (either: AbortSignal): Promise<KnownImage> =>
-      this.#leased(containerd, (lease) =>
+    await using source = await this.#sources.open(reference, request.credentials, request.user);
+    const scope = await privateScope(reference, request);
+    const pullImage = (combined: AbortSignal): Promise<KnownImage> =>
+      this.#withLease(containerd, (lease) =>
         pull(
-          { containerd, lease, source, name, ...labels, scope, agent: this.#options.directory, parts: this.#parts, tell, clock: this.#clock },
-          either,
+          {
+            containerd,
+            lease,
+            source,
+            name,
+            ...labels,
+            scope,
+            agent: this.#options.directory,
+            parts: this.#parts,
+            tell: reportProgress,
+            clock: this.#clock,
+          },
+          combined,
         ),
       );
-    const image = await whileHolds(checkDisk, LOOK_AT_DISK_MS, bring, signal, this.#clock);
+    const image = await whileHolds(checkDisk, DISK_CHECK_INTERVAL_MS, pullImage, signal, this.#clock);
     this.#options.onPulled?.(this.#clock.now() - startedAt);
     return image;
   }
 
-  async #leased<T>(containerd: Containerd, work: (lease: string) => Promise<T>): Promise<T> {
+  async #withLease<T>(containerd: Containerd, work: (lease: string) => Promise<T>): Promise<T> {
     const id = `mesarch-${crypto.randomUUID()}`;
     const lease = (this.#lease ??= { id, begun: containerd.beginLease(id), users: 0 });
     lease.users += 1;
@@ -237,29 +249,29 @@ class ContainerdImages implements Images {
       lease.users -= 1;
       if (lease.users === 0) {
         this.#lease = undefined;
-        // The task need not wait until the layers are removed that are unpacked now.
+        // The task need not wait for the garbage collection of the blobs that are now unpacked.
         containerd.endLease(lease.id).catch(() => {});
       }
     }
   }
 
-  /** Of all that the filter finds. Resolves with the runs that keep theirs. */
-  async #releaseAll(isMeant: (runId: string) => boolean, filter: string): Promise<string[]> {
+  /** Removes the snapshots that match both `filter` and `shouldRelease`. Returns the runs that match only `filter`. */
+  async #releaseAll(shouldRelease: (runId: string) => boolean, filter: string): Promise<string[]> {
     if (!(await this.#host.isUsed())) return [];
-    return this.#insist(async (containerd) => {
+    return this.#withContainerd(async (containerd) => {
       const roots = (await this.#roots(containerd, filter)).map(({ name, labels }) => ({ name, run: labels[RUN] ?? "" }));
-      const [meant, others] = [roots.filter(({ run }) => isMeant(run)), roots.filter(({ run }) => !isMeant(run))];
-      for (const { name } of meant)
-        await containerd.ask(SnapshotsService.remove, { snapshotter: containerd.snapshotter, key: name }).catch(unlessMissing);
-      // The end of a task need not wait for it.
-      if (meant.length > 0) containerd.collectGarbage().catch(() => {});
+      const [released, others] = [roots.filter(({ run }) => shouldRelease(run)), roots.filter(({ run }) => !shouldRelease(run))];
+      for (const { name } of released)
+        await containerd.ask(SnapshotsService.remove, { snapshotter: containerd.snapshotter, key: name }).catch(ignoreNotFound);
+      // The termination of a task need not wait for garbage collection.
+      if (released.length > 0) containerd.collectGarbage().catch(() => {});
       return others.map(({ run }) => run);
     });
   }
 
   async #roots(containerd: Containerd, filter: string): Promise<Info[]> {
-    const answers = await containerd.askAll(SnapshotsService.list, { snapshotter: containerd.snapshotter, filters: [filter] });
-    return answers.flatMap(({ info }) => info);
+    const responses = await containerd.askAll(SnapshotsService.list, { snapshotter: containerd.snapshotter, filters: [filter] });
+    return responses.flatMap(({ info }) => info);
   }
 
   #schedule(): void {
@@ -277,13 +289,13 @@ class ContainerdImages implements Images {
   }
 }
 
-/** Also of one that has several. */
+/** A run can have several root file systems, whose ids have the form `<run id>/<suffix>`. */
 function runOf(runId: string): string {
   return runId.split("/", 1)[0]!;
 }
 
-/** What does not exist is as good as removed. */
-function unlessMissing(error: unknown): undefined {
+/** Ignores NOT_FOUND, and rethrows other errors. */
+function ignoreNotFound(error: unknown): undefined {
   if (!hasStatus(error, status.NOT_FOUND)) throw error;
 }
 

@@ -1,4 +1,4 @@
-/** Brings an image into containerd: its documents, then each layer that is missing, unpacked on top of those below it. */
+/** Pulls an image into containerd: reads its metadata, then downloads each missing layer and unpacks it onto the layers below. */
 import { status } from "@grpc/grpc-js";
 import { anySignal } from "../async/abort.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
@@ -15,10 +15,10 @@ import { readWhole, type Source } from "./source.ts";
 
 export interface PullOptions {
   readonly containerd: Containerd;
-  /** What is brought stays at least as long as this. */
+  /** Protects the pulled content from garbage collection. */
   readonly lease: string;
   readonly source: Source;
-  /** Under which it is found again. */
+  /** The name under which containerd stores the image. */
   readonly name: string;
   /** Identifies the content of an archive. Default: the digest of the manifest or index that the reference points to. */
   readonly revision?: string | undefined;
@@ -26,34 +26,34 @@ export interface PullOptions {
   readonly proof?: string | undefined;
   /** For a private image. Its layers are shared only within this scope, so another image cannot obtain them by naming their digests. */
   readonly scope?: string | undefined;
-  /** Whose pull it is, among those who share a containerd. */
+  /** Distinguishes the writes of agents that share a containerd. */
   readonly agent: string;
-  /** Parts that several images want. */
+  /** Deduplicates the downloading and unpacking of layers that concurrent pulls share. */
   readonly parts: SharedWork<void>;
-  /** Of a pull that takes long, now and then. */
+  /** Called periodically during a slow pull, and for warnings. */
   readonly tell: (line: string) => void;
   readonly clock?: Clock;
 }
 
-/** What a task needs to know of an image. */
+/** Identifies the parts of a stored image that a task needs. */
 export interface KnownImage {
-  /** Digest of its configuration. */
+  /** The digest of the image's configuration. */
   readonly config: string;
-  /** Of the topmost layer with all below it; undefined for an image without files. */
+  /** The chain ID of the top layer. Undefined for an image without layers. */
   readonly chainId: string | undefined;
 }
 
 const CONFIG = "containerd.io/gc.ref.content.config";
-/** With the name of what keeps the files. */
+/** A label prefix, followed by the name of the snapshotter. */
 const SNAPSHOT = "containerd.io/gc.ref.snapshot.";
 /** See `PullOptions.revision`. */
 const REVISION = "mesarch/revision";
-/** An index may name others. */
+/** Limits the nesting of indexes. */
 const MAX_INDEXES = 3;
-/** Of one image at a time. */
-const DOWNLOADS = 4;
-const TELL_MS = 10_000;
-/** Containerd finds out itself how a layer of this type is compressed. */
+/** The limit applies to each image separately. */
+const MAX_CONCURRENT_DOWNLOADS = 4;
+const PROGRESS_INTERVAL_MS = 10_000;
+/** containerd detects the compression of a layer with this media type. */
 const LAYER = "application/vnd.docker.image.rootfs.diff.tar";
 const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
 
@@ -61,7 +61,7 @@ export function imageLabels(snapshotter: string, { config, chainId }: KnownImage
   return { [CONFIG]: config, ...(chainId !== undefined && { [SNAPSHOT + snapshotter]: chainId }) };
 }
 
-/** Undefined for what somebody else put there, and for what is kept in a way that this host does not have any more. */
+/** Returns undefined for an image that another client stored, or that was unpacked by a different snapshotter. */
 export function knownImage(snapshotter: string, labels: Readonly<Record<string, string>>): KnownImage | undefined {
   const [config, chainId] = [labels[CONFIG], labels[SNAPSHOT + snapshotter]];
   const isElsewhere = chainId === undefined && Object.keys(labels).some((name) => name.startsWith(SNAPSHOT));
@@ -74,22 +74,22 @@ export function hasRevision({ labels, target }: Image, revision: string): boolea
 }
 
 export async function pull(options: PullOptions, signal: AbortSignal): Promise<KnownImage> {
-  const { containerd, source, name, tell } = options;
+  const { containerd, source, name, tell: reportProgress } = options;
   const { bytes, manifest, rootDigest } = await findManifest(source, signal);
   const configBytes = await readConfiguration(source, manifest.config, signal);
   const { architecture, diffIds } = readConfigFile(configBytes);
   if (diffIds.length !== manifest.layers.length)
     throw new MesarchError("invalid", "invalid image metadata: the manifest and the configuration list different numbers of layers");
   const own = ownPlatform().architecture;
-  if (architecture !== "" && architecture !== own) tell(`is built for ${architecture}, but this host is ${own}`);
-  await bringLayers(options, manifest.layers, diffIds, signal);
+  if (architecture !== "" && architecture !== own) reportProgress(`is built for ${architecture}, but this host is ${own}`);
+  await pullLayers(options, manifest.layers, diffIds, signal);
 
   const target = { mediaType: MANIFEST, digest: digestOf(bytes), size: bytes.length };
   for (const [blob, content] of [
     [manifest.config, configBytes],
     [target, bytes],
   ] as const) {
-    await keep(options, "documents", blob, signal, async function* (offset) {
+    await storeBlob(options, "documents", blob, signal, async function* (offset) {
       yield content.subarray(offset);
     });
   }
@@ -138,52 +138,52 @@ async function findManifest(
   throw new MesarchError("invalid", "invalid image metadata: its indexes are nested too deeply");
 }
 
-async function bringLayers(options: PullOptions, layers: readonly Descriptor[], diffIds: readonly string[], signal: AbortSignal): Promise<void> {
-  const { containerd, parts, clock = systemClock, tell } = options;
+async function pullLayers(options: PullOptions, layers: readonly Descriptor[], diffIds: readonly string[], signal: AbortSignal): Promise<void> {
+  const { containerd, parts, clock = systemClock, tell: reportProgress } = options;
   const chain = scopedChain(options, diffIds);
   const present = await countPresent(containerd, chain, signal);
   const missing = layers.slice(present);
   if (missing.length === 0) return;
   const progress = new Progress(
     missing.reduce((sum, { size }) => sum + size, 0),
-    tell,
+    reportProgress,
     clock,
   );
-  const places = new Places(DOWNLOADS);
+  const semaphore = new Places(MAX_CONCURRENT_DOWNLOADS);
   const failed = new AbortController();
-  using either = anySignal([signal, failed.signal]);
+  using combined = anySignal([signal, failed.signal]);
   const downloads = missing.map(async (layer) => {
-    await places.take();
+    await semaphore.take();
     try {
-      await download(options, layer, progress, either.signal);
+      await download(options, layer, progress, combined.signal);
     } catch (error) {
       failed.abort(error);
       throw error;
     } finally {
-      places.giveBack();
+      semaphore.giveBack();
     }
   });
-  const over = Promise.allSettled(downloads);
+  const allSettled = Promise.allSettled(downloads);
   try {
     for (const [at, layer] of missing.entries()) {
       await downloads[at];
       const [id, parent, diffId] = [chain[present + at]!, chain[present + at - 1], diffIds[present + at]!];
-      await parts.join(id, (whole) => unpack(options, { layer, id, parent: parent ?? "", diffId }, whole), signal);
+      await parts.join(id, (shared) => unpack(options, { layer, id, parent: parent ?? "", diffId }, shared), signal);
     }
   } finally {
     progress.end();
     failed.abort(new DOMException("not needed any more", "AbortError"));
-    await over;
+    await allSettled;
   }
 }
 
-/** Of a chain, how many from the lowest on are there. */
+/** Returns how many layers of a chain, counted from the lowest, are already unpacked. */
 async function countPresent(containerd: Containerd, chain: readonly string[], signal: AbortSignal): Promise<number> {
-  for (let count = chain.length; count > 0; count -= 1) if (await isThere(containerd, chain[count - 1]!, signal)) return count;
+  for (let count = chain.length; count > 0; count -= 1) if (await hasSnapshot(containerd, chain[count - 1]!, signal)) return count;
   return 0;
 }
 
-async function isThere(containerd: Containerd, key: string, signal: AbortSignal): Promise<boolean> {
+async function hasSnapshot(containerd: Containerd, key: string, signal: AbortSignal): Promise<boolean> {
   try {
     await containerd.ask(SnapshotsService.stat, { snapshotter: containerd.snapshotter, key }, { signal });
     return true;
@@ -196,11 +196,11 @@ async function isThere(containerd: Containerd, key: string, signal: AbortSignal)
 async function download(options: PullOptions, layer: Descriptor, progress: Progress, signal: AbortSignal, isRetry = false): Promise<void> {
   const { source } = options;
   try {
-    await keep(options, source.name, layer, signal, async function* (offset, whole) {
+    await storeBlob(options, source.name, layer, signal, async function* (offset, shared) {
       progress.add(offset);
-      for await (const piece of source.read(layer, offset, whole)) {
-        progress.add(piece.length);
-        yield piece;
+      for await (const chunk of source.read(layer, offset, shared)) {
+        progress.add(chunk.length);
+        yield chunk;
       }
     });
   } catch (error) {
@@ -213,23 +213,29 @@ async function download(options: PullOptions, layer: Descriptor, progress: Progr
 
 type Bytes = (offset: number, signal: AbortSignal) => AsyncIterable<Uint8Array>;
 
-/** Once for all who want it from there at the same time. */
-function keep({ containerd, lease, agent, parts }: PullOptions, from: string, blob: Descriptor, signal: AbortSignal, bytes: Bytes): Promise<void> {
+/** Writes a blob to containerd. Concurrent writes of the same blob from the same source are merged. */
+function storeBlob(
+  { containerd, lease, agent, parts }: PullOptions,
+  from: string,
+  blob: Descriptor,
+  signal: AbortSignal,
+  bytes: Bytes,
+): Promise<void> {
   const ref = `${agent} ${from} ${blob.digest}`;
-  return parts.join(ref, (whole) => containerd.write(ref, blob, lease, whole, (offset) => bytes(offset, whole)), signal);
+  return parts.join(ref, (shared) => containerd.write(ref, blob, lease, shared, (offset) => bytes(offset, shared)), signal);
 }
 
 interface Unpacking {
   readonly layer: Descriptor;
-  /** What results. */
+  /** The name of the resulting snapshot. */
   readonly id: string;
-  /** On top of this one; empty: of nothing. */
+  /** The parent snapshot. Empty for the lowest layer. */
   readonly parent: string;
   readonly diffId: string;
 }
 
 async function unpack({ containerd, lease }: PullOptions, { layer, id, parent, diffId }: Unpacking, signal: AbortSignal): Promise<void> {
-  if (await isThere(containerd, id, signal)) return;
+  if (await hasSnapshot(containerd, id, signal)) return;
   const { snapshotter } = containerd;
   const key = `unpacking-${crypto.randomUUID()}`;
   const { mounts } = await containerd.ask(SnapshotsService.prepare, { snapshotter, key, parent, labels: {} }, { signal, lease });
@@ -243,34 +249,34 @@ async function unpack({ containerd, lease }: PullOptions, { layer, id, parent, d
   }
 }
 
-/** Says now and then how far it is. */
+/** Periodically reports the progress of a pull. */
 class Progress {
   readonly #total: number;
-  readonly #tell: PullOptions["tell"];
+  readonly #report: PullOptions["tell"];
   readonly #clock: Clock;
-  #brought = 0;
+  #downloaded = 0;
   #cancel = (): void => {};
 
-  constructor(total: number, tell: PullOptions["tell"], clock: Clock) {
+  constructor(total: number, reportProgress: PullOptions["tell"], clock: Clock) {
     this.#total = total;
-    this.#tell = tell;
+    this.#report = reportProgress;
     this.#clock = clock;
-    this.#wait();
+    this.#scheduleReport();
   }
 
   add(bytes: number): void {
-    this.#brought += bytes;
+    this.#downloaded += bytes;
   }
 
   end(): void {
     this.#cancel();
   }
 
-  #wait(): void {
-    this.#cancel = this.#clock.after(TELL_MS, () => {
-      const [brought, total] = [this.#brought, this.#total].map((bytes) => (bytes / 1024 ** 2).toFixed(1));
-      this.#tell(this.#brought < this.#total ? `${brought} of ${total} MiB downloaded` : "downloaded; unpacking");
-      this.#wait();
+  #scheduleReport(): void {
+    this.#cancel = this.#clock.after(PROGRESS_INTERVAL_MS, () => {
+      const [downloaded, total] = [this.#downloaded, this.#total].map((bytes) => (bytes / 1024 ** 2).toFixed(1));
+      this.#report(this.#downloaded < this.#total ? `${downloaded} of ${total} MiB downloaded` : "downloaded; unpacking");
+      this.#scheduleReport();
     });
   }
 }

@@ -1,4 +1,4 @@
-/** Names of images as people write them, and what they mean. */
+/** Parses and normalizes image references. */
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 
@@ -12,11 +12,11 @@ export interface RegistryReference {
   readonly version: string;
 }
 
-/** An image in a file of this host. */
+/** An image in a file on this host. */
 export interface ArchiveReference {
   readonly kind: "archive";
   readonly path: string;
-  /** Which one of several in it; undefined: it has one. */
+  /** Selects one of several images in the archive. If undefined, the archive is expected to hold one image. */
   readonly tag: string | undefined;
 }
 
@@ -36,18 +36,18 @@ export function isDigest(text: string): boolean {
 }
 
 /**
- * `home`: the registry of names that have none, as `host[:port][/path]`, or a directory with an archive for each name.
+ * `home` is the default registry, as `host[:port][/path]`, or a directory with one archive for each image name.
  * Throws `invalid`.
  */
 export function parseReference(text: string, home: string = DOCKER_HUB): Reference {
   const file = /^file:(?:\/\/)?(\/.*)$/.exec(text)?.[1];
   if (file !== undefined) return { kind: "archive", path: file, tag: undefined };
   const [first = "", ...others] = text.split("/");
-  // As Docker tells hosts from the first part of a name.
+  // Docker uses the same rule to distinguish a host from the first component of a name.
   const hasHost = others.length > 0 && /[.:]|^localhost$/.test(first);
   const name = hasHost ? others.join("/") : text;
   const { repository, tag, digest } = (text.length <= MAX_LENGTH && FORM.exec(name)?.groups) || {};
-  if (repository === undefined || (hasHost && !(HOST.test(first) && URL.canParse(`https://${first}`)))) throw noReference(text);
+  if (repository === undefined || (hasHost && !(HOST.test(first) && URL.canParse(`https://${first}`)))) throw invalidReference(text);
   if (home.startsWith("/")) return { kind: "archive", path: `${home}/${text}.tar`, tag: `${repository}:${tag ?? "latest"}` };
   const [host = "", ...prefix] = (hasHost ? first : home).split("/");
   const registry = host.replace(DOCKER_HUB_ALIAS, DOCKER_HUB);
@@ -61,14 +61,14 @@ export function canonicalRegistry(host: string): string {
   return host.toLowerCase().replace(/:443$/, "").replace(DOCKER_HUB_ALIAS, DOCKER_HUB);
 }
 
-/** The same for all ways to write it. */
+/** Returns the canonical name, which is the same for all spellings of a reference. */
 export function nameOf(reference: Reference): string {
   if (reference.kind === "archive") return `file:${reference.path}`;
   const { registry, repository, version } = reference;
   return `${registry}/${repository}${isDigest(version) ? "@" : ":"}${version}`;
 }
 
-function noReference(text: string): MesarchError {
+function invalidReference(text: string): MesarchError {
   const shown = printable(text.trim()).slice(0, 200);
   const lastPart = text.lastIndexOf("/") + 1;
   const isCapital = /[A-Z]/.test(text.slice(0, lastPart) + text.slice(lastPart).replace(/[:@].*/s, ""));

@@ -6,11 +6,11 @@ interface Entry<T> {
   waiting: number;
 }
 
-/** What several want at the same time is done once, for as long as anybody waits for it. */
+/** Deduplicates concurrent work by key, like Go's singleflight. The work is aborted when its last caller stops waiting. */
 export class SharedWork<T> {
   readonly #entries = new Map<string, Entry<T>>();
 
-  /** Settles as the work does, or with the signal's reason. */
+  /** Starts the work, or joins the running work with this key. Returns its result, or rejects with its error or the signal's reason. */
   async join(key: string, work: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
     signal.throwIfAborted();
     const entry = this.#entries.get(key) ?? this.#begin(key, work);
@@ -27,7 +27,7 @@ export class SharedWork<T> {
     const end = new AbortController();
     const entry: Entry<T> = { result: work(end.signal), end, waiting: 0 };
     this.#entries.set(key, entry);
-    // Who comes when it is over wants it anew, also while others still hear of its end.
+    // A caller that arrives after the work has settled starts it again, even if earlier callers have not yet resumed.
     const forget = (): void => this.#forget(key, entry);
     entry.result.then(forget, forget);
     return entry;
@@ -35,6 +35,6 @@ export class SharedWork<T> {
 
   #forget(key: string, entry: Entry<T>): void {
     if (this.#entries.get(key) === entry) this.#entries.delete(key);
-    entry.end.abort(new DOMException("nobody waits for it any more", "AbortError"));
+    entry.end.abort(new DOMException("all callers have stopped waiting", "AbortError"));
   }
 }

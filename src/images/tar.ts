@@ -1,4 +1,4 @@
-/** Where each file of a tar file lies in it: of ustar, GNU's tar and pax, as far as programs write images with them. */
+/** Indexes the files in a tar archive. Supports the parts of the ustar, GNU and pax formats that image tools use. */
 import type { FileHandle } from "node:fs/promises";
 import { posix } from "node:path";
 import { MesarchError } from "../base/errors.ts";
@@ -9,40 +9,40 @@ export interface Entry {
 }
 
 const BLOCK = 512;
-/** Files of an image: a few for each layer. */
+/** An image has only a few files for each layer. */
 const MAX_ENTRIES = 100_000;
 const MAX_NAME_BYTES = 64 * 1024;
 
-/** By path. Links are what they lead to. Rejects with `invalid` for what is no such file. */
+/** Returns the entries by path, with links resolved to their targets. Rejects with `invalid` if the file is not a tar archive. */
 export async function readIndex(file: FileHandle): Promise<ReadonlyMap<string, Entry>> {
   const entries = new Map<string, Entry>();
   const links = new Map<string, string>();
-  /** What the entries before the next one say of it. */
-  let said: { path?: string; linkpath?: string; size?: string } = {};
+  /** Attributes from pax and GNU extended headers, which apply to the next entry. */
+  let extended: { path?: string; linkpath?: string; size?: string } = {};
   let count = 0;
   for (let at = 0; ;) {
     const header = await readAt(file, at, BLOCK);
-    if (header.length < BLOCK && at === 0) throw noArchive(header);
+    if (header.length < BLOCK && at === 0) throw invalidArchive(header);
     if (header.length < BLOCK || header.every((byte) => byte === 0)) break;
-    if (!isHeader(header) || (count += 1) > MAX_ENTRIES) throw noArchive(header);
-    const size = said.size === undefined ? numberIn(header, 124, 12) : Number(said.size);
+    if (!isHeader(header) || (count += 1) > MAX_ENTRIES) throw invalidArchive(header);
+    const size = extended.size === undefined ? numberIn(header, 124, 12) : Number(extended.size);
     const offset = at + BLOCK;
     at = offset + Math.ceil(size / BLOCK) * BLOCK;
-    if (!Number.isSafeInteger(at) || at < offset) throw noArchive(header);
+    if (!Number.isSafeInteger(at) || at < offset) throw invalidArchive(header);
     const type = String.fromCharCode(header[156]!);
     if ("xLK".includes(type)) {
-      if (size > MAX_NAME_BYTES) throw noArchive(header);
+      if (size > MAX_NAME_BYTES) throw invalidArchive(header);
       const text = await readAt(file, offset, size);
-      said = type === "x" ? { ...said, ...attributes(text) } : { ...said, [type === "L" ? "path" : "linkpath"]: textIn(text, 0, size) };
+      extended = type === "x" ? { ...extended, ...attributes(text) } : { ...extended, [type === "L" ? "path" : "linkpath"]: textIn(text, 0, size) };
       continue;
     }
     const prefix = textIn(header, 257, 8).startsWith("ustar") && header[263] === 0x30 ? textIn(header, 345, 155) : "";
-    const name = posix.normalize(said.path ?? posix.join(prefix, textIn(header, 0, 100)));
-    const target = said.linkpath ?? textIn(header, 157, 100);
+    const name = posix.normalize(extended.path ?? posix.join(prefix, textIn(header, 0, 100)));
+    const target = extended.linkpath ?? textIn(header, 157, 100);
     if (type === "0" || type === "\0") entries.set(name, { offset, size });
     else if (type === "1") links.set(name, posix.normalize(target));
     else if (type === "2") links.set(name, posix.join(posix.dirname(name), target));
-    said = {};
+    extended = {};
   }
   for (const [name, target] of links) {
     const entry = entries.get(target);
@@ -61,7 +61,7 @@ function isHeader(header: Buffer): boolean {
   return sum === numberIn(header, 148, 8);
 }
 
-/** In octal digits; in binary where these are not enough. */
+/** Parses a numeric field, which is octal, or binary if the value is too large for that. */
 function numberIn(header: Buffer, start: number, length: number): number {
   if (header[start]! >= 0x80) return Number(header.readBigUInt64BE(start + length - 8));
   return parseInt(textIn(header, start, length).trim() || "0", 8);
@@ -72,7 +72,7 @@ function textIn(bytes: Buffer, start: number, length: number): string {
   return bytes.toString("utf8", start, end === -1 ? start + length : Math.min(end, start + length));
 }
 
-/** Lines of `length name=value`, the length in bytes and that of the whole line. */
+/** Parses pax records of the form `length name=value`. The length is in bytes and covers the whole line. */
 function attributes(text: Buffer): Record<string, string> {
   const found: Record<string, string> = {};
   for (let at = 0; at < text.length;) {
@@ -85,7 +85,7 @@ function attributes(text: Buffer): Record<string, string> {
   return found;
 }
 
-function noArchive(header: Buffer): MesarchError {
+function invalidArchive(header: Buffer): MesarchError {
   const isCompressed = [
     [0x1f, 0x8b],
     [0x28, 0xb5],

@@ -1,4 +1,4 @@
-/** The network `bridge`, which every host has without a configuration: private addresses, and ports of the host that lead there. */
+/** The built-in network `bridge`, which needs no configuration. It provides private addresses and port mappings from the host. */
 import { readFile } from "node:fs/promises";
 import { endianness } from "node:os";
 import { MesarchError } from "../base/errors.ts";
@@ -8,10 +8,10 @@ import type { Attachment } from "./plugins.ts";
 import { runAlone, type Surroundings } from "../files/run-alone.ts";
 
 const DEVICE = "mesarch0";
-/** Each with 65,534 addresses. */
+/** The candidate subnets, in order of preference. Each has 65,534 addresses. */
 const SUBNETS = ["172.30.0.0/16", "172.29.0.0/16", "172.28.0.0/16", "10.203.0.0/16", "10.137.0.0/16", "192.168.0.0/16"];
 
-/** Rejects with `refused` if all its addresses are taken on this host. */
+/** Rejects with `refused` if every candidate subnet overlaps a route of this host. */
 export async function bridgeNetwork(): Promise<NetworkConfiguration> {
   const subnet = freeSubnet(await readFile("/proc/net/route", "latin1"));
   if (subnet === undefined) {
@@ -29,27 +29,27 @@ export async function bridgeNetwork(): Promise<NetworkConfiguration> {
 }
 
 /**
- * Hosts that forward nothing by themselves, such as those with Docker, let through what the plugin `firewall` allows: answers,
- * but no requests from elsewhere to mapped ports. Where there is no such chain, there is no need for it.
+ * Allows inbound connections to mapped ports. On a host that drops forwarded packets by default, such as one with Docker, the `firewall`
+ * plugin allows only replies. If the CNI-ADMIN chain does not exist, the rule is not needed.
  */
-export async function admitRequests(attachments: readonly Attachment[], around: Surroundings): Promise<void> {
+export async function admitRequests(attachments: readonly Attachment[], runOptions: Surroundings): Promise<void> {
   if (!attachments.some(publishesOnBridge)) return;
   const rule = `CNI-ADMIN -o ${DEVICE} -m conntrack --ctstate DNAT -j ACCEPT`;
-  await runAlone(around, "sh", "-c", `iptables -w -C ${rule} || iptables -w -A ${rule}`);
+  await runAlone(runOptions, "sh", "-c", `iptables -w -C ${rule} || iptables -w -A ${rule}`);
 }
 
 export function publishesOnBridge({ network, wanted }: Attachment): boolean {
   return wanted.ports.length > 0 && network.plugins[0]?.["bridge"] === DEVICE;
 }
 
-/** The subnet that the bridge has, else one that no route of the host leads to. `routes`: as in /proc/net/route. */
+/** Returns the bridge's current subnet, or else one that overlaps no route of the host. `routes` is the text of /proc/net/route. */
 export function freeSubnet(routes: string): string | undefined {
   const taken = routes
     .split("\n")
     .slice(1)
     .flatMap((line) => {
       const [device, destination = "", , , , , , mask = ""] = line.split("\t");
-      return mask === "" || Number(`0x${mask}`) === 0 ? [] : [{ device, destination: fromHost(destination), mask: fromHost(mask) }];
+      return mask === "" || Number(`0x${mask}`) === 0 ? [] : [{ device, destination: parseRouteAddress(destination), mask: parseRouteAddress(mask) }];
     });
   const routesTo = (subnet: string): typeof taken => {
     const [address = "", length] = subnet.split("/");
@@ -61,8 +61,8 @@ export function freeSubnet(routes: string): string | undefined {
   return SUBNETS.find(isOwn) ?? SUBNETS.find((subnet) => routesTo(subnet).length === 0);
 }
 
-/** Eight hexadecimal digits, in the order in which this host keeps bytes. */
-function fromHost(digits: string): number {
+/** Parses an address written as eight hexadecimal digits in host byte order. */
+function parseRouteAddress(digits: string): number {
   const bytes = Buffer.from(digits, "hex");
   return endianness() === "LE" ? bytes.readUInt32LE() : bytes.readUInt32BE();
 }

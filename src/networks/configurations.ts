@@ -1,4 +1,4 @@
-/** Network configurations as CNI has them: a file each, of one plugin (.conf) or of several in their order (.conflist). */
+/** Reads CNI network configurations. Each file has one plugin (.conf) or an ordered list of plugins (.conflist). */
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join } from "node:path";
 import { fileTrouble } from "../base/file-errors.ts";
@@ -7,32 +7,32 @@ import { type Checked, accept, refuse } from "../model/checked.ts";
 import type { WantedNetwork } from "../ports/networks.ts";
 
 export interface PluginConfiguration {
-  /** Name of the program. */
+  /** The name of the plugin's executable. */
   readonly type: string;
-  /** What it takes at run time, such as `portMappings`. */
+  /** The runtime arguments that the plugin accepts, such as `portMappings`. */
   readonly capabilities?: Readonly<Record<string, unknown>>;
   readonly [more: string]: unknown;
 }
 
 export interface NetworkConfiguration {
   readonly name: string;
-  /** Of the specification that its plugins are to follow; absent: the oldest. */
+  /** The version of the CNI specification that the plugins must follow. Default: the oldest. */
   readonly cniVersion?: string;
   /** Further versions that the configuration is valid in. */
   readonly cniVersions?: readonly string[];
   readonly plugins: readonly PluginConfiguration[];
 }
 
-/** What a directory has. Of several with one name the first counts, in the order of their files. */
+/** The configurations in a directory. If several have the same name, the first in file name order is used. */
 export interface Configurations {
   readonly networks: ReadonlyMap<string, NetworkConfiguration>;
-  /** What cannot be used of it, a clause each. */
+  /** One message for each file or directory that cannot be used. */
   readonly troubles: readonly string[];
 }
 
 const EXTENSIONS = [".conf", ".conflist", ".json"];
 
-/** As they are now: files come and go while an agent runs. Without a directory there are none. */
+/** Reads the directory on every call, because files may change while the agent runs. Returns no networks if `directory` is undefined. */
 export async function readConfigurations(directory: string | undefined): Promise<Configurations> {
   if (directory === undefined) return { networks: new Map(), troubles: [] };
   let files: string[];
@@ -42,27 +42,27 @@ export async function readConfigurations(directory: string | undefined): Promise
     return { networks: new Map(), troubles: [`${directory} cannot be read: ${fileTrouble(error)}`] };
   }
   const networks = new Map<string, NetworkConfiguration>();
-  const troubles: string[] = [];
+  const errors: string[] = [];
   for (const file of files) {
     const path = join(directory, file);
     const read = await readFile(path)
       .then(savedText)
       .then(parseConfiguration, (error: unknown) => refuse(fileTrouble(error)));
-    if (!read.ok) troubles.push(`${path} cannot be used: ${read.error}`);
+    if (!read.ok) errors.push(`${path} cannot be used: ${read.error}`);
     else if (!networks.has(read.value.name)) networks.set(read.value.name, read.value);
   }
-  return { networks, troubles };
+  return { networks, troubles: errors };
 }
 
 export function parseConfiguration(text: string): Checked<NetworkConfiguration> {
-  let written: unknown;
+  let parsed: unknown;
   try {
-    written = JSON.parse(text);
+    parsed = JSON.parse(text);
   } catch {
     return refuse("it is not JSON");
   }
-  if (!isObject(written)) return refuse("it is not a JSON object");
-  const { name, cniVersion, cniVersions, plugins = [written] } = written;
+  if (!isObject(parsed)) return refuse("it is not a JSON object");
+  const { name, cniVersion, cniVersions, plugins = [parsed] } = parsed;
   if (typeof name !== "string" || name === "") return refuse("it has no name");
   if (cniVersion !== undefined && typeof cniVersion !== "string") return refuse("its cniVersion is not a string");
   if (cniVersions !== undefined && !isStringList(cniVersions)) return refuse("its cniVersions is not a list of strings");
@@ -70,7 +70,7 @@ export function parseConfiguration(text: string): Checked<NetworkConfiguration> 
   return accept({ name, ...(cniVersion !== undefined && { cniVersion }), ...(cniVersions && { cniVersions }), plugins: plugins.map(withoutMapper) });
 }
 
-/** With a plugin that maps these ports, if they need one. */
+/** Adds the `portmap` plugin if ports are requested and no plugin of the network maps them. */
 export function withPorts({ plugins, ...network }: NetworkConfiguration, ports: WantedNetwork["ports"]): NetworkConfiguration {
   const isMapped = ports.length === 0 || plugins.some(({ capabilities }) => capabilities?.["portMappings"] === true);
   return { ...network, plugins: isMapped ? plugins : [...plugins, PORT_MAPPER] };
@@ -93,14 +93,14 @@ export function ipamOf({ ipam }: PluginConfiguration): PluginConfiguration | und
 
 export const PORT_MAPPER: PluginConfiguration = { type: "portmap", capabilities: { portMappings: true }, snat: true };
 
-/** The port mapper of Mesos only wraps another plugin, after which ours does the same. */
+/** Replaces the Mesos port mapper with the plugin that it wraps. `withPorts` adds an equivalent mapper. */
 function withoutMapper(plugin: PluginConfiguration): PluginConfiguration {
   const { type, delegate } = plugin;
   return type === "mesos-cni-port-mapper" && isPlugin(delegate) ? delegate : plugin;
 }
 
 function isPlugin(value: unknown): value is PluginConfiguration {
-  // It is looked for in directories, and must not lead out of them.
+  // The type is used as a file name in the plugin directories, and must not escape them.
   return isObject(value) && typeof value["type"] === "string" && /^\.*[^/.][^/]*$/.test(value["type"]);
 }
 

@@ -71,16 +71,16 @@ const MASQUERADE = `
 
 /**
  * The plugins that masquerade also create the interface, so they cannot be run again. This adds their rules under the names that
- * they use, so that they remove the rules when the run leaves. Rejects with `unavailable`, or as `runAlone` does.
+ * they use, so that they remove the rules when the run leaves. Rejects with `unavailable`, or as `runExclusively` does.
  */
-export async function restoreMasquerading(runId: string, attachment: Attachment, around: Surroundings): Promise<void> {
+export async function restoreMasquerading(runId: string, attachment: Attachment, runOptions: Surroundings): Promise<void> {
   if (!isMasqueraded(attachment)) return;
   const { prefixes, addresses } = factsOf(attachment);
   const [chain, comment] = [chainName("CNI-", runId, attachment), `name: "${attachment.network.name}" id: "${runId}"`];
   for (const [at, address] of addresses.entries()) {
     const multicast = address.includes(":") ? "ff00::/8" : "224.0.0.0/4";
     const args = [programFor(address), chain, prefixes[at]!, address, multicast, comment];
-    const { status, complaint } = await runAlone(around, "sh", "-c", MASQUERADE, "sh", ...args);
+    const { status, complaint } = await runAlone(runOptions, "sh", "-c", MASQUERADE, "sh", ...args);
     if (status !== 0) throw new MesarchError("unavailable", `cannot masquerade ${address}: ${printable(complaint.trim())}`);
   }
 }

@@ -1,6 +1,6 @@
 import { access } from "node:fs/promises";
 
-/** `mode`: and may be used so, as access(2) has it. */
+/** Whether the path exists and, if `mode` is given, permits that access. See access(2). */
 export async function isThere(path: string, mode?: number): Promise<boolean> {
   try {
     await access(path, mode);

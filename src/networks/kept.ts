@@ -1,24 +1,24 @@
-/** What is known of a run's networks, on disk: written before each step, so that a process that is killed leaves nothing unknown. */
+/** The on-disk state of a run's networks. It is written before each step, so that a killed process leaves no unrecorded resources. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "../files/replace-file.ts";
 import type { Attachment } from "./plugins.ts";
 
 export interface Kept {
-  /** Those that were begun. */
+  /** The attachments that have been started, whether or not they are complete. */
   readonly attachments: readonly Attachment[];
-  /** All that was wanted is there. */
+  /** Whether all requested networks are attached. */
   readonly isJoined: boolean;
 }
 
 const NAME = "attachments";
 
-/** Only we can read it: configurations may hold passwords. Rejects with a system error. */
-export async function keep(directory: string, kept: Kept): Promise<void> {
-  await replaceFile(join(directory, NAME), JSON.stringify(kept), { mode: 0o600 });
+/** Only the owner can read the file, because configurations may hold passwords. Rejects with a system error. */
+export async function keep(directory: string, state: Kept): Promise<void> {
+  await replaceFile(join(directory, NAME), JSON.stringify(state), { mode: 0o600 });
 }
 
-/** Nothing was begun if there is no such file, or one that a host left half written when it lost power. */
+/** Returns an empty state if the file is missing, or was left incomplete by a power failure. */
 export async function readKept(directory: string): Promise<Kept> {
   try {
     return JSON.parse(await readFile(join(directory, NAME), "utf8")) as Kept;

@@ -1,25 +1,25 @@
-/** A network namespace that is there because it is mounted, whatever processes come and go. */
+/** Manages network namespaces that are kept alive by a bind mount, independently of any process. */
 import { statfs, writeFile } from "node:fs/promises";
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { runAlone, type Surroundings } from "../files/run-alone.ts";
 
-/** Of the file system that namespaces are in, as statfs(2) tells it. */
+/** The statfs(2) type of the namespace file system. */
 const NSFS = 0x6e736673;
 
-/** As in Docker, all ports are the run's own, whoever it runs as, and it may ping. Some hosts allow none of this. */
+/** As in Docker, any user in the namespace may bind to privileged ports and use ping. Some hosts do not allow these settings. */
 const PREPARE = `
   ip link set lo up || exit
   { echo 0 > /proc/sys/net/ipv4/ip_unprivileged_port_start; echo 0 2147483647 > /proc/sys/net/ipv4/ping_group_range; } 2> /dev/null
   exit 0`;
 
-/** Rejects with `refused` where that takes another user, `unavailable` where it fails, or as `runAlone` does. */
-export async function makeNamespace(path: string, around: Surroundings): Promise<void> {
+/** Rejects with `refused` if the agent is not root, with `unavailable` if creation fails, or as `runExclusively` does. */
+export async function makeNamespace(path: string, runOptions: Surroundings): Promise<void> {
   if (process.getuid?.() !== 0) {
     throw new MesarchError("refused", "container networks require the agent to run as root", { remedy: "Use the host's network." });
   }
   await writeFile(path, "");
-  const { status, complaint } = await runAlone(around, "unshare", `--net=${path}`, "sh", "-c", PREPARE);
+  const { status, complaint } = await runAlone(runOptions, "unshare", `--net=${path}`, "sh", "-c", PREPARE);
   if (status === 0) return;
   throw new MesarchError("unavailable", `a network namespace cannot be created: ${printable(complaint.trim())}`, {
     remedy:
@@ -31,9 +31,9 @@ export async function isNamespace(path: string): Promise<boolean> {
   return (await statfs(path).catch(() => undefined))?.type === NSFS;
 }
 
-/** What runs in it keeps it until it ends. */
-export async function releaseNamespace(path: string, around: Surroundings): Promise<void> {
-  const { complaint } = await runAlone(around, "umount", "--lazy", path);
+/** Unmounts the namespace. It continues to exist until its last process exits. */
+export async function releaseNamespace(path: string, runOptions: Surroundings): Promise<void> {
+  const { complaint } = await runAlone(runOptions, "umount", "--lazy", path);
   if (!(await isNamespace(path))) return;
   throw new MesarchError("unavailable", `the network namespace ${path} cannot be unmounted: ${printable(complaint.trim())}`);
 }

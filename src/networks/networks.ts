@@ -15,21 +15,21 @@ import { withPrefixLengths } from "./static-addresses.ts";
 import { PluginVersions } from "./versions.ts";
 
 export interface NetworksOptions {
-  /** Where what runs have is mounted and kept; made when it is needed. */
+  /** Holds the namespace mount and the network state of each run. It is created on first use. */
   readonly directory: string;
-  /** Directory with configurations of networks. Undefined: there is only `bridge`. */
+  /** The directory of network configurations. Without it, only the network `bridge` exists. */
   readonly configurations?: string | undefined;
   /** Directories with plugins, separated by colons. */
   readonly plugins: string;
-  /** A plugin that takes longer is ended. */
+  /** A plugin is killed after this time. */
   readonly limitMs?: number;
 }
 
-const LIMIT_MS = 30_000;
-/** Runs that join or leave at a time: plugins wait for one another, and that counts as time of theirs. */
-const MAX_BUSY = 8;
+const PLUGIN_TIMEOUT_MS = 30_000;
+/** Limits how many runs join or leave concurrently. Plugins wait for each other, and that wait counts against their timeout. */
+const MAX_CONCURRENT_RUNS = 8;
 
-/** By plugins of CNI. */
+/** Implements container networks with CNI plugins. */
 export function openNetworks(options: NetworksOptions): HostNetworks {
   return new HostNetworks(options);
 }
@@ -39,13 +39,13 @@ export class HostNetworks implements Networks {
   readonly #configurations: string | undefined;
   readonly #plugins: PluginsOptions;
   readonly #versions: PluginVersions;
-  readonly #firewall = new FirewallRepair((runId) => this.#inTurn(runId, (run) => run.restoreFirewall()));
+  readonly #firewall = new FirewallRepair((runId) => this.#enqueue(runId, (run) => run.restoreFirewall()));
   #hasAdopted = false;
-  readonly #places = new Places(MAX_BUSY);
-  /** What was asked last for each run that has something under way. */
-  readonly #busy = new Map<string, Promise<unknown>>();
+  readonly #semaphore = new Places(MAX_CONCURRENT_RUNS);
+  /** The last queued operation of each run that has one in progress. */
+  readonly #lastOperations = new Map<string, Promise<unknown>>();
 
-  constructor({ directory, configurations, plugins, limitMs = LIMIT_MS }: NetworksOptions) {
+  constructor({ directory, configurations, plugins, limitMs = PLUGIN_TIMEOUT_MS }: NetworksOptions) {
     this.#directory = resolve(directory);
     this.#configurations = configurations;
     this.#plugins = {
@@ -60,10 +60,10 @@ export class HostNetworks implements Networks {
   }
 
   async join(runId: string, wanted: readonly WantedNetwork[]): Promise<JoinedNetworks> {
-    return this.#inTurn(runId, async (run) => {
+    return this.#enqueue(runId, async (run) => {
       const joined = await run.joined();
       if (joined !== undefined && (await run.hasNamespace())) return joined;
-      // What a process began that died, or what was before the host restarted.
+      // Clean up what a killed process started, or what remains from before a reboot.
       await run.leave();
       const planned = await this.#plan(wanted);
       try {
@@ -71,7 +71,7 @@ export class HostNetworks implements Networks {
         this.#firewall.watch(runId, await run.activeAttachments());
         return made;
       } catch (error) {
-        // What cannot be given up now is still known.
+        // Resources that cannot be released now remain recorded for a later attempt.
         await run.leave().catch(() => {});
         throw error;
       }
@@ -79,11 +79,11 @@ export class HostNetworks implements Networks {
   }
 
   async joined(runId: string): Promise<JoinedNetworks | undefined> {
-    return this.#inTurn(runId, (run) => run.joined());
+    return this.#enqueue(runId, (run) => run.joined());
   }
 
   async leave(runId: string): Promise<void> {
-    await this.#inTurn(runId, (run) => {
+    await this.#enqueue(runId, (run) => {
       this.#firewall.forget(runId);
       return run.leave();
     });
@@ -97,7 +97,7 @@ export class HostNetworks implements Networks {
   /** Restores the firewall rules that runs have lost, including the runs of earlier agent processes. Call it periodically. */
   async repairFirewall(signal?: AbortSignal): Promise<FirewallEvents> {
     for (const runId of this.#hasAdopted ? [] : await this.list()) {
-      await this.#inTurn(runId, async (run) => this.#firewall.watch(runId, await run.activeAttachments()));
+      await this.#enqueue(runId, async (run) => this.#firewall.watch(runId, await run.activeAttachments()));
     }
     this.#hasAdopted = true;
     return this.#firewall.repair(signal);
@@ -108,11 +108,11 @@ export class HostNetworks implements Networks {
       return await readdir(this.#directory);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-      throw troubleOf(error);
+      throw toNetworkError(error);
     }
   }
 
-  /** The interfaces that a run gets. Rejects with `invalid` for networks that there are not, `refused` for what this host cannot do. */
+  /** Returns the interfaces to create. Rejects with `invalid` for an unknown network, or `refused` if this host cannot provide one. */
   async #plan(wanted: readonly WantedNetwork[]): Promise<Attachment[]> {
     const names = new Set<string>();
     for (const { name } of wanted) {
@@ -140,31 +140,31 @@ export class HostNetworks implements Networks {
     });
   }
 
-  async #inTurn<T>(runId: string, work: (run: RunNetworks) => Promise<T>): Promise<T> {
+  async #enqueue<T>(runId: string, work: (run: RunNetworks) => Promise<T>): Promise<T> {
     const run = new RunNetworks(runId, join(this.#directory, runId), this.#plugins, this.#versions);
-    const before = this.#busy.get(runId)?.catch(() => {});
-    const now = Promise.resolve(before).then(() => this.#inPlace(() => work(run)));
-    this.#busy.set(runId, now);
+    const previous = this.#lastOperations.get(runId)?.catch(() => {});
+    const operation = Promise.resolve(previous).then(() => this.#withPermit(() => work(run)));
+    this.#lastOperations.set(runId, operation);
     try {
-      return await now;
+      return await operation;
     } finally {
-      if (this.#busy.get(runId) === now) this.#busy.delete(runId);
+      if (this.#lastOperations.get(runId) === operation) this.#lastOperations.delete(runId);
     }
   }
 
-  async #inPlace<T>(work: () => Promise<T>): Promise<T> {
-    await this.#places.take();
+  async #withPermit<T>(work: () => Promise<T>): Promise<T> {
+    await this.#semaphore.take();
     try {
       return await work();
     } catch (error) {
-      throw troubleOf(error);
+      throw toNetworkError(error);
     } finally {
-      this.#places.giveBack();
+      this.#semaphore.giveBack();
     }
   }
 }
 
-function troubleOf(error: unknown): unknown {
+function toNetworkError(error: unknown): unknown {
   const { code, path } = error as NodeJS.ErrnoException;
   if (error instanceof MesarchError || code === undefined) return error;
   return new MesarchError("unavailable", `networks of a task: ${path === undefined ? "" : `${path}: `}${fileTrouble(error)}`, { cause: error });

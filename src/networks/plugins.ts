@@ -1,4 +1,4 @@
-/** Running the plugins of a network for one interface of a run, as the CNI specification has it (versions 0.1 to 1.1). */
+/** Runs the plugins of a network for one interface of a run, according to versions 0.1 to 1.1 of the CNI specification. */
 import { constants } from "node:fs/promises";
 import { join } from "node:path";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
@@ -9,20 +9,20 @@ import type { NetworkConfiguration, PluginConfiguration } from "./configurations
 import { isThere } from "./is-there.ts";
 import { runAlone } from "../files/run-alone.ts";
 
-/** What is kept of a run's interface, so that whoever comes later can give it up. */
+/** The stored record of a run's interface. It has everything that a later agent process needs to remove the interface. */
 export interface Attachment {
-  /** As the run sees it: eth0, eth1, … */
+  /** The name inside the run's namespace: eth0, eth1, … */
   readonly interface: string;
-  /** As it was when the run joined it. */
+  /** The configuration at the time that the run joined. */
   readonly network: NetworkConfiguration;
   readonly wanted: WantedNetwork;
-  /** Of the last plugin that succeeded. */
+  /** The result of the last plugin that succeeded. */
   readonly result?: PluginResult;
   /** The first plugin failed, so the run never had this interface. */
   readonly isRejected?: boolean;
 }
 
-/** Addresses with their prefixes: since version 0.3 in `ips`, before that at most one of each kind. */
+/** Addresses include their prefix length. Since version 0.3 they are in `ips`; earlier versions have at most one for each family. */
 interface PluginResult {
   readonly ips?: readonly { readonly address: string; readonly gateway?: string }[];
   readonly ip4?: { readonly ip: string; readonly gateway?: string };
@@ -30,61 +30,58 @@ interface PluginResult {
   readonly dns?: DnsSettings;
 }
 
-/** Where a run's interfaces are made. */
+/** Identifies the run and the namespace that plugins act on. */
 export interface Place {
   readonly runId: string;
-  /** Path of the namespace; empty if that is gone. */
+  /** The path of the namespace, or an empty string if it no longer exists. */
   readonly namespace: string;
   readonly lock: string;
 }
 
 export interface PluginsOptions {
-  /** Directories with the programs, separated by colons. */
+  /** The plugin directories, separated by colons. */
   readonly path: string;
   readonly limitMs: number;
 }
 
-/** Characters shown of what a plugin says. */
-const MAX_SHOWN = 500;
+/** Limits the characters of a plugin's output in an error message. */
+const MAX_MESSAGE_LENGTH = 500;
 /**
  * These look for iptables chains that all containers share, and create those that are missing. Of two that do so at once, one
  * fails. They add only what is not there yet, so they can be run again: once for each of their chains at most.
  */
 const SHARED_CHAINS = { plugins: ["firewall", "portmap"], lostRace: /CHAIN_USER_ADD failed \(File exists\)|Chain already exists/, retries: 3 };
 
-/** Rejects with `refused` if one of them is not there. */
+/** Rejects with `refused` if one of the network's plugins is not installed. */
 export async function checkPlugins({ plugins, name }: NetworkConfiguration, path: string): Promise<void> {
   for (const { type } of plugins) await find(type, name, path);
 }
 
-/**
- * Runs each plugin of the network, and tells after each how far it is. Rejects with a `MesarchError` that says what the
- * plugin said.
- */
+/** Runs ADD for each plugin of the network, and calls `onStep` after each. Rejects with a `MesarchError` that quotes the plugin's error. */
 export async function add(
   attachment: Attachment,
-  place: Place,
+  target: Place,
   options: PluginsOptions,
-  onStep: (now: Attachment) => Promise<void>,
+  onStep: (current: Attachment) => Promise<void>,
 ): Promise<Attachment> {
-  let now = attachment;
+  let current = attachment;
   for (const plugin of attachment.network.plugins) {
-    const answer = await executeAdd(plugin, now, place, options).catch(async (error: unknown) => {
-      if (now.result === undefined) await onStep({ ...now, isRejected: true });
+    const output = await executeAdd(plugin, current, target, options).catch(async (error: unknown) => {
+      if (current.result === undefined) await onStep({ ...current, isRejected: true });
       throw error;
     });
-    now = { ...now, result: readResult(answer, plugin, now) };
-    await onStep(now);
+    current = { ...current, result: readResult(output, plugin, current) };
+    await onStep(current);
   }
-  return now;
+  return current;
 }
 
-/** The same backwards, and on after a plugin that fails. Rejects as `add` does, with what went wrong first. */
-export async function remove(attachments: readonly Attachment[], place: Place, options: PluginsOptions): Promise<void> {
+/** Runs DEL for all plugins in reverse order, and continues after a failure. Rejects with the first error. */
+export async function remove(attachments: readonly Attachment[], target: Place, options: PluginsOptions): Promise<void> {
   const failures: unknown[] = [];
   for (const attachment of attachments.toReversed()) {
     for (const plugin of attachment.network.plugins.toReversed()) {
-      await execute("DEL", plugin, attachment, place, options).catch((error: unknown) => {
+      await execute("DEL", plugin, attachment, target, options).catch((error: unknown) => {
         // A configuration that a plugin rejects fails the same way for DEL, however often that is retried.
         if (attachment.isRejected !== true) failures.push(error);
       });
@@ -94,14 +91,14 @@ export async function remove(attachments: readonly Attachment[], place: Place, o
 }
 
 export interface InterfaceFacts {
-  /** With the length of their prefix. */
+  /** The addresses with their prefix length. */
   readonly prefixes: readonly string[];
   readonly addresses: readonly string[];
   readonly gateways: readonly string[];
   readonly dns: DnsSettings;
 }
 
-/** What the interface has. Throws for what is no result. */
+/** Extracts the addresses and DNS settings from an attachment's result. Throws if the result is malformed. */
 export function factsOf({ result = {} }: Attachment): InterfaceFacts {
   const { ips = [], ip4, ip6, dns } = result;
   const all = [...ips, ...[ip4, ip6].flatMap((old) => (old ? [{ ...old, address: old.ip }] : []))];
@@ -113,16 +110,16 @@ export function factsOf({ result = {} }: Attachment): InterfaceFacts {
   };
 }
 
-/** Runs those plugins again that only add firewall rules, and skip the rules that exist. Rejects as `add` does. */
-export async function addRulesAgain(attachment: Attachment, place: Place, options: PluginsOptions): Promise<void> {
+/** Reruns the plugins that only add firewall rules; they skip existing rules. Rejects as `addAttachment` does. */
+export async function addRulesAgain(attachment: Attachment, target: Place, options: PluginsOptions): Promise<void> {
   const plugins = attachment.network.plugins.filter(({ type }) => SHARED_CHAINS.plugins.includes(type));
-  for (const plugin of plugins) await executeAdd(plugin, attachment, place, options);
+  for (const plugin of plugins) await executeAdd(plugin, attachment, target, options);
 }
 
-async function executeAdd(plugin: PluginConfiguration, attachment: Attachment, place: Place, options: PluginsOptions): Promise<string> {
+async function executeAdd(plugin: PluginConfiguration, attachment: Attachment, target: Place, options: PluginsOptions): Promise<string> {
   for (let left = SHARED_CHAINS.plugins.includes(plugin.type) ? SHARED_CHAINS.retries : 0; ; left -= 1) {
     try {
-      return await execute("ADD", plugin, attachment, place, options);
+      return await execute("ADD", plugin, attachment, target, options);
     } catch (error) {
       if (left === 0 || !SHARED_CHAINS.lostRace.test(toMesarchError(error).message)) throw error;
     }
@@ -133,26 +130,26 @@ async function execute(
   command: "ADD" | "DEL",
   plugin: PluginConfiguration,
   attachment: Attachment,
-  place: Place,
+  target: Place,
   options: PluginsOptions,
 ): Promise<string> {
   const program = await find(plugin.type, attachment.network.name, options.path);
   const environment = {
     CNI_COMMAND: command,
-    CNI_CONTAINERID: place.runId,
-    CNI_NETNS: place.namespace,
+    CNI_CONTAINERID: target.runId,
+    CNI_NETNS: target.namespace,
     CNI_IFNAME: attachment.interface,
     CNI_PATH: options.path,
   };
   const input = JSON.stringify(inputOf(plugin, attachment));
-  const outcome = await runAlone({ lock: place.lock, limitMs: options.limitMs, environment, input }, program).catch((cause: unknown) => {
+  const outcome = await runAlone({ lock: target.lock, limitMs: options.limitMs, environment, input }, program).catch((cause: unknown) => {
     throw cause instanceof MesarchError ? cause : failure(plugin, attachment, toMesarchError(cause).message, { cause });
   });
   if (outcome.status === 0) return outcome.output;
-  throw failure(plugin, attachment, complaintOf(outcome.output) ?? `${outcome.complaint || outcome.output} (status ${outcome.status})`);
+  throw failure(plugin, attachment, parseErrorResult(outcome.output) ?? `${outcome.complaint || outcome.output} (status ${outcome.status})`);
 }
 
-/** What a plugin reads: its own configuration, and what this run wants of it. */
+/** Returns a plugin's standard input: its configuration and the runtime arguments of this run. */
 export function inputOf({ capabilities = {}, ...plugin }: PluginConfiguration, { network, wanted, result }: Attachment): object {
   const { name, cniVersion } = network;
   const { ports, addresses = [], labels = [], mac } = wanted;
@@ -167,7 +164,7 @@ export function inputOf({ capabilities = {}, ...plugin }: PluginConfiguration, {
     mac: mac ?? "",
   });
   const runtimeConfig = Object.fromEntries(values.filter(([key, value]) => capabilities[key] === true && value.length > 0));
-  // Plugins made for Mesos look for it there.
+  // Plugins written for Mesos expect the NetworkInfo in `args`.
   const networkInfo = {
     name,
     ...(labels.length > 0 && { labels: { labels } }),
@@ -183,21 +180,21 @@ export function inputOf({ capabilities = {}, ...plugin }: PluginConfiguration, {
   return { ...plugin, name, cniVersion, args, runtimeConfig, prevResult: result };
 }
 
-function readResult(answer: string, plugin: PluginConfiguration, attachment: Attachment): PluginResult {
+function readResult(output: string, plugin: PluginConfiguration, attachment: Attachment): PluginResult {
   try {
-    const result = JSON.parse(answer) as PluginResult;
+    const result = JSON.parse(output) as PluginResult;
     if (typeof result !== "object") throw new TypeError("no object");
     factsOf({ ...attachment, result });
     return result;
   } catch (cause) {
-    throw failure(plugin, attachment, answer === "" ? "it returned no output" : `it returned an invalid result: ${answer}`, { cause });
+    throw failure(plugin, attachment, output === "" ? "it returned no output" : `it returned an invalid result: ${output}`, { cause });
   }
 }
 
-/** As plugins tell of failures. */
-function complaintOf(answer: string): string | undefined {
+/** Returns the message of a CNI error result, or undefined if the output is not one. */
+function parseErrorResult(output: string): string | undefined {
   try {
-    const { msg, details } = JSON.parse(answer) as { msg?: unknown; details?: unknown };
+    const { msg, details } = JSON.parse(output) as { msg?: unknown; details?: unknown };
     return [msg, details].filter((part) => typeof part === "string" && part !== "").join(": ") || undefined;
   } catch {
     return undefined;
@@ -215,15 +212,15 @@ export async function findPlugin(type: string, path: string): Promise<string | u
 async function find(type: string, network: string, path: string): Promise<string> {
   const program = await findPlugin(type, path);
   if (program !== undefined) return program;
-  throw new MesarchError("refused", `network ${shown(network)} needs the CNI plugin ${shown(type)}, which is not in ${path}`, {
+  throw new MesarchError("refused", `network ${forMessage(network)} needs the CNI plugin ${forMessage(type)}, which is not in ${path}`, {
     remedy: "Install it on the agent's host (Debian package containernetworking-plugins), or specify its directory with --network-cni-plugins-dir.",
   });
 }
 
 function failure({ type }: PluginConfiguration, { network }: Attachment, why: string, detail: { readonly cause?: unknown } = {}): MesarchError {
-  return new MesarchError("unavailable", `network ${shown(network.name)}: CNI plugin ${shown(type)}: ${shown(why.trim())}`, detail);
+  return new MesarchError("unavailable", `network ${forMessage(network.name)}: CNI plugin ${forMessage(type)}: ${forMessage(why.trim())}`, detail);
 }
 
-function shown(text: string): string {
-  return printable(text.replace(/\s+/g, " ").slice(0, MAX_SHOWN));
+function forMessage(text: string): string {
+  return printable(text.replace(/\s+/g, " ").slice(0, MAX_MESSAGE_LENGTH));
 }

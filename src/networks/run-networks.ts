@@ -19,11 +19,11 @@ export function namespaceIn(directory: string): string {
  * The networks of one run, in a directory of its own:
  *
  *     <run id>
- *     ├── namespace     where its network namespace is mounted, which takes no process
- *     ├── attachments   what was begun with plugins, and what came of it
- *     └── lock          held by the program that changes any of it
+ *     ├── namespace     the mount point of the network namespace, which needs no process to stay alive
+ *     ├── attachments   the plugin calls that were started, and their results
+ *     └── lock          held by each program that changes the run's networks
  *
- * So whoever comes after a process that was killed, at whatever step, knows all that there may be, and can give it up.
+ * If an agent process is killed at any step, its successor can therefore find and release every resource that may exist.
  */
 export class RunNetworks {
   readonly #runId: string;
@@ -31,7 +31,7 @@ export class RunNetworks {
   readonly #namespace: string;
   readonly #plugins: PluginsOptions;
   readonly #versions: PluginVersions;
-  readonly #around: Surroundings;
+  readonly #runOptions: Surroundings;
 
   constructor(runId: string, directory: string, plugins: PluginsOptions, versions: PluginVersions) {
     this.#runId = runId;
@@ -39,47 +39,47 @@ export class RunNetworks {
     this.#namespace = namespaceIn(directory);
     this.#plugins = plugins;
     this.#versions = versions;
-    this.#around = { lock: join(directory, "lock"), limitMs: plugins.limitMs };
+    this.#runOptions = { lock: join(directory, "lock"), limitMs: plugins.limitMs };
   }
 
-  /** Undefined: it has none, or not all that were begun. */
+  /** Returns undefined unless the run has finished joining its networks. */
   async joined(): Promise<JoinedNetworks | undefined> {
     const { attachments, isJoined } = await readKept(this.#directory);
-    return isJoined ? this.#tell(attachments) : undefined;
+    return isJoined ? this.#describe(attachments) : undefined;
   }
 
-  /** Not after a restart of the host. */
+  /** Returns false after a reboot of the host. */
   async hasNamespace(): Promise<boolean> {
     return isNamespace(this.#namespace);
   }
 
-  /** There must be nothing yet. Rejects with a `MesarchError` or a system error; then `leave` gives up what there is. */
+  /** The run must have no network state yet. Rejects with a `MesarchError` or a system error; call `leave` to clean up after that. */
   async join(planned: readonly Attachment[]): Promise<JoinedNetworks> {
     await makeDirectory(this.#directory, 0o700);
-    await makeNamespace(this.#namespace, this.#around);
+    await makeNamespace(this.#namespace, this.#runOptions);
     const attachments: Attachment[] = [];
     for (const next of planned) {
-      const note = (now: Attachment): Promise<void> => keep(this.#directory, { attachments: [...attachments, now], isJoined: false });
-      await note(next);
-      attachments.push(await add(next, this.#place(this.#namespace), this.#plugins, note));
+      const record = (current: Attachment): Promise<void> => keep(this.#directory, { attachments: [...attachments, current], isJoined: false });
+      await record(next);
+      attachments.push(await add(next, this.#target(this.#namespace), this.#plugins, record));
     }
-    await admitRequests(attachments, this.#around);
+    await admitRequests(attachments, this.#runOptions);
     await keep(this.#directory, { attachments, isJoined: true });
-    return this.#tell(attachments);
+    return this.#describe(attachments);
   }
 
   /** Rejects with the first error of a plugin. The namespace is released even then, and the call can be repeated. */
   async leave(): Promise<void> {
     if (!(await isThere(this.#directory))) return;
     const { attachments } = await readKept(this.#directory);
-    const place = this.#place((await this.hasNamespace()) ? this.#namespace : "");
+    const target = this.#target((await this.hasNamespace()) ? this.#namespace : "");
     // An earlier release may have recorded a version that the plugins reject. A result would be in the recorded version.
     const negotiated = async (each: Attachment): Promise<Attachment> =>
       each.result === undefined ? { ...each, network: await this.#versions.negotiate(each.network) } : each;
     try {
-      await remove(await Promise.all(attachments.map(negotiated)), place, this.#plugins);
+      await remove(await Promise.all(attachments.map(negotiated)), target, this.#plugins);
     } finally {
-      await releaseNamespace(this.#namespace, this.#around);
+      await releaseNamespace(this.#namespace, this.#runOptions);
     }
     await rm(this.#directory, { recursive: true });
   }
@@ -94,17 +94,17 @@ export class RunNetworks {
   async restoreFirewall(): Promise<void> {
     const attachments = await this.activeAttachments();
     for (const attachment of attachments) {
-      await restoreMasquerading(this.#runId, attachment, this.#around);
-      await addRulesAgain(attachment, this.#place(this.#namespace), this.#plugins);
+      await restoreMasquerading(this.#runId, attachment, this.#runOptions);
+      await addRulesAgain(attachment, this.#target(this.#namespace), this.#plugins);
     }
-    await admitRequests(attachments, this.#around);
+    await admitRequests(attachments, this.#runOptions);
   }
 
-  #place(namespace: string): Place {
-    return { runId: this.#runId, namespace, lock: this.#around.lock };
+  #target(namespace: string): Place {
+    return { runId: this.#runId, namespace, lock: this.#runOptions.lock };
   }
 
-  #tell(attachments: readonly Attachment[]): JoinedNetworks {
+  #describe(attachments: readonly Attachment[]): JoinedNetworks {
     const [hostAddress] = attachments.filter(isRoutedByHost).flatMap((attachment) => factsOf(attachment).gateways);
     const networks = attachments.map((attachment) => {
       const { addresses, dns } = factsOf(attachment);
