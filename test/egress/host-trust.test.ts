@@ -1,18 +1,17 @@
 /** Each client runs in its own process, whose host CAs are given by SSL_CERT_FILE. */
-import { execFile } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
-import { promisify } from "node:util";
 import test from "ava";
 import { TestAuthority } from "../support/test-authority.ts";
 
 const load = (path: string): string => `(await import(${JSON.stringify(import.meta.resolve(`../../src/${path}`))}))`;
 
 const exportSpan = (protocol: string): string => `
-  Object.assign(process.env, { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: url, OTEL_EXPORTER_OTLP_PROTOCOL: "${protocol}", OTEL_TRACES_SAMPLER: "always_on" });
+  Object.assign(process.env, { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: url, OTEL_EXPORTER_OTLP_PROTOCOL: "${protocol}", OTEL_TRACES_SAMPLER: "always_on", OTEL_BSP_SCHEDULE_DELAY: "1" });
   const log = ${load("telemetry/logs/logger.ts")}.createLogger({ service: "test", role: "master", name: "m", level: "error" });
-  await using telemetry = await ${load("telemetry/start.ts")}.startTelemetry({ role: "master", version: "1", name: "m", log });
+  const telemetry = await ${load("telemetry/start.ts")}.startTelemetry({ role: "master", version: "1", name: "m", log });
   telemetry.startSpan("mesarch.commit").end();`;
 
 const clients = {
@@ -30,17 +29,22 @@ const clients = {
 /** Returns whether the program sent a request to a server whose CA the host trusts, or does not trust. */
 async function reachesServer(program: string, isTrusted: boolean): Promise<boolean> {
   await using ca = await TestAuthority.create();
-  let isReached = false;
-  const server = createSecureServer({ ...(await ca.issue("localhost")), allowHTTP1: true }, (request, response) => {
-    isReached = true;
-    request.resume().on("end", () => response.end("{}"));
-  });
+  const outcome = Promise.withResolvers<boolean>();
+  const server = createSecureServer({ ...(await ca.issue("localhost")), allowHTTP1: true }, () => outcome.resolve(true));
+  server.on("connection", (socket) => socket.on("close", () => outcome.resolve(false)));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `https://localhost:${(server.address() as AddressInfo).port}`;
-  const script = `const url = "${url}"; try { ${program} } catch (error) { console.error(error) } process.exit();`;
+  const script = `const url = "${url}"; try { ${program} } catch (error) { console.error(error) } setInterval(() => {}, 1000);`;
   const env = { PATH: process.env["PATH"], ...(isTrusted && { SSL_CERT_FILE: ca.path }) };
-  await promisify(execFile)(process.execPath, ["--input-type=module", "-e", script], { env }).finally(() => server.close());
-  return isReached;
+  const client = spawn(process.execPath, ["--input-type=module", "-e", script], { env, stdio: "ignore" });
+  const exited = once(client, "exit");
+  try {
+    return await Promise.race([outcome.promise, exited.then(() => Promise.reject(new Error("the client exited without connecting")))]);
+  } finally {
+    client.kill("SIGKILL");
+    await exited;
+    server.close();
+  }
 }
 
 for (const [name, program] of Object.entries(clients)) {

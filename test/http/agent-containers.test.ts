@@ -394,7 +394,7 @@ test("Mesos 13.4: waiting for a container reports the limitation that ended it",
   });
 
   const ordered = await serve(t);
-  ordered.taskEnded({ killed: true, memoryLimit: 1 });
+  ordered.taskEnded({ killed: true });
   t.deepEqual(await ordered.wait(ordered.id()), { exit_status: 9 });
 });
 

@@ -39,7 +39,7 @@ test.serial("who has no name of its own still finds others", async (t) => {
     syncBuiltinESMExports();
   });
   await hostWhoseGetent(t, "echo someone:x:4711:4712::/:/bin/sh");
-  t.deepEqual(await findAccount("someone", true), { name: "someone", uid: 4711, gid: 4712 });
+  t.deepEqual(await findAccount("someone", true), { name: "someone", uid: 4711, gid: 4712, home: "/" });
   t.is(await findAccount(String(process.getuid?.()), true), undefined);
 });
 
