@@ -11,15 +11,15 @@ const SHELLS = ["/bin/dash", "/bin/bash", "/bin/busybox"].filter((shell) => exis
 const script = await readFile(new URL("../../src/fetcher/fetch.sh", import.meta.url), "utf8");
 
 for (const shell of SHELLS) {
-  test(`${shell} fetches, and ends with its input whatever it is doing`, async (t) => {
+  test(`${shell} runs the fetch script, and kills it when standard input closes`, async (t) => {
     const cwd = await mkdtemp(join(tmpdir(), "mesarch-fetch-"));
     t.teardown(() => rm(cwd, { recursive: true }));
     const start = (name: string) => {
-      const words = shell.endsWith("busybox") ? [shell, "sh"] : [shell];
-      const child = spawn("setsid", words, { cwd, stdio: ["pipe", "ignore", "inherit", "pipe"] });
+      const argv = shell.endsWith("busybox") ? [shell, "sh"] : [shell];
+      const child = spawn("setsid", argv, { cwd, stdio: ["pipe", "ignore", "inherit", "pipe"] });
       child.stdin!.write(`name=${name}\n${script}`);
       const content = child.stdio[3] as Writable;
-      // Whoever is killed leaves some of it.
+      // A killed script leaves some of the content unread.
       content.on("error", () => {});
       return { child, content, exit: once(child, "exit") };
     };

@@ -20,9 +20,9 @@ interface FetchOptions {
   readonly hadoopHome?: string;
 }
 
-/** A fetcher, sandboxes, files to fetch and a server that has them, all in one directory. */
+/** A test fixture with a fetcher, its sandboxes, the files to fetch and an HTTP server for them, all in one directory. */
 export class FetchWorld implements AsyncDisposable {
-  /** Whether tasks may run as others. */
+  /** Whether tasks can run as other users. */
   static readonly hasUsers = process.getuid?.() === 0;
 
   readonly directory: string;
@@ -37,14 +37,14 @@ export class FetchWorld implements AsyncDisposable {
 
   static async make(options: FetchOptions = {}, parent = tmpdir()): Promise<FetchWorld> {
     const directory = await mkdtemp(join(parent, "mesarch-fetch-"));
-    // Other users have to get at the files.
+    // Other users must be able to read the files.
     await chmod(directory, 0o755);
     await mkdir(join(directory, "files"));
     const fetcher = await FetchWorld.open(directory, options);
     return new FetchWorld(directory, fetcher, await BareServer.listen(join(directory, "files")));
   }
 
-  /** Another process of the agent would have one like this. */
+  /** Creates a fetcher on an existing directory, as a restarted agent would. */
   static async open(
     directory: string,
     { cacheBytes = 1_000, stallMs = 60_000, clock = systemClock, hadoopHome }: FetchOptions = {},
@@ -58,7 +58,7 @@ export class FetchWorld implements AsyncDisposable {
     return { runId, sandbox: join(this.directory, "sandboxes", runId), uris, ...(user !== undefined && { user }) };
   }
 
-  /** What is in the sandbox after a fetch of these. */
+  /** Fetches the URIs into a new sandbox, and returns its content. */
   async fetch(uris: FetchOrder["uris"], user?: string): Promise<Record<string, string>> {
     const order = this.order(uris, user);
     await this.fetcher.fetch(order, new AbortController().signal);
@@ -74,7 +74,7 @@ export class FetchWorld implements AsyncDisposable {
     return this.file(name);
   }
 
-  /** An archive in the form that its name says, of what a shell script leaves in an empty directory. */
+  /** Runs a shell script in an empty directory, and packs the result. The suffix of `name` selects the compression. */
   async pack(name: string, script: string, ...options: string[]): Promise<string> {
     const cwd = await mkdtemp(join(this.directory, "pack-"));
     await run("sh", ["-ec", script], { cwd });
@@ -89,7 +89,7 @@ export class FetchWorld implements AsyncDisposable {
   }
 }
 
-/** By path: the text of a file, with a star if it can be executed, or where a link leads. Logs are left out where they are empty. */
+/** Maps each path to the file's text, followed by a star if it is executable, or to the link's target. Empty logs are omitted. */
 export async function contentOf(directory: string): Promise<Record<string, string>> {
   const content: Record<string, string> = {};
   for (const name of (await readdir(directory, { recursive: true })).sort()) {
@@ -103,17 +103,17 @@ export async function contentOf(directory: string): Promise<Record<string, strin
   return content;
 }
 
-/** However it ends. */
+/** Resolves when the connection closes, with or without an error. */
 export function endOf(connection: Socket): Promise<void> {
   return new Promise((resolve) => connection.once("close", () => resolve()));
 }
 
 /**
- * The least that a framework may call a server: HTTP/1.0, no lengths, the end of the file is the end of the connection.
- * Paths that begin with `slow` get only their first bytes, until the client leaves.
+ * A minimal server, such as a framework may provide: HTTP/1.0 without Content-Length, so closing the connection ends the body.
+ * For a path that starts with `slow`, it sends only the first bytes and keeps the connection open.
  */
 export class BareServer implements AsyncDisposable {
-  /** Paths asked for. */
+  /** The requested paths. */
   readonly asked: string[] = [];
   readonly slow = new Arrivals<Socket>();
   readonly #server: Server;
@@ -123,7 +123,7 @@ export class BareServer implements AsyncDisposable {
     this.#directory = directory;
     this.#server = createServer((socket) => {
       socket.on("error", () => {});
-      socket.once("data", (request) => void this.#answer(socket, /^GET \/(\S*)/.exec(request.toString())?.[1] ?? ""));
+      socket.once("data", (request) => void this.#respond(socket, /^GET \/(\S*)/.exec(request.toString())?.[1] ?? ""));
     });
   }
 
@@ -142,7 +142,7 @@ export class BareServer implements AsyncDisposable {
     await new Promise((resolve) => this.#server.close(resolve));
   }
 
-  async #answer(socket: Socket, path: string): Promise<void> {
+  async #respond(socket: Socket, path: string): Promise<void> {
     this.asked.push(path);
     const file = await readFile(join(this.#directory, path.replace(/\?.*/, ""))).catch(() => undefined);
     if (path.startsWith("slow")) {

@@ -9,13 +9,13 @@ import { SmallDisk } from "../support/small-disk.ts";
 import { contentOf, endOf, FetchWorld } from "./fetch-world.ts";
 
 const never = new AbortController().signal;
-/** Holds deep/run, which can be executed; and ../outside. */
+/** `ZIP` contains the executable deep/run, and `ZIP_OUTSIDE` contains ../outside. */
 const ZIP =
   "UEsDBBQAAAAAAAAAIQBXaMLiBgAAAAYAAAAIAAAAZGVlcC9ydW56aXBwZWRQSwECFAMUAAAAAAAAACEAV2jC4gYAAAAGAAAACAAAAAAAAAAAAAAA7YEAAAAAZGVlcC9ydW5QSwUGAAAAAAEAAQA2AAAALAAAAAAA";
 const ZIP_OUTSIDE =
   "UEsDBBQAAAAAAEAilF2DFtyMAQAAAAEAAAAKAAAALi4vb3V0c2lkZXhQSwECFAMUAAAAAABAIpRdgxbcjAEAAAABAAAACgAAAAAAAAAAAAAAgAEAAAAALi4vb3V0c2lkZVBLBQYAAAAAAQABADgAAAApAAAAAAA=";
 
-test("files come from the host and from a server without lengths, with the name and mode that was asked for", async (t) => {
+test("local files and responses without Content-Length are fetched with the requested name and mode", async (t) => {
   await using w = await FetchWorld.make();
   const path = await w.put("my file", "text");
   await w.put("tool", "#!/bin/sh");
@@ -23,7 +23,7 @@ test("files come from the host and from a server without lengths, with the name 
     { value: path },
     { value: `file://${path}`, outputFile: "a/b/c" },
     { value: w.server.url("tool?key=1") },
-    // More than a shell reads of its input at once.
+    // This is longer than a shell's input buffer.
     { value: w.server.url(`tool?${"x".repeat(20_000)}`), outputFile: "long" },
     { value: w.server.url("tool"), outputFile: "bin/tool", executable: true },
   ]);
@@ -37,7 +37,7 @@ test("files come from the host and from a server without lengths, with the name 
   });
 });
 
-test("what only Hadoop knows is read by its client, as the user of the task", async (t) => {
+test("other URI schemes are read by the Hadoop client, as the task's user", async (t) => {
   const home = await mkdtemp(join(tmpdir(), "mesarch-hadoop-"));
   t.teardown(() => rm(home, { recursive: true }));
   await mkdir(join(home, "bin"));
@@ -55,13 +55,13 @@ test("what only Hadoop knows is read by its client, as the user of the task", as
   await t.throwsAsync(w.fetch([{ value: "s3a://key:hunter2@bucket/lost?token=hunter2" }]), { message: quoted });
 });
 
-test("without a client of Hadoop it is said what is missing", async (t) => {
+test("the error for a missing Hadoop client names the program and the option", async (t) => {
   await using w = await FetchWorld.make({ hadoopHome: "/nowhere" });
   const error = await t.throwsAsync<MesarchError>(w.fetch([{ value: "hdfs://name/a" }]), { message: /\/nowhere\/bin\/hadoop: .*not found/ });
   t.regex(error!.remedy!, /--hadoop-home/);
 });
 
-test("archives are unpacked and kept, unless nobody wants that", async (t) => {
+test("archives are unpacked and kept, unless extract is false", async (t) => {
   await using w = await FetchWorld.make();
   for (const form of ["tar", "tar.gz", "tgz", "tar.bz2", "tar.xz", "tar.zst"]) {
     const path = await w.pack(`some.${form}`, "mkdir bin; echo run > bin/run; chmod 755 bin/run; chmod 555 bin; ln -s bin/run link");
@@ -103,7 +103,7 @@ test("the link with the plain name does not replace the file of another URI", as
   for (const order of [uris, uris.toReversed()]) t.deepEqual(await w.fetch(order), { tool: "local", "tool?v=2": "remote" });
 });
 
-test("nothing gets out of the sandbox: not by '..', absolute names, nor links of the same or another URI", async (t) => {
+test("a fetch cannot escape the sandbox through '..', absolute paths, or links from the same or another URI", async (t) => {
   await using w = await FetchWorld.make();
   const outside = join(w.directory, "outside");
   await mkdir(outside);
@@ -124,7 +124,7 @@ test("nothing gets out of the sandbox: not by '..', absolute names, nor links of
   ] as const) {
     await t.throwsAsync(w.fetch([...uris]), { message });
   }
-  // Taken to be relative, or replaced.
+  // These paths are treated as relative, or the link is replaced.
   const absolute = await w.pack("absolute.tar", "echo harm > victim", `--transform=s,^,${outside}/,`, "victim");
   t.is((await w.fetch([{ value: absolute }]))[victim.slice(1)], "harm\n");
   t.is((await w.fetch([{ value: await w.put("dots.zip", Buffer.from(ZIP_OUTSIDE, "base64")) }]))["outside"], "x");
@@ -132,7 +132,7 @@ test("nothing gets out of the sandbox: not by '..', absolute names, nor links of
   t.deepEqual(await contentOf(outside), { victim: "unharmed" });
 });
 
-test("a log that is a link is no log", async (t) => {
+test("a fetch fails if it makes a log file a symbolic link", async (t) => {
   await using w = await FetchWorld.make();
   const victim = await w.put("victim", "unharmed");
   await t.throwsAsync(w.fetch([{ value: await w.pack("log.tar", `ln -s ${victim} stdout`) }]), {
@@ -141,7 +141,7 @@ test("a log that is a link is no log", async (t) => {
   t.is(await readFile(victim, "utf8"), "unharmed");
 });
 
-test.runIf(FetchWorld.hasUsers)("everything is done with the rights of the task's user, and is theirs", async (t) => {
+test.runIf(FetchWorld.hasUsers)("a fetch runs with the permissions of the task's user, who owns the files", async (t) => {
   await using w = await FetchWorld.make();
   const order = w.order(
     [{ value: await w.pack("some.tar", "echo > file") }, { value: w.server.url("some.tar"), outputFile: "x/y", cache: true }],
@@ -156,7 +156,7 @@ test.runIf(FetchWorld.hasUsers)("everything is done with the rights of the task'
   t.regex(error!.remedy!, /task's user can read/);
 });
 
-test("a failure names the URI without its secrets, says why and what to do, and leaves only that in the sandbox", async (t) => {
+test("a failure reports the redacted URI, the cause and a remedy, and leaves only the error in the sandbox", async (t) => {
   await using w = await FetchWorld.make({ hadoopHome: "/nowhere" });
   const order = w.order([{ value: await w.put("good", "text") }, { value: w.server.url("none?key=secret").replace("//", "//me:secret@") }]);
   const error = await t.throwsAsync<MesarchError>(w.fetcher.fetch(order, never));
@@ -171,14 +171,14 @@ test("a failure names the URI without its secrets, says why and what to do, and 
   t.regex(await failing(await w.put("bad.tar", "no archive")), /bad\.tar: tar: /);
 });
 
-test("a server that falls silent is given up after a while", async (t) => {
+test("a fetch from a server that stops sending times out", async (t) => {
   await using w = await FetchWorld.make({ stallMs: 1_000 });
   await t.throwsAsync(w.fetch([{ value: w.server.url("slow") }]), { message: /curl: \(28\)/ });
 });
 
-test("whatever stands still is given up, though nobody says so", async (t) => {
+test("a fetch that makes no progress times out even if its tool reports no error", async (t) => {
   let isWaiting = false;
-  // Then it is looked at so often that a client which waits for its server gets no turn in between.
+  // Once the client waits for the server, the checks run so often that it is not scheduled between them.
   const clock: Clock = { ...systemClock, after: (ms, act) => systemClock.after(isWaiting ? 0 : ms, act) };
   await using w = await FetchWorld.make({ clock });
   const fetching = w.fetch([{ value: w.server.url("slow") }]);
@@ -190,7 +190,7 @@ test("whatever stands still is given up, though nobody says so", async (t) => {
   await closed;
 });
 
-test.runIf(SmallDisk.possible)("a download ends before it has filled the disk", async (t) => {
+test.runIf(SmallDisk.possible)("a download is aborted before it fills the disk", async (t) => {
   await using disk = await SmallDisk.mount(8);
   await using w = await FetchWorld.make({}, disk.directory);
   const fetching = w.fetch([{ value: w.server.url("slow") }]);
@@ -200,20 +200,20 @@ test.runIf(SmallDisk.possible)("a download ends before it has filled the disk", 
   await t.throwsAsync(w.fetch([{ value: w.server.url("slow") }]), { message: /almost full/ });
 });
 
-test("who gives up ends everything at once", async (t) => {
+test("aborting a fetch closes its connection and empties the sandbox", async (t) => {
   await using w = await FetchWorld.make();
-  const given = new AbortController();
+  const controller = new AbortController();
   const order = w.order([{ value: w.server.url("slow") }]);
-  const fetching = w.fetcher.fetch(order, given.signal);
+  const fetching = w.fetcher.fetch(order, controller.signal);
   const connection = await w.server.slow.next();
   const closed = endOf(connection);
-  given.abort();
+  controller.abort();
   await t.throwsAsync(fetching, { name: "AbortError" });
   await closed;
   t.deepEqual(await contentOf(order.sandbox), {});
 });
 
-test("an agent that was killed while it fetched leaves nothing to the next; what is whole is not fetched again", async (t) => {
+test("a killed agent's partial fetch is discarded, and a complete fetch is not repeated", async (t) => {
   await using w = await FetchWorld.make();
   const order = w.order([{ value: w.server.url("file") }]);
   await w.put("file", "text");
@@ -228,7 +228,7 @@ test("an agent that was killed while it fetched leaves nothing to the next; what
   t.deepEqual(w.server.asked, ["file"]);
 });
 
-test("what is cached is fetched once, also for many at a time, and only the content of an archive is kept", async (t) => {
+test("a cached URI is downloaded once for concurrent fetches, and only the content of an archive is copied", async (t) => {
   await using w = await FetchWorld.make({ cacheBytes: 100_000 });
   await w.pack("some.tar", "echo text > file");
   const uris = [{ value: w.server.url("some.tar"), cache: true, outputFile: "other" }];
@@ -240,7 +240,7 @@ test("what is cached is fetched once, also for many at a time, and only the cont
   t.deepEqual(w.server.asked, ["some.tar"]);
 });
 
-test("the cache keeps what was used last, and nothing that is larger than it", async (t) => {
+test("the cache evicts the least recently used file, and does not keep a file that exceeds its size", async (t) => {
   await using w = await FetchWorld.make({ cacheBytes: 1_000 });
   for (const [name, size] of Object.entries({ a: 400, b: 400, c: 400, large: 2_000 })) await w.put(name, name.slice(0, 1).repeat(size));
   const fetch = async (name: string): Promise<void> => {
@@ -252,7 +252,7 @@ test("the cache keeps what was used last, and nothing that is larger than it", a
   t.is((await readdir(join(w.directory, "fetched"))).length, 2);
 });
 
-test("a shared download outlives who asked first, and ends with the last one who waits; a failed one is tried again", async (t) => {
+test("a shared download continues after its first caller aborts, and a failed download is not cached", async (t) => {
   await using w = await FetchWorld.make();
   const uris = [{ value: w.server.url("slow"), cache: true }];
   const [first, second] = [new AbortController(), new AbortController()];
@@ -270,7 +270,7 @@ test("a shared download outlives who asked first, and ends with the last one who
   t.deepEqual(await w.fetch([{ value: w.server.url("late"), cache: true }]), { late: "text" });
 });
 
-test("without a cache, what is to be cached is fetched each time", async (t) => {
+test("with the cache disabled, a cacheable URI is downloaded each time", async (t) => {
   await using w = await FetchWorld.make({ cacheBytes: 0 });
   await w.put("file", "text");
   for (let i = 0; i < 2; i++) t.deepEqual(await w.fetch([{ value: w.server.url("file"), cache: true }]), { file: "text" });

@@ -6,7 +6,7 @@ const source = (value: string, home?: string): Wanted["source"] => readUri({ val
 const name = (value: string, outputFile?: string): string => readUri({ value, outputFile }, undefined).name;
 const archive = (uri: CommandInfo_URI): Wanted["archive"] => readUri(uri, undefined).archive;
 
-test("files of the host have many names", (t) => {
+test("a URI is classified as local, remote or Hadoop in all its spellings", (t) => {
   for (const value of ["/a/b c", "file:///a/b c", "file://localhost/a/b c", "file:/a/b c", " /a/b c "])
     t.deepEqual(source(value), { kind: "local", path: "/a/b c" });
   t.deepEqual(source("b", "/home"), { kind: "local", path: "/home/b" });
@@ -14,14 +14,14 @@ test("files of the host have many names", (t) => {
   t.deepEqual(source(" hdfs://h/a"), { kind: "hadoop", uri: "hdfs://h/a" });
 });
 
-test("a file is named like the last part of its URI, as Mesos has it, or as its output_file says", (t) => {
+test("a file is named after the last segment of its URI, as in Mesos, unless output_file is set", (t) => {
   t.is(name("http://h/a/b.tgz?x=1"), "b.tgz?x=1");
   t.is(name("/a/b"), "b");
   t.is(name("http://h", "c"), "c");
   t.is(name("http://h/a", "./x//y"), "x/y");
 });
 
-test("the name in the path of a URI is a link, or the name itself if that of Mesos is invalid", (t) => {
+test("the name in a URI's path becomes a link, or the file name if the name that Mesos would use is invalid", (t) => {
   const names = (value: string): unknown[] => [name(value), readUri({ value }, undefined).link];
   t.deepEqual(names("http://h/a%20b?x=1#y"), ["a%20b?x=1#y", "a b"]);
   t.deepEqual(names("http://h/o/..%2F..%2Fa"), ["..%2F..%2Fa", "a"]);
@@ -49,7 +49,7 @@ test("an archive is recognized by the name in its URI or by its output_file, wit
   }
 });
 
-test("what cannot be fetched is refused with what to do", (t) => {
+test("an invalid URI is rejected with the reason and a remedy", (t) => {
   for (const [uri, message, remedy] of [
     [{ value: "" }, /relative/, /absolute/],
     [{ value: "http://h" }, /end with a file name/, /output_file/],

@@ -11,7 +11,7 @@ const never = new AbortController().signal;
 const plain = Buffer.from("a layer without compression");
 const layer = { bytes: plain, diffId: digestOf(plain), mediaType: "application/vnd.oci.image.layer.v1.tar" };
 
-/** A tar file of these, and others that a script makes. */
+/** Returns the path of a tar archive of `files` and of any files that `script` creates. */
 async function pack(t: ExecutionContext, files: Readonly<Record<string, Uint8Array | string>>, script = "", ...options: string[]): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-archive-"));
   t.teardown(() => rm(directory, { recursive: true }));
@@ -42,10 +42,10 @@ async function commandIn(path: string, tag?: string): Promise<string | undefined
 }
 
 function checkDigest(bytes: Uint8Array, { digest }: Descriptor): void {
-  if (digestOf(bytes) !== digest) throw new Error(`another layer than ${digest}`);
+  if (digestOf(bytes) !== digest) throw new Error(`the layer does not match ${digest}`);
 }
 
-test("docker save, also as it was once: layers are links to those of other images", async (t) => {
+test("a legacy docker save archive is read, including layers that are links to those of other images", async (t) => {
   const [one, two] = ["one", "two"].map((name) => buildImage([layer], { Cmd: [name] }).blobs[0]!);
   const long = `${"d".repeat(80)}/${"e".repeat(60)}`;
   const images = [
@@ -61,7 +61,7 @@ test("docker save, also as it was once: layers are links to those of other image
   }
 });
 
-test("a layout of OCI, of which that of the tag is taken", async (t) => {
+test("the tag selects the image in an OCI layout", async (t) => {
   const images = ["one", "two"].map((name) => buildImage([layer], { Cmd: [name] }));
   const manifests = images.map(({ manifest }, at) => ({
     mediaType: "application/vnd.oci.image.manifest.v1+json",
@@ -74,7 +74,7 @@ test("a layout of OCI, of which that of the tag is taken", async (t) => {
   t.is(await commandIn(path), "one");
 });
 
-test("what holds no image says why", async (t) => {
+test("a file that holds no image is rejected with the reason", async (t) => {
   const fails = async (path: string, code: string, message: RegExp): Promise<void> => void (await t.throwsAsync(commandIn(path), { code, message }));
   const path = await pack(t, { "manifest.json": "[]" });
   await fails(path, "invalid", /^manifest.json in .*x.tar is damaged$/);

@@ -1,4 +1,4 @@
-/** A containerd that hangs: it takes connections and questions, and says nothing. */
+/** Tests the client against a hung containerd, which accepts connections and requests but never responds. */
 import test, { type ExecutionContext } from "ava";
 import { Server, ServerCredentials, status } from "@grpc/grpc-js";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -10,7 +10,7 @@ import { ContentService, WriteAction } from "../../src/wire/gen/containerd/conte
 import { DiffService } from "../../src/wire/gen/containerd/diff.ts";
 import { IntrospectionService } from "../../src/wire/gen/containerd/introspection.ts";
 
-/** With `hang` it stops answering, as a process does that is stopped. */
+/** Starts a fake containerd that stops responding, like a stopped process, once it receives blob data or a layer to unpack. */
 async function world(t: ExecutionContext) {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-containerd-"));
   const socket = join(directory, "socket");
@@ -22,7 +22,7 @@ async function world(t: ExecutionContext) {
     begun.resolve();
   };
   server.addService(IntrospectionService, {
-    plugins: (_, answer) => void (hangs || answer(null, { plugins: [{ id: "native", exports: {} }] })),
+    plugins: (_, respond) => void (hangs || respond(null, { plugins: [{ id: "native", exports: {} }] })),
   });
   server.addService(
     { write: ContentService.write },
@@ -46,7 +46,7 @@ async function world(t: ExecutionContext) {
 
 const blob = { mediaType: "", digest: "sha256:x", size: 1 };
 
-test("a write to a containerd that hangs is given up, and the reason is told", async (t) => {
+test("a write to a hung containerd times out and reports the reason", async (t) => {
   const { containerd, begun } = await world(t);
   const source = async function* () {
     yield Buffer.from("x");
@@ -57,7 +57,7 @@ test("a write to a containerd that hangs is given up, and the reason is told", a
   t.like(inWords(error), { code: "unavailable", message: "containerd does not answer" });
 });
 
-test("so is what may take long, such as the unpacking of a layer", async (t) => {
+test("a long-running call to a hung containerd, such as unpacking a layer, times out", async (t) => {
   const { containerd, begun } = await world(t);
   const error = await t.throwsAsync(containerd.askAtLeisure(DiffService.apply, { diff: blob, mounts: [] }));
   await begun;

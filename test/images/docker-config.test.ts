@@ -17,7 +17,7 @@ test("credentials are found in all forms that Docker has written", (t) => {
   t.deepEqual(credentialsFor("host", JSON.stringify({ auths: { host: { auth, identitytoken: "x" } } })), { kind: "identity", token: "x" });
 });
 
-test("there may be none", (t) => {
+test("a configuration without a usable entry for the registry yields no credentials", (t) => {
   for (const config of [
     {},
     { auths: {} },
@@ -30,7 +30,7 @@ test("there may be none", (t) => {
   }
 });
 
-test("what is none is refused without being repeated", (t) => {
+test("an invalid configuration is rejected without quoting its text", (t) => {
   for (const text of ["secret", "[]", "1", '{"auths": secret']) {
     const error = t.throws(() => credentialsFor("host", text), { code: "invalid" });
     t.false(error.message.includes("secret"));
@@ -56,7 +56,7 @@ test("the entry with the longest path that contains the repository is used", (t)
   t.deepEqual(credentialsFor("host", JSON.stringify({ auths: { host: {}, "https://host": { auth: base64("me:a:b") } } })), secret);
 });
 
-test("a helper is asked under the key that docker login uses, and its name cannot be a path", (t) => {
+test("a credential helper is called with the key that docker login uses, and its name cannot be a path", (t) => {
   t.deepEqual(findHelper('{"credsStore": "pass"}', "docker.io"), { name: "pass", server: "https://index.docker.io/v1/" });
   t.deepEqual(findHelper('{"credsStore": "pass", "auths": {"https://host": {}}}', "host"), { name: "pass", server: "https://host" });
   t.is(findHelper('{"credsStore": "pass", "credHelpers": {"host": ""}}', "host"), undefined);

@@ -16,14 +16,14 @@ import { eventually } from "../support/eventually.ts";
 import { hasProgram } from "../support/host-programs.ts";
 
 export const run = promisify(execFile);
-/** scripts/test brings what a host lacks. */
+/** scripts/test installs the tools that the host lacks here. */
 const tools = join(import.meta.dirname, "../../.tools");
 const busybox = ["/bin/busybox", `${tools}/bin/busybox`].find((path) => existsSync(path));
 
-/** Why images cannot be tried here; undefined: they can. */
+/** The prerequisite of the image tests that this host lacks, if any. */
 export const lacking =
   process.getuid?.() !== 0
-    ? "it takes root"
+    ? "root access"
     : (["containerd", "docker-registry"].find((program) => !hasProgram(program)) ?? (busybox === undefined ? "busybox" : undefined));
 
 /** Each blob is hashed once, however many images and registries have it. */
@@ -31,12 +31,12 @@ export const digestOfBlob = memoized((bytes: Buffer) => digestOf(bytes));
 
 export interface Layer {
   readonly bytes: Buffer;
-  /** Of what it is without compression. */
+  /** The digest of the uncompressed layer. */
   readonly diffId: string;
   readonly mediaType: string;
 }
 
-/** A layer of what a shell script leaves in an empty directory, where `$BUSYBOX` is a program to copy. */
+/** Runs a shell script in an empty directory, and packs the result as a layer. The script can copy the program `$BUSYBOX`. */
 export async function makeLayer(script: string, compression: "" | "gzip" | "zstd" = "gzip"): Promise<Layer> {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-layer-"));
   try {
@@ -57,7 +57,7 @@ export async function makeLayer(script: string, compression: "" | "gzip" | "zstd
 const SHELL = "mkdir bin etc tmp proc; cp $BUSYBOX bin/busybox; ln -s busybox bin/sh; echo root:x:0:0::/:/bin/sh > etc/passwd";
 const shells: { gzip?: Promise<Layer>; zstd?: Promise<Layer> } = {};
 
-/** A root with a shell. It is packed once. */
+/** Returns a base layer with a shell. It is built only once. */
 export const shellLayer = (compression: "gzip" | "zstd" = "gzip"): Promise<Layer> => (shells[compression] ??= makeLayer(SHELL, compression));
 
 export interface BuiltImage {
@@ -83,7 +83,7 @@ export function buildImage(
   return { manifest: Buffer.from(JSON.stringify(manifest)), blobs: [file, ...layers.map(({ bytes }) => bytes)] };
 }
 
-/** Debian's registry, with nothing in it. */
+/** An empty instance of Debian's docker-registry. */
 export class TestRegistry implements AsyncDisposable {
   readonly address: string;
   readonly #process: ChildProcess;
@@ -107,21 +107,21 @@ export class TestRegistry implements AsyncDisposable {
     };
     await writeFile(join(directory, "config.yml"), JSON.stringify(config));
     const process = spawn("docker-registry", ["serve", join(directory, "config.yml")], { stdio: ["ignore", "ignore", "inherit"] });
-    await eventually("the registry answers", async () => (await fetch(`http://${address}/v2/`)).ok);
+    await eventually("the registry responds", async () => (await fetch(`http://${address}/v2/`)).ok);
     return new TestRegistry(address, process, directory);
   }
 
-  /** Returns its reference. */
+  /** Returns the reference of the pushed image. */
   async push(name: string, { manifest, blobs }: BuiltImage, mediaType = "application/vnd.oci.image.manifest.v1+json"): Promise<string> {
     const [repository, tag = "latest"] = name.split(":");
     for (const blob of blobs) {
       const begun = await fetch(`http://${this.address}/v2/${repository}/blobs/uploads/`, { method: "POST" });
       const target = new URL(begun.headers.get("location")!, `http://${this.address}`);
       target.searchParams.set("digest", digestOfBlob(blob));
-      await accepted(await fetch(target, { method: "PUT", body: new Uint8Array(blob) }));
+      await checkOk(await fetch(target, { method: "PUT", body: new Uint8Array(blob) }));
     }
     const headers = { "content-type": mediaType };
-    await accepted(
+    await checkOk(
       await fetch(`http://${this.address}/v2/${repository}/manifests/${tag}`, { method: "PUT", headers, body: new Uint8Array(manifest) }),
     );
     return `${this.address}/${repository}:${tag}`;
@@ -135,11 +135,11 @@ export class TestRegistry implements AsyncDisposable {
   }
 }
 
-async function accepted(response: Response): Promise<void> {
-  if (!response.ok) throw new Error(`the registry answers ${response.status}: ${await response.text()}`);
+async function checkOk(response: Response): Promise<void> {
+  if (!response.ok) throw new Error(`the registry responded with ${response.status}: ${await response.text()}`);
 }
 
-/** Images kept by a containerd of their own, which ends with this. */
+/** An image store with its own containerd, which is killed on disposal. */
 export class ImageWorld implements AsyncDisposable {
   static readonly never = new AbortController().signal;
 
@@ -167,7 +167,7 @@ export class ImageWorld implements AsyncDisposable {
     return new ImageWorld(directory, options);
   }
 
-  /** As the next process of the agent would. */
+  /** Reopens the store, as a restarted agent would. */
   async reopen(): Promise<void> {
     await this.images[Symbol.asyncDispose]();
     this.images = openImages(this.options);
@@ -177,7 +177,7 @@ export class ImageWorld implements AsyncDisposable {
     return this.images.rootFor(runId, { reference, isCached: true, ...wanted }, ImageWorld.never);
   }
 
-  /** What a command says with this root, mounted as runs do: in a mount namespace of its own. */
+  /** Runs a command in this root and returns its output. As for a run, the root is mounted in a private mount namespace. */
   async runIn({ mounts }: RootFileSystem, ...command: string[]): Promise<string> {
     const point = await mkdtemp(join(this.directory, "root-"));
     const lines = mounts.map(({ type, source, options }) => `mount -t ${type} -o '${options.join(",")}' ${source} ${point}`);
@@ -185,12 +185,12 @@ export class ImageWorld implements AsyncDisposable {
     return stdout;
   }
 
-  /** Of the containerd that the agent started. */
+  /** The pid of the containerd that the agent started. */
   get pid(): string {
     return readFileSync(join(this.options.directory, "pid"), "utf8").trim();
   }
 
-  /** Resolves when it is gone. Who needs it may have started the next one by then, which is left alone. */
+  /** Resolves when the process has exited. A replacement that the store has started in the meantime is not killed. */
   async killContainerd(): Promise<void> {
     if (!existsSync(join(this.options.directory, "pid"))) return;
     const { pid } = this;

@@ -1,4 +1,4 @@
-/** Images from a real registry, kept by a real containerd. */
+/** Tests the image store with a real image registry and a real containerd. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -13,10 +13,10 @@ import { SmallDisk } from "../support/small-disk.ts";
 import { buildImage, ImageWorld, lacking, type Layer, makeLayer, run, shellLayer, someRun, TestRegistry } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
 
-/** Without what it takes the reason is the title's. */
+/** If a prerequisite is missing, the tests are skipped and their titles name it. */
 const test = lacking === undefined ? anyTest : (title: string, _: unknown): void => anyTest.skip(`${title}: this host has no ${lacking}`, () => {});
 
-test("an image is brought once, and each run has a root of its own on it, also for the next process", async (t) => {
+test("an image is pulled once, and each run gets its own root, which survives an agent restart", async (t) => {
   await using registry = await TestRegistry.start();
   const pullTimes: number[] = [];
   await using w = await ImageWorld.make({ onPulled: (durationMs) => void pullTimes.push(durationMs) });
@@ -32,7 +32,7 @@ test("an image is brought once, and each run has a root of its own on it, also f
   await w.runIn(root!, "/bin/sh", "-c", "echo mine > /data/file");
   t.is(await w.runIn(second!, "/bin/busybox", "cat", "/data/file"), "hello\n");
   const { pid } = w;
-  t.not(readlinkSync(`/proc/${pid}/ns/mnt`), readlinkSync("/proc/self/ns/mnt"), "nothing that it mounts is left");
+  t.not(readlinkSync(`/proc/${pid}/ns/mnt`), readlinkSync("/proc/self/ns/mnt"), "containerd has its own mount namespace");
   await w.reopen();
   t.deepEqual(await w.rootFor(one, reference), root);
   t.is(await w.runIn(root!, "/bin/busybox", "cat", "/data/file"), "mine\n");
@@ -40,7 +40,7 @@ test("an image is brought once, and each run has a root of its own on it, also f
   t.true(pullTimes.length === 1 && pullTimes[0]! > 0, "the one pull is timed");
 });
 
-test("what a run had goes with it, and images that none uses when they are pruned", async (t) => {
+test("releasing a run removes its roots, and pruning removes unused images", async (t) => {
   await using registry = await TestRegistry.start();
   await using w = await ImageWorld.make({ kept: [`${registry.address}/kept`] });
   const shell = await shellLayer();
@@ -67,14 +67,14 @@ test("what a run had goes with it, and images that none uses when they are prune
     ["excluded", "kept", "used"],
   );
   t.is(await w.runIn(used, "/bin/busybox", "cat", "/name"), "used\n");
-  // The shell, three names, and the root of the run and its volume.
+  // Six snapshots remain: the shell layer, three name layers, and the run's root and volume.
   await eventually("the rest is removed", async () => (await readdir(join(used.layers[0]!, "../.."))).length === 6);
   await w.images.release(runs.get("used")!);
   await w.images.prune([]);
   await eventually("all else is removed", async () => (await readdir(join(used.layers[0]!, "../.."))).length === 2);
 });
 
-test("a layer that several tasks and images want is brought once, and unpacked once", async (t) => {
+test("a layer that several tasks and images share is downloaded once and unpacked once", async (t) => {
   const layers = [await shellLayer(), await makeLayer("echo text > text")];
   await using registry = await SmallRegistry.serve(buildImage(layers));
   await using w = await ImageWorld.make();
@@ -86,7 +86,7 @@ test("a layer that several tasks and images want is brought once, and unpacked o
   t.is(registry.asked.filter((asked) => asked.includes("manifests")).length, 3);
 });
 
-test("an image comes although another one, with which it shares layers, is removed meanwhile", async (t) => {
+test("a pull succeeds although an image that shares its layers is pruned meanwhile", async (t) => {
   const [shell, text] = [await shellLayer(), await makeLayer("echo text > text")];
   await using base = await SmallRegistry.serve(buildImage([shell]));
   await using registry = await SmallRegistry.serve(buildImage([shell, text]));
@@ -108,7 +108,7 @@ test("an image comes although another one, with which it shares layers, is remov
   t.is(await w.runIn(await rooted, "/bin/busybox", "cat", "/text"), "text\n");
 });
 
-test("the end of a run without an image needs no containerd, and one that begins as the agent starts keeps its root", async (t) => {
+test("releasing a run without an image needs no containerd, and a run that starts during recovery keeps its root", async (t) => {
   await using registry = await SmallRegistry.serve(buildImage([await shellLayer()]));
   await using w = await ImageWorld.make();
   const [old, lasting, fresh] = [someRun(), someRun(), someRun()];
@@ -120,12 +120,12 @@ test("the end of a run without an image needs no containerd, and one that begins
   await w.killContainerd();
   await w.images.release(someRun());
   await w.images.release(old);
-  t.is(w.pid, pid, "it was not started again");
+  t.is(w.pid, pid, "containerd was not restarted");
   await w.images.release(lasting);
   t.not(w.pid, pid);
 });
 
-test("a tag is asked for again if the task wants that, and names another image by then", async (t) => {
+test("a tag is resolved again if the task disables caching, and later tasks get the new image", async (t) => {
   await using registry = await TestRegistry.start();
   await using w = await ImageWorld.make();
   const push = async (text: string): Promise<string> => registry.push("app", buildImage([await makeLayer(`echo ${text} > text`)], { Cmd: [text] }));
@@ -137,7 +137,7 @@ test("a tag is asked for again if the task wants that, and names another image b
   t.deepEqual((await w.rootFor(someRun(), reference)).config.command, ["new"]);
 });
 
-test("containerd is killed as it starts, in the middle of a pull, and between two steps: it goes on where it was", async (t) => {
+test("a pull resumes after containerd is killed at startup, during a download, or between two steps", async (t) => {
   const large = await makeLayer("mkdir large; head -c 3000000 /dev/urandom > large/file; sha256sum large/file > sum", "");
   await using registry = await SmallRegistry.serve(buildImage([await shellLayer(), large]));
   await using w = await ImageWorld.make();
@@ -150,9 +150,9 @@ test("containerd is killed as it starts, in the middle of a pull, and between tw
     return true;
   };
   const rooted = w.rootFor(someRun(), `${registry.address}/app`);
-  await eventually("it starts", () => endOwnContainerd(w.options.directory));
+  await eventually("containerd starts", () => endOwnContainerd(w.options.directory));
   const data = join(w.options.directory, "data/io.containerd.content.v1.content/ingest");
-  await eventually("a part is there", async () => {
+  await eventually("part of the layer is stored", async () => {
     for (const name of await readdir(data)) {
       const isLarge = (await readFile(join(data, name, "ref"), "utf8")).endsWith(digestOf(large.bytes));
       if (isLarge && (await stat(join(data, name, "data"))).size > 1_000_000) return true;
@@ -170,7 +170,7 @@ test("containerd is killed as it starts, in the middle of a pull, and between tw
   t.deepEqual((await w.rootFor(someRun(), `${registry.address}/app`)).layers.slice(1), root.layers.slice(1));
 });
 
-test("what a containerd had begun when it was killed keeps nobody from the next root", async (t) => {
+test("a snapshot directory left by a killed containerd does not block the next root", async (t) => {
   await using registry = await SmallRegistry.serve(buildImage([await makeLayer("echo text > text")]));
   await using w = await ImageWorld.make();
   await w.rootFor(someRun(), `${registry.address}/app`);
@@ -178,26 +178,26 @@ test("what a containerd had begun when it was killed keeps nobody from the next 
   const roots = join(w.options.directory, "data/io.containerd.snapshotter.v1.overlayfs/snapshots");
   const numbers = (await readdir(roots).catch(() => [])).map(Number);
   if (numbers.length === 0) return t.pass("this host has no overlay file system");
-  // Made, and not yet in its books.
+  // The directory was created, but not yet recorded in containerd's metadata.
   await mkdir(join(roots, String(Math.max(...numbers) + 1), "fs"), { recursive: true });
   t.truthy(await w.rootFor(someRun(), `${registry.address}/app`));
 });
 
-test("the containerd of the host is used if there is one when the first image is wanted, and from then on", async (t) => {
-  if (!SmallDisk.possible) return t.pass("this host mounts no small disk");
+test("the host's containerd is chosen permanently if it is running when the first image is needed", async (t) => {
+  if (!SmallDisk.possible) return t.pass("this host cannot mount a small disk");
   await using disk = await SmallDisk.mount(24);
   await using registry = await SmallRegistry.serve(buildImage([await makeLayer("echo small > text")]));
   await using w = await ImageWorld.make({ hostSocket: join(disk.directory, "socket") });
   const run = someRun();
   await w.images.releaseOthers([]);
   {
-    await using _ = await FullHost.start(disk);
+    await using _ = await SmallDiskContainerd.start(disk);
     await w.rootFor(run, `${registry.address}/app`);
     t.throws(() => w.pid);
   }
   await w.reopen();
   await t.throwsAsync(w.images.release(run), { code: "unavailable", message: /^containerd does not answer at / });
-  await using _ = await FullHost.start(disk);
+  await using _ = await SmallDiskContainerd.start(disk);
   await w.images.release(run);
   t.throws(() => w.pid);
 
@@ -206,10 +206,10 @@ test("the containerd of the host is used if there is one when the first image is
   t.truthy(own.pid);
 });
 
-test("a full disk is told, and harms no image that is there", async (t) => {
-  if (!SmallDisk.possible) return t.pass("this host mounts no small disk");
+test("a full disk is reported, and images can be used again after pruning", async (t) => {
+  if (!SmallDisk.possible) return t.pass("this host cannot mount a small disk");
   await using disk = await SmallDisk.mount(24);
-  await using host = await FullHost.start(disk);
+  await using host = await SmallDiskContainerd.start(disk);
   const small = buildImage([await makeLayer("echo small > text")]);
   const large: Layer = { ...(await makeLayer("true", "")), bytes: randomBytes(26 * 1024 ** 2) };
   await using registry = await SmallRegistry.serve(small);
@@ -222,8 +222,8 @@ test("a full disk is told, and harms no image that is there", async (t) => {
   t.truthy(await w.rootFor(someRun(), `${registry.address}/app`));
 });
 
-/** A containerd that has only a small disk, which others do not see. */
-class FullHost implements AsyncDisposable {
+/** A containerd that stores its data on a small disk in a private mount namespace. */
+class SmallDiskContainerd implements AsyncDisposable {
   readonly socket: string;
   readonly #process: ChildProcess;
 
@@ -232,7 +232,7 @@ class FullHost implements AsyncDisposable {
     this.#process = process;
   }
 
-  static async start({ directory }: SmallDisk): Promise<FullHost> {
+  static async start({ directory }: SmallDisk): Promise<SmallDiskContainerd> {
     const [, holder = "", inside = ""] = /^\/proc\/(\d+)\/root(.*)$/.exec(directory) ?? [];
     const config = `version = 2
 disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]
@@ -244,7 +244,7 @@ address = "${inside}/socket"
     await writeFile(join(directory, "config.toml"), config);
     const process = spawn("nsenter", ["-t", holder, "-m", "containerd", "-l", "error", "-c", `${inside}/config.toml`], { stdio: "ignore" });
     await eventually("containerd listens", () => existsSync(join(directory, "socket")));
-    return new FullHost(join(directory, "socket"), process);
+    return new SmallDiskContainerd(join(directory, "socket"), process);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

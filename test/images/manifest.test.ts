@@ -15,7 +15,7 @@ function index(...platforms: readonly (readonly [architecture: string, variant?:
   return readDocument(bytes({ manifests })) as Extract<Document, { kind: "index" }>;
 }
 
-test("of several platforms that of this host is chosen, in its simplest variant", (t) => {
+test("the manifest for this host's platform is chosen, in its most basic variant", (t) => {
   const at = (host: string, ...platforms: Parameters<typeof index>): string => choose(index(...platforms), ownPlatform(host)).digest[7]!;
   t.is(at("x64", ["arm64"], ["amd64", undefined, "windows"], ["amd64"]), "2");
   t.is(at("x64", ["amd64", "v3"], ["amd64"]), "1");
@@ -31,7 +31,7 @@ test("of several platforms that of this host is chosen, in its simplest variant"
   );
 });
 
-test("what names the platform of this host comes before what names none", (t) => {
+test("an entry for this host's platform is preferred to an entry without a platform", (t) => {
   const platform = { os: "linux", architecture: "arm64", variant: "v8" };
   const manifests = [
     { digest: digest("a"), size: 1 },
@@ -40,7 +40,7 @@ test("what names the platform of this host comes before what names none", (t) =>
   t.is(choose(readDocument(bytes({ manifests })) as Extract<Document, { kind: "index" }>, ownPlatform("arm64")).digest, digest("b"));
 });
 
-test("layers are known by all that is below them", (t) => {
+test("a chain ID depends on the layer and on all layers below it", (t) => {
   const [a, b, c] = [digest("a"), digest("b"), digest("c")];
   const [first, second, third] = chainIds([a, b, c]);
   t.is(first, a);
@@ -59,15 +59,15 @@ test("the configuration of an image may leave out everything but its layers", (t
   });
 });
 
-test("an entry point of one empty word is none, as Docker has it", (t) => {
-  const entrypoint = (...words: string[]): readonly string[] =>
-    readConfigFile(bytes({ rootfs: { diff_ids: [] }, config: { Entrypoint: words, Cmd: ["serve"] } })).image.entrypoint;
+test("an entry point of one empty string is cleared, as in Docker", (t) => {
+  const entrypoint = (...argv: string[]): readonly string[] =>
+    readConfigFile(bytes({ rootfs: { diff_ids: [] }, config: { Entrypoint: argv, Cmd: ["serve"] } })).image.entrypoint;
   t.deepEqual(entrypoint(""), []);
   t.deepEqual(entrypoint("tool", ""), ["tool", ""]);
 });
 
 for (const [what, document, message] of [
-  ["no JSON", "<html>", /it is not JSON/],
+  ["invalid JSON", "<html>", /it is not JSON/],
   ["null", "null", /a required field is missing/],
   ["an old manifest", '{"schemaVersion": 1, "fsLayers": []}', /neither an image manifest nor an image index/],
   [
@@ -81,10 +81,10 @@ for (const [what, document, message] of [
   ["a path for a digest", JSON.stringify({ config: { digest: "sha256:../../x", size: 1 }, layers: [] }), /no digest or size/],
   ["a negative size", JSON.stringify({ config: { digest: digest("a"), size: -1 }, layers: [] }), /no digest or size/],
 ] as const) {
-  test(`${what} describes no image`, (t) => t.throws(() => readDocument(Buffer.from(document)), { code: "invalid", message }));
+  test(`${what} is rejected as image metadata`, (t) => t.throws(() => readDocument(Buffer.from(document)), { code: "invalid", message }));
 }
 
-test("types of layers are those of OCI and Docker, compressed or not", (t) => {
+test("the layer media types of OCI and Docker are accepted, compressed or not", (t) => {
   for (const type of [
     mediaType,
     "application/vnd.oci.image.layer.v1.tar+zstd",

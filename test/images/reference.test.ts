@@ -20,7 +20,7 @@ for (const [text, name, home] of [
   ["file:///tmp/x.tar", "file:/tmp/x.tar"],
   ["team/app:1", "file:/images/team/app:1.tar", "/images"],
 ] as const) {
-  test(`${text} means ${name}${home === undefined ? "" : `, where names without a registry are of ${home}`}`, (t) =>
+  test(`${text} resolves to ${name}${home === undefined ? "" : `, with the default registry ${home}`}`, (t) =>
     t.is(nameOf(parseReference(text, home)), name));
 }
 
@@ -43,13 +43,13 @@ for (const text of [
   "x".repeat(2_000),
   "host:5000/a?b",
 ]) {
-  test(`${JSON.stringify(text).slice(0, 40)} names no image`, (t) => {
+  test(`${JSON.stringify(text).slice(0, 40)} is not a valid image reference`, (t) => {
     t.throws(() => parseReference(text), { code: "invalid", message: /is not a valid image reference/ });
     t.throws(() => parseReference(text, "/images"), { code: "invalid" });
   });
 }
 
-test("capital letters are named as the cause", (t) => {
+test("the error for uppercase letters in a name mentions them", (t) => {
   t.throws(() => parseReference("host:5000/App:V1"), { message: /"host:5000\/App:V1" is not a valid image reference: uppercase letters/ });
   t.is(nameOf(parseReference("app:V1")), "docker.io/library/app:V1");
 });

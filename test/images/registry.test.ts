@@ -34,13 +34,13 @@ const refuse = (response: ServerResponse, challenge: string): true => {
 };
 const config = (registry: SmallRegistry, entry: object): string => JSON.stringify({ auths: { [registry.address]: entry } });
 
-test("who has a token gets an image, and a new one when that is too old", async (t) => {
+test("a bearer token is obtained for a pull, and renewed when it expires", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   let tokens = 0;
-  const asked: (string | undefined)[] = [];
+  const tokenRequests: (string | undefined)[] = [];
   registry.answer = ({ url, headers }, response) => {
     if (url!.startsWith("/token")) {
-      asked.push(`${url} ${headers.authorization}`);
+      tokenRequests.push(`${url} ${headers.authorization}`);
       response.end(JSON.stringify({ token: `t${(tokens += 1)}` }));
       return true;
     }
@@ -53,14 +53,14 @@ test("who has a token gets an image, and a new one when that is too old", async 
   tokens += 1;
   t.true((await bytesOf(source)).equals(layer.bytes));
   const url = "/token?service=its+name&scope=repository%3Ateam%2Fapp%3Apull";
-  t.deepEqual(asked, [`${url} Basic bWU6eA==`, `${url} Basic bWU6eA==`]);
+  t.deepEqual(tokenRequests, [`${url} Basic bWU6eA==`, `${url} Basic bWU6eA==`]);
 
   const anonymous = await open(registry);
   await anonymous.document(undefined, never);
-  t.is(asked.at(-1), `${url} undefined`);
+  t.is(tokenRequests.at(-1), `${url} undefined`);
 });
 
-test("an identity is exchanged for a token", async (t) => {
+test("an identity token is exchanged for an access token", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   registry.answer = async (request, response) => {
     if (request.headers.authorization === "Bearer given") return false;
@@ -75,7 +75,7 @@ test("an identity is exchanged for a token", async (t) => {
   t.deepEqual(Buffer.from(await source.document(undefined, never)), image.manifest);
 });
 
-test("the credentials of a task come before those of the agent, and are told only to the registry that asks", async (t) => {
+test("a task's credentials take precedence over the agent's, and are sent only to the registry that requests them", async (t) => {
   await using store = await SmallRegistry.serve(image);
   await using registry = await SmallRegistry.serve(image);
   const seen: (string | undefined)[] = [];
@@ -99,7 +99,7 @@ test("the credentials of a task come before those of the agent, and are told onl
   t.is(error.message, `${registry.address} denied access to team/app with these credentials (who are you?)`);
 });
 
-test("where a registry keeps its files nobody learns who we are, not even by asking", async (t) => {
+test("the target of a blob redirect receives no credentials, even if it requests them", async (t) => {
   await using store = await SmallRegistry.serve(image);
   await using registry = await SmallRegistry.serve(image);
   const seen: (string | undefined)[] = [];
@@ -116,7 +116,7 @@ test("where a registry keeps its files nobody learns who we are, not even by ask
   t.deepEqual(seen, [undefined, undefined]);
 });
 
-test("a connection that breaks is taken up where it was, as long as that brings something", async (t) => {
+test("an interrupted download is resumed as long as it makes progress", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   const source = await open(registry);
   let left = 1;
@@ -139,7 +139,7 @@ test("a connection that breaks is taken up where it was, as long as that brings 
   await t.throwsAsync(bytesOf(source), { code: "unavailable", message: `${registry.address} closes the connection` });
 });
 
-test("a registry that falls silent is named, however long a living one may take", async (t) => {
+test("a stalled registry times out and is named in the error, but the total time is not limited", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   const clock = new ManualClock();
   const source = await open(registry, { clock, stallMs: 60_000 });
@@ -157,9 +157,15 @@ test("a registry that falls silent is named, however long a living one may take"
   await t.throwsAsync(next, { code: "unavailable", message: `${registry.address} has sent nothing for 60 s` });
 });
 
-test("a registry that lies is named", async (t) => {
+test("the error for an invalid or failed response names the registry", async (t) => {
   await using registry = await SmallRegistry.serve(image);
-  const says = async (status: number, body: string, message: RegExp, read: (source: Source) => Promise<unknown>, name?: string): Promise<void> => {
+  const expectError = async (
+    status: number,
+    body: string,
+    message: RegExp,
+    read: (source: Source) => Promise<unknown>,
+    name?: string,
+  ): Promise<void> => {
     registry.answer = (_, response) => {
       response.writeHead(status).end(body);
       return true;
@@ -169,23 +175,23 @@ test("a registry that lies is named", async (t) => {
     t.true(error.message.startsWith(registry.address));
   };
   const document = (source: Source): Promise<unknown> => source.document(undefined, never);
-  await says(200, "x", /sent a manifest that does not match sha256:/, document, `app@${digestOf(image.manifest)}`);
-  await says(200, "x".repeat(5 * 1024 ** 2), /sent a manifest larger than 4 MiB/, document);
-  await says(200, "x".repeat(4 * 1024 ** 2), /sent more than the \d+ bytes of sha256:/, bytesOf);
-  await says(200, "x", /sent only 1 of the \d+ bytes of sha256:/, bytesOf);
-  await says(500, "\u001b[31m", /responded with status 500$/, document);
-  await says(429, '{"errors": [{"message": "slow\\u001b down"}]}', /is rate limiting requests \(slow\? down\)/, document);
-  await says(404, "", /has no team\/app latest/, document);
+  await expectError(200, "x", /sent a manifest that does not match sha256:/, document, `app@${digestOf(image.manifest)}`);
+  await expectError(200, "x".repeat(5 * 1024 ** 2), /sent a manifest larger than 4 MiB/, document);
+  await expectError(200, "x".repeat(4 * 1024 ** 2), /sent more than the \d+ bytes of sha256:/, bytesOf);
+  await expectError(200, "x", /sent only 1 of the \d+ bytes of sha256:/, bytesOf);
+  await expectError(500, "\u001b[31m", /responded with status 500$/, document);
+  await expectError(429, '{"errors": [{"message": "slow\\u001b down"}]}', /is rate limiting requests \(slow\? down\)/, document);
+  await expectError(404, "", /has no team\/app latest/, document);
 });
 
-test("an image that calls its description larger than any is refused before it comes", async (t) => {
+test("a document with an excessive declared size is rejected without a request", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   const endless = { ...blob, size: 2 ** 40 };
   await t.throwsAsync(readWhole(await open(registry), endless, never), { code: "invalid", message: /larger than 4 MiB$/ });
   t.deepEqual(registry.asked, []);
 });
 
-test("a registry leads to no place without TLS unless it has none itself, and to none for ever", async (t) => {
+test("a redirect loop fails, and so does a registry without TLS if https is required", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   registry.answer = (_, response) => {
     response.writeHead(302, { location: "/v2/x" }).end();
@@ -196,12 +202,12 @@ test("a registry leads to no place without TLS unless it has none itself, and to
   await t.throwsAsync(secure.document(undefined, never), { message: `${registry.address} does not speak TLS` });
 });
 
-test("whoever waits can give up", async (t) => {
+test("a pending request can be aborted", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   registry.answer = () => true;
-  const leaving = new AbortController();
-  const document = (await open(registry)).document(undefined, leaving.signal);
+  const controller = new AbortController();
+  const document = (await open(registry)).document(undefined, controller.signal);
   await registry.requests.next();
-  leaving.abort(new Error("no longer wanted"));
+  controller.abort(new Error("no longer wanted"));
   await t.throwsAsync(document, { message: "no longer wanted" });
 });

@@ -5,17 +5,17 @@ import { digestOf } from "../../src/images/manifest.ts";
 import { Arrivals } from "../support/arrivals.ts";
 import { type BuiltImage, digestOfBlob } from "./image-world.ts";
 
-/** True: it has answered, or will. */
-type Answer = (request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
+/** Returns true if it has taken over the response. */
+type Interceptor = (request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
 
-/** A registry of the test's own: one image under every name, and whatever answers the test thinks of. */
+/** A fake image registry that serves one image under every name. Tests can intercept its requests. */
 export class SmallRegistry implements AsyncDisposable {
   readonly address: string;
-  /** `METHOD path` of what was asked for, without /v2/, and the range if one was. */
+  /** The requests, each as `METHOD path` without /v2/, followed by the Range header if there was one. */
   readonly asked: string[] = [];
   readonly requests = new Arrivals<IncomingMessage>();
-  /** Asked first. */
-  answer: Answer = () => false;
+  /** Called for each request before the default handling. */
+  answer: Interceptor = () => false;
   readonly #server: Server;
   readonly #content = new Map<string, Buffer>();
 

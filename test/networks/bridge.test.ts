@@ -4,13 +4,13 @@ import { freeSubnet } from "../../src/networks/bridge.ts";
 const HEADER = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n";
 const routes = (...lines: readonly (readonly [device: string, destination: string, mask: string])[]): string =>
   HEADER + lines.map(([device, destination, mask]) => `${device}\t${hex(destination)}\t00000000\t0001\t0\t0\t0\t${hex(mask)}\t0\t0\t0\n`).join("");
-/** On hosts like this one. */
+/** Formats an address as in /proc/net/route, in host byte order. */
 const hex = (address: string): string => {
   const number = address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0);
   return Buffer.from(Uint32Array.of(number).buffer).toString("hex").toUpperCase();
 };
 
-test("the bridge takes addresses that no route leads to, and keeps them", (t) => {
+test("the bridge chooses a subnet that overlaps no route, and keeps its current subnet", (t) => {
   const gateway = ["eth0", "0.0.0.0", "0.0.0.0"] as const;
   t.is(freeSubnet(routes()), "172.30.0.0/16");
   t.is(freeSubnet(routes(gateway, ["eth0", "10.0.0.0", "255.255.255.0"])), "172.30.0.0/16");

@@ -15,7 +15,7 @@ test("a configuration is one plugin, or a list of them", (t) => {
   t.deepEqual(parsed({ cniVersion: "1.0.0", name: "a", plugins }), { cniVersion: "1.0.0", name: "a", plugins });
 });
 
-test("what is none is refused with the reason", (t) => {
+test("an invalid configuration is rejected with the reason", (t) => {
   t.is(parsed("{"), "it is not JSON");
   t.is(parsed("[]"), "it is not a JSON object");
   t.is(parsed({ type: "ptp" }), "it has no name");
@@ -24,7 +24,7 @@ test("what is none is refused with the reason", (t) => {
     t.is(parsed({ name: "a", plugins }), "one of its plugins has no type");
 });
 
-test("ports are mapped by the network's own plugin for that, else by one that is added", (t) => {
+test("the portmap plugin is added only if ports are requested and no plugin maps them", (t) => {
   const plain = { name: "a", plugins: [{ type: "ptp" }] };
   t.deepEqual(withPorts(plain, []), plain);
   t.deepEqual(withPorts(plain, ports).plugins, [{ type: "ptp" }, PORT_MAPPER]);
@@ -32,7 +32,7 @@ test("ports are mapped by the network's own plugin for that, else by one that is
   t.deepEqual(withPorts(able, ports), able);
 });
 
-test("a plugin reads its configuration, and what it can do of what the run wants", (t) => {
+test("a plugin's input has its configuration and the runtime arguments that its capabilities allow", (t) => {
   const network = { name: "a", cniVersion: "0.4.0", plugins: [] };
   const result = { ips: [{ address: "10.0.0.2/24" }] };
   const attachment = {

@@ -5,7 +5,7 @@ const A = "a".repeat(32);
 const B = "b".repeat(32);
 const bridge = { name: "bridge", ports: [] };
 
-test.runIf(OwnHost.possible)("without a configuration runs reach one another, the host's mapped ports, and nothing stays of them", async (t) => {
+test.runIf(OwnHost.possible)("runs on the default bridge reach each other and mapped ports, and leave nothing behind", async (t) => {
   await using host = await OwnHost.make();
   const agent = host.agent();
   const [a, b] = await Promise.all([
@@ -28,7 +28,7 @@ test.runIf(OwnHost.possible)("without a configuration runs reach one another, th
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("a mapped port answers others, too, on a host that forwards nothing by itself", async (t) => {
+test.runIf(OwnHost.possible)("a mapped port is reachable from other hosts even if the FORWARD policy is DROP", async (t) => {
   await using host = await OwnHost.make();
   const other = await host.neighbour("10.9.0.1", "10.9.0.2");
   await host.output("iptables", "-P", "FORWARD", "DROP");
@@ -42,7 +42,7 @@ test.runIf(OwnHost.possible)("a mapped port answers others, too, on a host that 
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("another process finds what a run joined, and gives it up", async (t) => {
+test.runIf(OwnHost.possible)("a restarted agent finds the networks of a run and can release them", async (t) => {
   await using host = await OwnHost.make();
   const first = host.agent();
   const joined = await first.join(A, [bridge]);
@@ -56,12 +56,12 @@ test.runIf(OwnHost.possible)("another process finds what a run joined, and gives
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("after a restart of the host a run joins anew, and what it had is given up", async (t) => {
+test.runIf(OwnHost.possible)("after a reboot a run joins again, and its old resources are released", async (t) => {
   await using host = await OwnHost.make();
   const first = host.agent();
   const { namespace } = await first.join(A, [{ ...bridge, ports: [{ host: 31000, container: 80, protocol: "tcp" }] }]);
   await first.kill();
-  // What no host keeps.
+  // Remove the state that a reboot loses.
   await host.output("sh", "-c", 'umount "$0"; ip link del mesarch0; iptables-save | grep -v "^[:-]" | iptables-restore', namespace);
   const second = host.agent();
   const again = await second.join(A, [bridge]);
@@ -71,10 +71,10 @@ test.runIf(OwnHost.possible)("after a restart of the host a run joins anew, and 
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("what a plugin does while its agent is killed is waited for, and given up", async (t) => {
+test.runIf(OwnHost.possible)("a restarted agent waits for the plugin that its predecessor started, and undoes its work", async (t) => {
   await using host = await OwnHost.make();
   await host.configure("slow.conf", { name: "slow", type: "slow" });
-  // Has addresses to give, one for each run.
+  // The plugin has a single address, so a second ADD succeeds only after a DEL.
   await host.plugin(
     "slow",
     `
@@ -96,7 +96,7 @@ test.runIf(OwnHost.possible)("what a plugin does while its agent is killed is wa
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("a plugin that fails, hangs, or says what nobody understands is told of, and its network given up", async (t) => {
+test.runIf(OwnHost.possible)("a plugin that fails, hangs or returns an invalid result is reported, and its network is released", async (t) => {
   await using host = await OwnHost.make();
   const script = (add: string): string => `[ "$CNI_COMMAND" = ADD ] || exec rm begun; echo > begun; ${add}`;
   const plugins = {
@@ -107,19 +107,19 @@ test.runIf(OwnHost.possible)("a plugin that fails, hangs, or says what nobody un
     lies: [`echo '{"ips": [{"address": 7}]}'`, 'it returned an invalid result: {"ips": [{"address": 7}]}'],
     silent: ["", "it returned no output"],
   } as const;
-  const [usual, impatient] = [host.agent(), host.agent({ limitMs: 4_000 })];
-  for (const [name, [add, complaint]] of Object.entries(plugins)) {
+  const [usual, withShortTimeout] = [host.agent(), host.agent({ limitMs: 4_000 })];
+  for (const [name, [add, reason]] of Object.entries(plugins)) {
     await host.plugin(name, script(add));
     await host.configure(`${name}.conf`, { name, type: name });
-    const agent = name === "hangs" ? impatient : usual;
-    const message = `network ${name}: CNI plugin ${name}: ${complaint}`;
+    const agent = name === "hangs" ? withShortTimeout : usual;
+    const message = `network ${name}: CNI plugin ${name}: ${reason}`;
     await t.throwsAsync(agent.join(A, [{ name, ports: [] }]), { code: "unavailable", message });
     t.false(host.has("begun"), name);
     t.deepEqual(await host.leftovers(), [], name);
   }
 });
 
-test.runIf(OwnHost.possible)("what cannot be given up now is kept for later", async (t) => {
+test.runIf(OwnHost.possible)("a network that cannot be released stays recorded for a later attempt", async (t) => {
   await using host = await OwnHost.make();
   await host.plugin("stubborn", `[ "$CNI_COMMAND" = ADD ] && echo '{}' && exit; [ -e mended ] || { echo not now >&2; exit 1; }`);
   await host.configure("1.conf", { name: "stubborn", type: "stubborn" });
@@ -135,14 +135,14 @@ test.runIf(OwnHost.possible)("what cannot be given up now is kept for later", as
   t.deepEqual(await agent.list(), []);
 });
 
-test.runIf(OwnHost.possible)("networks are those of the directory, as it is now", async (t) => {
+test.runIf(OwnHost.possible)("each join uses the current content of the configuration directory", async (t) => {
   await using host = await OwnHost.make();
   const agent = host.agent();
   await host.configure("10.conf", "{");
   const missing = (name: string): Promise<unknown> => t.throwsAsync(agent.join(A, [{ name, ports: [] }]), { code: "invalid" });
   const error = await missing("web");
   t.regex(String(error), /this agent has no network "web"; available networks: "bridge"; .*10.conf cannot be used: it is not JSON/);
-  // As Mesos' manual has it, with its own mapper of ports.
+  // This configuration follows the Mesos manual, and uses the Mesos port mapper.
   const ipam = { type: "host-local", subnet: "10.20.0.0/24", routes: [{ dst: "0.0.0.0/0" }] };
   await host.configure("20.conf", {
     name: "web",
@@ -165,7 +165,7 @@ test.runIf(OwnHost.possible)("networks are those of the directory, as it is now"
   t.is(joined.hostAddress, "10.20.0.1");
   await host.serve(joined, 80, "hello");
   t.is(await host.ask(undefined, "127.0.0.1", 31001), "hello");
-  // What it joined is given up as it was.
+  // Leaving uses the configuration that was recorded when the run joined.
   await host.configure("20.conf", "{}");
   await agent.leave(A);
   t.deepEqual(await host.leftovers(), []);
@@ -173,7 +173,7 @@ test.runIf(OwnHost.possible)("networks are those of the directory, as it is now"
   await t.throwsAsync(agent.join(A, [bridge, bridge]), { code: "invalid", message: 'a task cannot join the network "bridge" twice' });
 });
 
-test.runIf(OwnHost.possible)("without networks a run has its loopback, on which all ports are its own", async (t) => {
+test.runIf(OwnHost.possible)("a run without networks has a loopback interface, on which any user can bind to any port", async (t) => {
   await using host = await OwnHost.make();
   const agent = host.agent({ plugins: "/nowhere" });
   const none = await agent.join(A, []);
@@ -185,7 +185,7 @@ test.runIf(OwnHost.possible)("without networks a run has its loopback, on which 
   t.deepEqual(await agent.list(), [A]);
 });
 
-test.runIf(OwnHost.possible)("a plugin that loses the race for a shared iptables chain is run again, but not without end", async (t) => {
+test.runIf(OwnHost.possible)("a plugin that loses the race for a shared iptables chain is retried a limited number of times", async (t) => {
   await using host = await OwnHost.make();
   const lost = `echo '{"msg": "iptables: CHAIN_USER_ADD failed (File exists): chain CNI-ADMIN"}'; exit 1`;
   await host.plugin("firewall", `[ "$CNI_COMMAND" = ADD ] || exit 0; [ -e made ] && echo '{}' && exit; echo > made; ${lost}`);
@@ -204,7 +204,7 @@ test.runIf(OwnHost.possible)("a configuration that its plugin rejects for ADD an
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("a run gets the addresses that it asks for, and a port is published on one address of the host", async (t) => {
+test.runIf(OwnHost.possible)("a run gets its requested addresses, and a port can be published on one address of the host", async (t) => {
   await using host = await OwnHost.make();
   await host.configure("fixed.conf", {
     cniVersion: "0.4.0",

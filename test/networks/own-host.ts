@@ -1,4 +1,4 @@
-/** A host with nothing but its loopback, on which plugins may do what they like: that of the machine is never touched. */
+/** A simulated host with only a loopback interface, in its own namespaces, so that plugins never change the machine's network. */
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -13,15 +13,15 @@ import type { HostNetworks, NetworksOptions } from "../../src/networks/networks.
 import type { JoinedNetworks, Networks, WantedNetwork } from "../../src/ports/networks.ts";
 import { eventually } from "../support/eventually.ts";
 
-/** `scripts/test` brings both where the host has none. */
+/** `scripts/test` installs the plugins and tools if the host lacks them. */
 export const PLUGINS = ["/usr/lib/cni", join(import.meta.dirname, "../../.tools/usr/lib/cni")].find((path) => existsSync(join(path, "bridge"))) ?? "";
 export const env = { ...process.env, PATH: `${process.env["PATH"]}:/usr/sbin:/sbin:${join(import.meta.dirname, "bin")}` };
-/** Its own network, mounts, and what plugins keep. */
+/** Keeps the network and mount namespaces alive, with private directories for the state of plugins. */
 const HOLD = "mount -t tmpfs tmpfs /var/lib && mount -t tmpfs tmpfs /run && ip link set lo up && echo there && exec cat";
 const HOLDER = ["--net", "--mount", "sh", "-c", HOLD];
 
 export class OwnHost implements AsyncDisposable {
-  /** It takes root, a kernel with all that is needed, and Debian's packages containernetworking-plugins, iproute2 and iptables. */
+  /** Requires root, kernel support, and the Debian packages containernetworking-plugins, iproute2 and iptables. */
   static readonly possible =
     PLUGINS !== "" &&
     spawnSync("unshare", HOLDER, { input: "", env }).status === 0 &&
@@ -45,7 +45,7 @@ export class OwnHost implements AsyncDisposable {
     return new OwnHost(directory, holder);
   }
 
-  /** One after the other, over the same directory. */
+  /** Starts an agent process. Successive agents use the same directory. */
   agent(options: Partial<NetworksOptions> = {}): Agent {
     const given: NetworksOptions = {
       directory: join(this.directory, "networks"),
@@ -66,12 +66,12 @@ export class OwnHost implements AsyncDisposable {
     await writeFile(join(this.directory, "configurations", file), text);
   }
 
-  /** A plugin of the test's own: a shell script. */
+  /** Installs a shell script as a plugin. */
   async plugin(name: string, script: string): Promise<void> {
     await writeFile(join(this.directory, "plugins", name), `#!/bin/sh\ncd ${this.directory}\n${script}\n`, { mode: 0o755 });
   }
 
-  /** A host beside this one, which finds all others through it. */
+  /** Creates a second host, whose default route leads through this one. */
   async neighbour(ownAddress: string, itsAddress: string): Promise<{ readonly namespace: string }> {
     const namespace = join(this.directory, "neighbour");
     const script = `
@@ -85,7 +85,7 @@ export class OwnHost implements AsyncDisposable {
     return { namespace };
   }
 
-  /** Files that plugins of the test's own see. */
+  /** Creates an empty file that the test's plugins can see. */
   async write(name: string): Promise<void> {
     await writeFile(join(this.directory, name), "");
   }
@@ -98,12 +98,12 @@ export class OwnHost implements AsyncDisposable {
     await eventually(name, () => this.has(name));
   }
 
-  /** What a program says on this host. */
-  async output(program: string, ...words: readonly string[]): Promise<string> {
-    return (await promisify(execFile)("nsenter", this.#inside(program, ...words), { timeout: 20_000, env })).stdout;
+  /** Runs a program on this host, and returns its standard output. */
+  async output(program: string, ...args: readonly string[]): Promise<string> {
+    return (await promisify(execFile)("nsenter", this.#inside(program, ...args), { timeout: 20_000, env })).stdout;
   }
 
-  /** Answers with `text` at a port within a run's networks until the test ends. Resolves when it listens. */
+  /** Serves `text` on a port in a run's namespace until the test ends. Resolves once the server is listening. */
   async serve({ namespace }: Pick<JoinedNetworks, "namespace">, port: number, text: string, as: readonly string[] = []): Promise<void> {
     const script = `net.createServer((socket) => socket.end(${JSON.stringify(text)})).listen(${port}, () => console.log("listening")); process.stdin.resume().on("end", () => process.exit())`;
     const server = spawn("nsenter", this.#inside("nsenter", `--net=${namespace}`, ...as, process.execPath, "-e", script), {
@@ -113,13 +113,13 @@ export class OwnHost implements AsyncDisposable {
     await once(server.stdout, "data");
   }
 
-  /** What answers there, as seen from a run, or from the host. */
+  /** Connects from a run's namespace, or from the host, and returns the text that it receives. */
   async ask(from: Pick<JoinedNetworks, "namespace"> | undefined, address: string, port: number): Promise<string> {
     const where = from === undefined ? [] : ["nsenter", `--net=${from.namespace}`];
     return this.output("env", ...where, "timeout", "5", "bash", "-c", 'cat < "/dev/tcp/$0/$1"', address, String(port));
   }
 
-  /** What runs have left: interfaces, rules, addresses and files. */
+  /** Lists the interfaces, firewall rules, addresses and files that runs have left behind. */
   async leftovers(): Promise<string[]> {
     const [links, rules, addresses] = await Promise.all([
       this.output("sh", "-c", "ip -o link | grep ': veth' || true"),
@@ -141,18 +141,18 @@ export class OwnHost implements AsyncDisposable {
     await rm(this.directory, { recursive: true });
   }
 
-  #inside(...words: readonly string[]): string[] {
-    return [`--target=${this.#holder.pid}`, "--net", "--mount", ...words];
+  #inside(...args: readonly string[]): string[] {
+    return [`--target=${this.#holder.pid}`, "--net", "--mount", ...args];
   }
 }
 
-interface Answer {
+interface CallResponse {
   readonly id: number;
   readonly value: unknown;
   readonly error?: { readonly code: ErrorCode; readonly message: string; readonly remedy?: string };
 }
 
-/** The networks of an agent that may be killed. */
+/** A proxy for the networks of an agent process, which the test can kill. */
 export class Agent implements Networks {
   readonly #process: ChildProcess;
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
@@ -161,7 +161,7 @@ export class Agent implements Networks {
   constructor(process: ChildProcess) {
     this.#process = process;
     createInterface(process.stdout!).on("line", (line) => {
-      const { id, value, error } = JSON.parse(line) as Answer;
+      const { id, value, error } = JSON.parse(line) as CallResponse;
       const { resolve, reject } = this.#waiting.get(id)!;
       if (error === undefined) resolve(value);
       else reject(new MesarchError(error.code, error.message, error));
@@ -188,7 +188,7 @@ export class Agent implements Networks {
     return this.#call("repairFirewall") as Promise<FirewallEvents>;
   }
 
-  /** What it has been asked for stays without an answer. */
+  /** Pending calls never settle. */
   async kill(): Promise<void> {
     if (!this.#process.kill("SIGKILL")) return;
     await once(this.#process, "exit");
