@@ -39,13 +39,13 @@ export async function runAlone({ lock, limitMs, environment = {}, input = "" }: 
     // A signal from the terminal to this process must not reach flock(1), whose exit would release the lock.
     detached: true,
   });
-  const captured = { output: "", complaint: "" };
-  program.stdout.setEncoding("utf8").on("data", (text: string) => (captured.output = (captured.output + text).slice(0, MAX_STDOUT)));
-  program.stderr.setEncoding("utf8").on("data", (text: string) => (captured.complaint = (captured.complaint + text).slice(0, MAX_STDERR)));
+  const captured = { stdout: "", stderr: "" };
+  program.stdout.setEncoding("utf8").on("data", (text: string) => (captured.stdout = (captured.stdout + text).slice(0, MAX_STDOUT)));
+  program.stderr.setEncoding("utf8").on("data", (text: string) => (captured.stderr = (captured.stderr + text).slice(0, MAX_STDERR)));
   program.once("error", (cause) =>
     reject(new MesarchError("refused", `this host cannot run flock: ${cause.message}`, { remedy: "Install util-linux.", cause })),
   );
-  program.once("close", (status) => resolve({ status: status ?? TIMEOUT_STATUS, ...captured }));
+  program.once("close", (status) => resolve({ status: status ?? TIMEOUT_STATUS, output: captured.stdout, complaint: captured.stderr }));
   // The program may exit without reading its input.
   program.stdin.on("error", () => {});
   program.stdin.end(input);
