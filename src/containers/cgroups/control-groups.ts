@@ -311,10 +311,15 @@ export class ControlGroups {
     const [{ mount, parent, isUnified }] = this.#of(runId) as [Hierarchy];
     // A runtime makes groups in every hierarchy that the host has, and tasks that may do so make some in theirs.
     const mounts = isUnified === true ? [mount] : readdirSync(dirname(mount)).map((name) => join(dirname(mount), name));
-    for (const each of mounts) {
-      for (const group of withInnerGroups(join(each, relative(mount, parent), runId)).toReversed()) await removeGroup(group);
-    }
     const isShared = this.sharedIdOf(runId) !== undefined;
+    for (const each of mounts) {
+      for (const group of withInnerGroups(join(each, relative(mount, parent), runId)).toReversed()) {
+        // In version 1 a removed group lingers in the scheduler, and its CPU limit would keep the shared one from being lowered.
+        const quota = join(group, "cpu.cfs_quota_us");
+        if (isShared && existsSync(quota)) await writeFile(quota, "-1").catch(() => {});
+        await removeGroup(group);
+      }
+    }
     this.#elsewhere.delete(runId);
     if (!isShared || [...this.#elsewhere.values()].some(([first]) => first!.parent === parent)) return;
     this.#sharedBounds.delete(basename(parent));
