@@ -1,4 +1,4 @@
-/** What a line of the log about a run says: its id, and the trace of the launch that began it. */
+/** The log fields of a run: its id, and the trace context of the launch that started it. */
 import type { AgentState } from "../core/agent/state.ts";
 import type { LogFields } from "../telemetry/logs/logger.ts";
 

@@ -1,4 +1,4 @@
-/** Tasks that have ended, for operators to look at: the newest of them, within bounds. */
+/** The most recently ended tasks, stored for operators to inspect. The history is bounded by count and by size. */
 import type { AgentTask } from "../core/agent/state.ts";
 import { limits } from "../model/limits.ts";
 import { TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";

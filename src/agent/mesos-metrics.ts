@@ -1,4 +1,4 @@
-/** The metrics of an agent under the names that Mesos has for them. */
+/** The agent's metrics under their Mesos names. */
 import type { ExecutorOnAgent } from "../core/agent/executors.ts";
 import { type AgentState, type AgentTask, isExecutor } from "../core/agent/state.ts";
 import { isTerminal } from "../model/task-state.ts";
@@ -23,9 +23,9 @@ const FINAL_STATES = {
   gone: TaskState.TASK_GONE,
 };
 
-/** What happened since the process started. */
+/** Counts of status updates since the process started. */
 export class UpdateCounts {
-  /** Tasks, by state. */
+  /** The number of ended tasks, by terminal state. */
   readonly ended = new Map<TaskState, number>();
   executorsEnded = 0;
   updates = 0;
@@ -41,7 +41,7 @@ export class UpdateCounts {
   }
 }
 
-/** What was fetched for tasks and other containers, and what is kept of it. */
+/** The fetcher's counters, for tasks and other containers, and the size of its cache. */
 export interface FetchReport {
   readonly counts: Readonly<FetchCounts>;
   readonly cache: { readonly maxBytes: number; readonly usedBytes: number };
@@ -68,8 +68,8 @@ export interface AgentMetricSources {
 export function agentMetrics({ state, executors, counts, host, sandboxKeepMs, fetches, activity }: AgentMetricSources): Map<string, number> {
   const present = executors.filter(({ isOver }) => !isOver);
   const tasks = present.flatMap((executor) => executor.tasks.map(({ task }) => task.state));
-  const isIn = (wanted: TaskState): number => tasks.filter((each) => each === wanted).length;
-  // A task of a group runs by itself, and is no executor.
+  const countInState = (wanted: TaskState): number => tasks.filter((each) => each === wanted).length;
+  // A task in a group has its own run, which does not count as an executor.
   const alive = [...state.runs.values()].filter((run) => [...run.tasks.values()].some(({ ended, host = run }) => !ended && host === run));
   const running = alive.filter(({ phase }) => phase === "running");
   const killed = running.filter(({ tasks: own }) => [...own.values()].every(({ killGraceMs }) => killGraceMs !== undefined));
@@ -77,7 +77,7 @@ export function agentMetrics({ state, executors, counts, host, sandboxKeepMs, fe
     ["slave/uptime_secs", host.uptimeSeconds],
     ["slave/registered", state.leader?.confirmed === true ? 1 : 0],
     ["slave/frameworks_active", new Set(present.map(({ framework }) => framework.id?.value)).size],
-    ...Object.entries(ACTIVE_STATES).map(([name, wanted]) => [`slave/tasks_${name}`, isIn(wanted)] as const),
+    ...Object.entries(ACTIVE_STATES).map(([name, wanted]) => [`slave/tasks_${name}`, countInState(wanted)] as const),
     ...Object.entries(FINAL_STATES).map(([name, wanted]) => [`slave/tasks_${name}`, counts.ended.get(wanted) ?? 0] as const),
     ["slave/executors_registering", alive.length - running.length],
     ["slave/executors_running", running.length - killed.length],
@@ -115,10 +115,10 @@ function* hostActivity({ sandboxes, pullTimes, recoverySeconds }: HostActivity):
 
 function* resources({ settings, used }: Readonly<AgentState>): Iterable<readonly [name: string, value: number]> {
   for (const name of ["cpus", "gpus", "mem", "disk"]) {
-    const [total, taken] = [settings.resources.scalar(name) / 1000, used.scalar(name) / 1000];
+    const [total, allocated] = [settings.resources.scalar(name) / 1000, used.scalar(name) / 1000];
     yield [`slave/${name}_total`, total];
-    yield [`slave/${name}_used`, taken];
-    yield [`slave/${name}_percent`, total === 0 ? 0 : taken / total];
-    for (const what of ["total", "used", "percent"]) yield [`slave/${name}_revocable_${what}`, 0];
+    yield [`slave/${name}_used`, allocated];
+    yield [`slave/${name}_percent`, total === 0 ? 0 : allocated / total];
+    for (const suffix of ["total", "used", "percent"]) yield [`slave/${name}_revocable_${suffix}`, 0];
   }
 }

@@ -1,4 +1,4 @@
-/** What the agent's process tells of itself and its tasks to operators who speak Mesos. */
+/** Provides the data about the agent and its tasks that the Mesos-compatible operator API returns. */
 import type { AgentFacts } from "../api/agent-operator.ts";
 import { type DaemonFacts, NO_FILES } from "../api/daemon-calls.ts";
 import type { Clock } from "../async/clock.ts";
@@ -21,22 +21,22 @@ import { PodUse } from "./pod-use.ts";
 import { ownerBehind } from "./run-spec.ts";
 import type { SandboxNames, SandboxPaths } from "./sandbox-paths.ts";
 
-/** What whoever started the process knows. */
+/** Information supplied by the code that starts the agent process. */
 export interface OwnFacts extends Pick<DaemonFacts, "flags" | "files"> {
-  /** When it was built, as far as that is known. */
+  /** Build information, where available. */
   readonly build: Omit<VersionInfo, "version">;
   readonly logFile: string | undefined;
   readonly sandboxes: Pick<SandboxPaths, "pathOf">;
-  /** Undefined: none can be launched here. */
+  /** Undefined if this agent cannot launch containers through its API. */
   readonly launched?: LaunchedContainers | undefined;
-  /** Undefined: no task can have one here. */
+  /** Undefined if this agent does not support images. */
   readonly images?: AgentFacts["images"];
-  /** Of the sandbox of a task that the agent has forgotten. */
+  /** Looks up the sandbox owner of a task that is no longer in the agent's state. */
   readonly ownerOfForgotten?: ((run: string) => Promise<SandboxOwner | undefined>) | undefined;
-  /** Undefined: nothing is fetched here. */
+  /** Undefined if this agent has no fetcher. */
   readonly fetches?: FetchReport | undefined;
   readonly activity?: HostActivity | undefined;
-  /** How long one is kept at most after its task. */
+  /** The maximum time for which a sandbox is retained after its task has ended. */
   readonly sandboxKeepMs: number;
 }
 
@@ -48,7 +48,7 @@ export interface AgentReportOptions {
   readonly clock: Clock;
   readonly telemetry: Telemetry;
   readonly own: OwnFacts | undefined;
-  /** host:port of the leader that the agent obeys. Default: nobody knows. */
+  /** Returns the host:port of the agent's current leader. By default the leader is unknown. */
   readonly leader?: () => string | undefined;
 }
 
@@ -59,20 +59,20 @@ export class MesosReport implements AgentFacts {
   readonly startedAtMs: number;
   readonly verbosity: Verbosity;
   readonly #options: AgentReportOptions;
-  readonly #own: OwnFacts;
+  readonly #processInfo: OwnFacts;
   readonly #ended = new EndedTasks();
   readonly #counts = new UpdateCounts();
   readonly #pods = new PodUse();
 
   constructor(options: AgentReportOptions) {
     this.#options = options;
-    this.#own = options.own ?? UNKNOWN;
+    this.#processInfo = options.own ?? UNKNOWN;
     this.startedAtMs = options.clock.wall();
     this.verbosity = new Verbosity(options.telemetry.log, options.clock);
     for (const task of options.state.tasks.values()) if (task.ended) this.#ended.add(task);
   }
 
-  /** A step decided to write this. */
+  /** Updates the history and the counters from a write that the state machine has produced. */
   decided(write: Write): void {
     const record = write.kind === "record" ? write.record.record : undefined;
     if (record?.$case !== "update") return;
@@ -82,27 +82,27 @@ export class MesosReport implements AgentFacts {
   }
 
   get version(): VersionInfo {
-    return { version: MESOS_VERSION, ...this.#own.build };
+    return { version: MESOS_VERSION, ...this.#processInfo.build };
   }
 
   get flags(): OwnFacts["flags"] {
-    return this.#own.flags;
+    return this.#processInfo.flags;
   }
 
   get files(): OwnFacts["files"] {
-    return this.#own.files;
+    return this.#processInfo.files;
   }
 
   get logFile(): string | undefined {
-    return this.#own.logFile;
+    return this.#processInfo.logFile;
   }
 
   get launched(): LaunchedContainers | undefined {
-    return this.#own.launched;
+    return this.#processInfo.launched;
   }
 
   get images(): AgentFacts["images"] {
-    return this.#own.images;
+    return this.#processInfo.images;
   }
 
   get info(): AgentInfo {
@@ -132,9 +132,9 @@ export class MesosReport implements AgentFacts {
       executors: this.executors(),
       counts: this.#counts,
       host: hostLoad(),
-      fetches: this.#own.fetches,
-      activity: this.#own.activity,
-      sandboxKeepMs: this.#own.sandboxKeepMs,
+      fetches: this.#processInfo.fetches,
+      activity: this.#processInfo.activity,
+      sandboxKeepMs: this.#processInfo.sandboxKeepMs,
     });
     return [...metrics].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, value]) => ({ name, value }));
   }
@@ -148,8 +148,8 @@ export class MesosReport implements AgentFacts {
   }
 
   ownerOf(run: string): ReturnType<AgentFacts["ownerOf"]> {
-    const [held] = this.#options.state.runs.get(run)?.tasks.values() ?? [];
-    const { accepted } = held ?? [...this.#ended].find((ended) => ended.run.id === run) ?? {};
+    const [current] = this.#options.state.runs.get(run)?.tasks.values() ?? [];
+    const { accepted } = current ?? [...this.#ended].find((ended) => ended.run.id === run) ?? {};
     if (accepted === undefined) {
       const task = this.launched?.taskOf(run);
       return task === undefined ? undefined : this.ownerOf(task);
@@ -158,10 +158,10 @@ export class MesosReport implements AgentFacts {
   }
 
   async sandboxOwnerOf(run: string): ReturnType<AgentFacts["sandboxOwnerOf"]> {
-    return this.ownerOf(run) ?? this.#own.ownerOfForgotten?.(run);
+    return this.ownerOf(run) ?? this.#processInfo.ownerOfForgotten?.(run);
   }
 
-  /** Of all of them, without the rest. */
+  /** Yields only the sandbox names of all current and ended tasks. */
   *sandboxes(): Generator<SandboxNames, void> {
     for (const { accepted, run, host } of new Set([...this.#ended, ...this.#options.state.tasks.values()])) {
       const names = { framework: accepted.framework?.id?.value ?? "", executor: executorIdOf(accepted), run: run.id };
@@ -170,7 +170,7 @@ export class MesosReport implements AgentFacts {
   }
 
   directoryOf({ framework, info, containerId }: ExecutorOnAgent): string {
-    return this.#own.sandboxes.pathOf({ framework: framework.id?.value ?? "", executor: info.executorId?.value ?? "", run: containerId });
+    return this.#processInfo.sandboxes.pathOf({ framework: framework.id?.value ?? "", executor: info.executorId?.value ?? "", run: containerId });
   }
 
   async usage(executors: readonly ExecutorOnAgent[]): Promise<ReadonlyMap<string, ResourceStatistics>> {
@@ -181,40 +181,40 @@ export class MesosReport implements AgentFacts {
       return pod === undefined ? [containerId] : [...pod.members.values()].map((task) => task.run.id);
     });
     const used = (await containers.usage?.([...new Set(runs)])) ?? new Map<string, RunUsage>();
-    const about = { timestamp: clock.wall() / 1000, diskStatistics: [], netTrafficControlStatistics: [] };
+    const common = { timestamp: clock.wall() / 1000, diskStatistics: [], netTrafficControlStatistics: [] };
     return new Map(
       executors.flatMap((executor) => {
         const { containerId } = executor;
         const pod = pods.get(containerId);
         const usage = pod === undefined ? used.get(containerId) : this.#pods.of(pod, used);
-        return usage === undefined ? [] : [[containerId, { ...about, ...this.#limitsOf(executor), ...usage }] as const];
+        return usage === undefined ? [] : [[containerId, { ...common, ...this.#limitsOf(executor), ...usage }] as const];
       }),
     );
   }
 
-  /** An executor that is no process, but its tasks are. */
+  /** Returns the run if it is a default executor, which has no process apart from those of its tasks. */
   #podIn(containerId: string): Run | undefined {
     const run = this.#options.state.runs.get(containerId);
     return run === undefined || hasProcess(run) ? undefined : run;
   }
 
-  /** What all in it may use together: all of the agent's, where a limit is infinite. */
+  /** The combined limits of an executor and its tasks. An infinite limit is capped at the agent's total. */
   #limitsOf({ resources, tasks }: ExecutorOnAgent): Partial<ResourceStatistics> {
     const { settings } = this.#options.state;
-    const living = tasks.filter(({ standing }) => standing === "queued" || standing === "launched");
+    const active = tasks.filter(({ standing }) => standing === "queued" || standing === "launched");
     const requested = (name: string): number => amountOf(resources, name);
-    const beyond = (name: string): number =>
-      living.reduce((sum, { info }) => {
+    const excess = (name: string): number =>
+      active.reduce((sum, { info }) => {
         const limit = info.limits[name]?.value;
         return limit === undefined ? sum : sum + limit - amountOf(info.resources, name);
       }, 0);
-    const most = (name: string): number =>
-      Math.min(requested(name) + beyond(name), Math.max(requested(name), settings.resources.scalar(name) / 1000));
+    const limitFor = (name: string): number =>
+      Math.min(requested(name) + excess(name), Math.max(requested(name), settings.resources.scalar(name) / 1000));
     const bytes = (amount: number): bigint => BigInt(Math.round(amount * MEBIBYTE));
     return {
-      cpusLimit: most("cpus"),
+      cpusLimit: limitFor("cpus"),
       cpusSoftLimit: requested("cpus"),
-      memLimitBytes: bytes(most("mem")),
+      memLimitBytes: bytes(limitFor("mem")),
       memSoftLimitBytes: bytes(requested("mem")),
       ...(requested("disk") > 0 && { diskLimitBytes: bytes(requested("disk")) }),
     };

@@ -8,9 +8,9 @@ import type { Containers } from "../ports/containers.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 
 export interface PortBounds {
-  /** Time between two looks, in milliseconds. */
+  /** The polling interval, in milliseconds. */
   readonly intervalMs: number;
-  /** A task that listens on a port that it does not hold is ended. Else only the log tells of it. */
+  /** If true, a task that listens on a port that it was not allocated is killed. Otherwise the violation is only logged. */
   readonly isEnforced: boolean;
 }
 
@@ -22,26 +22,26 @@ export interface PortWatchOptions extends PortBounds {
   readonly log: Logger;
 }
 
-/** Looks again and again at which ports the tasks of this agent listen. Ends with the signal. */
+/** Periodically checks which ports this agent's tasks listen on. Rejects when the signal fires. */
 export async function watchPorts(options: PortWatchOptions, signal: AbortSignal): Promise<never> {
   const { intervalMs, isEnforced, state, containers, deliver, clock, log } = options;
-  /** By run: told before. */
-  let told = new Map<string, string>();
+  /** The ports that have already been logged, by run id. */
+  let logged = new Map<string, string>();
   for (;;) {
     await delay(intervalMs, signal, clock);
     try {
       const running = [...state.runs.values()].filter(({ phase }) => phase === "running").map(({ id }) => id);
-      const now = new Map<string, string>();
+      const violations = new Map<string, string>();
       for (const [runId, listening] of (await containers.listeningPorts?.(running)) ?? []) {
         const run = state.runs.get(runId);
         const ports = run === undefined ? [] : portsNotHeld(run, listening);
         if (ports.length === 0) continue;
-        now.set(runId, ports.join());
-        if (told.get(runId) !== ports.join())
+        violations.set(runId, ports.join());
+        if (logged.get(runId) !== ports.join())
           log.warn("a task is listening on ports that it was not allocated", { ...aboutRun(state, runId), ports });
         if (isEnforced) deliver({ kind: "portsTaken", runId, ports });
       }
-      told = now;
+      logged = violations;
     } catch (error) {
       log.warn("cannot determine which ports tasks are listening on", { error });
     }

@@ -1,4 +1,4 @@
-/** What a task's check, or health check, has to do on this host. */
+/** Translates a task's check or health check into a probe that runs on this host. */
 import { hasNetworks, reachedAt } from "../core/agent/networks.ts";
 import type { Output } from "../core/agent/output.ts";
 import { type CheckKind, runIdOf } from "../core/agent/state.ts";
@@ -15,14 +15,14 @@ import {
 } from "../wire/gen/mesos/v1/mesos.ts";
 import { commandOf, runSpecOf } from "./run-spec.ts";
 
-interface Described extends Pick<HealthCheck, "command" | "tcp"> {
+interface CheckDefinition extends Pick<HealthCheck, "command" | "tcp"> {
   readonly type?: number | undefined;
   readonly http?: Partial<HealthCheck_HTTPCheckInfo> | undefined;
 }
 
 /**
  * HTTP and TCP checks connect to the loopback address, from inside the task's `networks` if it has any: its own, or those of the
- * run `groupRunId`. A command runs as its task does, with variables of its own besides.
+ * run `groupRunId`. A command runs with the task's user and environment, plus its own variables.
  */
 export function probeOf(
   { which, task }: Extract<Output, { kind: "check" }>,
@@ -32,10 +32,10 @@ export function probeOf(
   hostIp = "127.0.0.1",
   groupRunId?: string,
 ): Probe {
-  const { type, command, http, tcp } = describedBy(task.task!, which);
-  // The types of both have the same numbers, and a health check may leave out its own.
-  const isOfCommand = command !== undefined && type !== Type.TCP && type !== Type.HTTP;
-  if (!isOfCommand) {
+  const { type, command, http, tcp } = definitionOf(task.task!, which);
+  // CheckInfo and HealthCheck number their types identically, and a health check may omit its type.
+  const isCommand = command !== undefined && type !== Type.TCP && type !== Type.HTTP;
+  if (!isCommand) {
     const { protocol = Protocol.IPv4 } = (type === Type.TCP ? tcp : http) ?? {};
     const host = protocol === Protocol.IPv6 ? "::1" : "127.0.0.1";
     const inside = networks && {
@@ -46,13 +46,13 @@ export function probeOf(
     return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}`, ...inside };
   }
   const { runId, user, grant, environment } = runSpecOf(task, sandbox, agentId, undefined, { MESOS_CONTAINER_IP: reachedAt(networks, hostIp) });
-  const own = command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? [];
-  const inner = { runId, name: which, sandbox, command: commandOf(command), environment: { ...environment, ...Object.fromEntries(own) } };
+  const checkVariables = command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? [];
+  const inner = { runId, name: which, sandbox, command: commandOf(command), environment: { ...environment, ...Object.fromEntries(checkVariables) } };
   return { kind: "command", command: { ...inner, ...(user !== undefined && { user }), ...(grant && { grant }) } };
 }
 
-/** A check has less than a health check, and its command one level deeper. */
-function describedBy({ check, healthCheck }: TaskInfo, which: CheckKind): Described {
+/** Converts both kinds to one shape. CheckInfo has fewer fields than HealthCheck, and nests its command one level deeper. */
+function definitionOf({ check, healthCheck }: TaskInfo, which: CheckKind): CheckDefinition {
   return which === "health" ? healthCheck! : { ...check, command: check?.command?.command };
 }
 

@@ -1,4 +1,4 @@
-/** Makes ready what a run needs beside files before it is started: the root of an image, networks. All of it outlives this process. */
+/** Provisions what a run needs before it starts, apart from fetched files: image roots and networks. They outlive the agent process. */
 import { MesarchError } from "../base/errors.ts";
 import { networkInfosOf, networksOf, reachedAt } from "../core/agent/networks.ts";
 import { splitUser, type UserIds } from "../model/run-user.ts";
@@ -12,10 +12,10 @@ import type { Preparation } from "./preparation/pipeline.ts";
 import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
 
 export interface ProvisionerOptions {
-  /** Absent: tasks that need one are refused. */
+  /** If absent, tasks that need an image are rejected. */
   readonly images?: Images | undefined;
   readonly networks?: Networks | undefined;
-  /** Absent: containers keep the name and the name files of their host. */
+  /** If absent, containers use the host's name and name files. */
   readonly nameFiles?: NameFiles | undefined;
   readonly groupIpc?: GroupIpc | undefined;
   readonly isolation: Isolation;
@@ -23,13 +23,13 @@ export interface ProvisionerOptions {
   readonly findUser?: (name: string) => Promise<UserIds>;
 }
 
-/** What a run is started for, as far as it is told of its container. */
+/** The parts of a task or executor that determine its container. */
 export interface ContainerWish {
   readonly command: CommandInfo;
   readonly container: ContainerInfo | undefined;
-  /** Whether it uses the IPC namespace of its group. */
+  /** Whether the run uses the IPC namespace of its group. */
   readonly sharesGroupIpc?: boolean;
-  /** Of a task that the default executor runs: what all of its tasks share. */
+  /** Only for a task of the default executor: the run, sandbox and container that the group's tasks share. */
   readonly group?: { readonly runId: string; readonly sandbox: string; readonly container: ContainerInfo | undefined } | undefined;
 }
 
@@ -40,46 +40,46 @@ export class Provisioner {
     this.#options = options;
   }
 
-  isNeededFor(wish: ContainerWish): boolean {
-    return isContainer(wish.container, this.#options.isolation) || networksBehind("", wish) !== undefined;
+  isNeededFor(containerRequest: ContainerWish): boolean {
+    return isContainer(containerRequest.container, this.#options.isolation) || requestedNetworks("", containerRequest) !== undefined;
   }
 
-  /** Provides the root file system and the image volumes. Rejects as the port does, and with the signal's reason. */
+  /** Provides the root file system and the image volumes. Rejects with the errors of `Images`, or with the signal's reason. */
   async pullImages(preparation: Preparation, signal: AbortSignal): Promise<Preparation> {
     const { images } = this.#options;
-    const { spec, wish } = preparation;
-    const image = wish.container && imageOf(wish.container);
-    const volumes = wish.container === undefined ? [] : imageVolumesOf(wish.container);
+    const { spec, wish: containerRequest } = preparation;
+    const image = containerRequest.container && imageOf(containerRequest.container);
+    const volumes = containerRequest.container === undefined ? [] : imageVolumesOf(containerRequest.container);
     if (image === undefined && volumes.length === 0) return preparation;
-    if (images === undefined) throw lacking("container images");
-    const access = { ...(await this.#restriction(spec)), ...(wish.command.uris.length > 0 && { sandbox: spec.sandbox }) };
+    if (images === undefined) throw unsupported("container images");
+    const access = { ...(await this.#restriction(spec)), ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }) };
     const root = image && (await images.rootFor(spec.runId, { ...image, ...access }, signal));
-    const shown = [];
+    const imageVolumes = [];
     for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {
       const { mounts } = await images.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...access }, signal);
-      shown.push({ target, isReadOnly, mounts });
+      imageVolumes.push({ target, isReadOnly, mounts });
     }
-    return { ...preparation, provided: { ...preparation.provided, root, images: shown } };
+    return { ...preparation, provided: { ...preparation.provided, root, images: imageVolumes } };
   }
 
-  /** Joins the run's own networks, or those of its group. Rejects as the port does. */
+  /** Joins the run's own networks, or those of its group. Propagates the errors of `Networks`. */
   async joinNetworks(preparation: Preparation): Promise<Preparation> {
     const { networks } = this.#options;
-    const { spec, wish, provided } = preparation;
-    const found = networksBehind(spec.runId, wish);
+    const { spec, wish: containerRequest, provided } = preparation;
+    const found = requestedNetworks(spec.runId, containerRequest);
     if (found === undefined) return preparation;
-    if (networks === undefined) throw lacking("networks for containers");
+    if (networks === undefined) throw unsupported("networks for containers");
     const network = await networks.join(found.runId, found.wanted);
     const infos = networkInfosOf(network, found.wanted);
-    const environment = environmentIn(infos, spec, wish.command);
+    const environment = environmentIn(infos, spec, containerRequest.command);
     return { ...preparation, spec: { ...spec, environment }, provided: { ...provided, network }, networks: infos };
   }
 
-  /** Rejects as the port does. */
+  /** Propagates the errors of `GroupIpc`. */
   async joinGroupIpc(preparation: Preparation): Promise<Preparation> {
     const { group, sharesGroupIpc = false } = preparation.wish;
     if (group === undefined || !sharesGroupIpc) return preparation;
-    if (this.#options.groupIpc === undefined) throw lacking("shared memory for task groups");
+    if (this.#options.groupIpc === undefined) throw unsupported("shared memory for task groups");
     const mebibytes = group.container?.linuxInfo?.shmSize;
     const groupIpc = await this.#options.groupIpc.join(group.runId, mebibytes === undefined ? undefined : mebibytes * 1024 * 1024);
     return { ...preparation, provided: { ...preparation.provided, groupIpc } };
@@ -87,22 +87,22 @@ export class Provisioner {
 
   /** Combines the task's ContainerInfo with what was provided. Throws `invalid`. */
   describeContainer(preparation: Preparation): Preparation {
-    const { spec, wish, provided } = preparation;
-    const { command, container, group } = wish;
+    const { spec, wish: containerRequest, provided } = preparation;
+    const { command, container, group } = containerRequest;
     return { ...preparation, spec: asContainer(spec, command, container, { ...provided, groupSandbox: group?.sandbox }, this.#options.isolation) };
   }
 
   /** Gives a described container its host name and name files. Rejects with a system error. */
   async nameContainer(preparation: Preparation): Promise<Preparation> {
     const { nameFiles } = this.#options;
-    const { spec, wish, provided } = preparation;
-    const request = nameRequestOf(spec.runId, wish, provided?.network);
+    const { spec, wish: containerRequest, provided } = preparation;
+    const request = nameRequestOf(spec.runId, containerRequest, provided?.network);
     return request === undefined || nameFiles === undefined ? preparation : { ...preparation, spec: await withNames(spec, request, nameFiles) };
   }
 
-  /** Those that a run joined for an earlier process of the agent. Undefined: it has none of its own. Rejects as the port does. */
-  async networksOf(runId: string, wish: ContainerWish): Promise<readonly NetworkInfo[] | undefined> {
-    const found = networksBehind(runId, wish);
+  /** Returns the networks that a run joined before an agent restart, or undefined if it has none. Propagates the errors of `Networks`. */
+  async networksOf(runId: string, containerRequest: ContainerWish): Promise<readonly NetworkInfo[] | undefined> {
+    const found = requestedNetworks(runId, containerRequest);
     const network = found && (await this.#options.networks?.joined(found.runId));
     return network && networkInfosOf(network, found.wanted);
   }
@@ -110,32 +110,32 @@ export class Provisioner {
   async #restriction({ grant, user = "" }: RunSpec): Promise<{ readonly user?: UserIds }> {
     const { findUser } = this.#options;
     if (grant === undefined) return {};
-    if (findUser === undefined) throw lacking("container images");
+    if (findUser === undefined) throw unsupported("container images");
     return { user: await findUser(splitUser(user).name) };
   }
 
-  /** The run has ended, though it may be looked at. Rejects as the port does. */
+  /** Releases the networks of an ended run, which can still be inspected. Propagates the errors of `Networks`. */
   async freeNetworks(runId: string): Promise<void> {
     await this.#options.networks?.leave(runId);
   }
 
-  /** At the agent's start: what other runs had, and the networks of those that have ended meanwhile. Rejects as the ports do. */
-  async releaseOthers(runIds: readonly string[], isLiving: (runId: string) => boolean): Promise<void> {
+  /** Called at startup. Releases the images of runs not in `runIds`, and the networks and IPC of ended runs. Propagates errors. */
+  async releaseOthers(runIds: readonly string[], isActive: (runId: string) => boolean): Promise<void> {
     const { images, networks } = this.#options;
     const leaveAll = async (): Promise<void> => {
-      const ended = ((await networks?.list()) ?? []).filter((runId) => !isLiving(runId));
+      const ended = ((await networks?.list()) ?? []).filter((runId) => !isActive(runId));
       await Promise.all(ended.map((runId) => networks!.leave(runId)));
     };
-    await Promise.all([images?.releaseOthers(runIds), leaveAll(), this.#releaseEndedIpc(isLiving)]);
+    await Promise.all([images?.releaseOthers(runIds), leaveAll(), this.#releaseEndedIpc(isActive)]);
   }
 
-  async #releaseEndedIpc(isLiving: (runId: string) => boolean): Promise<void> {
+  async #releaseEndedIpc(isActive: (runId: string) => boolean): Promise<void> {
     const { groupIpc } = this.#options;
-    const ended = ((await groupIpc?.list()) ?? []).filter((runId) => !isLiving(runId));
+    const ended = ((await groupIpc?.list()) ?? []).filter((runId) => !isActive(runId));
     await Promise.all(ended.map((runId) => groupIpc!.release(runId)));
   }
 
-  /** The run is over, and is not looked at any more. Rejects as the ports do. */
+  /** Releases everything that an ended run holds, once it no longer needs to be inspected. Propagates errors. */
   async release(runId: string): Promise<void> {
     await this.freeNetworks(runId);
     await this.#options.groupIpc?.release(runId);
@@ -143,23 +143,23 @@ export class Provisioner {
   }
 }
 
-/** Those of the run itself, or else of the group that it is part of. */
-function networksBehind(runId: string, { container, group }: ContainerWish): { runId: string; wanted: readonly WantedNetwork[] } | undefined {
-  const [own, shared] = [container, group?.container].map((info) => info && networksOf(info));
-  return own ? { runId, wanted: own } : shared && { runId: group!.runId, wanted: shared };
+/** Returns the run's own networks, or else those of its group. */
+function requestedNetworks(runId: string, { container, group }: ContainerWish): { runId: string; wanted: readonly WantedNetwork[] } | undefined {
+  const [explicit, shared] = [container, group?.container].map((info) => info && networksOf(info));
+  return explicit ? { runId, wanted: explicit } : shared && { runId: group!.runId, wanted: shared };
 }
 
-/** The address of the host is not its own any more. What its command says of that stands. */
+/** Replaces the host's address in the environment of a run that has joined networks. Variables set by the command take precedence. */
 function environmentIn(infos: readonly NetworkInfo[], { environment }: RunSpec, command: CommandInfo): RunSpec["environment"] {
-  const own = new Set(command.environment?.variables.map(({ name }) => name));
+  const explicit = new Set(command.environment?.variables.map(({ name }) => name));
   return {
     ...environment,
-    ...(!own.has("MESOS_CONTAINER_IP") && { MESOS_CONTAINER_IP: reachedAt(infos, "") }),
-    // Programs that use libprocess listen at all that they have, as in Mesos.
-    ...(environment["LIBPROCESS_IP"] !== undefined && !own.has("LIBPROCESS_IP") && { LIBPROCESS_IP: "0.0.0.0" }),
+    ...(!explicit.has("MESOS_CONTAINER_IP") && { MESOS_CONTAINER_IP: reachedAt(infos, "") }),
+    // As in Mesos, programs that use libprocess listen on all interfaces.
+    ...(environment["LIBPROCESS_IP"] !== undefined && !explicit.has("LIBPROCESS_IP") && { LIBPROCESS_IP: "0.0.0.0" }),
   };
 }
 
-function lacking(what: string): MesarchError {
-  return new MesarchError("refused", `this agent does not support ${what}`);
+function unsupported(feature: string): MesarchError {
+  return new MesarchError("refused", `this agent does not support ${feature}`);
 }

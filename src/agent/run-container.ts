@@ -1,4 +1,4 @@
-/** What a task's ContainerInfo asks for, as a run has it. */
+/** Translates a task's ContainerInfo into the container settings of a run. */
 import { MesarchError } from "../base/errors.ts";
 import { networksOf } from "../core/agent/networks.ts";
 import { entryPointOf, withParameters } from "./docker-parameters.ts";
@@ -23,14 +23,14 @@ import {
   Volume_Source_SandboxPath_Type as SandboxPathType,
 } from "../wire/gen/mesos/v1/mesos.ts";
 
-/** Where the container of an image has its sandbox, as in Mesos. */
+/** The mount point of the sandbox in a container with an image, as in Mesos. */
 const SANDBOX = "/mnt/mesos/sandbox";
 
-/** What this agent gives to each task, whatever that asks for: by the names of Mesos' isolators. */
+/** The isolation that this agent applies to every task, as names of Mesos isolators. */
 export type Isolation = ReadonlySet<string>;
 
-/** Of Mesos' isolators, those that make a container of every task. */
-const OF_CONTAINERS = [
+/** If any of these isolators is enabled, every task runs in a container. */
+const CONTAINER_ISOLATORS = [
   "cgroups/devices",
   "filesystem/linux",
   "namespaces/pid",
@@ -41,15 +41,15 @@ const OF_CONTAINERS = [
   "linux/devices",
 ];
 
-/** What LinuxInfo may have for a plain process, too. */
-const OF_PROCESSES = ["shareCgroups", "_unknownFields"];
+/** The fields of LinuxInfo that do not require a container. */
+const PLAIN_PROCESS_FIELDS = ["shareCgroups", "_unknownFields"];
 
 /** Whether every task is a container. */
 export function makesContainers(isolation: Isolation): boolean {
-  return OF_CONTAINERS.some((name) => isolation.has(name));
+  return CONTAINER_ISOLATORS.some((name) => isolation.has(name));
 }
 
-/** Whether it is more than a process of the host. */
+/** Whether the task needs a container rather than a plain host process. */
 export function isContainer(container: ContainerInfo | undefined, isolation: Isolation): boolean {
   if (makesContainers(isolation)) return true;
   if (container === undefined) return false;
@@ -60,7 +60,7 @@ export function isContainer(container: ContainerInfo | undefined, isolation: Iso
     volumes.length > 0 ||
     hostname !== undefined ||
     networksOf(container) !== undefined ||
-    Object.entries(linuxInfo ?? {}).some(([name, value]) => value !== undefined && !OF_PROCESSES.includes(name)) ||
+    Object.entries(linuxInfo ?? {}).some(([name, value]) => value !== undefined && !PLAIN_PROCESS_FIELDS.includes(name)) ||
     rlimitInfo !== undefined
   );
 }
@@ -75,24 +75,24 @@ function wantedImage({ docker, cached }: Image): WantedImage {
   return { reference: docker?.name ?? "", isCached: cached !== false, ...(secret && { credentials: new TextDecoder().decode(secret) }) };
 }
 
-/** Those that it sees below its root, by its path. */
+/** Returns the volumes whose source is an image, with their mount points in the container. */
 export function imageVolumesOf({ volumes }: ContainerInfo): { readonly target: string; readonly isReadOnly: boolean; readonly image: WantedImage }[] {
   return volumes.flatMap(({ image, containerPath: target = "", mode }) =>
     image === undefined ? [] : [{ target, isReadOnly: mode === VolumeMode.RO, image: wantedImage(image) }],
   );
 }
 
-/** What was made ready for it. */
+/** The resources that have been provisioned for a run. */
 export interface Provided {
   readonly images?: RunContainer["images"];
   readonly root?: RootFileSystem | undefined;
   readonly network?: JoinedNetworks | undefined;
-  /** Of the executor of its group. */
+  /** The sandbox of the executor of the task's group. */
   readonly groupSandbox?: string | undefined;
   readonly groupIpc?: RunContainer["groupIpc"];
 }
 
-/** `spec` as a container. Throws `invalid` where neither the task nor its image says what to run. */
+/** Returns `spec` with its container settings. Throws `invalid` if neither the task nor its image specifies a command. */
 export function asContainer(
   spec: RunSpec,
   command: CommandInfo,
@@ -126,7 +126,7 @@ export function asContainer(
     ...(linuxInfo?.ipcMode === IpcMode.SHARE_PARENT && { sharesMemory: true }),
     ...(provided.groupIpc && { groupIpc: provided.groupIpc }),
     ...(linuxInfo?.shmSize !== undefined && { shmBytes: linuxInfo.shmSize * 1024 * 1024 }),
-    // As with `docker run` and `docker stop`, or else as for a plain task.
+    // A Docker container behaves as with `docker run` and `docker stop`. Any other container behaves like a plain task.
     ...(docker === undefined ? { init: "optional" } : { stopsProgramOnly: true, stopSignal: root?.config.stopSignal }),
     ...(capabilities && { capabilities }),
     ...(docker?.privileged === true && { isPrivileged: true }),
@@ -144,40 +144,40 @@ export function asContainer(
   const { user: _, ...rest } = spec;
   const entryPoint = entryPointOf(docker?.parameters ?? []);
   const image = entryPoint === undefined ? root.config : { ...root.config, entrypoint: entryPoint === "" ? [] : [entryPoint], command: [] };
-  const made = {
+  const imageSpec = {
     ...rest,
     ...(user !== "" && { user }),
     command: commandIn(image, command, docker !== undefined),
     environment: { ...environmentOf(root.config), ...spec.environment, MESOS_SANDBOX: sandbox },
     container: { ...contained, ifUserUnknown: unknownUserRule(sources) },
   };
-  return withParameters(made, docker?.parameters ?? [], spec.environment);
+  return withParameters(imageSpec, docker?.parameters ?? [], spec.environment);
 }
 
-/** As Mesos combines both; of a Docker container, as `docker run` does, all that the task names are arguments of the entry point. */
+/** Combines the task's command with the image's, as Mesos does. For Docker, value and arguments all go to the entry point, as with `docker run`. */
 function commandIn({ entrypoint, command }: ImageConfig, { shell, value, arguments: given }: CommandInfo, isDocker: boolean): RunCommand {
   if (shell !== false && value !== undefined) return { shell: true, value };
-  // Mesos takes the first word of the command for the program where there is no entry point, and gives it the task's arguments.
+  // Without an entry point, Mesos uses the first element of the image's command as the program and passes it the task's arguments.
   const programs = isDocker || entrypoint.length > 0 ? 0 : 1;
-  const words =
+  const argv =
     value === undefined || isDocker
-      ? [...entrypoint, ...command.slice(0, programs), ...or([...(value === undefined ? [] : [value]), ...given], command.slice(programs))]
+      ? [...entrypoint, ...command.slice(0, programs), ...nonEmptyOr([...(value === undefined ? [] : [value]), ...given], command.slice(programs))]
       : [value, ...given.slice(1)];
-  if (words[0] === undefined) throw new MesarchError("invalid", "neither the task nor its image specifies a command");
-  return { shell: false, value: words[0], arguments: words };
+  if (argv[0] === undefined) throw new MesarchError("invalid", "neither the task nor its image specifies a command");
+  return { shell: false, value: argv[0], arguments: argv };
 }
 
-function or(words: readonly string[], others: readonly string[]): readonly string[] {
-  return words.length > 0 ? words : others;
+function nonEmptyOr(argv: readonly string[], fallback: readonly string[]): readonly string[] {
+  return argv.length > 0 ? argv : fallback;
 }
 
 function environmentOf({ environment }: ImageConfig): Record<string, string> {
-  // As in Mesos, what has no value is left out.
+  // As in Mesos, entries without `=` are ignored.
   const variables = environment.filter((line) => line.includes("="));
   return Object.fromEntries(variables.map((line) => [line.split("=", 1)[0]!, line.slice(line.indexOf("=") + 1)]));
 }
 
-/** `isDocker`: `docker run` makes a directory of the host that is missing, and those who ask for such containers count on it. */
+/** With `isDocker`, a missing host directory is created. `docker run` does this, and frameworks rely on it. */
 function volumeOf(volume: Volume, groupSandbox: string | undefined, isDocker: boolean): RunVolume {
   const { mode, containerPath = "", source } = volume;
   const followsHost = source?.hostPath?.mountPropagation?.mode === Propagation.HOST_TO_CONTAINER;

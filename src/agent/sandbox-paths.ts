@@ -1,6 +1,6 @@
 /**
- * The paths by which Mesos finds sandboxes. On the disk they lie by the ids of their runs; operators find them by the names of
- * framework and executor, below the work directory or by themselves, and where they are (Mesos 14.2).
+ * Resolves the sandbox paths of Mesos. On disk, a sandbox is named after its run id. Operators can address it by that real path,
+ * or by framework and executor, with or without the work directory as a prefix (Mesos 14.2).
  */
 import { basename } from "node:path";
 import { isLaunchId } from "../model/ids.ts";
@@ -9,7 +9,7 @@ export interface SandboxNames {
   readonly framework: string;
   readonly executor: string;
   readonly run: string;
-  /** Of a task in a group: its id, and the run of its executor, in whose sandbox Mesos has it. */
+  /** Only for a task in a group: its id and its executor's run. Mesos places the task's sandbox inside the executor's. */
   readonly within?: { readonly run: string; readonly task: string };
 }
 
@@ -17,9 +17,9 @@ export interface SandboxPathsOptions {
   readonly workDirectory: string;
   readonly agentId: () => string;
   readonly sandbox: (run: string) => string;
-  /** Those that are known, oldest first. */
+  /** Returns the known sandboxes, oldest first. */
   readonly known: () => Iterable<SandboxNames>;
-  /** Of a container that lies in that of a run, or deeper: see `containerName`. */
+  /** Returns the sandbox of a nested container at any depth. See `containerName`. */
   readonly launched?: (container: string) => string | undefined;
 }
 
@@ -32,12 +32,12 @@ export class SandboxPaths {
     this.#options = options;
   }
 
-  /** The one that Mesos tells as the directory of an executor. */
+  /** Returns the path that Mesos reports as an executor's directory. */
   pathOf(names: SandboxNames): string {
     return `${this.#base}${virtualPath(names)}`;
   }
 
-  /** The directory for which a path stands; undefined for another path. */
+  /** Returns the real directory of a sandbox path, or undefined if the path does not name a sandbox. */
   get(path: string): string | undefined {
     // Each trailing `/containers/<id>` names a container nested in the one before it.
     const parts = path.split("/");
@@ -56,14 +56,14 @@ export class SandboxPaths {
     if (framework === undefined) return isLaunchId(last) && path === sandbox(last) ? path : undefined;
     const all = [...known()];
     if (run === "latest" || task !== undefined) {
-      const own = all.filter((names) => names.framework === framework && names.executor === executor);
-      const found = own.findLast(({ within }) => task === undefined || (within?.task === task && (run === "latest" || within.run === run)));
+      const matching = all.filter((names) => names.framework === framework && names.executor === executor);
+      const found = matching.findLast(({ within }) => task === undefined || (within?.task === task && (run === "latest" || within.run === run)));
       return found && sandbox(task === undefined ? (found.within?.run ?? found.run) : found.run);
     }
-    // One of an earlier process of the agent is known to nobody, and may still be there.
-    const own = all.find((names) => names.run === run);
-    const isMeant = own === undefined ? isLaunchId(run) : own.framework === framework && own.executor === executor;
-    return isMeant ? sandbox(run) : undefined;
+    // A sandbox from an earlier agent process is not in `known`, but may still exist on disk.
+    const matching = all.find((names) => names.run === run);
+    const isMatch = matching === undefined ? isLaunchId(run) : matching.framework === framework && matching.executor === executor;
+    return isMatch ? sandbox(run) : undefined;
   }
 
   *[Symbol.iterator](): Iterator<readonly [path: string, real: string]> {

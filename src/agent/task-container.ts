@@ -1,4 +1,4 @@
-/** The container of a task, or of an executor, for those who know it by its id (Mesos 13.4). */
+/** Describes the container of a task or an executor, for API calls that address it by container id (Mesos 13.4). */
 import { reachedAt } from "../core/agent/networks.ts";
 import { type AgentState, type AgentTask, hasProcess, latestUpdate, type Run } from "../core/agent/state.ts";
 import type { RunState } from "../ports/containers.ts";
@@ -6,7 +6,7 @@ import { TaskState } from "../wire/gen/mesos/v1/mesos.ts";
 import type { TaskContainer } from "./nested/nested-containers.ts";
 import { commandBehind, runSpecOf } from "./run-spec.ts";
 
-/** Undefined for a run that is not held. */
+/** Returns undefined if the run is not in the agent's state. */
 export function taskContainerOf({ runs, identity, settings }: Readonly<AgentState>, runId: string, sandbox: string): TaskContainer | undefined {
   const run = runs.get(runId);
   const [task] = run?.tasks.values() ?? [];
@@ -21,7 +21,7 @@ export function taskContainerOf({ runs, identity, settings }: Readonly<AgentStat
   };
 }
 
-/** The default executor of Mesos returns 0, whatever became of its tasks. Undefined while it goes on. */
+/** The final state of a default executor, or undefined while it runs. As in Mesos, it exits with 0 even if its tasks failed. */
 export function endWithoutProcess(executor: AgentTask): RunState | undefined {
   if (!executor.ended) return undefined;
   const { state, timestamp = 0 } = latestUpdate(executor)?.status ?? {};

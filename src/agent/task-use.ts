@@ -1,4 +1,4 @@
-/** What all tasks of an agent use together, as metrics: their number does not grow with that of the tasks. */
+/** Metrics for the total resource usage of an agent's tasks. Their cardinality does not grow with the number of tasks. */
 import type { RunUsage } from "../ports/containers.ts";
 import type { Instruments } from "../telemetry/metrics/instruments.ts";
 
@@ -10,18 +10,18 @@ interface Sample {
   readonly runs: ReadonlyMap<string, RunUsage>;
 }
 
-/** `look`: at those that run, by their runs. `now`: monotonic milliseconds. Returns what ends it. */
-export function observeUse(instruments: Instruments, look: () => Promise<ReadonlyMap<string, RunUsage>>, now: () => number): () => void {
-  let begunAt = -Infinity;
+/** `collect` returns the usage of running tasks by run id, and `now` monotonic milliseconds. Returns a function that unregisters the gauges. */
+export function observeUse(instruments: Instruments, collect: () => Promise<ReadonlyMap<string, RunUsage>>, now: () => number): () => void {
+  let sampledAt = -Infinity;
   let last: Promise<Sample | undefined> = Promise.resolve(undefined);
   let before = last;
   const sample = (): Promise<Sample | undefined> => {
     const at = now();
-    if (at - begunAt >= SHARED_MS) {
-      begunAt = at;
+    if (at - sampledAt >= SHARED_MS) {
+      sampledAt = at;
       before = last;
-      // Another time there may be something to tell.
-      last = look().then(
+      // A failed sample reports nothing. The next collection tries again.
+      last = collect().then(
         (runs) => ({ at, runs }),
         () => undefined,
       );
@@ -32,12 +32,12 @@ export function observeUse(instruments: Instruments, look: () => Promise<Readonl
     const runs = (await sample())?.runs;
     if (runs !== undefined) report(sum(runs.values(), count));
   };
-  const ends = [
+  const unregisterAll = [
     instruments.agentTasksCpu.observe(async (report) => {
       const current = sample();
       const [since, until] = await Promise.all([before, current]);
       if (since === undefined || until === undefined) return;
-      // One that was not there before has used all of it since.
+      // A run that is missing from the previous sample accumulated all its usage since then.
       const gained = (count: (usage: RunUsage) => number | undefined): number =>
         [...until.runs].reduce((all, [runId, usage]) => all + Math.max(0, (count(usage) ?? 0) - (count(since.runs.get(runId) ?? {}) ?? 0)), 0);
       const seconds = (until.at - since.at) / 1000;
@@ -48,7 +48,7 @@ export function observeUse(instruments: Instruments, look: () => Promise<Readonl
     instruments.agentTasksDisk.observe((report) => total(report, ({ diskUsedBytes }) => diskUsedBytes)),
     instruments.agentTasksProcesses.observe((report) => total(report, ({ processes }) => processes)),
   ];
-  return () => ends.forEach((end) => end());
+  return () => unregisterAll.forEach((unregister) => unregister());
 }
 
 function sum(runs: Iterable<RunUsage>, count: (usage: RunUsage) => bigint | number | undefined): number {

@@ -1,4 +1,4 @@
-/** A container that others may talk to, wait for or end. */
+/** The in-memory handle of a container, through which clients attach to it, wait for it or kill it. */
 import { onAbort } from "../../async/abort.ts";
 import { MesarchError } from "../../base/errors.ts";
 import type { RunState } from "../../ports/containers.ts";
@@ -6,36 +6,36 @@ import type { ContainerInput } from "../../ports/launched-containers.ts";
 import type { OpenRuns, RunOutput } from "../../ports/open-runs.ts";
 import type { KeptContainer } from "./kept-container.ts";
 
-/** What clients of Mesos look for. */
-const NOT_OPEN = "I/O switchboard server was disabled for this container";
+/** Mesos clients match on this message. */
+const NOT_ATTACHABLE = "I/O switchboard server was disabled for this container";
 
 export class Held {
   readonly runId: string;
-  #kept: KeptContainer;
-  /** That of a task. */
+  #record: KeptContainer;
+  /** Whether this is a task's container. */
   readonly isTask: boolean;
-  /** Of a task that has ended: ports for which the agent killed it. */
+  /** Set when a task has ended: the unallocated ports for which the agent killed it. */
   takenPorts: readonly number[] | undefined;
-  /** It has been sent SIGTERM. */
+  /** Whether the container has been sent SIGTERM. */
   isStopping = false;
   readonly #streams: OpenRuns | undefined;
   readonly #started = Promise.withResolvers<void>();
-  /** Those who wait for its end. They may come and go for as long as it runs. */
+  /** Callers waiting for the container to end. A cancelled wait removes its entry, because the container can run indefinitely. */
   readonly #waiting = new Set<() => void>();
-  /** Those who are still being told what it wrote. */
-  readonly #listeners = new Set<Promise<void>>();
+  /** One promise for each output stream that is still being read. */
+  readonly #outputReaders = new Set<Promise<void>>();
   #state: RunState = { kind: "starting" };
   #hasWriter = false;
 
-  constructor(runId: string, kept: KeptContainer, streams: OpenRuns | undefined, isTask = false) {
+  constructor(runId: string, record: KeptContainer, streams: OpenRuns | undefined, isTask = false) {
     this.runId = runId;
-    this.#kept = kept;
+    this.#record = record;
     this.isTask = isTask;
     this.#streams = streams;
   }
 
   get kept(): KeptContainer {
-    return this.#kept;
+    return this.#record;
   }
 
   get name(): string {
@@ -58,13 +58,13 @@ export class Held {
     return this.#state.kind === "running" ? this.#state.pid : undefined;
   }
 
-  /** Its command was seen, or its end. */
+  /** Resolves when the container's command is running or has ended. */
   get started(): Promise<void> {
     return this.#started.promise;
   }
 
   get streams(): OpenRuns {
-    if (this.#streams === undefined) throw new MesarchError("unavailable", NOT_OPEN);
+    if (this.#streams === undefined) throw new MesarchError("unavailable", NOT_ATTACHABLE);
     return this.#streams;
   }
 
@@ -72,13 +72,13 @@ export class Held {
     this.#state = state;
     if (state.kind !== "starting") this.#started.resolve();
     if (!isOver(state)) return;
-    // Many of those that have ended are kept, and this may be large.
-    this.#kept = { ...this.#kept, environment: {} };
+    // Many ended containers stay in memory, so drop the environment, which can be large.
+    this.#record = { ...this.#record, environment: {} };
     for (const resolve of this.#waiting) resolve();
     this.#waiting.clear();
   }
 
-  /** Resolves with how it ended, or with where it stands when the signal fires. */
+  /** Resolves with the final state, or with the current state if the signal fires first. */
   async ended(signal?: AbortSignal): Promise<RunState> {
     if (this.isOver || signal?.aborted === true) return this.#state;
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -90,28 +90,28 @@ export class Held {
     return this.#state;
   }
 
-  /** Throws where there is nothing to attach to. */
+  /** Throws `unavailable` if the container has ended, or is not a session and has no terminal. */
   mustBeOpen(): void {
     if (this.isOver) throw new MesarchError("unavailable", `Container ${this.name} has ended`);
-    if (!this.hasTerminal && !this.kept.isSession) throw new MesarchError("unavailable", NOT_OPEN);
+    if (!this.hasTerminal && !this.kept.isSession) throw new MesarchError("unavailable", NOT_ATTACHABLE);
   }
 
   async *output(signal: AbortSignal): AsyncGenerator<RunOutput, void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.#listeners.add(promise);
+    this.#outputReaders.add(promise);
     try {
       yield* this.streams.output(this.runId, signal);
-      // A session is over with its command, whether that still had an output or not.
+      // A session ends when its command exits, even if the command closed its output earlier.
       if (this.kept.isSession) await this.ended(signal);
     } finally {
-      this.#listeners.delete(promise);
+      this.#outputReaders.delete(promise);
       resolve();
     }
   }
 
   async allSaid(signal: AbortSignal): Promise<void> {
     await this.ended(signal);
-    await Promise.all(this.#listeners);
+    await Promise.all(this.#outputReaders);
   }
 
   async input(): Promise<ContainerInput> {

@@ -1,4 +1,4 @@
-/** What is kept on disk of a container that was launched through the agent's API, so that the next agent knows it. */
+/** The on-disk record of a container launched through the agent's API. A restarted agent recovers the container from it. */
 import type { Consumer } from "../../base/shares.ts";
 import type { RunSpec, RunState } from "../../ports/containers.ts";
 import type { SandboxPlace } from "../../ports/sandboxes.ts";
@@ -6,37 +6,37 @@ import type { SandboxPlace } from "../../ports/sandboxes.ts";
 export interface KeptContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant"> {
   /** See `containerName`. */
   readonly name: string;
-  /** Run whose control groups it is in: its own, or that of the outermost container it lies in. */
+  /** The run whose control groups the container uses: its own, or that of its outermost ancestor. */
   readonly root: string;
-  /** In the container that it lies in. */
+  /** Where the container's sandbox appears inside its parent's sandbox. */
   readonly place?: SandboxPlace;
   readonly hasTerminal: boolean;
-  /** It ends with the connection that launched it. */
+  /** A session ends when the connection that launched it closes. */
   readonly isSession: boolean;
-  /** See `ContainerOrder`. */
+  /** See `ContainerLaunchRequest`. */
   readonly consumer?: Consumer;
 }
 
-/** A run of which nothing is known: nobody can name it, and it is ended as a session without its connection. */
+/** The record for a run that has no valid one. It is marked as a session, so that recovery kills the run. */
 export function unknown(runId: string): KeptContainer {
   return { name: runId, root: runId, sandbox: "", environment: {}, hasTerminal: false, isSession: true };
 }
 
-/** Undefined for what is none. */
+/** Returns undefined if the text is not a valid record. */
 export function readKept(text: string | undefined): KeptContainer | undefined {
   try {
-    const kept = JSON.parse(text ?? "") as KeptContainer;
-    return typeof kept.name === "string" && typeof kept.root === "string" ? kept : undefined;
+    const record = JSON.parse(text ?? "") as KeptContainer;
+    return typeof record.name === "string" && typeof record.root === "string" ? record : undefined;
   } catch {
     return undefined;
   }
 }
 
-/** An end as wait(2) tells it; undefined where nobody knows how it came. */
+/** Encodes the final state as a wait(2) status. Returns undefined if the exit status is unknown. */
 export function waitStatus(state: RunState, hasTerminal: boolean): number | undefined {
   if (state.kind !== "exited") return undefined;
   const { status, returned } = state;
-  // Whoever holds a terminal returns what a shell would.
+  // With a terminal, the wrapper process exits with 128 + signal, as a shell does, so the status is reported as an exit code.
   const isSignal = status > 128 && returned !== true && !hasTerminal;
   return isSignal ? status - 128 : status << 8;
 }

@@ -1,6 +1,6 @@
 /**
- * Containers that are launched through the agent's API: in the container of a task, in one another, or by themselves. Each is a
- * run of its own, so it goes on when the agent ends; sessions alone end with it. All end with the container that they lie in.
+ * Containers launched through the agent's API: nested in a task's container, nested in each other, or standalone. Each is a
+ * separate run, so it survives an agent restart, unless it is a session. A nested container is killed when its parent ends.
  */
 import { anySignal, delay, onAbort } from "../../async/abort.ts";
 import type { Clock } from "../../async/clock.ts";
@@ -24,24 +24,24 @@ import { ContainerShares } from "./container-shares.ts";
 import { Held, isOver } from "./held.ts";
 import { type KeptContainer, readKept, unknown, waitStatus } from "./kept-container.ts";
 
-/** The container of a task, as far as others can lie in it. */
+/** The properties of a task's container that are needed to nest containers in it. */
 export interface TaskContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant" | "terminal"> {
   readonly isRunning: boolean;
-  /** For which the agent kills it. */
+  /** The unallocated ports for which the agent is killing the task. */
   readonly takenPorts?: readonly number[];
-  /** Of the executor of a group, which has no process: runs of its tasks that go on. */
+  /** Only for the executor of a task group, which has no process: the run ids of its active tasks. */
   readonly members?: readonly string[];
-  /** Of the same: how it ended. */
+  /** Only for the executor of a task group: its final state. */
   readonly end?: RunState | undefined;
 }
 
 export interface NestedOptions {
-  /** Apart from those of tasks. */
+  /** Separate from the `Containers` instance that runs tasks. */
   readonly containers: Containers;
   readonly streams: OpenRuns;
-  /** Of tasks; undefined where there are none. */
+  /** The streams of tasks. Undefined if they are not available. */
   readonly taskStreams: OpenRuns | undefined;
-  /** Of a task that is known to the agent, by its run. */
+  /** Looks up a task's container by run id. */
   readonly taskOf: (runId: string) => TaskContainer | undefined;
   readonly sandboxes: LaunchedSandboxes;
   readonly fetcher: Fetcher;
@@ -49,12 +49,12 @@ export interface NestedOptions {
   readonly signal: AbortSignal;
   readonly clock: Clock;
   readonly random: Random;
-  /** Of what is tried again, or can be done without. */
+  /** Reports the failure of an operation that is retried or is not essential. */
   readonly onProblem: (about: string, error: unknown) => void;
 }
 
-/** Between two orders to end what is to be ended, if the first was not taken. */
-const AGAIN_MS = 1_000;
+/** The interval at which `endAll` repeats its kills, in case one failed. */
+const KILL_RETRY_MS = 1_000;
 
 /**
  * A container in a restricted task is restricted, too. The API has authorized the user that the request names, and only a caller that is
@@ -68,58 +68,58 @@ function nestedGrant(grant: RunGrant, { command: { user }, isBoundByGrant = fals
 
 export class NestedContainers implements LaunchedContainers {
   readonly #options: NestedOptions;
-  /** By name, in the order in which they were launched; and those that have ended, as long as they are known. */
-  readonly #held = new Map<string, Held>();
+  /** Containers by name, in launch order. Includes ended containers until they are removed or evicted. */
+  readonly #byName = new Map<string, Held>();
   readonly #byRun = new Map<string, Held>();
   readonly #ended = new Set<Held>();
   readonly #shares = new ContainerShares();
-  /** Of those that are not started yet. */
+  /** Aborts the fetch of each container that has not started yet. */
   readonly #fetches = new Map<Held, AbortController>();
-  /** The agent is gone, and takes nothing more. */
-  #isLeaving = false;
+  /** Set when the agent was marked gone. Launches are then rejected. */
+  #isGone = false;
 
   private constructor(options: NestedOptions) {
     this.#options = options;
   }
 
-  /** Finds again what earlier processes of the agent launched. Rejects as `Containers` does. */
+  /** Recovers the containers that earlier agent processes launched. Propagates the errors of `Containers`. */
   static async open(options: NestedOptions): Promise<NestedContainers> {
     const nested = new NestedContainers(options);
     const { containers, streams } = options;
     for (const runId of await containers.list()) {
-      const { kept } = nested.#hold(new Held(runId, readKept(await streams.note(runId)) ?? unknown(runId), streams));
-      nested.#shares.restore(runId, kept);
+      const { kept: record } = nested.#register(new Held(runId, readKept(await streams.note(runId)) ?? unknown(runId), streams));
+      nested.#shares.restore(runId, record);
     }
     containers.watch((runId, state) => nested.#changed(runId, state));
-    // Those that an agent could not see to when it died.
-    for (const held of nested.#byRun.values()) if (held.kept.isSession) void nested.#dismiss(held);
+    // Sessions that remain from an earlier process have lost their connection.
+    for (const handle of nested.#byRun.values()) if (handle.kept.isSession) void nested.#closeSession(handle);
     return nested;
   }
 
-  /** Tasks are known: what lies in none that runs has to end. */
+  /** Call after tasks have been recovered. Kills the nested containers whose parent is no longer running. */
   begin(): void {
-    for (const held of this.#held.values()) if (held.isNested && !this.#isThere(parentName(held.name)!)) void this.#end(held);
+    for (const handle of this.#byName.values()) if (handle.isNested && !this.#isRunning(parentName(handle.name)!)) void this.#terminate(handle);
   }
 
-  /** Resolves when nothing runs any more that was launched here, and nothing will. Rejects when the agent stops. */
+  /** Kills all launched containers and blocks new launches. Resolves when all have ended; rejects if the agent stops first. */
   async endAll(): Promise<void> {
     const { clock, signal } = this.#options;
-    this.#isLeaving = true;
+    this.#isGone = true;
     for (;;) {
-      const living = [...this.#held.values()].filter((held) => !held.isTask && !held.isOver);
-      if (living.length === 0) return;
-      for (const held of living) void this.#end(held);
-      await Promise.race([Promise.all(living.map((held) => held.ended())), delay(AGAIN_MS, signal, clock)]);
+      const active = [...this.#byName.values()].filter((handle) => !handle.isTask && !handle.isOver);
+      if (active.length === 0) return;
+      for (const handle of active) void this.#terminate(handle);
+      await Promise.race([Promise.all(active.map((handle) => handle.ended())), delay(KILL_RETRY_MS, signal, clock)]);
     }
   }
 
-  /** Also called for the runs of tasks that nothing lies in. */
+  /** Called for every task run, including runs without nested containers. */
   taskChanged(runId: string, state: RunState): void {
     if (!isOver(state)) return;
-    const held = this.#held.get(runId) ?? this.#hold(this.#taskHeld(runId));
-    if (!held.isTask) return;
-    held.takenPorts = this.#options.taskOf(runId)?.takenPorts;
-    this.#over(held, state);
+    const handle = this.#byName.get(runId) ?? this.#register(this.#createTaskHandle(runId));
+    if (!handle.isTask) return;
+    handle.takenPorts = this.#options.taskOf(runId)?.takenPorts;
+    this.#markEnded(handle, state);
   }
 
   /** Whether this run's sandbox is needed. */
@@ -127,68 +127,68 @@ export class NestedContainers implements LaunchedContainers {
     return this.#byRun.has(runId);
   }
 
-  /** Undefined for a container that has none of its own. */
-  sandboxOf(given: string): string | undefined {
-    const name = this.#nameOf(given);
+  /** Returns undefined if the container has no sandbox of its own. */
+  sandboxOf(fullName: string): string | undefined {
+    const name = this.#nameOf(fullName);
     const task = this.#options.taskOf(name);
     if (task !== undefined) return task.sandbox;
-    const { runId = "", kept } = this.#held.get(name) ?? {};
-    return this.#byRun.has(runId) && !kept!.isSession ? kept!.sandbox : undefined;
+    const { runId = "", kept: record } = this.#byName.get(name) ?? {};
+    return this.#byRun.has(runId) && !record!.isSession ? record!.sandbox : undefined;
   }
 
-  async launch(order: ContainerOrder): Promise<boolean> {
-    return (await this.#start(order, false)) !== undefined;
+  async launch(request: ContainerOrder): Promise<boolean> {
+    return (await this.#start(request, false)) !== undefined;
   }
 
-  async session(order: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
-    const held = await this.#start(order, true);
-    if (held === undefined) return undefined;
-    onAbort(signal, () => void this.#dismiss(held));
-    return held.output(signal);
+  async session(request: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
+    const handle = await this.#start(request, true);
+    if (handle === undefined) return undefined;
+    onAbort(signal, () => void this.#closeSession(handle));
+    return handle.output(signal);
   }
 
   async wait(name: string, signal: AbortSignal): Promise<ContainerEnd> {
-    const held = this.#find(name);
-    const state = await held.ended(signal);
-    return { exitStatus: waitStatus(state, held.hasTerminal), ...excessOf(state, held.takenPorts) };
+    const handle = this.#find(name);
+    const state = await handle.ended(signal);
+    return { exitStatus: waitStatus(state, handle.hasTerminal), ...excessOf(state, handle.takenPorts) };
   }
 
   async kill(name: string, signal: number): Promise<boolean> {
-    const held = this.#find(name);
-    const { members } = (held.isTask && this.#options.taskOf(held.runId)) || {};
+    const handle = this.#find(name);
+    const { members } = (handle.isTask && this.#options.taskOf(handle.runId)) || {};
     if (members !== undefined) return (await Promise.all(members.map((each) => this.kill(each, signal)))).includes(true);
-    if (!held.isTask && !this.#fetches.has(held)) await held.started;
-    return this.#giveUp(held) || (!held.isOver && this.#signal(held, signal));
+    if (!handle.isTask && !this.#fetches.has(handle)) await handle.started;
+    return this.#abortFetch(handle) || (!handle.isOver && this.#signal(handle, signal));
   }
 
   /** The first SIGTERM begins a grace period that the caller ends with SIGKILL, so a server outlives the shell that started it. */
-  async #signal(held: Held, signal: number): Promise<boolean> {
+  async #signal(handle: Held, signal: number): Promise<boolean> {
     const { containers } = this.#options;
-    if (held.isTask || held.kept.isSession) return held.streams.signal(held.runId, signal);
-    if (signal === SIGTERM && !held.isStopping) {
-      await containers.kill(held.runId, MAX_GRACE_MS);
-      held.isStopping = true;
+    if (handle.isTask || handle.kept.isSession) return handle.streams.signal(handle.runId, signal);
+    if (signal === SIGTERM && !handle.isStopping) {
+      await containers.kill(handle.runId, MAX_GRACE_MS);
+      handle.isStopping = true;
       return true;
     }
-    const isSent = await held.streams.signal(held.runId, signal);
+    const isSent = await handle.streams.signal(handle.runId, signal);
     if (isSent || signal !== SIGKILL) return isSent;
     // Only its first process has ended.
-    await containers.kill(held.runId, 0);
+    await containers.kill(handle.runId, 0);
     return true;
   }
 
   async remove(name: string): Promise<void> {
     if (this.#isRemoved(this.#nameOf(name))) return;
-    const held = this.#find(name);
-    if (!held.isOver) throw new MesarchError("conflict", `container ${name} has not ended yet`);
-    if (held.isTask) throw new MesarchError("refused", `container ${name} belongs to a task, and is removed by the agent`);
-    void this.#forget(held);
-    if (!held.kept.isSession) await this.#options.sandboxes.remove(held.runId, held.kept.place);
+    const handle = this.#find(name);
+    if (!handle.isOver) throw new MesarchError("conflict", `container ${name} has not ended yet`);
+    if (handle.isTask) throw new MesarchError("refused", `container ${name} belongs to a task, and is removed by the agent`);
+    void this.#forget(handle);
+    if (!handle.kept.isSession) await this.#options.sandboxes.remove(handle.runId, handle.kept.place);
   }
 
   async list(): Promise<ContainerSeen[]> {
     const { containers, clock } = this.#options;
-    const running = [...this.#held.values()].filter((held) => !held.isTask && !held.isOver);
+    const running = [...this.#byName.values()].filter((handle) => !handle.isTask && !handle.isOver);
     const used = await containers.usage?.(running.map(({ runId }) => runId));
     const about = { timestamp: clock.wall() / 1000, diskStatistics: [], netTrafficControlStatistics: [] };
     return running.map(({ runId, name, isNested, pid }) => {
@@ -202,24 +202,24 @@ export class NestedContainers implements LaunchedContainers {
   }
 
   async output(name: string, signal: AbortSignal): Promise<AsyncIterable<RunOutput>> {
-    const held = this.#find(name);
-    held.mustBeOpen();
-    return held.output(signal);
+    const handle = this.#find(name);
+    handle.mustBeOpen();
+    return handle.output(signal);
   }
 
   async over(name: string, signal: AbortSignal): Promise<void> {
     await this.#find(name).allSaid(signal);
   }
 
-  placeOf(given: string): Place {
-    const name = this.#nameOf(given);
+  placeOf(fullName: string): Place {
+    const name = this.#nameOf(fullName);
     const [root] = name.split(".");
-    const held = this.#held.get(name);
+    const handle = this.#byName.get(name);
     const isTask = this.#isTask(name);
-    // Who launches another one under the name of one that has ended does not do so as that one's user.
-    const living = held?.isOver === true ? undefined : held;
-    const { kept } = [living, this.#held.get(parentName(name) ?? "")].find((each) => each?.isTask === false) ?? {};
-    return { isKnown: isTask || held !== undefined, isTask, task: this.#isTask(root!) ? root : undefined, user: kept?.user };
+    // A launch that reuses the name of an ended container does not inherit that container's user.
+    const active = handle?.isOver === true ? undefined : handle;
+    const { kept: record } = [active, this.#byName.get(parentName(name) ?? "")].find((each) => each?.isTask === false) ?? {};
+    return { isKnown: isTask || handle !== undefined, isTask, task: this.#isTask(root!) ? root : undefined, user: record?.user };
   }
 
   taskOf(runId: string): string | undefined {
@@ -227,18 +227,18 @@ export class NestedContainers implements LaunchedContainers {
     return root === undefined || root === runId ? undefined : root;
   }
 
-  /** Undefined if one of that name goes on. It is about to run. */
-  async #start(order: ContainerOrder, isSession: boolean): Promise<Held | undefined> {
-    const { command, container } = order;
-    if (this.#isLeaving) throw new MesarchError("unavailable", "this agent was marked gone by an operator, and no longer launches containers");
-    const name = this.#nameOf(order.name);
-    const before = this.#held.get(name);
-    const isTaken = before !== undefined && (before.isTask || !before.isOver);
+  /** Resolves when the start has been requested. Resolves with undefined if the name belongs to a task or an active container. */
+  async #start(request: ContainerOrder, isSession: boolean): Promise<Held | undefined> {
+    const { command, container } = request;
+    if (this.#isGone) throw new MesarchError("unavailable", "this agent was marked gone by an operator, and no longer launches containers");
+    const name = this.#nameOf(request.name);
+    const previous = this.#byName.get(name);
+    const isTaken = previous !== undefined && (previous.isTask || !previous.isOver);
     if (isTaken || this.#options.taskOf(name) !== undefined) return undefined;
     const { containers, streams, sandboxes, random } = this.#options;
-    const inside = parentName(name);
-    const parent = inside === undefined ? undefined : this.#parent(inside);
-    // What is fetched comes into an empty sandbox, and a session is in that of its container.
+    const parentId = parentName(name);
+    const parent = parentId === undefined ? undefined : this.#parent(parentId);
+    // The fetcher needs an empty sandbox, but a session uses the sandbox of its parent.
     if (isSession && command.uris.length > 0) {
       throw new MesarchError("invalid", "a session cannot fetch URIs, because it shares the sandbox of its parent container", {
         remedy: "Launch it without uris.",
@@ -248,73 +248,73 @@ export class NestedContainers implements LaunchedContainers {
     const sandbox = isSession ? parent!.sandbox : sandboxes.path(runId);
     const terminal = container?.ttyInfo && terminalOf(container.ttyInfo);
     const user = command.user || parent?.user;
-    const grant = parent?.grant && nestedGrant(parent.grant, order);
-    const kept: KeptContainer = {
+    const grant = parent?.grant && nestedGrant(parent.grant, request);
+    const record: KeptContainer = {
       name,
       root: parent?.root ?? runId,
       sandbox,
       environment: {
-        // Who looks into a container sees what is seen there.
+        // A session is used to inspect its parent, so it inherits the parent's environment.
         ...(isSession ? parent!.environment : { MESOS_SANDBOX: sandbox }),
         ...Object.fromEntries(command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? []),
       },
       ...(user && { user }),
       ...(grant && { grant }),
-      ...(parent !== undefined && !isSession && { place: { sandbox: parent.sandbox, name: name.slice(inside!.length + 1) } }),
+      ...(parent !== undefined && !isSession && { place: { sandbox: parent.sandbox, name: name.slice(parentId!.length + 1) } }),
       hasTerminal: terminal !== undefined,
       isSession,
-      ...(order.consumer && { consumer: order.consumer }),
+      ...(request.consumer && { consumer: request.consumer }),
     };
-    this.#shares.acquire(runId, kept);
-    const isFree = before && this.#forget(before);
-    const held = this.#hold(new Held(runId, kept, streams));
+    this.#shares.acquire(runId, record);
+    const removal = previous && this.#forget(previous);
+    const handle = this.#register(new Held(runId, record, streams));
     try {
-      // The next agent is to find one of that name at most.
-      await isFree;
-      if (command.uris.length > 0) await this.#fetch(held, { runId, sandbox, user, uris: command.uris, ...(grant && { grant }) });
+      // Remove the old container first, so that a restarted agent finds at most one with this name.
+      await removal;
+      if (command.uris.length > 0) await this.#fetch(handle, { runId, sandbox, user, uris: command.uris, ...(grant && { grant }) });
       await containers.start({
         runId,
         command: commandOf(command),
-        environment: kept.environment,
+        environment: record.environment,
         sandbox,
         ...(user && { user }),
         ...(grant && { grant }),
         ...(command.user && { userInside: command.user }),
         ...(terminal && { terminal }),
-        ...(parent === undefined ? { limits: limitsOf(order) } : { within: parent.root }),
+        ...(parent === undefined ? { limits: limitsOf(request) } : { within: parent.root }),
         attended: isSession,
-        note: JSON.stringify(kept),
+        note: JSON.stringify(record),
       });
     } catch (error) {
-      void this.#forget(held);
+      void this.#forget(handle);
       throw error;
     }
-    if (kept.place !== undefined) await this.#attempt(runId, () => sandboxes.show(runId, kept.place!));
-    if (this.#isLeaving || (inside !== undefined && !this.#isThere(inside))) void this.#end(held);
-    return held;
+    if (record.place !== undefined) await this.#attempt(runId, () => sandboxes.show(runId, record.place!));
+    if (this.#isGone || (parentId !== undefined && !this.#isRunning(parentId))) void this.#terminate(handle);
+    return handle;
   }
 
-  async #fetch(held: Held, order: FetchOrder): Promise<void> {
+  async #fetch(handle: Held, request: FetchOrder): Promise<void> {
     const fetch = new AbortController();
-    this.#fetches.set(held, fetch);
+    this.#fetches.set(handle, fetch);
     using either = anySignal([fetch.signal, this.#options.signal]);
     try {
-      await this.#options.fetcher.fetch(order, either.signal);
+      await this.#options.fetcher.fetch(request, either.signal);
     } finally {
-      this.#fetches.delete(held);
+      this.#fetches.delete(handle);
     }
   }
 
-  /** True if it was not started yet: then it never is. */
-  #giveUp(held: Held): boolean {
-    const fetch = this.#fetches.get(held);
-    fetch?.abort(new MesarchError("cancelled", `container ${held.name} was killed before it was started`));
+  /** Aborts the container's fetch, so that it never starts. Returns false if no fetch is in progress. */
+  #abortFetch(handle: Held): boolean {
+    const fetch = this.#fetches.get(handle);
+    fetch?.abort(new MesarchError("cancelled", `container ${handle.name} was killed before it was started`));
     return fetch !== undefined;
   }
 
   #parent(name: string): KeptContainer {
-    const held = this.#held.get(name);
-    if (held !== undefined && !held.isTask && !held.isOver) return held.kept;
+    const handle = this.#byName.get(name);
+    if (handle !== undefined && !handle.isTask && !handle.isOver) return handle.kept;
     const task = this.#options.taskOf(name);
     if (task?.isRunning !== true) throw new MesarchError("invalid", `container ${name} is not running, so nothing can be launched in it`);
     if (task.members !== undefined) {
@@ -336,96 +336,96 @@ export class NestedContainers implements LaunchedContainers {
     };
   }
 
-  /** Or never was: whoever asks again may have had no answer. */
+  /** Whether a nested container was removed or never existed. Removal is idempotent, because a client may retry after a lost response. */
   #isRemoved(name: string): boolean {
     const [root] = name.split(".");
-    return root !== name && !this.#held.has(name) && (this.#held.has(root!) || this.#isTask(root!));
+    return root !== name && !this.#byName.has(name) && (this.#byName.has(root!) || this.#isTask(root!));
   }
 
-  #isThere(name: string): boolean {
-    const held = this.#held.get(name);
-    return held === undefined || held.isTask ? this.#options.taskOf(name)?.isRunning === true : !held.isOver;
+  #isRunning(name: string): boolean {
+    const handle = this.#byName.get(name);
+    return handle === undefined || handle.isTask ? this.#options.taskOf(name)?.isRunning === true : !handle.isOver;
   }
 
-  /** The container of a task in a group lies in that of its executor, and goes by its own name here. */
-  #nameOf(given: string): string {
-    const parts = given.split(".");
+  /** Strips the ancestors of a task from a name. Mesos nests a group's task in its executor's container, but here the task is a root. */
+  #nameOf(fullName: string): string {
+    const parts = fullName.split(".");
     const task = parts.findLastIndex((part) => this.#isTask(part));
     return parts.slice(Math.max(0, task)).join(".");
   }
 
   #isTask(name: string): boolean {
-    return this.#held.get(name)?.isTask === true || this.#options.taskOf(name) !== undefined;
+    return this.#byName.get(name)?.isTask === true || this.#options.taskOf(name) !== undefined;
   }
 
-  #find(given: string): Held {
-    const name = this.#nameOf(given);
-    const known = this.#held.get(name);
+  #find(fullName: string): Held {
+    const name = this.#nameOf(fullName);
+    const known = this.#byName.get(name);
     if (known !== undefined) return known;
     const task = this.#options.taskOf(name);
     if (task === undefined) throw new MesarchError("not_found", `Container ${name} cannot be found`);
-    const held = this.#hold(this.#taskHeld(name));
-    if (task.end !== undefined) this.#over(held, task.end);
-    return held;
+    const handle = this.#register(this.#createTaskHandle(name));
+    if (task.end !== undefined) this.#markEnded(handle, task.end);
+    return handle;
   }
 
-  #taskHeld(runId: string): Held {
+  #createTaskHandle(runId: string): Held {
     const { taskOf, taskStreams } = this.#options;
     const hasTerminal = taskOf(runId)?.terminal !== undefined;
     return new Held(runId, { name: runId, root: runId, sandbox: "", environment: {}, hasTerminal, isSession: false }, taskStreams, true);
   }
 
-  #hold(held: Held): Held {
-    this.#held.set(held.name, held);
-    if (!held.isTask) this.#byRun.set(held.runId, held);
-    return held;
+  #register(handle: Held): Held {
+    this.#byName.set(handle.name, handle);
+    if (!handle.isTask) this.#byRun.set(handle.runId, handle);
+    return handle;
   }
 
   #changed(runId: string, state: RunState): void {
-    const held = this.#byRun.get(runId);
-    if (held === undefined) return;
-    // Its monitor died before it took the start mark: nobody else will.
+    const handle = this.#byRun.get(runId);
+    if (handle === undefined) return;
+    // The monitor died before it claimed the start mark, so the run will never start.
     if (state.kind === "absent") void this.#attempt(runId, () => this.#options.containers.cancel(runId));
-    else if (isOver(state)) this.#over(held, state);
-    else held.is(state);
+    else if (isOver(state)) this.#markEnded(handle, state);
+    else handle.is(state);
   }
 
-  #over(held: Held, state: RunState): void {
-    if (held.isOver) return;
-    held.is(state);
-    this.#ended.add(held);
-    this.#shares.release(held.runId);
-    for (const other of [...this.#held.values()]) if (parentName(other.name) === held.name) void this.#end(other);
+  #markEnded(handle: Held, state: RunState): void {
+    if (handle.isOver) return;
+    handle.is(state);
+    this.#ended.add(handle);
+    this.#shares.release(handle.runId);
+    for (const other of [...this.#byName.values()]) if (parentName(other.name) === handle.name) void this.#terminate(other);
     for (const oldest of this.#ended) {
       if (this.#ended.size <= limits.endedContainers) return;
       void this.#forget(oldest);
     }
   }
 
-  async #end(held: Held): Promise<void> {
-    if (this.#giveUp(held) || held.isOver) return;
-    await this.#attempt(held.runId, () => this.#options.containers.kill(held.runId, 0));
+  async #terminate(handle: Held): Promise<void> {
+    if (this.#abortFetch(handle) || handle.isOver) return;
+    await this.#attempt(handle.runId, () => this.#options.containers.kill(handle.runId, 0));
   }
 
-  async #dismiss(session: Held): Promise<void> {
-    await this.#end(session);
+  async #closeSession(session: Held): Promise<void> {
+    await this.#terminate(session);
     await session.ended();
-    await this.#drop(session.runId);
+    await this.#removeFromDisk(session.runId);
   }
 
-  /** Resolves when its marks on disk are gone. */
-  #forget(held: Held): Promise<void> {
-    // For those who wait for one that could not be started.
-    if (!held.isOver) held.is({ kind: "neverRan" });
-    this.#held.delete(held.name);
-    this.#byRun.delete(held.runId);
-    this.#ended.delete(held);
-    this.#shares.release(held.runId);
-    return held.isTask ? Promise.resolve() : this.#drop(held.runId);
+  /** Resolves when the run's marks have been removed from disk. */
+  #forget(handle: Held): Promise<void> {
+    // Wakes the callers that are waiting for a container that failed to start.
+    if (!handle.isOver) handle.is({ kind: "neverRan" });
+    this.#byName.delete(handle.name);
+    this.#byRun.delete(handle.runId);
+    this.#ended.delete(handle);
+    this.#shares.release(handle.runId);
+    return handle.isTask ? Promise.resolve() : this.#removeFromDisk(handle.runId);
   }
 
-  /** Its marks on disk: what is known of its end stays in memory. */
-  async #drop(runId: string): Promise<void> {
+  /** Removes the run's marks from disk. Its final state stays in memory. */
+  async #removeFromDisk(runId: string): Promise<void> {
     const { containers, sandboxes } = this.#options;
     await this.#attempt(runId, () => containers.remove(runId));
     await sandboxes.forgotten(runId);

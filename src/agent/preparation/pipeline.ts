@@ -19,7 +19,7 @@ export interface Preparation {
 export interface PreparationStep {
   /** A restarted agent runs every step again, so a step must be idempotent. It should reject promptly when `signal` fires. */
   run(preparation: Preparation, signal: AbortSignal): Preparation | Promise<Preparation>;
-  /** Tells the state machine that the step has failed, which decides the task's state and reason. */
+  /** Returns the input that reports this step's failure to the state machine. It determines the task's state and reason. */
   failure(runId: string, reason: string, code: ErrorCode): Input;
 }
 
