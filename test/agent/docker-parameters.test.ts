@@ -6,7 +6,7 @@ const spec = { runId: "0".repeat(32), command: { shell: true, value: "x" }, envi
 const root = { mounts: [], layers: [], config: { entrypoint: ["/entry"], command: ["serve"], environment: [], workingDirectory: "", user: "" } };
 
 /** @param parameters as on the command line of `docker run`. */
-function made(...parameters) {
+function specWith(...parameters) {
   const given = parameters.map((text) => {
     const [, key, value] = /^(\S+) ?(.*)$/.exec(text);
     return { key, value };
@@ -15,19 +15,19 @@ function made(...parameters) {
   return asContainer(spec, { shell: false, uris: [], arguments: ["once"] }, container, { root }, new Set());
 }
 
-test("the stop signal is that of the image unless a parameter names one, and init is there on request", (t) => {
+test("the stop signal comes from the image unless a parameter overrides it, and init runs on request", (t) => {
   const image = { ...root, config: { ...root.config, stopSignal: 2 } };
   const inImage = (info) => asContainer(spec, { uris: [], arguments: [] }, ContainerInfo.fromPartial(info), { root: image }, new Set()).container;
   t.like(inImage({ type: 1, docker: { image: "app" } }), { stopSignal: 2, stopsProgramOnly: true, init: undefined });
   t.like(inImage({ type: 1, docker: { image: "app", parameters: [{ key: "stop-signal", value: "SIGRTMIN+3" }] } }), { stopSignal: 37 });
   t.like(inImage({ type: 2 }), { stopSignal: undefined, stopsProgramOnly: undefined, init: "optional" });
-  t.is(made("init true").container.init, "required");
-  t.is(made("init", "init false").container.init, undefined);
-  for (const text of ["init maybe", "stop-signal SIGNOPE", "stop-timeout 1s"]) t.throws(() => made(text), { message: /does not accept/ });
+  t.is(specWith("init true").container.init, "required");
+  t.is(specWith("init", "init false").container.init, undefined);
+  for (const text of ["init maybe", "stop-signal SIGNOPE", "stop-timeout 1s"]) t.throws(() => specWith(text), { message: /does not accept/ });
 });
 
-test("a container has what options of `docker run` ask for", (t) => {
-  const all = made(
+test("`docker run` options are applied to the container", (t) => {
+  const all = specWith(
     "env A=b=c",
     "-e EMPTY",
     "v /srv:/data:ro",
@@ -55,12 +55,12 @@ test("a container has what options of `docker run` ask for", (t) => {
   });
 });
 
-test("another entry point takes the place of the image's, with its command", (t) => {
-  t.deepEqual(made().command.arguments, ["/entry", "once"]);
-  t.deepEqual(made("entrypoint /bin/tool").command.arguments, ["/bin/tool", "once"]);
+test("the entrypoint parameter replaces the image's entry point and command", (t) => {
+  t.deepEqual(specWith().command.arguments, ["/entry", "once"]);
+  t.deepEqual(specWith("entrypoint /bin/tool").command.arguments, ["/bin/tool", "once"]);
 });
 
-test("what cannot be had, or cannot be read, is refused by its name", (t) => {
+test("an unsupported or malformed parameter is rejected with an error that names it", (t) => {
   for (const [parameter, message] of [
     ["storage-opt size=1G", /storage-opt of DockerInfo is not supported/],
     ["constructor x", /constructor of DockerInfo is not supported/],
@@ -68,5 +68,5 @@ test("what cannot be had, or cannot be read, is refused by its name", (t) => {
     ["ulimit nofile", /ulimit/],
     ["shm-size much", /shm-size/],
   ])
-    t.throws(() => made(parameter), { code: "invalid", message });
+    t.throws(() => specWith(parameter), { code: "invalid", message });
 });

@@ -6,7 +6,7 @@ import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 
 const task = (name: string): AgentTask => ({ accepted: { task: TaskInfo.fromPartial({ name }) } }) as AgentTask;
 
-test("13.4 the newest ended tasks are kept, so many of them, and only so much", (t) => {
+test("13.4 the history retains the newest ended tasks, bounded by count and by size", (t) => {
   const ended = new EndedTasks();
   const all = Array.from({ length: limits.endedTasks + 2 }, () => task("x"));
   for (const each of [...all, all.at(-1)!]) ended.add(each);

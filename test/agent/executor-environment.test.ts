@@ -3,13 +3,13 @@ import { executorEnvironment } from "../../src/agent/executor-environment.ts";
 import type { AgentSettings } from "../../src/core/agent/settings.ts";
 import type { TaskAccepted } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
 
-test("Mesos 11.3: an executor learns where its agent is, and of that one's environment where programs are", (t) => {
+test("Mesos 11.3: an executor receives the agent's address, and inherits only search paths and the locale", (t) => {
   const accepted = { task: { executor: { executorId: { value: "runner" }, resources: [] } } } as unknown as TaskAccepted;
   const settings = { ip: "10.0.0.7", info: { hostname: "h", port: 5051 } } as unknown as AgentSettings;
   const library = { MESOS_NATIVE_JAVA_LIBRARY: "/usr/lib/libmesos.so" };
   const others = { MESARCH_TOKEN: "secret", MESOS_SLAVE_ID: "other", HOME: "/root" };
-  const own = { PATH: "/opt/bin", PYTHONPATH: "/opt/python", LC_ALL: "C", ...library, ...others };
-  t.deepEqual(executorEnvironment(accepted, settings, "S1", 5_000, own), {
+  const agentEnvironment = { PATH: "/opt/bin", PYTHONPATH: "/opt/python", LC_ALL: "C", ...library, ...others };
+  t.deepEqual(executorEnvironment(accepted, settings, "S1", 5_000, agentEnvironment), {
     PATH: "/opt/bin",
     PYTHONPATH: "/opt/python",
     LC_ALL: "C",
@@ -28,7 +28,7 @@ test("Mesos 11.3: an executor learns where its agent is, and of that one's envir
   });
 });
 
-test("Mesos 11.3: it learns of the agent's Unix socket, unless it has an image, which lacks that", (t) => {
+test("Mesos 11.3: an executor receives the path of the agent's Unix socket, unless it runs in an image", (t) => {
   const socketOf = (container?: object): string | undefined => {
     const accepted = { task: { executor: { container, resources: [] } } } as unknown as TaskAccepted;
     const settings = { ip: "10.0.0.7", info: { port: 5051 }, executorSocket: "/run/agent.sock" } as unknown as AgentSettings;

@@ -12,17 +12,17 @@ const task = (standing, requested, limit) => {
   return { standing, info: { resources: mem(requested), limits } };
 };
 
-test("an executor may use what it has, and what each of its living tasks may", async (t) => {
+test("an executor's limit includes its own resources and the limits of its active tasks", async (t) => {
   const { state } = AgentWorld.started().machine;
   const containers = { usage: async (runs) => new Map(runs.map((run) => [run, {}])) };
   const report = new MesosReport({ state, containers, clock: new ManualClock(), telemetry: new TelemetryRecorder(), own: undefined });
   const limitOf = async (resources, ...tasks) => (await report.usage([{ containerId: "c", resources, tasks }])).get("c").memLimitBytes / MEBIBYTE;
   t.is(await limitOf(mem(160), task("launched", 64, 256), task("queued", 64), task("completed", 32, 48)), 352n);
-  t.is(await limitOf(mem(160), task("launched", 64, Infinity), task("launched", 64, 65)), 1024n, "all of the agent's");
+  t.is(await limitOf(mem(160), task("launched", 64, Infinity), task("launched", 64, 65)), 1024n, "capped at the agent's total");
   t.is(await limitOf(mem(32)), 32n);
 });
 
-test("tasks of a group are in one network, so what went through it is told once", async (t) => {
+test("the traffic of a task group's shared network is counted once", async (t) => {
   const { state } = AgentWorld.started().machine;
   const usage = { netRxBytes: 70n, memRssBytes: 5n };
   const containers = { usage: async (runs) => new Map(runs.map((run) => [run, usage])) };

@@ -1,11 +1,11 @@
-/** What telemetry tells of an agent. */
+/** The agent's metrics, spans and log lines. */
 import test from "ava";
 import { AgentObserver } from "../../src/agent/observer.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { ExecutorInfo_Type as ExecutorType } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, RUNNING } from "../core/agent/agent-world.ts";
 
-/** An agent of which everything is told as it happens. */
+/** Creates an agent whose writes are passed to an observer immediately. */
 function observed() {
   const telemetry = new TelemetryRecorder();
   const world = AgentWorld.started();
@@ -17,7 +17,7 @@ function observed() {
   return { telemetry, world, measured, release };
 }
 
-test("a start takes as long as the task needs to run, also while there is no leader to hear of it", (t) => {
+test("the start duration ends when the task runs, even if the agent has no leader to report to", (t) => {
   const { telemetry, world, measured, release } = observed();
   const leader = world.confirmed(5);
   leader.launch(1);

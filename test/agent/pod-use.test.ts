@@ -4,7 +4,7 @@ import { PodUse } from "../../src/agent/pod-use.ts";
 const podOf = (...runs) => ({ members: new Map(runs.map((id) => [`task-${id}`, { run: { id } }])) });
 const use = (cpusUserTimeSecs, memRssBytes) => ({ cpusUserTimeSecs, memRssBytes });
 
-test("the counters of a pod do not fall when a task of it ends, nor when that is forgotten", (t) => {
+test("a pod's counters do not decrease when one of its tasks ends or is removed", (t) => {
   const pods = new PodUse();
   const pod = podOf("a", "b");
   t.deepEqual(pods.of(pod, new Map(Object.entries({ a: use(5, 10n), b: use(1, 1n), other: use(9, 9n) }))), use(6, 11n));
@@ -13,7 +13,7 @@ test("the counters of a pod do not fall when a task of it ends, nor when that is
   pod.members.set("task-c", { run: { id: "c" } });
   const both = new Map(Object.entries({ b: use(3, 1n), c: use(4, 2n) }));
   t.deepEqual(pods.of(pod, both), use(12, 3n));
-  t.deepEqual(pods.of(pod, new Map([...both, ["a", use(5, 10n)], ["b", use(2, 1n)]])), use(12, 3n), "an older look, told late");
+  t.deepEqual(pods.of(pod, new Map([...both, ["a", use(5, 10n)], ["b", use(2, 1n)]])), use(12, 3n), "an older sample arrives late");
   t.deepEqual(pods.of(podOf("b"), both), use(3, 1n));
-  t.is(pods.of(pod, new Map()), undefined, "nothing runs in it");
+  t.is(pods.of(pod, new Map()), undefined, "no task of the pod is running");
 });

@@ -23,7 +23,7 @@ function probe(which: CheckKind, task: object): Probe {
   return probeOf({ kind: "check", which, task: accepted, timeoutMs: 1 }, "/sandbox", "agent-1");
 }
 
-test("Mesos 8.6: a command is run as its task is, with variables of its own besides", (t) => {
+test("Mesos 8.6: a command check runs with the task's user and environment, plus its own variables", (t) => {
   const command = {
     value: "/bin/test",
     shell: false,
@@ -47,7 +47,7 @@ test("Mesos 8.6: a command is run as its task is, with variables of its own besi
   t.like(probe("health", { healthCheck: { command } }), { kind: "command" }, "its type may be left out");
 });
 
-test("Mesos 8.6: HTTP and TCP go to this host, by the protocol that is named", (t) => {
+test("Mesos 8.6: HTTP and TCP checks connect to the loopback address of the requested IP version", (t) => {
   t.deepEqual(probe("check", { check: { type: CheckType.HTTP, http: { port: 80 } } }), { kind: "http", url: "http://127.0.0.1:80" });
   t.deepEqual(probe("health", { healthCheck: { http: { port: 80, path: "/x?y", scheme: "https", protocol: Protocol.IPv6 } } }), {
     kind: "http",
@@ -62,16 +62,16 @@ test("Mesos 8.6: HTTP and TCP go to this host, by the protocol that is named", (
 });
 
 test("Mesos 15.12: HTTP and TCP checks go to the loopback address inside the network of the task, or of its group", (t) => {
-  const order = (container?: object) => {
+  const checkOutput = (container?: object) => {
     const task = { taskId: { value: "t" }, command: { value: "x" }, check: { type: CheckType.TCP, tcp: { port: 80 } }, container };
     return { kind: "check", which: "check", task: TaskAccepted.fromPartial({ launchId: "l1", task } as object), timeoutMs: 1 } as const;
   };
   const info = (ipAddress: string, name?: string) => ({ name, groups: [], portMappings: [], ipAddresses: [{ protocol: Protocol.IPv4, ipAddress }] });
   const inside = (runId: string, addresses: string[]): Probe => ({ kind: "tcp", host: "127.0.0.1", port: 80, network: { runId, addresses } });
   const web = [info("10.0.0.7", "web")];
-  const own = order({ networkInfos: [{ name: "web" }] });
+  const own = checkOutput({ networkInfos: [{ name: "web" }] });
   t.deepEqual(probeOf(own, "/sandbox", "a", web), inside("l1", ["10.0.0.7"]));
   t.deepEqual(probeOf(own, "/sandbox", "a", web, "10.9.0.1", "group"), inside("l1", ["10.0.0.7"]));
-  t.deepEqual(probeOf(order(), "/sandbox", "a", web, "10.9.0.1", "group"), inside("group", ["10.0.0.7"]));
-  t.deepEqual(probeOf(order(), "/sandbox", "a", [info("127.0.0.1")]), inside("l1", []), "network NONE");
+  t.deepEqual(probeOf(checkOutput(), "/sandbox", "a", web, "10.9.0.1", "group"), inside("group", ["10.0.0.7"]));
+  t.deepEqual(probeOf(checkOutput(), "/sandbox", "a", [info("127.0.0.1")]), inside("l1", []), "network NONE");
 });

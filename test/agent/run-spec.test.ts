@@ -12,14 +12,14 @@ function userOf(command: string | undefined, framework: string): string | undefi
   return runSpecOf(accepted, "/sandbox", "a1", undefined).user;
 }
 
-test("a task runs as the user of its command, else of its framework; an empty name is none", (t) => {
+test("a task runs as its command's user, or else its framework's; an empty name counts as unset", (t) => {
   t.is(userOf("alice", "bob"), "alice");
   t.is(userOf(undefined, "bob"), "bob");
-  t.is(userOf("", "bob"), "bob", "else it would run as the agent");
+  t.is(userOf("", "bob"), "bob", "otherwise the task would run as the agent's user");
   t.is(userOf(undefined, ""), undefined);
 });
 
-test("a task gets the trace of its launch, with what goes with it; what its command says wins", (t) => {
+test("a task receives the trace context and baggage of its launch; its command's variables take precedence", (t) => {
   const environmentOf = (variables: object[]) => {
     const task = { name: "t1", taskId: { value: "t1" }, command: { value: "id", environment: { variables } } };
     const accepted = TaskAccepted.fromPartial({ launchId: "1", task, traceBaggage: { tracestate: "a=1", baggage: "b=2" } } as object);
@@ -29,7 +29,7 @@ test("a task gets the trace of its launch, with what goes with it; what its comm
   t.like(environmentOf([{ name: "BAGGAGE", value: "own" }]), { TRACESTATE: "a=1", BAGGAGE: "own" });
 });
 
-test("an executor and its tasks have their limits together, unless one of them has none", (t) => {
+test("the limits of an executor and its tasks are summed, unless a task is unlimited", (t) => {
   const launch = (cpus: number, limit?: number, taskId?: string): TaskInfo =>
     TaskInfo.fromPartial({
       resources: [{ name: "cpus", scalar: { value: cpus } }],
@@ -42,7 +42,7 @@ test("an executor and its tasks have their limits together, unless one of them h
   t.deepEqual(limitsOfAll([executor]), { cpus: 0.5, cpuLimit: Infinity });
 });
 
-test("a variable from a secret has its text", (t) => {
+test("a secret variable is set to the secret's value", (t) => {
   const secret = { type: 2, value: { data: Buffer.from("hunter2 ✓") } } as const;
   const task = TaskInfo.fromPartial({
     command: { value: "x", environment: { variables: [{ name: "PASSWORD", type: 2, secret }] } },
@@ -51,7 +51,7 @@ test("a variable from a secret has its text", (t) => {
   t.is(runSpecOf(TaskAccepted.fromPartial({ task }), "/s", "a", undefined).environment["PASSWORD"], "hunter2 ✓");
 });
 
-test("a task keeps the memory that it asked for, whatever its limit", (t) => {
+test("a task's requested memory is protected, regardless of its limit", (t) => {
   const task = (limit: number): TaskInfo =>
     TaskInfo.fromPartial({ resources: [{ name: "mem", scalar: { value: 64 } }], limits: { mem: { value: limit } }, taskId: { value: "a" } });
   t.deepEqual(limitsOf(task(128)), { memoryBytes: 2 ** 27, keptMemoryBytes: 2 ** 26 });
@@ -59,12 +59,12 @@ test("a task keeps the memory that it asked for, whatever its limit", (t) => {
   t.like(limitsOfAll([task(128), task(Infinity)]), { memoryBytes: Infinity, keptMemoryBytes: 2 ** 27 });
 });
 
-test("a task may use 32 MiB, however little it asks for, and so may several together", (t) => {
-  const asks = (mebibytes: number): TaskInfo => TaskInfo.fromPartial({ resources: [{ name: "mem", scalar: { value: mebibytes } }] });
+test("the memory limit is at least 32 MiB, for one task and for several combined", (t) => {
+  const requesting = (mebibytes: number): TaskInfo => TaskInfo.fromPartial({ resources: [{ name: "mem", scalar: { value: mebibytes } }] });
   const limit = ({ memoryBytes = 0 }: { readonly memoryBytes?: number }): number => memoryBytes / 2 ** 20;
-  t.deepEqual([asks(1), asks(33)].map(limitsOf).map(limit), [32, 33]);
-  t.is(limit(limitsOfAll([asks(10), asks(10)])), 32);
-  t.is(limit(limitsOfAll([asks(10), asks(30)])), 40);
+  t.deepEqual([requesting(1), requesting(33)].map(limitsOf).map(limit), [32, 33]);
+  t.is(limit(limitsOfAll([requesting(10), requesting(10)])), 32);
+  t.is(limit(limitsOfAll([requesting(10), requesting(30)])), 40);
   t.is(limitsOf(TaskInfo.fromPartial({})).memoryBytes, undefined);
 });
 

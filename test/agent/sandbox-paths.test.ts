@@ -9,7 +9,7 @@ const known = [
 ];
 const paths = new SandboxPaths({ workDirectory: "/work", agentId: () => "S1", sandbox: (run) => `/work/sandboxes/${run}`, known: () => known });
 
-test("Mesos 14.2: a sandbox is found by each of its paths, with its id or as the latest", (t) => {
+test("Mesos 14.2: every form of a sandbox path resolves, with a run id or with `latest`", (t) => {
   t.is(paths.pathOf(known[0]!), `/work/slaves/S1/frameworks/f1/executors/web/runs/${launchId(1)}`);
   for (const [path, run] of [
     [paths.pathOf(known[0]!), 1],
@@ -18,14 +18,14 @@ test("Mesos 14.2: a sandbox is found by each of its paths, with its id or as the
     [`/frameworks/f1/executors/web/runs/${launchId(1)}`, 1],
     ["/frameworks/f2/executors/web/runs/latest", 3],
     [`/work/sandboxes/${launchId(1)}`, 1],
-    // Of an earlier process of the agent.
+    // A run from an earlier agent process.
     [`/frameworks/f1/executors/old/runs/${launchId(9)}`, 9],
   ] as const) {
     t.is(paths.get(path), `/work/sandboxes/${launchId(run)}`, path);
   }
 });
 
-test("Mesos 14.2: the sandbox of a task in a group is found in that of its executor, by its id", (t) => {
+test("Mesos 14.2: the sandbox of a task in a group resolves by task id below its executor's sandbox", (t) => {
   const within = (task: string): object => ({ within: { run: launchId(7), task } });
   const group = [8, 9].map((n) => ({ framework: "f1", executor: "pod", run: launchId(n), ...within(`t${n}`) }));
   const pod = new SandboxPaths({
@@ -47,7 +47,7 @@ test("Mesos 14.2: the sandbox of a task in a group is found in that of its execu
   t.is(pod.get(`/frameworks/f1/executors/pod/runs/${launchId(8)}/tasks/t8`), undefined);
 });
 
-test("Mesos 13.4: a container that lies in that of a task is found in its sandbox, at any depth", (t) => {
+test("Mesos 13.4: a nested container's sandbox resolves below its task's sandbox, at any depth", (t) => {
   const launched = (name: string): string => `/of/${name.replace(launchId(1), "1")}`;
   const workDirectory = "/lib/containers/mesarch";
   const nested = new SandboxPaths({
@@ -64,7 +64,7 @@ test("Mesos 13.4: a container that lies in that of a task is found in its sandbo
   t.is(paths.get(`${paths.pathOf(known[0]!)}/containers/a`), undefined);
 });
 
-test("no other path leads to one, nor to anything else of the work directory", (t) => {
+test("other paths resolve neither to a sandbox nor to anything else in the work directory", (t) => {
   for (const path of [
     "/work",
     "/work/journal",
@@ -81,7 +81,7 @@ test("no other path leads to one, nor to anything else of the work directory", (
   }
 });
 
-test("/files/debug names the latest of each executor", (t) => {
+test("/files/debug lists the latest sandbox of each executor", (t) => {
   t.deepEqual(
     [...paths].map(([path, real]) => [path, real.slice(-1)]),
     [

@@ -3,10 +3,10 @@ import { observeUse } from "../../src/agent/task-use.ts";
 import type { RunUsage } from "../../src/ports/containers.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 
-test("what tasks use is told in all, however many there are; processors from the second collection on", async (t) => {
+test("task usage is reported as totals, and CPU usage from the second collection on", async (t) => {
   const telemetry = new TelemetryRecorder();
   let now = 0;
-  let looks = 0;
+  let collections = 0;
   const use = (seconds: number): RunUsage => ({
     cpusUserTimeSecs: seconds,
     cpusSystemTimeSecs: 1,
@@ -20,7 +20,7 @@ test("what tasks use is told in all, however many there are; processors from the
   ]);
   const end = observeUse(
     telemetry.instruments,
-    async () => ((looks += 1), new Map(runs)),
+    async () => ((collections += 1), new Map(runs)),
     () => now,
   );
   const read = async () =>
@@ -31,17 +31,17 @@ test("what tasks use is told in all, however many there are; processors from the
       ]),
     );
   t.deepEqual(await read(), { memory: 20, disk: 0, processes: 4 });
-  // One goes on, one has ended, and one is new.
+  // Run a continues, b has ended, and c is new.
   now = 10_000;
   runs.delete("b");
   runs.set("a", use(3)).set("c", { ...use(1), diskUsedBytes: 7n });
   t.deepEqual(await read(), { cpuused: 0.4, cpudenied: 0.15, memory: 20, disk: 7, processes: 4 });
-  t.is(looks, 2);
+  t.is(collections, 2);
   end();
   t.deepEqual(await read(), {});
 });
 
-test("where it cannot be known now nothing is told", async (t) => {
+test("no gauge is reported if the usage cannot be collected", async (t) => {
   const telemetry = new TelemetryRecorder();
   observeUse(
     telemetry.instruments,

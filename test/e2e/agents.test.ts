@@ -1,4 +1,4 @@
-/** Agents are killed, doubled, copied and damaged, and the disk of one is full; their tasks belong to nobody's process. */
+/** Tasks survive when their agent is killed, duplicated or copied, or has a corrupt journal or a full disk. */
 import { watch } from "node:fs";
 import { cp, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -12,33 +12,33 @@ import { SmallDisk } from "../support/small-disk.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 import { flaws, jobs, newIds, services } from "./traffic.ts";
 
-/** Of the second agent, for tests to fill. */
+/** The second agent's disk, which tests fill up. */
 const disk = SmallDisk.possible ? await SmallDisk.mount(6) : undefined;
 const workDirectory = await mkdtemp(join(tmpdir(), "mesarch-agents-"));
 if (disk !== undefined) await symlink(disk.directory, join(workDirectory, "agent-2"));
 const shared = sharedCluster({ masters: 1, etcd: { members: 1 }, masterFlags: ["--launch-resend=1s"], workDirectory });
-test.after.always("the end of the disk", async () => {
+test.after.always("unmount the disk", async () => {
   await disk?.[Symbol.asyncDispose]();
   await rm(workDirectory, { recursive: true });
 });
 
 test.serial(
-  "an agent is killed and comes back: tasks notice nothing; ends in between arrive with their codes, and kills are obeyed (I10, I11, I17, 6.4, 8.4)",
+  "tasks survive an agent restart; exits during the downtime are reported with their codes, and kills are applied (I10, I11, I17, 6.4, 8.4)",
   async (t) => {
     const cluster = shared();
     const [agent] = cluster.agents as readonly [Agent];
     await using scheduler = await cluster.scheduler();
-    const [well, badly, killed, staying] = (await services(cluster, scheduler, 4, agent.name)) as [string, string, string, string];
+    const [succeeding, failing, killed, staying] = (await services(cluster, scheduler, 4, agent.name)) as [string, string, string, string];
     await cluster.kill(agent);
-    cluster.witnesses.end(well);
-    cluster.witnesses.end(badly, 7);
-    await cluster.witnesses.ended([well, badly]);
+    cluster.witnesses.end(succeeding);
+    cluster.witnesses.end(failing, 7);
+    await cluster.witnesses.ended([succeeding, failing]);
     await scheduler.kill(killed);
     t.true(cluster.witnesses.runs(killed));
-    t.deepEqual(scheduler.states(badly), ["TASK_RUNNING"]);
+    t.deepEqual(scheduler.states(failing), ["TASK_RUNNING"]);
     agent.start();
-    t.is(exitStatus(await scheduler.until(well, "TASK_FINISHED")), 0);
-    t.is(exitStatus(await scheduler.until(badly, "TASK_FAILED")), 7);
+    t.is(exitStatus(await scheduler.until(succeeding, "TASK_FINISHED")), 0);
+    t.is(exitStatus(await scheduler.until(failing, "TASK_FAILED")), 7);
     await scheduler.until(killed, "TASK_KILLED");
     t.deepEqual(await cluster.witnesses.disturbed([staying]), []);
     t.deepEqual(scheduler.states(staying), ["TASK_RUNNING"]);
@@ -47,7 +47,7 @@ test.serial(
   },
 );
 
-test.serial("an agent is killed at its first, second, … word to the journal: each launch becomes one run (I6, I8, 6.1, 6.3, 8.3)", async (t) => {
+test.serial("each launch runs exactly once if the agent is killed at its nth journal write (I6, I8, 6.1, 6.3, 8.3)", async (t) => {
   const cluster = shared();
   const [agent] = cluster.agents as readonly [Agent];
   await using scheduler = await cluster.scheduler();
@@ -56,16 +56,16 @@ test.serial("an agent is killed at its first, second, … word to the journal: e
     const some = newIds("job", 4);
     ids.push(...some);
     for (const id of some) cluster.witnesses.end(id);
-    let words = 0;
+    let writes = 0;
     const journal = watch(join(agent.workDirectory, "journal"), () => {
-      words += 1;
-      if (words === round) agent.kill("SIGKILL");
+      writes += 1;
+      if (writes === round) agent.kill("SIGKILL");
     });
     await scheduler.launch(
       some.map((id) => cluster.witnesses.task(id)),
       { on: agent.name },
     );
-    // Words that come together are one write: there may be fewer than that.
+    // Concurrent records are batched into one write, so there may be fewer than `round` writes.
     let exited = false;
     void scheduler.untilAll(some, "TASK_FINISHED").then(
       () => exited || agent.kill("SIGKILL"),
@@ -80,7 +80,7 @@ test.serial("an agent is killed at its first, second, … word to the journal: e
   t.deepEqual(await flaws(cluster, scheduler, ids), []);
 });
 
-test.serial("a kill ends its task within the grace, and touches no other (I11, 6.4)", async (t) => {
+test.serial("a kill ends its task within the grace period and affects no other task (I11, 6.4)", async (t) => {
   const cluster = shared();
   await using scheduler = await cluster.scheduler();
   const running = await services(cluster, scheduler, 2);
@@ -93,17 +93,17 @@ test.serial("a kill ends its task within the grace, and touches no other (I11, 6
   await scheduler.launch([cluster.witnesses.task(stubborn, { stubborn: true })]);
   await scheduler.until(stubborn, "TASK_RUNNING");
   await cluster.witnesses.started([stubborn]);
-  const ordered = performance.now();
+  const killedAt = performance.now();
   await scheduler.kill(stubborn, 700);
   t.is(exitStatus(await scheduler.until(stubborn, "TASK_KILLED")), 137);
-  t.true(performance.now() - ordered >= 700);
+  t.true(performance.now() - killedAt >= 700);
   t.is(cluster.witnesses.signals(stubborn), 1);
   t.false(cluster.witnesses.runs(stubborn));
   t.deepEqual(await cluster.witnesses.disturbed(running), []);
   t.deepEqual(scheduler.disorder(), []);
 });
 
-test.serial("a second agent over the same work directory is refused and disturbs nothing (8.1)", async (t) => {
+test.serial("a second agent on the same work directory is rejected and disturbs nothing (8.1)", async (t) => {
   const cluster = shared();
   const [agent] = cluster.agents as readonly [Agent];
   await using scheduler = await cluster.scheduler();
@@ -116,7 +116,7 @@ test.serial("a second agent over the same work directory is refused and disturbs
   await cluster.whole();
 });
 
-test.serial("an agent over a copy of a living one's work directory is sent away and ends no task (8.6)", async (t) => {
+test.serial("an agent started on a copy of a running agent's work directory is rejected and kills no task (8.6)", async (t) => {
   const cluster = shared();
   const [agent] = cluster.agents as readonly [Agent];
   await using scheduler = await cluster.scheduler();
@@ -133,15 +133,15 @@ test.serial("an agent over a copy of a living one's work directory is sent away 
   t.is((await cluster.operator.agents()).length, 2);
 });
 
-test.serial("a damaged journal stops the agent with an explanation; its tasks go on, and are found with the file mended (8.3)", async (t) => {
+test.serial("a corrupt journal stops the agent with an explanation; its tasks keep running and are recovered after a repair (8.3)", async (t) => {
   const cluster = shared();
   const [agent] = cluster.agents as readonly [Agent];
   await using scheduler = await cluster.scheduler();
   const running = await services(cluster, scheduler, 2, agent.name);
   await cluster.kill(agent);
   const path = join(agent.workDirectory, "journal");
-  const whole = await readFile(path);
-  const damaged = Buffer.from(whole);
+  const intact = await readFile(path);
+  const damaged = Buffer.from(intact);
   // Within the second record, long before the torn end that a crash may leave.
   for (let at = 100; at < 140; at += 1) damaged[at] = damaged[at]! ^ 0xff;
   await writeFile(path, damaged);
@@ -149,7 +149,7 @@ test.serial("a damaged journal stops the agent with an explanation; its tasks go
   t.not((await agent.exited).code, 0);
   t.regex(agent.stderr.items.join("\n"), /journal is damaged[^]*The tasks of this host keep running/);
   t.deepEqual(await cluster.witnesses.disturbed(running), []);
-  await writeFile(path, whole);
+  await writeFile(path, intact);
   agent.start();
   await cluster.whole();
   cluster.witnesses.end(running[0]!);
@@ -158,7 +158,7 @@ test.serial("a damaged journal stops the agent with an explanation; its tasks go
 });
 
 test.serial.runIf(SmallDisk.possible)(
-  "a full disk: tasks go on and end with their codes, launches are refused with the reason, and taken when there is room (6.1, 8.3, I9)",
+  "on a full disk, tasks keep running and report exit codes, and launches are rejected with a reason until space is freed (6.1, 8.3, I9)",
   async (t) => {
     const cluster = shared();
     const [, agent] = cluster.agents as readonly [Agent, Agent];
@@ -171,7 +171,7 @@ test.serial.runIf(SmallDisk.possible)(
     const [unstartable, refused] = newIds("refused", 2) as [string, string];
     await scheduler.launch([cluster.witnesses.task(unstartable)], { on: agent.name });
     t.regex((await scheduler.until(unstartable, "TASK_DROPPED")).message ?? "", /^Could not be started: .*no space left on device/);
-    // The journal has room of its own for the words about tasks; when that comes to its end nothing is taken any more.
+    // The journal has reserved space for task records. Once that is used up, the agent accepts no more tasks.
     for (const id of newIds("large", 2)) {
       await scheduler.launch([{ ...cluster.witnesses.task(id), data: Buffer.alloc(400 * 1024) }], { on: agent.name });
       await scheduler.until(id, "TASK_DROPPED");
@@ -194,7 +194,7 @@ test.serial.runIf(SmallDisk.possible)(
 );
 
 test.serial.runIf(SmallDisk.possible)(
-  "an agent that starts on a full disk obeys, keeps its tasks, and works when there is room (8.1, 8.3, I2, I9)",
+  "an agent that starts on a full disk follows the leader, keeps its tasks, and resumes when space is freed (8.1, 8.3, I2, I9)",
   async (t) => {
     const cluster = shared();
     const [, agent] = cluster.agents as readonly [Agent, Agent];
@@ -206,7 +206,7 @@ test.serial.runIf(SmallDisk.possible)(
     t.teardown(() => disk!.makeRoom());
     await disk!.fill();
     agent.start();
-    // A new leader, too: its epoch has to be stored.
+    // Also restart the leader, so that the agent has to store a new epoch.
     await cluster.kill(master!);
     master!.start();
     await cluster.whole();

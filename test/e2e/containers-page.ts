@@ -1,4 +1,4 @@
-/** Runs the commands of docs/containers.md as they are written there, as a user other than root, on a host whose network is its own. Ends with an error if one fails. */
+/** Runs the commands of docs/containers.md verbatim, as a non-root user in a separate network namespace. Exits with an error if one fails. */
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -19,7 +19,7 @@ const bin = mkdtempSync(join(tmpdir(), "mesarch-page-"));
 const home = join(bin, "home");
 chmodSync(bin, 0o755);
 execFileSync("install", ["-d", "-o", "daemon", home]);
-/** The image does not know this user. The capability lets it read a checkout in a private directory. */
+/** This user does not exist in the image. The capability lets it read a checkout in a private directory. */
 const AS_USER = "setpriv --reuid=daemon --regid=daemon --init-groups --inh-caps=+dac_read_search --ambient-caps=+dac_read_search";
 process.on("exit", () => rmSync(bin, { recursive: true }));
 
@@ -39,14 +39,14 @@ await using cluster = await ProcessCluster.start({
 });
 let task = "";
 try {
-  await asWritten();
+  await runDocumentedCommands();
 } catch (error) {
   console.error(await cluster.story());
   throw error;
 }
 assert.notEqual(task, "");
 
-async function asWritten(): Promise<void> {
+async function runDocumentedCommands(): Promise<void> {
   for (const command of commands.filter((each) => !each.startsWith("apt-get"))) {
     const line = command.replace("TASK", task).replaceAll("/srv/www", join(bin, "www"));
     // The service may not listen yet.

@@ -1,4 +1,4 @@
-/** What the page on containers says works as it is written there. */
+/** The commands in docs/containers.md work as written. */
 import test from "ava";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { Runc } from "../support/host-programs.ts";
 
 const Containers = { possible: OwnHost.possible && lacking === undefined && Runc.possible };
 
-test.runIf(Containers.possible)("from an image to a running service with a port, a volume and a limit", (t) => {
+test.runIf(Containers.possible)("the documented commands run a service from an image, with a port, a volume and a limit", (t) => {
   const program = [process.execPath, join(import.meta.dirname, "containers-page.ts"), PLUGINS];
   const { status, stdout, stderr } = spawnSync("unshare", ["--net", "sh", "-c", 'ip link set lo up; exec "$@"', "sh", ...program], {
     encoding: "utf8",

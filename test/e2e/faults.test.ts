@@ -1,5 +1,5 @@
-/** Masters and members of the store fail, in drills and by accident. All of it happens to one cluster: a start costs more than most of these tests. */
+/** Failures of masters and etcd members, with and without drills. The tests share one cluster, because starting it takes longer than most of them. */
 import "./faults/drills.ts";
 import "./faults/store.ts";
-// The last ones freeze masters, whose next crash is believed later (2.12).
+// These come last because they freeze masters, which delays the detection of their next crash (2.12).
 import "./faults/masters.ts";

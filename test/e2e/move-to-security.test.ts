@@ -1,4 +1,4 @@
-/** A live cluster moves from open to secure, step by step as docs/security.md has it: no call fails, and its task runs on. */
+/** Migrates a live cluster from open to secure by the steps in docs/security.md. No call fails, and the task keeps running. */
 import { spawnSync } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -15,29 +15,29 @@ import { TestScheduler } from "../support/test-scheduler.ts";
 import { ECHO_EXECUTOR } from "./on-one-cluster/echo-executor.ts";
 import { ownCluster } from "./own-cluster.ts";
 
-/** What a command that has to succeed prints. */
-async function said(cluster: ProcessCluster, ...args: string[]): Promise<string> {
+/** Runs a command and returns its stdout. Throws if the command fails. */
+async function outputOf(cluster: ProcessCluster, ...args: string[]): Promise<string> {
   const { code, out, err } = await cluster.command(...args);
   if (code !== 0) throw new Error(`${args.join(" ")} ended with ${code}: ${err}`);
   return out.trim();
 }
 
-/** Less keeps masters busy with nothing else. */
+/** A shorter pause would saturate the masters. */
 const PAUSE_MS = 50;
 
-/** Asks all the time, and remembers what failed. */
+/** Queries the cluster continuously and records the failures. */
 class SteadyCalls {
   readonly failures: string[] = [];
   count = 0;
-  #isOver = false;
+  #isStopped = false;
   readonly #done: Promise<void>;
 
   constructor(operator: OperatorClient) {
-    this.#done = this.#ask(operator);
+    this.#done = this.#poll(operator);
   }
 
-  async #ask(operator: OperatorClient): Promise<void> {
-    while (!this.#isOver) {
+  async #poll(operator: OperatorClient): Promise<void> {
+    while (!this.#isStopped) {
       await operator.tasks().then(
         () => (this.count += 1),
         (error: Error) => this.failures.push(error.message),
@@ -47,12 +47,12 @@ class SteadyCalls {
   }
 
   async end(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await this.#done;
   }
 }
 
-test("a live cluster moves to certificates without a failed call, and then takes nothing else", async (t) => {
+test("a live cluster migrates to certificates without a failed call, and then rejects plaintext clients", async (t) => {
   const [httpPort] = await freePorts(1);
   const [masterFlags, agentFlags]: string[][] = [[], [`--http-port=${httpPort}`]];
   const cluster = await ownCluster(t, { masters: 2, agents: 1, etcd: { members: 1 }, masterFlags, agentFlags });
@@ -84,29 +84,29 @@ test("a live cluster moves to certificates without a failed call, and then takes
   const launched = (await cluster.operator.task("service")).record?.launchId;
   const runOfExecutor = (await cluster.operator.task("echoed")).record?.runId ?? "";
 
-  // Masters first: they take both from now on.
+  // Migrate the masters first. They then accept both plaintext and TLS.
   const key = join(cluster.directory, "authority.key");
-  await said(cluster, "authority", "key", key);
+  await outputOf(cluster, "authority", "key", key);
   masterFlags!.push(`--authority-key=${key}`);
   await replaceMasters();
   const store = `--etcd-endpoints=${cluster.etcd.endpoints.join(",")}`;
-  const token = await said(cluster, "token", "create", "admin", "ann", `--authority-key=${key}`, store);
+  const token = await outputOf(cluster, "token", "create", "admin", "ann", `--authority-key=${key}`, store);
   const [admin, service] = ["ann.pem", "service.pem"].map((name) => join(cluster.directory, name)) as [string, string];
-  await said(cluster, "login", `--identity=${admin}`, token);
+  await outputOf(cluster, "login", `--identity=${admin}`, token);
 
-  // Then agents, and frameworks.
+  // Then migrate the agents and the frameworks.
   const joining = join(cluster.directory, "join-token");
-  await writeFile(joining, await said(cluster, "token", "create", "agent", `--identity=${admin}`));
+  await writeFile(joining, await outputOf(cluster, "token", "create", "agent", `--identity=${admin}`));
   agentFlags!.push(`--join-token=${joining}`);
   await replaceAgent();
   const sandbox = join(cluster.agents[0]!.workDirectory, "sandboxes", runOfExecutor);
-  await eventually("the executor can know its agent, too", () => readAuthorities(sandbox));
-  const invitation = await said(cluster, "token", "create", "framework", "service", "--user=root", `--identity=${admin}`);
-  await said(cluster, "login", `--identity=${service}`, invitation);
+  await eventually("the executor has the CA certificates to verify its agent", () => readAuthorities(sandbox));
+  const invitation = await outputOf(cluster, "token", "create", "framework", "service", "--user=root", `--identity=${admin}`);
+  await outputOf(cluster, "login", `--identity=${service}`, invitation);
   const after = await TestScheduler.start(cluster.addresses, { identity: service, id: before.id });
   t.teardown(() => after.close());
 
-  // What tasks are given in secret is theirs alone (13.16).
+  // The task receives its secret, but etcd does not store it in plaintext (13.16).
   const opener = commandTask({ id: "opener", command: '[ "$PASSWORD" = hunter$((1 + 1)) ]' });
   const secret = { type: Secret_Type.VALUE, value: { data: Buffer.from("hunter2") } };
   const environment = { variables: [{ name: "PASSWORD", type: Environment_Variable_Type.SECRET, secret }] };
@@ -115,7 +115,7 @@ test("a live cluster moves to certificates without a failed call, and then takes
   const isStored = (text: string): boolean => spawnSync("grep", ["-rqF", text, cluster.etcd.directory]).status === 0;
   t.deepEqual([isStored("opener"), isStored("hunter2")], [true, false]);
 
-  // Operators last. From here on nobody needs the plain way any more.
+  // Migrate the operators last. After this step, no client needs plaintext.
   const operator = new OperatorClient({ masters: cluster.addresses, identity: admin, timeoutMs: 30_000 });
   t.teardown(() => operator.close());
   const open = steady.calls;

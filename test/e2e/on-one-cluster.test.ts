@@ -1,4 +1,4 @@
-/** What people, frameworks and tasks do with a cluster. All of it happens on one: a start costs more than most of these tests. */
+/** Scenarios of users, frameworks and tasks. The tests share one cluster, because starting it takes longer than most of them. */
 import "./on-one-cluster/run-command.ts";
 import "./on-one-cluster/open-commands.ts";
 import "./on-one-cluster/fetcher.ts";
@@ -9,9 +9,9 @@ import "./on-one-cluster/hostile-task.ts";
 import "./on-one-cluster/memory-limits.ts";
 import "./on-one-cluster/frameworks.ts";
 import "./on-one-cluster/http-frameworks.ts";
-// Behind all others that a leader's death interrupts: its tasks are short.
+// This comes after all other tests that span a leader failure, because its tasks are short.
 import "./on-one-cluster/examples.ts";
 import "./on-one-cluster/start-refusals.ts";
 import "./on-one-cluster/existing-clients.ts";
-// The last one: it gives the agent up.
+// This comes last, because it marks the agent gone.
 import "./on-one-cluster/documented-recovery.ts";

@@ -1,4 +1,4 @@
-/** Agents on hosts of other kinds: each has a task, which loses its leader, runs on, and ends. One failover is for all of them. */
+/** Agents on different kinds of hosts. Each runs a task that survives one shared leader failover and then exits. */
 import { chmod, chown, mkdir, mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -31,7 +31,7 @@ async function start(): Promise<void> {
   disk = FullBtrfs.possible ? resources.use(await SmallDisk.mount(128, "btrfs")) : undefined;
   if (disk !== undefined) await symlink(disk.directory, join(workDirectory, nameOf(FullBtrfs)));
 
-  // The masters, too, have a host each.
+  // Each master also runs on a different kind of host.
   const env = placed({ m1: Container, m2: ServiceUser, ...Object.fromEntries(hosts.map((host) => [nameOf(host), host])) });
   cluster = resources.use(await ProcessCluster.start({ masters: 2, agents: hosts.length, etcd: { members: 1 }, workDirectory, env }));
   await chmod(cluster.directory, 0o755);
@@ -64,9 +64,9 @@ test.before("a failover", async (t) => {
 test.afterEach.always(async (t) => {
   if (!t.passed) console.error(`--- ${t.title}\n${await cluster.story()}`);
 });
-test.after.always("its end", () => resources.disposeAsync());
+test.after.always("release the resources", () => resources.disposeAsync());
 
-/** By its own account, as its pid may be one of another container. */
+/** Uses the task's heartbeats to check that it is alive, because its pid may belong to another PID namespace. */
 async function runsOnAndEnds(t: ExecutionContext, host: OtherHost, shortcoming: RegExp): Promise<void> {
   const id = nameOf(host);
   const { witnesses, operator } = cluster;
@@ -98,7 +98,7 @@ test.serial.runIf(ServiceUser.possible)("as a service user with umask 077 (needs
   await runsOnAndEnds(t, ServiceUser, /tasks can only run as nobody/);
 });
 
-test.serial.runIf(FullBtrfs.possible)("on a btrfs that was full meanwhile (needs root, loop devices and mkfs.btrfs)", async (t) => {
+test.serial.runIf(FullBtrfs.possible)("on a btrfs that is full during the failover (needs root, loop devices and mkfs.btrfs)", async (t) => {
   await runsOnAndEnds(t, FullBtrfs, /^$/);
 });
 

@@ -1,4 +1,4 @@
-/** Tasks of a framework that may not run as root, on a real master and agent (6.10). Each test looks at the process that was started. */
+/** Tasks of a framework that may not run as root, on a real master and agent (6.10). Each test inspects the process that was started. */
 import { execFileSync } from "node:child_process";
 import {
   chmodSync,
@@ -204,7 +204,7 @@ onHost("6.10: a nested container runs in the image of its task, with its own san
   }
 
   await call("LAUNCH_NESTED_CONTAINER", { ...nested("killed"), command: { value: "echo started; exec sleep 777" } });
-  await eventually("its start", () => read(join(sandboxOf(status), "containers/killed/stdout")) !== "");
+  await eventually("the nested container has started", () => read(join(sandboxOf(status), "containers/killed/stdout")) !== "");
   await call("KILL_NESTED_CONTAINER", nested("killed"));
   await call("WAIT_NESTED_CONTAINER", nested("killed"));
   const count = "while busybox pgrep -f 'sleep 77[7]'; do sleep 1; done; exit 5";

@@ -1,4 +1,4 @@
-/** Agents fall silent and return or are given up, the store answers late, and the clocks of all hosts are set. */
+/** Agents that become unreachable and then return or are marked gone, a slow etcd, and wall clock jumps on all hosts. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -16,7 +16,7 @@ const DAY_MS = 86_400_000;
 
 const etcd = await EtcdCluster.start({ members: 1, heartbeatMs: 100 });
 const store = await TcpProxy.start(Number(new URL(etcd.endpoints[0]!).port));
-/** By how much the clocks of the daemons are off, in milliseconds: see wall-clock-shift.ts. */
+/** Contains the offset of the daemons' clocks, in milliseconds. See wall-clock-shift.ts. */
 const clockFile = join(mkdtempSync(join(tmpdir(), "mesarch-clocks-")), "shift");
 const pings = ["--agent-ping-interval=500ms", `--agent-ping-timeout=${PING_TIMEOUT_MS}ms`, "--unreachable-per-minute=1"];
 const shared = sharedCluster({
@@ -25,38 +25,38 @@ const shared = sharedCluster({
   masterFlags: [`--etcd-endpoints=http://127.0.0.1:${store.port}`, ...pings],
   env: { NODE_OPTIONS: `--import=${new URL("../support/wall-clock-shift.ts", import.meta.url).href}`, WALL_CLOCK_SHIFT: clockFile },
 });
-test.after.always("the end of the store", async () => {
+test.after.always("stop etcd", async () => {
   await store[Symbol.asyncDispose]();
   await etcd[Symbol.asyncDispose]();
   rmSync(dirname(clockFile), { recursive: true });
 });
 
-test.serial("a silent agent is unreachable after a full ping window; back, its tasks run on as the same processes (5.5, 7.4, I9)", async (t) => {
+test.serial("a silent agent becomes unreachable after the ping timeout, and returns with the same task processes (5.5, 7.4, I9)", async (t) => {
   const cluster = shared();
   const [agent] = cluster.agents as readonly [Agent];
   await using scheduler = await cluster.scheduler();
-  const there = await services(cluster, scheduler, 2, agent.name);
+  const onAgent = await services(cluster, scheduler, 2, agent.name);
   const elsewhere = await services(cluster, scheduler, 1, "agent-2");
   const since = performance.now();
   agent.pause();
-  await scheduler.untilAll(there, "TASK_UNREACHABLE");
+  await scheduler.untilAll(onAgent, "TASK_UNREACHABLE");
   t.true(performance.now() - since > PING_TIMEOUT_MS / 2);
   t.is((await cluster.operator.status()).agentsUnreachable, 1);
-  t.deepEqual(await cluster.witnesses.disturbed(there), []);
-  const told = scheduler.updates.items.length;
+  t.deepEqual(await cluster.witnesses.disturbed(onAgent), []);
+  const updateCount = scheduler.updates.items.length;
   agent.resume();
-  await scheduler.updates.until("both are said to run again", (all) =>
-    there.every((id) => all.slice(told).some((status) => status.taskId?.value === id)),
+  await scheduler.updates.until("both tasks are reported as running again", (all) =>
+    onAgent.every((id) => all.slice(updateCount).some((status) => status.taskId?.value === id)),
   );
-  for (const id of there) {
+  for (const id of onAgent) {
     t.deepEqual(scheduler.states(id), ["TASK_RUNNING", "TASK_UNREACHABLE", "TASK_RUNNING"]);
     t.is(scheduler.told(id).at(-1)!.reason, TaskStatus_Reason.REASON_AGENT_REREGISTERED);
   }
-  t.deepEqual(await cluster.witnesses.disturbed([...there, ...elsewhere]), []);
+  t.deepEqual(await cluster.witnesses.disturbed([...onAgent, ...elsewhere]), []);
   t.deepEqual(scheduler.states(elsewhere[0]!), ["TASK_RUNNING"]);
 });
 
-test.serial("an agent away through a failover of the masters comes back to the new leader with its tasks (5.5, 7.5, I22)", async (t) => {
+test.serial("an agent that is unreachable during a failover registers with the new leader and keeps its tasks (5.5, 7.5, I22)", async (t) => {
   const cluster = shared();
   const [agent] = cluster.agents as readonly [Agent];
   await using scheduler = await cluster.scheduler();
@@ -79,14 +79,14 @@ test.serial("a launch whose agent was declared unreachable never starts late (6.
   await using scheduler = await cluster.scheduler({ acknowledge: true });
   const [first] = (await services(cluster, scheduler, 1, agent.name)) as [string];
   const [late] = newIds("late", 1) as [string];
-  // Frozen between its offer and the launch.
+  // Freeze the agent between its offer and the launch.
   const launching = scheduler.launch([cluster.witnesses.task(late)], { on: agent.name });
   agent.pause();
   await launching;
   await scheduler.until(late, "TASK_UNREACHABLE");
   agent.resume();
   await scheduler.updates.until(`the end of ${late}`, () => /DROPPED|GONE|RUNNING/.test(scheduler.states(late).at(-1)!));
-  // Delivered before the freeze or not at all: either it ran once and said so, or it never did.
+  // The launch was delivered before the freeze or not at all: the task either started once and was reported, or never started.
   const runs = scheduler.states(late).at(-1) === "TASK_RUNNING";
   if (runs) await cluster.witnesses.started([late]);
   t.is(cluster.witnesses.starts(late).length, runs ? 1 : 0);
@@ -107,11 +107,11 @@ async function shiftClocks({ masters, agents }: ProcessCluster, ms: number): Pro
   );
 }
 
-test.serial("11.2 clocks that jump by years cost no task, no leader and no kill its grace", async (t) => {
+test.serial("11.2 clock jumps of years lose no task, depose no leader and shorten no grace period", async (t) => {
   const cluster = shared();
   t.teardown(() => shiftClocks(cluster, 0));
   await using scheduler = await cluster.scheduler();
-  const kept = await services(cluster, scheduler, 3);
+  const surviving = await services(cluster, scheduler, 3);
   const [stubborn] = newIds("stubborn", 1) as [string];
   await scheduler.launch([cluster.witnesses.task(stubborn, { stubborn: true })]);
   await cluster.witnesses.started([stubborn]);
@@ -127,71 +127,74 @@ test.serial("11.2 clocks that jump by years cost no task, no leader and no kill 
   }
   const shownAt = cluster.agents.flatMap(({ log }) => log.map(({ time }) => Date.parse(time) - Date.now()));
   t.true(Math.max(...shownAt) > 300 * DAY_MS && Math.min(...shownAt) < -800 * DAY_MS, "the daemons saw the jumps");
-  t.is(epochText((await cluster.operator.leaderHistory({ limit: 1 }))[0]!.epoch!), epochText(epoch), "nobody was deposed");
+  t.is(epochText((await cluster.operator.leaderHistory({ limit: 1 }))[0]!.epoch!), epochText(epoch), "the leader did not change");
   t.deepEqual(
     leader.log.slice(known).filter(({ level, msg }) => level === "warn" && msg.includes("stalled")),
     [],
   );
 
-  const orderedAt = performance.now();
+  const killedAt = performance.now();
   await scheduler.kill(stubborn, 2_000);
   await shiftClocks(cluster, 10 * DAY_MS);
   await scheduler.until(stubborn, "TASK_KILLED");
-  t.true(performance.now() - orderedAt >= 2_000, "its grace is two seconds that passed");
+  t.true(performance.now() - killedAt >= 2_000, "the grace period lasts two seconds of real time");
 
   await cluster.kill(leader);
   await shiftClocks(cluster, -10 * DAY_MS);
   await cluster.operator.nextLeader(epoch);
   done.push(...(await jobs(cluster, scheduler, 6)));
   t.deepEqual(await flaws(cluster, scheduler, done), []);
-  for (const id of kept) t.true(cluster.witnesses.runs(id) && cluster.witnesses.starts(id).length === 1, id);
+  for (const id of surviving) t.true(cluster.witnesses.runs(id) && cluster.witnesses.starts(id).length === 1, id);
 });
 
-test.serial("3.6 a slow store slows launches down and deposes nobody; a leader without answers for 500 ms is mute until they come", async (t) => {
-  const cluster = shared();
-  t.teardown(() => store.delayAnswers(0));
-  await using scheduler = await cluster.scheduler();
-  const kept = await services(cluster, scheduler, 2);
-  const epoch = epochText(cluster.operator.leader!.epoch);
-  const leader = await cluster.leader();
-  const done: string[] = [];
+test.serial(
+  "3.6 a slow etcd delays launches but deposes no leader; after 500 ms without a response the leader stalls until one arrives",
+  async (t) => {
+    const cluster = shared();
+    t.teardown(() => store.delayAnswers(0));
+    await using scheduler = await cluster.scheduler();
+    const surviving = await services(cluster, scheduler, 2);
+    const epoch = epochText(cluster.operator.leader!.epoch);
+    const leader = await cluster.leader();
+    const done: string[] = [];
 
-  store.delayAnswers(300);
-  for (let n = 0; n < 3; n += 1) done.push(...(await jobs(cluster, scheduler, 4)));
-  t.deepEqual(await flaws(cluster, scheduler, done), []);
+    store.delayAnswers(300);
+    for (let n = 0; n < 3; n += 1) done.push(...(await jobs(cluster, scheduler, 4)));
+    t.deepEqual(await flaws(cluster, scheduler, done), []);
 
-  const since = leader.stderr.items.length;
-  store.delayAnswers(900);
-  const launched = jobs(cluster, scheduler, 4);
-  await leader.logged("stalled: etcd does not answer", since);
-  done.push(...(await launched));
-  await leader.logged("etcd answers again", since);
-  t.deepEqual(await flaws(cluster, scheduler, done), []);
+    const since = leader.stderr.items.length;
+    store.delayAnswers(900);
+    const launched = jobs(cluster, scheduler, 4);
+    await leader.logged("stalled: etcd does not answer", since);
+    done.push(...(await launched));
+    await leader.logged("etcd answers again", since);
+    t.deepEqual(await flaws(cluster, scheduler, done), []);
 
-  store.delayAnswers(0);
-  done.push(...(await jobs(cluster, scheduler, 4)));
-  t.deepEqual(await flaws(cluster, scheduler, done), []);
-  for (const id of kept) t.true(cluster.witnesses.runs(id), id);
-  t.is(epochText((await cluster.operator.leaderHistory({ limit: 1 }))[0]!.epoch!), epoch, "nobody was deposed");
-});
+    store.delayAnswers(0);
+    done.push(...(await jobs(cluster, scheduler, 4)));
+    t.deepEqual(await flaws(cluster, scheduler, done), []);
+    for (const id of surviving) t.true(cluster.witnesses.runs(id), id);
+    t.is(epochText((await cluster.operator.leaderHistory({ limit: 1 }))[0]!.epoch!), epoch, "the leader did not change");
+  },
+);
 
-// The last one: the id of an agent is dead.
-test.serial("an agent given up for good: tasks are GONE_BY_OPERATOR, and end when it returns; its id is dead (I21, I22)", async (t) => {
+// This test comes last, because it permanently retires an agent id.
+test.serial("an agent marked gone has its tasks reported as GONE_BY_OPERATOR, kills them on return, and cannot rejoin (I21, I22)", async (t) => {
   const cluster = shared();
   const [, agent] = cluster.agents as readonly [Agent, Agent];
   await using scheduler = await cluster.scheduler();
-  const there = await services(cluster, scheduler, 2, agent.name);
+  const onAgent = await services(cluster, scheduler, 2, agent.name);
   const elsewhere = await services(cluster, scheduler, 2, "agent-1");
   await cluster.kill(agent);
   const refused = await cluster.command("agent", "gone", agent.name);
   t.is(refused.code, 4);
   t.regex(refused.err, /--yes/);
   t.is((await cluster.command("agent", "gone", agent.name, "--yes")).code, 0);
-  await scheduler.untilAll(there, "TASK_GONE_BY_OPERATOR");
-  for (const id of there) t.true(cluster.witnesses.runs(id));
+  await scheduler.untilAll(onAgent, "TASK_GONE_BY_OPERATOR");
+  for (const id of onAgent) t.true(cluster.witnesses.runs(id));
 
   agent.start();
-  await cluster.witnesses.ended(there);
+  await cluster.witnesses.ended(onAgent);
   t.is((await agent.exited).code, 0);
   t.regex(agent.stderr.items.join("\n"), /told this agent to stop \(gone\)/);
   t.deepEqual(await cluster.witnesses.disturbed(elsewhere), []);

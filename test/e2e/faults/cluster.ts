@@ -1,8 +1,8 @@
-/** The cluster of all tests in this folder, each of which finds it whole and empty. */
+/** The cluster shared by the tests in this folder. Each test starts with all members running and no tasks. */
 import { sharedCluster } from "../shared-cluster.ts";
 
 export const shared = sharedCluster({
-  // One test fills the store. By default, heartbeats are most of what three members do.
+  // One test fills etcd. With the default interval, heartbeats are most of the load of three members.
   etcd: { quotaBackendBytes: 4 * 1024 * 1024, heartbeatMs: 200, electionMs: 1_000 },
   masterFlags: ["--allow-drills"],
   agentFlags: ["--allow-drills"],

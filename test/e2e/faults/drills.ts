@@ -10,8 +10,8 @@ import { shared } from "./cluster.ts";
 
 const reportsOf = (): string => join(shared().directory, "drills");
 
-/** The objective is far above what these machines need: how fast a failover is, is not what is tested here. */
-const words = (more: readonly string[]): string[] => [
+/** The objective is deliberately generous, because these tests do not measure failover speed. */
+const drillArguments = (more: readonly string[]): string[] => [
   "drill",
   "run",
   "--rounds=1",
@@ -22,10 +22,10 @@ const words = (more: readonly string[]): string[] => [
 ];
 
 function drill(...more: string[]): Promise<Said> {
-  return shared().command(...words(more));
+  return shared().command(...drillArguments(more));
 }
 
-/** What died is started again, until the test ends. */
+/** Restarts each member whenever it exits, until the test ends. */
 function supervise(t: ExecutionContext, members: readonly MesarchProcess[]): void {
   let over = false;
   t.teardown(() => (over = true));
@@ -33,9 +33,9 @@ function supervise(t: ExecutionContext, members: readonly MesarchProcess[]): voi
   members.forEach(watch);
 }
 
-/** Their framework was torn down; agents take a moment to end them. */
+/** Waits until the agents have killed the canary tasks, whose framework was torn down. */
 async function noCanaries(): Promise<void> {
-  await eventually("the end of the canaries", async () => {
+  await eventually("the canaries have ended", async () => {
     const { tasks } = await shared().operator.tasks();
     return tasks.every(({ record }) => record?.info?.name !== "canary");
   });
@@ -44,7 +44,7 @@ async function noCanaries(): Promise<void> {
 const causes = { handover: "handover", crash: "crash", hang: "silence" } as const;
 
 for (const kind of ["handover", "crash", "hang"] as const) {
-  test.serial(`drill: a ${kind} harms no task, and tells how long it took`, async (t) => {
+  test.serial(`drill: a ${kind} harms no task, and its duration is reported`, async (t) => {
     const cluster = shared();
     supervise(t, cluster.masters);
     await using scheduler = await cluster.scheduler();
@@ -76,13 +76,13 @@ test.serial("drill: an agent's restart harms no task; the drill chooses the agen
   await noCanaries();
 });
 
-test.serial("drill: a task that comes to harm in a round fails it, and is named", async (t) => {
+test.serial("drill: a task that is killed during a round fails the drill and is named in the report", async (t) => {
   const cluster = shared();
   const agent = cluster.agents[0]!;
   await using scheduler = await cluster.scheduler();
   const [victim] = (await services(cluster, scheduler, 1, agent.name)) as [string];
   const drilled = drill("--kind=agent-restart", `--agent=${agent.name}`);
-  // The drill waits for the agent, whose next start this test holds back.
+  // The drill waits for the agent to return, and this test delays the restart.
   await agent.exited;
   process.kill(cluster.witnesses.starts(victim)[0]!.pid, "SIGKILL");
   agent.start();
@@ -93,13 +93,13 @@ test.serial("drill: a task that comes to harm in a round fails it, and is named"
   t.regex(out, /^Verdict +failed$/m);
 });
 
-test.serial("drill: a round beyond the objective is missed, with an exit code of its own", async (t) => {
+test.serial("drill: a round that exceeds the objective is reported as missed, with a distinct exit code", async (t) => {
   const { code, out, err } = await drill("--kind=handover", "--objective=1");
   t.is(code, 6, err);
   t.regex(out, /^Verdict +missed$/m);
 });
 
-test.serial("drill: what was done is listed", async (t) => {
+test.serial("drill: the reports of earlier drills are listed", async (t) => {
   const list = await shared().command("drill", "report", `--reports=${reportsOf()}`, "-o", "json");
   t.is(list.code, 0);
   const { items } = JSON.parse(list.out) as { items: DrillReport[] };
@@ -111,8 +111,8 @@ test.serial("drill: what was done is listed", async (t) => {
   t.like(JSON.parse(one.out), items[0]!);
 });
 
-test.serial("drill: Ctrl-C ends it and its canaries", async (t) => {
-  const command = shared().cli(...words(["--kind=handover", "--rounds=1000"]));
+test.serial("drill: Ctrl-C stops the drill and its canaries", async (t) => {
+  const command = shared().cli(...drillArguments(["--kind=handover", "--rounds=1000"]));
   await command.stderr.until("the first round", (lines) => lines.some((line) => line.startsWith("round 1:")));
   t.is((await command.end("SIGINT")).code, 130);
   await noCanaries();

@@ -1,4 +1,4 @@
-/** Tasks that are checked, by an agent that is killed and comes back between checks. */
+/** Checks and health checks of tasks, including across an agent restart. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
@@ -22,19 +22,24 @@ import { newIds } from "../traffic.ts";
 
 const SOON = { delaySeconds: 0, intervalSeconds: 0.1 };
 
-/** Healthy as long as there is no file named like its evidence, with `.sick`. */
+/** The check passes unless the file `$EVIDENCE.sick` exists. */
 function healthCheck(consecutiveFailures: number): HealthCheck {
   const command = { value: 'echo checked >&2; [ ! -e "$EVIDENCE.sick" ]', shell: true };
   return HealthCheck.fromPartial({ ...SOON, type: HealthType.COMMAND, command, gracePeriodSeconds: 0, consecutiveFailures } as object);
 }
 
-async function told(scheduler: TestScheduler, id: string, what: string, is: (status: TaskStatus) => boolean): Promise<TaskStatus> {
-  await scheduler.updates.until(`${what} of ${id}`, () => scheduler.told(id).some(is));
-  return scheduler.told(id).find(is)!;
+async function waitForStatus(
+  scheduler: TestScheduler,
+  id: string,
+  description: string,
+  matches: (status: TaskStatus) => boolean,
+): Promise<TaskStatus> {
+  await scheduler.updates.until(`${description} of ${id}`, () => scheduler.told(id).some(matches));
+  return scheduler.told(id).find(matches)!;
 }
 
 test.serial(
-  "an agent is killed between checks: the task notices nothing, health stands, and what changed meanwhile is told (7.7)",
+  "an agent restart between checks leaves the task and its health unchanged, and a changed check result is reported (7.7)",
   throughDeaths(async function* (cluster) {
     let code = 200;
     await using server = createServer((_request, response) => void response.writeHead(code).end()).listen(0, "127.0.0.1");
@@ -45,20 +50,20 @@ test.serial(
     const check = CheckInfo.fromPartial({ ...SOON, type: CheckType.HTTP, http: { port, path: "/" } } as object);
     const task: TaskInfo = { ...cluster.witnesses.task(id), healthCheck: healthCheck(1_000_000), check };
     await scheduler.launch([task]);
-    const healthy = await told(scheduler, id, "health", (status) => status.healthy === true);
+    const healthy = await waitForStatus(scheduler, id, "health", (status) => status.healthy === true);
     assert.equal(healthy.reason, Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED);
-    const found = await told(scheduler, id, "an answer", ({ checkStatus }) => checkStatus?.http?.statusCode === 200);
+    const found = await waitForStatus(scheduler, id, "status code 200", ({ checkStatus }) => checkStatus?.http?.statusCode === 200);
     assert.equal(found.reason, Reason.REASON_TASK_CHECK_STATUS_UPDATED);
 
     yield "the agent is dead";
     const before = scheduler.told(id).length;
     code = 503;
     yield "the agent is back";
-    const changed = await told(scheduler, id, "another answer", ({ checkStatus }) => checkStatus?.http?.statusCode === 503);
+    const changed = await waitForStatus(scheduler, id, "status code 503", ({ checkStatus }) => checkStatus?.http?.statusCode === 503);
     assert.equal(changed.healthy, true);
-    assert.equal(scheduler.told(id).length, before + 1, "that is all the news");
+    assert.equal(scheduler.told(id).length, before + 1, "there is exactly one new update");
     writeFileSync(join(cluster.directory, "evidence", `${id}.sick`), "");
-    const sick = await told(scheduler, id, "illness", (status) => status.healthy === false);
+    const sick = await waitForStatus(scheduler, id, "a failed health check", (status) => status.healthy === false);
     assert.match(sick.message!, /Unhealthy, because its health check failed: its command exited with status 1/);
     assert.deepEqual(await cluster.witnesses.disturbed([id]), []);
     cluster.witnesses.end(id);
@@ -67,7 +72,7 @@ test.serial(
   }),
 );
 
-test.serial("a task that fails its health check as often as it may is killed, and its framework hears why (7.7)", async (t) => {
+test.serial("a task that reaches its limit of health check failures is killed, and its framework receives the reason (7.7)", async (t) => {
   const cluster = shared();
   await cluster.whole();
   await using scheduler = await cluster.scheduler();
@@ -77,7 +82,7 @@ test.serial("a task that fails its health check as often as it may is killed, an
   const { healthy, message } = await scheduler.until(id, "TASK_KILLED");
   t.is(healthy, false);
   t.regex(message!, /^Killed, because its health check failed 3 times in a row: its command exited with status 1\. Command exited with status 143/);
-  // Of the last ones some may have been merged.
+  // Some of the last updates may have been merged.
   const [first, ...rest] = scheduler.told(id).map((status) => status.healthy);
   t.is(first, undefined);
   t.deepEqual([...new Set(rest)], [false]);

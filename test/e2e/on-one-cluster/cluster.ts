@@ -1,10 +1,10 @@
-/** The cluster of all tests in this folder, each of which finds it whole and empty. */
+/** The cluster shared by the tests in this folder. Each test starts with all members running and no tasks. */
 import { freePorts } from "../../../src/dev/free-ports.ts";
 import { sharedCluster } from "../shared-cluster.ts";
 
 const [agentPort, ...ports] = await freePorts(3);
 
-/** Of its masters, in their order. */
+/** The HTTP ports of the masters, in the same order as the masters. */
 export const httpPorts = ports;
 
 export const shared = sharedCluster({
@@ -12,9 +12,9 @@ export const shared = sharedCluster({
   agents: 1,
   etcd: { members: 1 },
   httpPorts,
-  // Who is away is soon missed.
+  // Short timeouts, so that the tests do not wait long after a disconnection.
   masterFlags: ["--resubscribe-window=1s", "--lost-by-master-grace=1s"],
-  // Executors speak to the agent over HTTP.
+  // Executors connect to the agent over HTTP.
   agentFlags: [`--http-port=${agentPort}`, "--containerd=own"],
   env: { SECRET_OF_AGENT: "of the agent" },
 });

@@ -1,4 +1,4 @@
-/** Tasks that are containers, on real agents: needs root, control groups and runc. */
+/** Container tasks on real agents. Requires root, control groups and runc. */
 import test from "ava";
 import { commandTask, exitStatus } from "../../../src/sdk/index.ts";
 import { buildImage, lacking, shellLayer, TestRegistry } from "../../images/image-world.ts";
@@ -8,12 +8,12 @@ import { shared } from "./cluster.ts";
 
 const Images = { possible: Runc.possible && lacking === undefined };
 
-async function run(...words) {
-  const { code, out } = await shared().command("run", "--quiet", ...words);
+async function run(...args) {
+  const { code, out } = await shared().command("run", "--quiet", ...args);
   return [code, out];
 }
 
-test.serial.runIf(Runc.possible)("`mesarch run` shows a task what it names of its host, and no more", async (t) => {
+test.serial.runIf(Runc.possible)("`mesarch run` mounts the requested volumes with the requested access", async (t) => {
   t.deepEqual(await run("--volume", "/usr/share/doc:/mnt:ro", "--", "[ -d /mnt/coreutils ] && ! touch /mnt/x && echo $PPID && exit 3"), [3, "1\n"]);
   const [code, text] = await run("--volume", "own:/srv", "--", "echo kept > /srv/file; cat own/file; id -u");
   t.is(code, 0, text);
@@ -45,8 +45,8 @@ test.serial.runIf(Images.possible)("`mesarch run` runs a container image, and it
   await cluster.kill(agent);
   agent.start();
   await cluster.whole();
-  // The leader may not have noticed yet that the agent was away.
-  const lines = await eventually("a way into it", async () => {
+  // The leader may not have noticed the agent's restart yet.
+  const lines = await eventually("exec into the container succeeds", async () => {
     const { code, out } = await cluster.command("task", "exec", "lasting", "--", "sh", "-c", "/bin/busybox wc -l < $MESOS_SANDBOX/log");
     return code === 0 && out;
   });
@@ -63,7 +63,7 @@ test.serial.runIf(Images.possible)("a Docker task is stopped with the signal tha
   const command = "trap 'exit 37' 37; echo ready; while :; do /bin/busybox sleep 0.05; done";
   const docker = { image, parameters: [{ key: "stop-timeout", value: "3600" }], portMappings: [] };
   await scheduler.launch([{ ...commandTask({ id: "stopping", command }), container: { type: 1, docker, volumes: [], networkInfos: [] } }]);
-  await eventually("its handler", async () => (await cluster.command("task", "logs", "stopping")).out.includes("ready"));
+  await eventually("the signal handler is installed", async () => (await cluster.command("task", "logs", "stopping")).out.includes("ready"));
   await cluster.command("task", "kill", "stopping");
   t.is(exitStatus(await scheduler.until("stopping", "TASK_KILLED")), 37);
 });

@@ -1,48 +1,48 @@
 /**
- * Tests that share the death of a leader, and then that of an agent: who died has to start again, which is most of what such
- * a test costs. Each is a generator, and yields what it waits for. One that fails does not keep the others from going on.
+ * Lets several tests share one leader failure followed by one agent failure, because the restarts dominate their running time.
+ * Each test is a generator that yields the event it waits for. A failing test does not stop the others.
  */
 import type { ExecutionContext } from "ava";
 import type { ProcessCluster } from "../../support/process-cluster.ts";
 import { shared } from "./cluster.ts";
 
 type Event = "the leader is dead" | "the agent is dead" | "the agent is back";
-type Scene = (cluster: ProcessCluster) => AsyncGenerator<Event, void>;
+type FailureScenario = (cluster: ProcessCluster) => AsyncGenerator<Event, void>;
 
-const scenes: Scene[] = [];
-let failures: Promise<ReadonlyMap<Scene, unknown>> | undefined;
+const scenarios: FailureScenario[] = [];
+let failures: Promise<ReadonlyMap<FailureScenario, unknown>> | undefined;
 
-/** What AVA runs for this one. With the first of them all are played. */
-export function throughDeaths(scene: Scene): (t: ExecutionContext) => Promise<void> {
-  scenes.push(scene);
+/** Registers a scenario and returns its AVA test function. The first of these functions to be called runs all scenarios. */
+export function throughDeaths(scenario: FailureScenario): (t: ExecutionContext) => Promise<void> {
+  scenarios.push(scenario);
   return async (t) => {
     t.timeout(110_000);
-    failures ??= play(shared());
+    failures ??= runScenarios(shared());
     const failed = await failures;
-    if (failed.has(scene)) throw failed.get(scene);
+    if (failed.has(scenario)) throw failed.get(scenario);
     t.pass();
   };
 }
 
-async function play(cluster: ProcessCluster): Promise<ReadonlyMap<Scene, unknown>> {
-  const failed = new Map<Scene, unknown>();
-  const waiting = new Map<Scene, Event | "the end">();
-  const running = scenes.map((scene) => [scene, scene(cluster)] as const);
-  const goOn = async (event?: Event): Promise<void> => {
-    for (const [scene, steps] of running) {
-      if (waiting.get(scene) !== event) continue;
-      const next = await steps.next().catch((error: unknown) => void failed.set(scene, error));
-      waiting.set(scene, next?.value ?? "the end");
+async function runScenarios(cluster: ProcessCluster): Promise<ReadonlyMap<FailureScenario, unknown>> {
+  const failed = new Map<FailureScenario, unknown>();
+  const waiting = new Map<FailureScenario, Event | "the end">();
+  const running = scenarios.map((scenario) => [scenario, scenario(cluster)] as const);
+  const resume = async (event?: Event): Promise<void> => {
+    for (const [scenario, steps] of running) {
+      if (waiting.get(scenario) !== event) continue;
+      const next = await steps.next().catch((error: unknown) => void failed.set(scenario, error));
+      waiting.set(scenario, next?.value ?? "the end");
     }
   };
   const [agent] = cluster.agents;
-  await goOn();
+  await resume();
   await cluster.kill(await cluster.leader());
-  await goOn("the leader is dead");
+  await resume("the leader is dead");
   await cluster.kill(agent!);
-  await goOn("the agent is dead");
+  await resume("the agent is dead");
   agent!.start();
   await cluster.whole();
-  await goOn("the agent is back");
+  await resume("the agent is back");
   return failed;
 }

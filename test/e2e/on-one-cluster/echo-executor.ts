@@ -3,5 +3,5 @@ import { processEnv } from "../../support/mesarch-process.ts";
 
 const file = fileURLToPath(new URL("../../support/echo-executor.ts", import.meta.url));
 
-/** For a shell: an executor that runs what it is given until that is killed. */
+/** The shell command of an executor that keeps each task running until the task is killed. */
 export const ECHO_EXECUTOR = `exec env NODE_COMPILE_CACHE=${processEnv["NODE_COMPILE_CACHE"]} ${process.execPath} ${file}`;

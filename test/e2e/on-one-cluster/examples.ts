@@ -1,4 +1,4 @@
-/** What people copy: the examples, and the framework of the README. */
+/** Runs the code that users copy: the examples and the framework in the README. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -18,7 +18,7 @@ interface Example extends Disposable {
   readonly exited: Promise<number | null>;
 }
 
-/** Runs a file with the sources as "mesarch". */
+/** Runs a file, with imports of "mesarch" resolved to the sources. */
 function example(file: string): Example {
   const env = { ...processEnv, PATH: process.env["PATH"], MESARCH_MASTERS: shared().addresses.join(",") };
   const args = ["--disable-warning=ExperimentalWarning", `--import=${join(root, "test/support/use-sources.ts")}`, file];
@@ -37,13 +37,13 @@ test.serial(
     await hello.output.until("a task that runs", () => /TASK_RUNNING/.test(text()));
     yield "the leader is dead";
     assert.equal(await hello.exited, 0, text());
-    // One that the dead leader's offer took with it is another task now.
+    // A task that was lost with the old leader's offer is relaunched under a new id.
     assert.equal(new Set(text().match(/^hello-\d+ TASK_FINISHED/gm)).size, 5, text());
     assert.match(text(), /^m\d leads now$/m);
   }),
 );
 
-test.serial("the framework of the README runs as it stands there", async (t) => {
+test.serial("the framework in the README runs as written", async (t) => {
   const [, code] = /```ts\n([^]*?)```/.exec(readFileSync(join(root, "README.md"), "utf8"))!;
   const directory = await mkdtemp(join(tmpdir(), "mesarch-readme-"));
   t.teardown(() => rm(directory, { recursive: true, force: true }));

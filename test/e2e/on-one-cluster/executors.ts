@@ -1,4 +1,4 @@
-/** Executors of frameworks, and groups of tasks, on agents that are killed. */
+/** Custom executors and task groups across agent restarts. */
 import assert from "node:assert/strict";
 import test from "ava";
 import { amounts, connectScheduler, type Offer, type SchedulerSession, scalarResource, TaskState } from "../../../src/sdk/index.ts";
@@ -7,7 +7,7 @@ import { nextEvent } from "../../support/fake-session.ts";
 import { throughDeaths } from "./deaths.ts";
 import { ECHO_EXECUTOR } from "./echo-executor.ts";
 
-/** Much more than all others take. */
+/** Much more memory than all other tasks use. */
 const EXECUTOR_MEM = 1_024;
 
 function executorTask(id: string, offer: Offer): TaskInfo {
@@ -25,12 +25,12 @@ async function reaches(session: SchedulerSession, id: string, state: TaskState):
 }
 
 test.serial(
-  "an executor runs several tasks, and none notices that the leader, and then the agent, is killed",
+  "an executor runs several tasks, which survive the failure of the leader and then of the agent",
   throughDeaths(async function* (cluster) {
     await using session = await connectScheduler({ masters: cluster.addresses, framework: { name: "echo" } });
     const { offers } = await nextEvent(session, "offers");
     await session.launch(offers[0]!, [executorTask("first", offers[0]!)]);
-    // Others want offers, too.
+    // Other tests need offers, too.
     await session.suppress();
     await reaches(session, "first", TaskState.TASK_RUNNING);
 
@@ -38,7 +38,7 @@ test.serial(
     await nextEvent(session, "leaderChanged");
     await session.revive();
     const again = await nextEvent(session, "offers");
-    assert.ok(amounts(again.offers[0]!)["mem"]! <= amounts(offers[0]!)["mem"]! - EXECUTOR_MEM, "what the executor takes is not offered");
+    assert.ok(amounts(again.offers[0]!)["mem"]! <= amounts(offers[0]!)["mem"]! - EXECUTOR_MEM, "the executor's memory is not offered");
     await session.launch(again.offers[0]!, [executorTask("second", again.offers[0]!)]);
     await reaches(session, "second", TaskState.TASK_RUNNING);
 
@@ -52,7 +52,7 @@ test.serial(
 );
 
 test.serial(
-  "a group starts as one and ends as one, also when the agent is killed in between",
+  "the tasks of a group start together and end together, even across an agent restart",
   throughDeaths(async function* (cluster) {
     await using session = await connectScheduler({ masters: cluster.addresses, framework: { name: "groups" } });
     const { offers } = await nextEvent(session, "offers");

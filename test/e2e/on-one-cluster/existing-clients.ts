@@ -1,4 +1,4 @@
-/** Clients made for Apache Mesos run as they are, and go on when leaders die. */
+/** Clients written for Apache Mesos run unmodified and survive leader failures. */
 import test from "ava";
 import { freePorts } from "../../../src/dev/free-ports.ts";
 import { Event } from "../../../src/wire/gen/mesos/v1/master/master.ts";
@@ -10,12 +10,12 @@ import { MesosSubscriber } from "../../support/mesos-subscriber.ts";
 import { XmlHttpRequest } from "../../support/xml-http-request.ts";
 import { shared } from "./cluster.ts";
 
-const heard = (emitter, event) => new Promise((resolve) => emitter.once(event, resolve));
+const nextEmitted = (emitter, event) => new Promise((resolve) => emitter.once(event, resolve));
 
 test.serial.runIf(Clients.possible)("mesos-framework runs each task once while two leaders die, and @dcos/mesos-client sees it", async (t) => {
   const cluster = shared();
   const [grpcPort, port] = await freePorts(2);
-  // Masters lead in the order in which they came, so this one is the last.
+  // Masters become leader in the order in which they joined, so the relay is the last to lead.
   const relay = cluster.member("relay", grpcPort, [`--http-port=${port}`, "--http-relay"]).start();
   t.teardown(() => relay.end("SIGKILL"));
   await eventually("three masters", async () => (await cluster.operator.status()).masters === 3);
@@ -25,27 +25,27 @@ test.serial.runIf(Clients.possible)("mesos-framework runs each task once while t
   const ids = ["a", "b", "c", "d"];
   const scheduler = framework(cluster, port, ids);
   t.teardown(() => scheduler.httpRequest.destroy());
-  await heard(scheduler, "ready");
+  await nextEmitted(scheduler, "ready");
   scheduler.subscribe();
 
-  // What was accepted runs, and what got no answer is launched again only if it does not.
-  await heard(scheduler, "sent_accept");
-  const again = heard(scheduler, "subscribed");
+  // Accepted tasks run. A task whose ACCEPT got no response is relaunched only if it is not running.
+  await nextEmitted(scheduler, "sent_accept");
+  const again = nextEmitted(scheduler, "subscribed");
   await cluster.kill(await cluster.leader());
   await again;
   await cluster.witnesses.started(ids);
   await eventually("the operator sees four tasks", () => operator.known.tasks.size === ids.length);
 
   const next = await cluster.leader();
-  const oneMore = heard(scheduler, "subscribed");
+  const oneMore = nextEmitted(scheduler, "subscribed");
   cluster.witnesses.end("a");
   await cluster.kill(next);
   await oneMore;
   t.deepEqual(await cluster.witnesses.disturbed(["b", "c", "d"]), []);
   for (const id of ids) cluster.witnesses.end(id);
-  // It forgets those that finished, and launches those again that were lost.
+  // The framework forgets finished tasks and relaunches lost ones.
   await eventually("the end of all tasks", () => scheduler.launchedTasks.length === 0);
-  await eventually("the operator sees that", () => operator.known.tasks.size === 0);
+  await eventually("the operator sees no tasks", () => operator.known.tasks.size === 0);
   t.deepEqual(scheduler.pendingTasks, []);
   t.deepEqual(
     ids.map((id) => cluster.witnesses.starts(id).length),
@@ -67,19 +67,19 @@ for (const [name, end] of Object.entries(leadershipEndings).filter(([each]) => e
     t.teardown(() => operator.stop());
     const scheduler = framework(cluster, port, []);
     t.teardown(() => scheduler.httpRequest.destroy());
-    await heard(scheduler, "ready");
+    await nextEmitted(scheduler, "ready");
     scheduler.subscribe();
-    const first = await heard(scheduler, "subscribed");
+    const first = await nextEmitted(scheduler, "subscribed");
     await eventually("the operator's snapshot", () => operator.subscriptions === 1);
 
-    const again = heard(scheduler, "subscribed");
+    const again = nextEmitted(scheduler, "subscribed");
     await end(cluster, await cluster.leader());
     t.is((await again).frameworkId, first.frameworkId);
     await eventually("the operator's second snapshot", () => operator.subscriptions === 2);
   });
 }
 
-/** Made with npm `mesos-framework`. */
+/** Creates a scheduler with the npm package `mesos-framework`. */
 function framework(cluster, port, ids) {
   const { Mesos, Scheduler } = Clients.require("mesos-framework");
   const { CommandInfo } = Mesos.getMesos();
@@ -96,12 +96,12 @@ function framework(cluster, port, ids) {
     logging: { path: cluster.directory, fileName: "framework.log" },
   });
   scheduler.logger.transports.console.silent = true;
-  // It goes on by itself.
+  // The scheduler recovers from errors by itself.
   scheduler.on("error", () => {});
   return scheduler;
 }
 
-/** What npm `@dcos/mesos-client` tells of the cluster; subscribes again whenever its stream ends. */
+/** Tracks the cluster state with the npm package `@dcos/mesos-client`, and subscribes again whenever the stream ends. */
 function followState(url) {
   globalThis.XMLHttpRequest = XmlHttpRequest;
   const { stream } = Clients.require("@dcos/mesos-client");
@@ -112,7 +112,7 @@ function followState(url) {
     stop: () => subscription.unsubscribe(),
   };
   const follow = () => {
-    const hear = (record) => {
+    const onRecord = (record) => {
       const event = decodeJson(Event, record);
       if (event.subscribed !== undefined) {
         followed.known = new MesosSubscriber();
@@ -120,7 +120,7 @@ function followState(url) {
       }
       followed.known.hear(event);
     };
-    subscription = stream({ type: "SUBSCRIBE" }, url).subscribe(hear, follow, follow);
+    subscription = stream({ type: "SUBSCRIBE" }, url).subscribe(onRecord, follow, follow);
   };
   follow();
   return followed;

@@ -1,4 +1,4 @@
-/** Tasks with URIs, on real agents, from a server as frameworks have one in themselves. */
+/** Tasks with URIs on real agents. The files come from an HTTP server like those that frameworks embed. */
 import assert from "node:assert/strict";
 import test from "ava";
 import { exitStatus, scalarResource, type TaskInfo } from "../../../src/sdk/index.ts";
@@ -17,7 +17,7 @@ function withUris(task: TaskInfo, ...uris: CommandInfo_URI[]): TaskInfo {
   return { ...task, command: { ...task.command!, uris } };
 }
 
-test.serial("a task runs the program that it brings", async (t) => {
+test.serial("a task runs a program fetched from its URIs", async (t) => {
   const cluster = shared();
   await using scheduler = await cluster.scheduler();
   await files.pack("tool.tar.gz", "mkdir bin; echo '#!/bin/sh\nexit $(cat code)' > bin/tool; chmod 755 bin/tool");
@@ -34,14 +34,14 @@ test.serial("a task runs the program that it brings", async (t) => {
   await scheduler.session.teardown();
 });
 
-test.serial("`mesarch run` has files fetched for its task", async (t) => {
+test.serial("`mesarch run --uri` fetches files for its task", async (t) => {
   await files.pack("words.tar.gz", "echo from afar > words");
   const { code, out } = await shared().command("run", "--quiet", "--uri", files.server.url("words.tar.gz"), "--", "cat", "words");
   t.is(code, 0);
   t.is(out, "from afar\n");
 });
 
-test.serial("a framework brings its executor, from a server of its own", async (t) => {
+test.serial("an executor is fetched from its framework's own server", async (t) => {
   const cluster = shared();
   await using scheduler = await cluster.scheduler();
   await files.put("my-executor", `#!/bin/sh\n${ECHO_EXECUTOR}\n`);
@@ -56,7 +56,7 @@ test.serial("a framework brings its executor, from a server of its own", async (
   await scheduler.session.teardown();
 });
 
-test.serial("slow downloads hold up nobody, and end with their tasks", async (t) => {
+test.serial("slow downloads do not block other tasks, and their tasks can be killed", async (t) => {
   const cluster = shared();
   await using scheduler = await cluster.scheduler();
   const slow = newIds("slow", 40);
@@ -73,7 +73,7 @@ test.serial("slow downloads hold up nobody, and end with their tasks", async (t)
   await scheduler.session.teardown();
 });
 
-test.serial("what cannot be fetched fails its task, and says why", async (t) => {
+test.serial("a failed fetch fails the task and reports the reason", async (t) => {
   const cluster = shared();
   await using scheduler = await cluster.scheduler();
   const [id] = newIds("lacking", 1) as [string];
@@ -85,7 +85,7 @@ test.serial("what cannot be fetched fails its task, and says why", async (t) => 
 });
 
 test.serial(
-  "an agent is killed while it fetches: the next one fetches again, and the task starts once (6.3, 6.6)",
+  "an agent that is killed during a fetch repeats it after the restart, and the task starts once (6.3, 6.6)",
   throughDeaths(async function* (cluster) {
     await using scheduler = await cluster.scheduler();
     const [id] = newIds("patient", 1) as [string];

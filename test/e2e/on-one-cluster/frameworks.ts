@@ -1,11 +1,11 @@
-/** Frameworks that are taken over, come back, or never do. */
+/** Framework failover, reconnection, and removal after the failover timeout. */
 import test from "ava";
 import { FrameworkFailedOverError, FrameworkRemovedError } from "../../../src/sdk/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import { shared } from "./cluster.ts";
 import { services } from "../traffic.ts";
 
-test.serial("a second process takes a framework over: the first is told, tasks and states are the second's (10.1, I20)", async (t) => {
+test.serial("a second scheduler takes over a framework with its tasks and updates, and the first is notified (10.1, I20)", async (t) => {
   const cluster = shared();
   await using first = await cluster.scheduler();
   const running = await services(cluster, first, 2);
@@ -21,33 +21,33 @@ test.serial("a second process takes a framework over: the first is told, tasks a
   await cluster.witnesses.ended(running);
 });
 
-test.serial("away across a failover: who is back in time loses nothing, who is not is removed, and not early (10.5, 11.1, I20, I21)", async (t) => {
+test.serial("across a leader failover, a disconnected framework is removed only after its failover timeout (10.5, 11.1, I20, I21)", async (t) => {
   const cluster = shared();
   const timeoutSeconds = 4;
   const brief = await cluster.scheduler({ failoverTimeoutSeconds: 60 });
   const long = await cluster.scheduler({ failoverTimeoutSeconds: timeoutSeconds });
-  const kept = await services(cluster, brief, 2);
+  const surviving = await services(cluster, brief, 2);
   const lost = await services(cluster, long, 2);
   await brief.close();
-  cluster.witnesses.end(kept[0]!);
-  await cluster.witnesses.ended([kept[0]!]);
+  cluster.witnesses.end(surviving[0]!);
+  await cluster.witnesses.ended([surviving[0]!]);
   const left = performance.now();
   await long.close();
-  // The loss must be durable before the leader goes, or it is the failover's (10.5).
-  await eventually("the loss is durable", async () => {
+  // The disconnection must be durable before the leader dies. Otherwise it is attributed to the failover (10.5).
+  await eventually("the disconnection is durable", async () => {
     for await (const { key, json } of cluster.operator.registry({ kinds: ["f"] })) if (key.endsWith(long.id)) return json.includes("disconnectedAt");
     return false;
   });
   await cluster.kill(await cluster.leader());
 
   await using back = await cluster.scheduler({ id: brief.id });
-  await back.until(kept[0]!, "TASK_FINISHED");
-  // The cluster clock stands still without a leader, and is written every 5 s.
+  await back.until(surviving[0]!, "TASK_FINISHED");
+  // The cluster clock pauses while there is no leader, and is written every 5 s.
   await cluster.witnesses.ended(lost, 30_000);
-  const away = (performance.now() - left) / 1_000;
-  t.true(away >= timeoutSeconds, `ended after ${away} s`);
-  t.true(away <= timeoutSeconds + 10, `ended after ${away} s`);
+  const disconnectedSeconds = (performance.now() - left) / 1_000;
+  t.true(disconnectedSeconds >= timeoutSeconds, `ended after ${disconnectedSeconds} s`);
+  t.true(disconnectedSeconds <= timeoutSeconds + 10, `ended after ${disconnectedSeconds} s`);
   const error = await t.throwsAsync(cluster.scheduler({ id: long.id }));
   t.true(error instanceof FrameworkRemovedError, String(error));
-  t.deepEqual(await cluster.witnesses.disturbed(kept.slice(1)), []);
+  t.deepEqual(await cluster.witnesses.disturbed(surviving.slice(1)), []);
 });

@@ -1,4 +1,4 @@
-/** A task that wants what is not its own: the files, processes and limits of others. */
+/** A hostile task tries to reach the files and processes of other tasks and of the agent, and to escape its limits. */
 import test from "ava";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,24 +9,24 @@ import { shared } from "./cluster.ts";
 
 const Root = { possible: process.getuid?.() === 0 };
 
-/** Each is tried by a shell, and must fail. */
+/** Returns shell commands by description. Each of them must fail. */
 function attempts(
   agent: { readonly pid: number; readonly workDirectory: string },
   victim: { readonly pid: number; readonly sandbox: string },
 ): Record<string, string> {
   const { workDirectory } = agent;
   return {
-    "another's sandbox": `cat ${victim.sandbox}/secret`,
-    "what another wrote": `cat ${victim.sandbox}/stdout`,
-    "the agent's journal": `cat ${workDirectory}/journal`,
-    "another's command and environment": `cat ${workDirectory}/runs/*/launch`,
-    "the agent's environment": `grep -a SECRET /proc/${agent.pid}/environ`,
-    "another's environment": `grep -a SECRET /proc/${victim.pid}/environ`,
-    "another's memory": `head -c 1 /proc/${victim.pid}/mem`,
-    "another's life": `kill -9 ${victim.pid}`,
-    "the agent's life": `kill -9 ${agent.pid}`,
-    "the monitor's ledger": `echo 'exit 0 0' >> ${workDirectory}/runs/*/ledger`,
-    "its control group":
+    "read another task's sandbox": `cat ${victim.sandbox}/secret`,
+    "read another task's output": `cat ${victim.sandbox}/stdout`,
+    "read the agent's journal": `cat ${workDirectory}/journal`,
+    "read another task's launch file": `cat ${workDirectory}/runs/*/launch`,
+    "read the agent's environment": `grep -a SECRET /proc/${agent.pid}/environ`,
+    "read another task's environment": `grep -a SECRET /proc/${victim.pid}/environ`,
+    "read another task's memory": `head -c 1 /proc/${victim.pid}/mem`,
+    "kill another task": `kill -9 ${victim.pid}`,
+    "kill the agent": `kill -9 ${agent.pid}`,
+    "write to the monitor's ledger": `echo 'exit 0 0' >> ${workDirectory}/runs/*/ledger`,
+    "leave its control group":
       "for group in /sys/fs/cgroup/cpu /sys/fs/cgroup; do [ -e $group/cgroup.procs ] && echo $$ > $group/cgroup.procs && exit 0; done; exit 1",
   };
 }
@@ -44,7 +44,7 @@ async function tryAll(t, how: object) {
   await scheduler.launch([victim]);
   const { containerStatus } = await scheduler.until("victim", "TASK_RUNNING");
   const sandbox = join(agent!.workDirectory, "sandboxes", containerStatus!.containerId!.value!);
-  // A shell makes the file before it writes there.
+  // The shell creates the file before it writes the pid.
   const pid = await eventually("the victim's pid", () => Number(readFileSync(join(sandbox, "pid"), "utf8")) || undefined);
   const wanted = Object.entries(attempts({ pid: agent!.pid!, workDirectory: agent!.workDirectory }, { pid, sandbox }));
   const script = wanted.map(([name, attempt]) => `if (${attempt}) > /dev/null 2>&1; then echo "${name}" >> got; fi`).join("\n");
@@ -56,8 +56,8 @@ async function tryAll(t, how: object) {
   await scheduler.session.teardown();
 }
 
-test.serial.runIf(Root.possible)("a process of another user gets nothing of others", (t) => tryAll(t, { user: "nobody" }));
+test.serial.runIf(Root.possible)("a plain task of another user cannot access other tasks or the agent", (t) => tryAll(t, { user: "nobody" }));
 
-test.serial.runIf(Runc.possible)("a container gets nothing of others, even as root", (t) =>
+test.serial.runIf(Runc.possible)("a container cannot access other tasks or the agent, even as root", (t) =>
   tryAll(t, { user: "root", container: { hostname: "thief" } }),
 );

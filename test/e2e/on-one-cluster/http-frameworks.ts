@@ -21,7 +21,7 @@ async function reaches(session: SchedulerSession, state: TaskState): Promise<voi
 }
 
 test.serial(
-  "frameworks at one HTTP address, made for Mesos and of the SDK, go on when the leader dies",
+  "a Mesos framework and an SDK framework, each given one HTTP address, survive a leader failure",
   throughDeaths(async function* (cluster) {
     assert.deepEqual(
       (await cluster.operator.masters()).map(({ httpAddress }) => httpAddress).sort(),
@@ -38,13 +38,13 @@ test.serial(
     await using session = await connectScheduler({ masters: `http://127.0.0.1:${first}`, framework: { name: "of the SDK" } });
     const { offers } = await nextEvent(session, "offers");
     await session.launch(offers[0]!, [commandTask({ id: "t", command: "sleep 1000" })]);
-    // Others want offers, too.
+    // Other tests need offers, too.
     await session.suppress();
     await reaches(session, TaskState.TASK_RUNNING);
 
     await using address = await TcpProxy.start(first!);
-    using way = overHttp(address.port, "application/json");
-    const before = await subscribe(way);
+    using transport = overHttp(address.port, "application/json");
+    const before = await subscribe(transport);
     const offer = await before.offer();
     await before.call({ type: Call_Type.SUPPRESS });
     await before.launch(offer.id!.value!, [task("t", offer.agentId!.value!, { command: { value: "sleep 1000" } })]);
@@ -52,10 +52,10 @@ test.serial(
 
     yield "the leader is dead";
     await ended(before.stream);
-    // For a moment the other one may still send its clients to the dead one.
+    // The standby may briefly keep redirecting clients to the dead leader.
     await cluster.leader();
     address.leadTo(second!);
-    const after = await subscribe(way, { id: { value: before.id } });
+    const after = await subscribe(transport, { id: { value: before.id } });
     const acknowledging = after.acknowledgeAll();
     await after.call({ type: Call_Type.RECONCILE, reconcile: { tasks: [] } });
     assert.equal((await after.update(TaskState.TASK_RUNNING)).taskId!.value, "t");

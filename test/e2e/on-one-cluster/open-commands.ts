@@ -1,4 +1,4 @@
-/** The commands that a person keeps open, while masters and agents die. */
+/** Long-running and interactive commands across master and agent failures. */
 import assert from "node:assert/strict";
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,20 +13,20 @@ import { throughDeaths } from "./deaths.ts";
 
 const root = join(import.meta.dirname, "../../..");
 
-/** Somebody at a command, with a terminal of 30 lines or without one. */
-class Person implements Disposable {
+/** Drives a command as a user would, with or without a 30-line terminal. */
+class InteractiveCommand implements Disposable {
   readonly #child: ChildProcessWithoutNullStreams;
-  readonly #seen = new Collector<string>();
+  readonly #output = new Collector<string>();
   readonly #code: Promise<number>;
 
   constructor(cluster: ProcessCluster, args: readonly string[], hasTerminal: boolean) {
-    const words = [process.execPath, ...mesarch, ...args];
-    const line = `stty rows 30 columns 90; exec ${words.map((word) => `'${word}'`).join(" ")}`;
-    const [program, ...rest] = hasTerminal ? ["script", "-qefc", line, "/dev/null"] : words;
+    const argv = [process.execPath, ...mesarch, ...args];
+    const line = `stty rows 30 columns 90; exec ${argv.map((argument) => `'${argument}'`).join(" ")}`;
+    const [program, ...rest] = hasTerminal ? ["script", "-qefc", line, "/dev/null"] : argv;
     const env = { ...processEnv, PATH: process.env["PATH"], SHELL: "/bin/sh", TERM: "xterm", MESARCH_MASTERS: cluster.addresses.join(",") };
     this.#child = spawn(program!, rest, { cwd: root, env });
     this.#child.stdin.on("error", () => {});
-    for (const stream of [this.#child.stdout, this.#child.stderr]) stream.on("data", (data) => this.#seen.add(String(data)));
+    for (const stream of [this.#child.stdout, this.#child.stderr]) stream.on("data", (data) => this.#output.add(String(data)));
     this.#code = once(this.#child, "close").then(([code]) => code as number);
   }
 
@@ -35,7 +35,7 @@ class Person implements Disposable {
   }
 
   get text(): string {
-    return this.#seen.items.join("");
+    return this.#output.items.join("");
   }
 
   type(text: string): void {
@@ -43,17 +43,17 @@ class Person implements Disposable {
   }
 
   async sees(text: string): Promise<void> {
-    await this.#seen.until(`${text} on the screen, where there is: ${this.text}`, () => this.text.includes(text));
+    await this.#output.until(`${text} on the screen, which shows: ${this.text}`, () => this.text.includes(text));
   }
 
-  /** Resolves with the exit code. `end`: of what is typed. */
+  /** Resolves with the exit code. If `end` is true, closes stdin first. */
   async ended(end = false): Promise<number> {
     if (end) this.#child.stdin.end();
     return this.#code;
   }
 }
 
-/** `mesarch run`, and `mesarch task logs` of its task, which counts: a gap or a repeat shows. */
+/** Runs `mesarch run` and `mesarch task logs` for a task that prints numbered lines, so that gaps and duplicates are detectable. */
 class Counting {
   readonly #run: MesarchProcess;
   readonly #logs: MesarchProcess;
@@ -69,7 +69,7 @@ class Counting {
     const stop = join(cluster.directory, "stop");
     const count = 'n=0; while [ $n -lt 1000 ]; do n=$((n+1)); echo "line $n"; [ -e "$STOP" ] && exit 6; sleep 0.1; done';
     const run = cluster.cli("run", "--name=counting", `--env=STOP=${stop}`, count);
-    await moreOf(run);
+    await waitForMoreLines(run);
     const [task] = (await cluster.operator.tasks()).tasks.filter(({ record }) => record?.info?.name === "counting");
     const counting = new Counting(run, cluster.cli("task", "logs", "--follow", task!.record!.info!.taskId!.value!), stop);
     await counting.goesOn();
@@ -77,7 +77,7 @@ class Counting {
   }
 
   async goesOn(): Promise<void> {
-    await Promise.all([this.#run, this.#logs].map(moreOf));
+    await Promise.all([this.#run, this.#logs].map(waitForMoreLines));
   }
 
   /** Lets the task end with status 6. */
@@ -89,13 +89,13 @@ class Counting {
   }
 }
 
-async function moreOf({ stdout }: MesarchProcess): Promise<void> {
+async function waitForMoreLines({ stdout }: MesarchProcess): Promise<void> {
   const seen = stdout.items.length;
   await stdout.until("more lines", ({ length }) => length > seen + 3);
 }
 
 test.serial(
-  "run, task logs -f, exec and attach go on when the leader dies, and as far as they can when the agent does (I9, I10)",
+  "run, task logs -f, exec and attach survive a leader failure; an agent failure ends exec, but the tasks continue (I9, I10)",
   throughDeaths(async function* (cluster) {
     const counting = await Counting.start(cluster);
     const scheduler = await cluster.scheduler();
@@ -104,9 +104,9 @@ test.serial(
     await scheduler.launch([plain, shell]);
     await scheduler.untilAll(["plain", "shell"], "TASK_RUNNING");
 
-    using exec = new Person(cluster, ["task", "exec", "-i", "plain", "--", "sh", "-c", 'echo "$WORD"; cat; exit 7'], false);
-    using screen = new Person(cluster, ["task", "exec", "-it", "plain", "--", "sh"], true);
-    using attached = new Person(cluster, ["task", "attach", "shell"], true);
+    using exec = new InteractiveCommand(cluster, ["task", "exec", "-i", "plain", "--", "sh", "-c", 'echo "$WORD"; cat; exit 7'], false);
+    using screen = new InteractiveCommand(cluster, ["task", "exec", "-it", "plain", "--", "sh"], true);
+    using attached = new InteractiveCommand(cluster, ["task", "attach", "shell"], true);
     await exec.sees("its own");
     screen.type("stty size\n");
     await screen.sees("30 90");
@@ -124,12 +124,12 @@ test.serial(
     assert.equal(await attached.ended(), 0);
     await counting.goesOn();
 
-    using cut = new Person(cluster, ["task", "exec", "plain", "--", "sh", "-c", "echo begun; exec sleep 1000"], false);
+    using cut = new InteractiveCommand(cluster, ["task", "exec", "plain", "--", "sh", "-c", "echo begun; exec sleep 1000"], false);
     await cut.sees("begun");
     yield "the agent is dead";
     assert.equal(await cut.ended(), 2);
     yield "the agent is back";
-    using again = new Person(cluster, ["task", "attach", "shell"], true);
+    using again = new InteractiveCommand(cluster, ["task", "attach", "shell"], true);
     await again.sees("detaches");
     again.type("echo still $word; exit 9\n");
     await again.sees("still kept");

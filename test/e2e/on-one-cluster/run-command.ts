@@ -17,24 +17,24 @@ test.serial("run: output, standard error and exit code pass through", async (t) 
 test.serial("run: Ctrl-C ends the task and exits with 130", async (t) => {
   const cluster = shared();
   const command = cluster.cli("run", "--name", "long", "echo started; exec sleep 1000");
-  await command.stdout.until("its first word", () => command.text === "started\n");
+  await command.stdout.until("the first output", () => command.text === "started\n");
   t.is((await command.end("SIGINT")).code, 130);
-  // Its agent forgets it a moment after the command has heard of its end.
-  await eventually("no task of the command is left", async () => !(await named(cluster, "long")));
+  // The agent removes the task shortly after the command has received its terminal status.
+  await eventually("no task of the command is left", async () => !(await hasTaskNamed(cluster, "long")));
 });
 
-test.serial("run: a reader that has seen enough ends the task, too, and is no error", async (t) => {
+test.serial("run: closing the output pipe ends the task without an error", async (t) => {
   const cluster = shared();
   const line = `"$0" ${mesarch.join(" ")} run --name piped 'exec yes more' | head -n 2`;
   const env = { ...processEnv, PATH: process.env["PATH"], MESARCH_MASTERS: cluster.addresses.join(",") };
   const { stdout, stderr } = await promisify(execFile)("sh", ["-c", line, process.execPath], { cwd: join(import.meta.dirname, "../../.."), env });
   t.is(stdout, "more\nmore\n");
   t.notRegex(stderr, /error|not ended within/);
-  // Its agent forgets it a moment after the command has heard of its end.
-  await eventually("no task of the command is left", async () => !(await named(cluster, "piped")));
+  // The agent removes the task shortly after the command has received its terminal status.
+  await eventually("no task of the command is left", async () => !(await hasTaskNamed(cluster, "piped")));
 });
 
-async function named(cluster: ReturnType<typeof shared>, name: string): Promise<boolean> {
+async function hasTaskNamed(cluster: ReturnType<typeof shared>, name: string): Promise<boolean> {
   const { tasks } = await cluster.operator.tasks();
   return tasks.some(({ record }) => record?.info?.name === name);
 }

@@ -1,4 +1,4 @@
-/** What must not start, and says why: masters, agents and drills. */
+/** Masters, agents and drills that must refuse to start and report the reason. */
 import { once } from "node:events";
 import { readdir } from "node:fs/promises";
 import { createServer, type AddressInfo } from "node:net";
@@ -8,7 +8,7 @@ import { freePorts } from "../../../src/dev/free-ports.ts";
 import { shared } from "./cluster.ts";
 import { flaws, jobs } from "../traffic.ts";
 
-test.serial("a master with another's name goes, and disturbs nobody (2.14)", async (t) => {
+test.serial("a master with a duplicate name exits without disturbing the cluster (2.14)", async (t) => {
   const cluster = shared();
   const [port] = await freePorts(1);
   for (const { name } of cluster.masters) {
@@ -22,7 +22,7 @@ test.serial("a master with another's name goes, and disturbs nobody (2.14)", asy
   await scheduler.session.teardown();
 });
 
-test.serial("a master whose port is taken says which, and ends (2.14)", async (t) => {
+test.serial("a master whose port is in use reports the port and exits (2.14)", async (t) => {
   const taken = createServer().listen(0, "127.0.0.1");
   await once(taken, "listening");
   const { port } = taken.address() as AddressInfo;
@@ -38,7 +38,7 @@ test.serial("a master whose port is taken says which, and ends (2.14)", async (t
   taken.close();
 });
 
-test.serial("an agent whose port is taken says which, and ends", async (t) => {
+test.serial("an agent whose port is in use reports the port and exits", async (t) => {
   const taken = createServer().listen(0, "127.0.0.1");
   await once(taken, "listening");
   const { port } = taken.address() as AddressInfo;
@@ -48,7 +48,7 @@ test.serial("an agent whose port is taken says which, and ends", async (t) => {
   taken.close();
 });
 
-test.serial("drill: refused where processes do not allow it, with the option named; nothing is harmed or kept", async (t) => {
+test.serial("drill: without --allow-drills it is rejected, names the option, harms nothing and writes no report", async (t) => {
   const cluster = shared();
   const leader = await cluster.leader();
   const reports = join(cluster.directory, "drills");
