@@ -1,4 +1,4 @@
-/** Tells executors by which authorities they know their agent over HTTPS. They may live longer than one of these. */
+/** Gives executors the CA certificates with which they verify their agent over HTTPS. An executor can outlive a CA. */
 import { delay } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
 import { writeAuthorities } from "../files/authorities-file.ts";
@@ -6,74 +6,75 @@ import { makeDirectory } from "../files/make-directory.ts";
 import type { TlsMaterial } from "../ports/door-security.ts";
 
 export interface AgentAuthoritiesOptions {
-  /** What the agent shows of itself; the same object until that changes. Undefined: it takes no TLS. */
+  /** Returns the agent's TLS material, or undefined if it does not serve TLS. The object stays the same until the material changes. */
   readonly material: () => TlsMaterial | undefined;
-  /** Whether who trusts these authorities knows the agent now. Never rejects. */
+  /** Checks whether a client that trusts these CAs can verify the agent now. Never rejects. */
   readonly isKnownBy: (ca: string) => Promise<boolean>;
-  /** Of executors that run. */
+  /** Returns the sandboxes of the running executors. */
   readonly sandboxes: () => Iterable<string>;
   readonly clock: Clock;
-  /** It is tried again, and told once for each sandbox. */
+  /** Called once per sandbox when writing its CA file fails. The write is retried. */
   readonly onProblem: (sandbox: string, error: unknown) => void;
 }
 
-/** An executor that does not find its agent is ended a minute after the agent's start (Mesos 11.2). */
-const LOOK_MS = 2_000;
-/** A certificate may expire, or the clock be set: what the agent shows is tried again. */
-const TRIAL_MS = 60_000;
-/** What a sandbox has that could not be told. */
+/** Must be short, because an executor that has not reconnected a minute after the agent's start is killed (Mesos 11.2). */
+const POLL_MS = 2_000;
+/** The agent's certificate is verified again at this interval, because it can expire or the clock can change. */
+const REVERIFY_MS = 60_000;
+/** Marks a sandbox whose CA file could not be written. */
 const FAILED = Symbol("failed");
 
 export class AgentAuthorities {
   readonly #options: AgentAuthoritiesOptions;
-  #trial: { readonly of: TlsMaterial; readonly at: number; readonly isKnown: Promise<boolean> } | undefined;
+  #verification: { readonly of: TlsMaterial; readonly at: number; readonly isKnown: Promise<boolean> } | undefined;
 
   constructor(options: AgentAuthoritiesOptions) {
     this.#options = options;
   }
 
-  /** Before an executor starts: its sandbox is made, if need be. One that cannot be told starts all the same. */
+  /** Writes the CA file before an executor starts, creating the sandbox if necessary. A failure does not prevent the start. */
   async give(sandbox: string): Promise<void> {
     const authorities = await this.#current();
     if (authorities === undefined) return;
-    // Whoever starts it says why there can be no sandbox.
+    // If the sandbox cannot be created, the executor's launch reports the error.
     await makeDirectory(sandbox, 0o755).catch(() => {});
-    await this.#tell(sandbox, authorities, false);
+    await this.#write(sandbox, authorities, false);
   }
 
-  /** Tells those that run of each change, and first of those while there was no agent. Rejects when the signal fires. */
+  /** Keeps the CA files of running executors current, including changes made while the agent was down. Rejects when the signal fires. */
   async keep(signal: AbortSignal): Promise<void> {
     const { sandboxes, clock } = this.#options;
-    let told = new Map<string, string | typeof FAILED | undefined>();
-    for (; ; await delay(LOOK_MS, signal, clock)) {
+    let written = new Map<string, string | typeof FAILED | undefined>();
+    for (; ; await delay(POLL_MS, signal, clock)) {
       const authorities = await this.#current();
-      const next: typeof told = new Map();
+      const next: typeof written = new Map();
       for (const sandbox of sandboxes()) {
-        const before = told.get(sandbox);
-        const isKnown = told.has(sandbox) && before === authorities;
-        next.set(sandbox, isKnown || (await this.#tell(sandbox, authorities, before === FAILED)) ? authorities : FAILED);
+        const before = written.get(sandbox);
+        const isKnown = written.has(sandbox) && before === authorities;
+        next.set(sandbox, isKnown || (await this.#write(sandbox, authorities, before === FAILED)) ? authorities : FAILED);
       }
-      told = next;
+      written = next;
     }
   }
 
-  /** Those by which the agent is known now. */
+  /** Returns the CA certificates that verify the agent now, if any. */
   async #current(): Promise<string | undefined> {
     const { material, isKnownBy, clock } = this.#options;
-    const shown = material();
-    if (shown === undefined) return undefined;
+    const tls = material();
+    if (tls === undefined) return undefined;
     const now = clock.now();
-    if (this.#trial?.of !== shown || now >= this.#trial.at + TRIAL_MS) this.#trial = { of: shown, at: now, isKnown: isKnownBy(shown.ca) };
-    return (await this.#trial.isKnown) ? shown.ca : undefined;
+    if (this.#verification?.of !== tls || now >= this.#verification.at + REVERIFY_MS)
+      this.#verification = { of: tls, at: now, isKnown: isKnownBy(tls.ca) };
+    return (await this.#verification.isKnown) ? tls.ca : undefined;
   }
 
-  async #tell(sandbox: string, authorities: string | undefined, hasFailed: boolean): Promise<boolean> {
+  async #write(sandbox: string, authorities: string | undefined, hasFailed: boolean): Promise<boolean> {
     try {
       await writeAuthorities(sandbox, authorities);
       return true;
     } catch (error) {
       if (!hasFailed) this.#options.onProblem(sandbox, error);
-      // Without any it speaks plain HTTP; by old ones it might not know the agent.
+      // Without a CA file the executor uses plain HTTP. With a stale one it might reject the agent.
       await writeAuthorities(sandbox, undefined).catch(() => {});
       return false;
     }

@@ -1,4 +1,4 @@
-/** The port at which an agent served HTTP, for its next start: executors look for it there. */
+/** Stores the agent's HTTP port for its next start, because executors reconnect to that port. */
 import { readFile } from "node:fs/promises";
 import { replaceFile } from "../files/replace-file.ts";
 

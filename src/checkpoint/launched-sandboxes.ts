@@ -1,9 +1,9 @@
-/** Sandboxes of containers that operators launch: beside those of tasks, and seen in that of the container they lie in. */
+/** Sandboxes of containers that operators launch. They are stored next to task sandboxes and linked into the parent container's sandbox. */
 import type { LaunchedSandboxes, Sandboxes, SandboxPlace } from "../ports/sandboxes.ts";
 import { removeTree } from "../files/remove-tree.ts";
 import { link, unlinkFrom } from "./sandbox-links.ts";
 
-/** As Mesos calls it. */
+/** The name that Mesos uses. */
 const folder = "containers";
 
 export class LaunchedSandboxLinks implements LaunchedSandboxes {

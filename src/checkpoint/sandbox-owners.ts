@@ -1,6 +1,6 @@
 /**
- * Whose sandboxes are after their tasks are forgotten: a link for each, which says it in place of a path. It lies where no task
- * can change it.
+ * Records the owner of each sandbox, for use after its task is forgotten. Each record is a symbolic link whose target is JSON, in a
+ * directory that no task can modify.
  */
 import { readlink, symlink, unlink } from "node:fs/promises";
 import { join } from "node:path";
@@ -20,7 +20,7 @@ export class SandboxOwners {
     return new SandboxOwners(directory);
   }
 
-  /** Never rejects: what is not known is for operators only. */
+  /** Never rejects: a sandbox without a recorded owner is accessible only to operators. */
   async keep(runId: string, { owner, roles, user }: SandboxOwner): Promise<void> {
     await symlink(JSON.stringify({ owner, roles, user }), join(this.#directory, runId)).catch(() => {});
   }

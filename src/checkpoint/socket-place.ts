@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { dirname } from "node:path";
 import { makeDirectory } from "../files/make-directory.ts";
 
-/** Makes way for a socket at `path`. One at which nobody listens was left by a process that was killed; anything else stays. */
+/** Prepares `path` for a Unix socket. Removes a stale socket that a killed process left there, and leaves anything else in place. */
 export async function makeSocketPlace(path: string): Promise<void> {
   await makeDirectory(dirname(path), 0o755);
   const found = await lstat(path).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** Carries out checks of tasks on this host. */
+/** Runs the checks of tasks on this host. */
 import { withDeadline } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
 import { Places } from "../async/places.ts";
@@ -15,57 +15,57 @@ export interface HostChecksOptions {
   readonly clock: Clock;
   /** Returns the path of the network namespace that a run has joined. */
   readonly namespaceOf: (runId: string) => string;
-  /** This host cannot carry out a check; told again after one that it could. Default: nobody hears of it. */
+  /** Called when this host cannot run a check, and not again until a check has run. By default the error is ignored. */
   readonly onTrouble?: (error: unknown) => void;
 }
 
-/** Checks that begin at a time: what costs is their start. */
-const AT_ONCE = 32;
-/** After this one has begun, and others may: so none that hangs keeps other tasks waiting. */
-const BEGUN_MS = 1_000;
+/** How many checks may be starting concurrently. Starting is the expensive part of a check. */
+const MAX_STARTING = 32;
+/** A check releases its permit after this time, so that a hanging check does not delay the checks of other tasks. */
+const START_MS = 1_000;
 
 export class HostChecks implements Checks {
   readonly #options: HostChecksOptions;
-  readonly #beginning = new Places(AT_ONCE);
-  #isInTrouble = false;
+  readonly #starting = new Places(MAX_STARTING);
+  #isFailing = false;
 
   constructor(options: HostChecksOptions) {
     this.#options = options;
   }
 
   async run(probe: Probe, timeoutMs: number, signal: AbortSignal): Promise<Finding> {
-    await this.#beginning.take();
-    const begun = once(() => this.#beginning.giveBack());
+    await this.#starting.take();
+    const release = once(() => this.#starting.giveBack());
     const { clock } = this.#options;
-    const cancel = clock.after(BEGUN_MS, begun);
+    const cancel = clock.after(START_MS, release);
     using time = withDeadline(signal, timeoutMs, clock);
     try {
-      const finding = await this.#find(probe, time.signal);
-      this.#isInTrouble = false;
+      const finding = await this.#probe(probe, time.signal);
+      this.#isFailing = false;
       return finding;
     } catch (error) {
       if (signal.aborted) return { kind: "undone", reason: "the agent is stopping" };
       if (time.signal.aborted) return { kind: "failed", reason: `it took longer than ${timeoutMs / 1000} s` };
-      // What can never work is the task's own fault.
+      // A check that can never work is the task's fault, not the host's.
       const { code, message: reason } = toMesarchError(error);
       if (code === "invalid" || code === "refused") return { kind: "failed", reason };
-      if (code !== "cancelled") this.#note(error);
+      if (code !== "cancelled") this.#reportHostError(error);
       return { kind: "undone", reason };
     } finally {
       cancel();
-      begun();
+      release();
     }
   }
 
-  #note(error: unknown): void {
-    if (!this.#isInTrouble) this.#options.onTrouble?.(error);
-    this.#isInTrouble = true;
+  #reportHostError(error: unknown): void {
+    if (!this.#isFailing) this.#options.onTrouble?.(error);
+    this.#isFailing = true;
   }
 
-  async #find(probe: Probe, signal: AbortSignal): Promise<Finding> {
+  async #probe(probe: Probe, signal: AbortSignal): Promise<Finding> {
     switch (probe.kind) {
       case "command":
-        return this.#findByCommand(probe.command, signal);
+        return this.#probeCommand(probe.command, signal);
       case "http":
         return findByHttp(probe.url, this.#connector(probe.network), signal);
       case "tcp":
@@ -77,13 +77,13 @@ export class HostChecks implements Checks {
     return network === undefined ? connectFromHost : connectorIn({ path: this.#options.namespaceOf(network.runId), addresses: network.addresses });
   }
 
-  async #findByCommand(command: InnerCommand, signal: AbortSignal): Promise<Finding> {
+  async #probeCommand(command: InnerCommand, signal: AbortSignal): Promise<Finding> {
     const { status, signal: by } = await this.#options.commands.execute(command, signal);
     return status === undefined ? { kind: "failed", reason: `its command was ended by ${by}` } : { kind: "exited", status };
   }
 }
 
-/** Does it the first time only. */
+/** Wraps `act` so that only the first call runs it. */
 function once(act: () => void): () => void {
   let isDone = false;
   return () => {

@@ -1,4 +1,4 @@
-/** Asks a task over HTTP as `curl -L -k` does, which is what Mesos uses. */
+/** Probes a task over HTTP like `curl -L -k`, which is what Mesos uses. */
 import { once } from "node:events";
 import { type IncomingMessage, request as requestPlain } from "node:http";
 import { isIP } from "node:net";
@@ -11,16 +11,19 @@ import { throwOwnTrouble } from "./own-trouble.ts";
 
 const MAX_REDIRECTS = 50;
 const REDIRECTS: ReadonlySet<number | undefined> = new Set([301, 302, 303, 307, 308]);
-/** Whoever has sent so much has answered, though it may go on for ever. */
-const ENOUGH_BYTES = 1024 * 1024;
+/** A response counts as complete after this many bytes, because its body may be endless. */
+const MAX_BODY_BYTES = 1024 * 1024;
 
-/** The status of the last answer; `failed` where there is none, or it breaks off. Rejects when the signal fires, and for what this host lacks. */
+/**
+ * Returns the status of the final response, or `failed` if the response is missing or truncated. Rejects when the signal fires or the
+ * error is this host's.
+ */
 export async function findByHttp(from: string, connect: Connector, signal: AbortSignal): Promise<Finding> {
   let url = from;
   try {
     for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
-      const answer = await ask(new URL(url), connect, signal);
-      const { statusCode: code = 0, headers } = answer;
+      const response = await get(new URL(url), connect, signal);
+      const { statusCode: code = 0, headers } = response;
       if (!REDIRECTS.has(code) || headers.location === undefined) return { kind: "answered", code };
       url = new URL(headers.location, url).href;
     }
@@ -32,13 +35,13 @@ export async function findByHttp(from: string, connect: Connector, signal: Abort
   }
 }
 
-async function ask(url: URL, connect: Connector, signal: AbortSignal): Promise<IncomingMessage> {
+async function get(url: URL, connect: Connector, signal: AbortSignal): Promise<IncomingMessage> {
   if (url.protocol !== "http:" && url.protocol !== "https:") throw new Error(`${url.protocol} is not followed`);
   const isTls = url.protocol === "https:";
   const { hostname, path, auth } = urlToHttpOptions(url);
   const port = Number(url.port || (isTls ? 443 : 80));
   const { stream, substitute } = await connect(hostname!, port, signal);
-  // The certificate of a server on this host proves nothing, and is seldom for that name.
+  // The certificate of a server on this host proves nothing, and rarely matches the host name.
   const tls = { socket: stream, rejectUnauthorized: false, ...(isIP(hostname!) === 0 && { servername: hostname! }) };
   const host = substitute === undefined ? url.host : hostPort(substitute, port);
   const request = requestPlain({
@@ -49,13 +52,13 @@ async function ask(url: URL, connect: Connector, signal: AbortSignal): Promise<I
     insecureHTTPParser: true,
     signal,
   });
-  // Also told to whoever waits for the answer, or reads it.
+  // Errors also surface below, while the response is awaited or read.
   request.on("error", () => {}).end();
   try {
-    const [answer] = (await once(request, "response", { signal })) as [IncomingMessage];
+    const [response] = (await once(request, "response", { signal })) as [IncomingMessage];
     let bytes = 0;
-    for await (const part of answer) if ((bytes += (part as Buffer).length) >= ENOUGH_BYTES) break;
-    return answer;
+    for await (const part of response) if ((bytes += (part as Buffer).length) >= MAX_BODY_BYTES) break;
+    return response;
   } finally {
     request.destroy();
     stream.destroy();

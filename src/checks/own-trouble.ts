@@ -1,9 +1,9 @@
 import { MesarchError } from "../base/errors.ts";
 
-/** What this host lacks, whoever is asked: files, memory. */
-const OURS: ReadonlySet<unknown> = new Set(["EMFILE", "ENFILE", "ENOBUFS", "ENOMEM"]);
+/** Errors that mean this host is out of descriptors or memory, whichever task is probed. */
+const HOST_ERROR_CODES: ReadonlySet<unknown> = new Set(["EMFILE", "ENFILE", "ENOBUFS", "ENOMEM"]);
 
-/** Goes on with what says something of the task. */
+/** Rethrows an error that this host caused. Returns normally if the error reflects the state of the task. */
 export function throwOwnTrouble(error: unknown): void {
-  if (error instanceof MesarchError || OURS.has((error as NodeJS.ErrnoException).code)) throw error;
+  if (error instanceof MesarchError || HOST_ERROR_CODES.has((error as NodeJS.ErrnoException).code)) throw error;
 }

@@ -2,9 +2,8 @@ import type { Finding } from "../ports/checks.ts";
 import type { Connector } from "./connection.ts";
 import { throwOwnTrouble } from "./own-trouble.ts";
 
-/** Whether anything takes connections there. Rejects when the signal fires, and for what this host lacks. */
+/** Checks whether the port accepts connections. Rejects when the signal fires or the error is this host's. */
 export async function findByTcp(host: string, port: number, connect: Connector, signal: AbortSignal): Promise<Finding> {
-  // A number that is no port is found out at once.
   if (!(port > 0 && port < 65_536)) return { kind: "refused", reason: `there is no port ${port}` };
   try {
     (await connect(host, port, signal)).stream.destroy();

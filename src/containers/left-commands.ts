@@ -1,29 +1,29 @@
 /**
- * Commands beside runs that an agent left behind when it was killed. Where there are no control groups nothing else tells them from
- * what their runs started, and a check that hangs would outlive its task.
+ * Kills the auxiliary commands, such as checks, that a killed agent left behind. Without control groups, only an environment variable
+ * distinguishes them from the processes of their runs, and a hanging check would otherwise outlive its task.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import type { InnerCommand } from "../ports/containers.ts";
 import { identify, signalProcess } from "./host/process-identity.ts";
 import { hasProcessFiles } from "./host/process-table.ts";
 
-/** Holds whose it is: the directory of the runs. All that such a command starts has it, too. */
+/** This variable identifies the agent by its directory of runs. All descendants of a command inherit it. */
 const MARK = "MESOS_BESIDE_RUN_IN";
-/** What forks meanwhile is met by the next pass; what cannot die holds nobody up. */
+/** Each pass catches the processes forked during the previous one. The bound keeps an unkillable process from blocking the agent. */
 const PASSES = 8;
 
 export function marked(command: InnerCommand, directory: string): InnerCommand {
   return { ...command, environment: { ...command.environment, [MARK]: directory } };
 }
 
-/** For the next agent over this directory, before it begins any itself. */
+/** The next agent that uses this directory calls this before it starts any command. */
 export function endLeftCommands(directory: string): void {
-  // Elsewhere their environments cannot be seen.
+  // Without /proc, the environments of processes cannot be read.
   if (!hasProcessFiles) return;
   for (let pass = 0; pass < PASSES; pass += 1) {
-    const left = readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) && isMarked(name, directory) ? (identify(Number(name)) ?? []) : []));
-    if (left.length === 0) return;
-    for (const each of left) signalProcess(each, "SIGKILL");
+    const orphans = readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) && isMarked(name, directory) ? (identify(Number(name)) ?? []) : []));
+    if (orphans.length === 0) return;
+    for (const each of orphans) signalProcess(each, "SIGKILL");
   }
 }
 
@@ -31,6 +31,6 @@ function isMarked(pid: string, directory: string): boolean {
   try {
     return `\0${readFileSync(`/proc/${pid}/environ`, "utf8")}`.includes(`\0${MARK}=${directory}\0`);
   } catch {
-    return false; // it has ended, or is somebody else's
+    return false; // The process has exited, or belongs to another user.
   }
 }

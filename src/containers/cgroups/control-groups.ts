@@ -20,40 +20,40 @@ import { isOfGroup } from "../host/process-identity.ts";
 import { trafficOf } from "../statistics/traffic.ts";
 import { usageOfAll } from "../statistics/usage.ts";
 
-/** Those who join within this time of one another wait once. */
+/** Processes that join groups within this time of each other share one kernel delay: see `anticipate`. */
 const ANTICIPATED_MS = 20;
 const REMOVAL_TRIES = 10;
 const REMOVAL_PAUSE_MS = 20;
-/** Within the group of a run that is a container: that of the container, with the limits, and that of its runtime. */
+/** Child groups of a container's run: one for the container, which has the limits, and one for its runtime. */
 const CONTAINER = "container";
 const RUNTIME = "runtime";
-/** Begins the name of a group that limits several runs together. Their own groups are inside it. */
+/** The name prefix of a group that limits several runs together. Their own groups are inside it. */
 const SHARED = "shared-";
-/** Of the numbers that Linux leaves to whoever tries something. */
+/** Linux reserves major number 60 for local and experimental use. */
 const NO_DEVICE = { name: "", major: 60, minor: 0 };
-/** A shell that does it joins these groups. */
+/** A script that moves its shell into the groups given as arguments. */
 const JOIN = 'for group; do echo 0 > "$group/cgroup.procs" || exit; done';
 
 export interface RuntimeGroups {
-  /** That which it is to make, from where groups are mounted. */
+  /** The group that the runtime creates, relative to the cgroup mount point. */
   readonly path: string;
   /** The directory of that group, in the first hierarchy. */
   readonly directory: string;
-  /** Those that it goes into first itself. */
+  /** The groups that the runtime itself joins first. */
   readonly own: readonly string[];
-  /** Of version 2. */
+  /** True for cgroup v2. */
   readonly isUnified: boolean;
 }
 
-/** As a runtime takes it. */
+/** The group of a command that is executed in a container. `name` has the format of `runc exec --cgroup`. */
 export interface VisitorGroup {
   readonly directory: string;
   readonly name: string;
 }
 
-/** A systemd unit whose control group is ours to manage. */
+/** A systemd unit whose control group is delegated to the agent. */
 export interface DelegatedUnit {
-  /** Relative to where groups are mounted. */
+  /** Relative to the cgroup mount point. */
   readonly path: string;
   /** The directories that a process joins to outlive the agent inside the unit, outside any run's limits. */
   readonly monitorGroups: readonly string[];
@@ -64,34 +64,34 @@ export interface DelegatedUnit {
 }
 
 export interface SharedAmongRuns {
-  /** Their share of the processors against the rest of the host. */
+  /** The CPU share of all runs together, relative to the rest of the host. */
   readonly cpus?: number;
   /** Where new groups are made. Groups that an earlier release made outside it are still found. */
   readonly unit?: DelegatedUnit | undefined;
-  /** What they keep together: in version 2 no group keeps memory that the one around it does not. */
+  /** The memory reservation of all runs together. In cgroup v2, a group's reservation is capped by that of its parent. */
   readonly keptMemoryBytes?: number;
-  /** Some devices are for single runs. */
+  /** Whether some devices are assigned exclusively to individual runs. */
   readonly givesDevices?: boolean;
 }
 
 /**
- * A control group for each run, of version 2 or 1, whichever the host has. Without one a task is only as tame as its
- * process group: what starts a session of its own escapes a kill.
+ * Manages a control group for each run, with cgroup v2 or v1, whichever the host has. Without one, only the process group contains a
+ * task, and a process that starts its own session escapes a kill.
  */
 export class ControlGroups {
   readonly #hierarchies: readonly Hierarchy[];
-  /** The group this very process is in; undefined where that is not to be seen. */
+  /** The group of this process, or undefined if it is not visible. */
   readonly #own: string | undefined;
   readonly #common: CommonLimits;
   readonly unit: DelegatedUnit | undefined;
   /** Runs whose groups are not directly in the usual parent: in a shared group, or where an earlier release made them. */
-  readonly #elsewhere = new Map<string, readonly Hierarchy[]>();
-  /** Makes the parent again after its unit was stopped. */
+  readonly #relocated = new Map<string, readonly Hierarchy[]>();
+  /** Recreates the parent group after its unit was stopped. */
   readonly #reopen: () => Promise<unknown>;
   #reopening: Promise<void> | undefined;
-  /** Limits of shared groups change one at a time. */
+  /** Serializes changes to the limits of shared groups. */
   #sharing: Promise<unknown> = Promise.resolve();
-  /** By the name of a shared group: the bounds that its runs were last given. */
+  /** The limits last applied to the runs of each shared group, by group name. */
   readonly #sharedBounds = new Map<string, RunLimits>();
   #anticipatedAt = -Infinity;
 
@@ -109,7 +109,7 @@ export class ControlGroups {
     this.#common = common;
   }
 
-  /** Groups will be made inside the group `name`. Undefined where this process may not make any, and `onProblem` is told why. */
+  /** Creates run groups below the group `name`. If this process cannot create groups, calls `onProblem` and returns undefined. */
   static async open(
     name: string,
     root = "/sys/fs/cgroup",
@@ -122,7 +122,7 @@ export class ControlGroups {
       try {
         const reopen = (): Promise<void> => open().then(() => groups.resize("", share));
         const groups: ControlGroups = new ControlGroups(await open(), ownGroup(root), common, unit, reopen);
-        await groups.#tryOut();
+        await groups.#probe();
         await groups.resize("", share);
         groups.#findRuns(groups.#hierarchies);
         if (unit !== undefined) groups.#findRuns(groups.#hierarchies.map((each) => ({ ...each, parent: join(each.mount, name) })));
@@ -135,28 +135,28 @@ export class ControlGroups {
     return undefined;
   }
 
-  /** The limits that are enforced, for people. */
+  /** Human-readable names of the enforced limits. */
   get enforces(): string[] {
-    const able = this.#hierarchies.flatMap(({ enforces }) => enforces);
-    return able.filter((limit) => limit !== PROCESSES || this.#common.processes !== undefined);
+    const supported = this.#hierarchies.flatMap(({ enforces }) => enforces);
+    return supported.filter((limit) => limit !== PROCESSES || this.#common.processes !== undefined);
   }
 
   /**
-   * A process is about to join a group. The kernel lets it do so only once all processors have passed a quiet moment,
-   * some 10 ms later, and for about as long lets others follow at once. Asking early, by joining the group we are in,
-   * lets that pass while the process is made. Without effect on anything but time.
+   * Call this shortly before a process joins a group. The kernel delays a join by an RCU grace period, about 10 ms, and then lets
+   * further joins through immediately for about as long. Rejoining our own group starts that delay early, so that it overlaps with
+   * spawning the process. This affects only latency.
    */
   anticipate(): void {
     const last = this.#anticipatedAt;
     this.#anticipatedAt = performance.now();
-    // When many are on their way, each is ahead of the next.
+    // In a burst of starts, each join already covers the delay of the next.
     if (this.#own === undefined || this.#anticipatedAt - last < ANTICIPATED_MS) return;
     writeFile(join(this.#own, "cgroup.procs"), String(process.pid)).catch(() => {});
   }
 
   /**
-   * The directories of the run's group, one per hierarchy. Making it again keeps it. `isContainer`: a group within it will have
-   * the limits, and this one only its share among other runs. Rejects with a system error, or as the unit's `start` does.
+   * Creates the run's group if it is missing, and returns its directories, one per hierarchy. With `isContainer`, a child group gets the
+   * limits, and this group only the run's share relative to other runs. Rejects with a system error, or as the unit's `start` does.
    */
   async create(runId: string, limits: GroupLimits, isContainer = false): Promise<string[]> {
     await this.#restoreParent();
@@ -177,7 +177,7 @@ export class ControlGroups {
    * as the unit's `start` does.
    */
   async joinShared(runId: string, sharedId: string, wanted: RunLimits): Promise<RunLimits> {
-    this.#elsewhere.set(runId, inside(this.#hierarchies, SHARED + sharedId));
+    this.#relocated.set(runId, inside(this.#hierarchies, SHARED + sharedId));
     await this.#restoreParent();
     await this.#createShared(sharedId);
     return this.share(sharedId, wanted);
@@ -199,21 +199,21 @@ export class ControlGroups {
     return name.startsWith(SHARED) ? name.slice(SHARED.length) : undefined;
   }
 
-  /** For the runtime of a run that is a container. */
+  /** Returns the groups that the OCI runtime uses for a container's run. */
   forRuntime(runId: string): RuntimeGroups {
     const [{ mount, parent, isUnified = false }] = this.#of(runId) as [Hierarchy];
-    // A group of version 2 that limits others can hold no process itself.
+    // In cgroup v2, a group that limits its children cannot contain processes itself.
     const own = isUnified ? [join(parent, runId, RUNTIME)] : [];
     return { path: `/${relative(mount, join(parent, runId, CONTAINER))}`, directory: join(parent, runId, CONTAINER), own, isUnified };
   }
 
-  /** For a command beside those of a container, so that all that it starts is known: a group to be made within that of the container, and its name there. */
+  /** Returns a child of the container's group, not yet created, that tracks all processes of a command executed in the container. */
   forVisitor(runId: string, name: string): VisitorGroup {
     const [{ parent, isUnified }] = this.#of(runId) as [Hierarchy];
     return { directory: join(parent, runId, CONTAINER, name), name: isUnified === true ? name : `cpu:${name}` };
   }
 
-  /** Ends all that a command beside those of a run has started. */
+  /** Kills all processes that the run's auxiliary command `name`, such as a check, has started. */
   endBeside(runId: string, name: string): void {
     for (const path of [join(runId, name), join(runId, CONTAINER, name)]) this.signal(path, "SIGKILL");
   }
@@ -222,7 +222,7 @@ export class ControlGroups {
     return existsSync(join(this.#of(runId)[0]!.parent, runId));
   }
 
-  /** Other limits for a group that is there. The kernel takes no memory that is in use. */
+  /** Changes the limits of an existing group. The kernel does not lower a memory limit below the current usage. */
   async resize(runId: string, limits: GroupLimits): Promise<void> {
     const files = this.#of(runId).flatMap(({ parent, limitFiles }) => [
       ...limitFiles(shareOf(limits)).map(([file, value]) => [join(parent, runId, file), value] as const),
@@ -231,19 +231,19 @@ export class ControlGroups {
     for (const [file, value] of files) await writeLimit(file, value);
   }
 
-  /** Where what joins a run counts towards its limits. */
+  /** Returns the groups that a process must join to count towards the run's limits. */
   limitedBy(runId: string): string[] {
     return this.directoriesOf(runId).map((directory) => limitedGroup(dirname(directory), runId));
   }
 
-  /** The directories of a group that is there. One that an older agent made need not be in every hierarchy. */
+  /** Returns the directories of an existing group. A group created by an older agent may be missing from some hierarchies. */
   directoriesOf(runId: string): string[] {
     return this.#of(runId)
       .map(({ parent }) => join(parent, runId))
       .filter((directory, i) => i === 0 || existsSync(directory));
   }
 
-  /** Of a group within the run's, which has its limits. Rejects with a system error, as where the run has no group any more. */
+  /** Creates a child of the run's group, subject to the run's limits. Rejects with a system error, for example if the run's group is gone. */
   async createInner(runId: string, name: string): Promise<string[]> {
     const directories = this.directoriesOf(runId).map((directory) => join(directory, name));
     for (const directory of directories) {
@@ -255,29 +255,29 @@ export class ControlGroups {
   }
 
   /**
-   * To everything in the run's group, but for this process group, if one is named: it has the signal already. What lies in
-   * groups within is ended with it; of a container the runtime passes on any other signal.
+   * Signals every process in the run's group, except the process group `alreadySignalled`. SIGKILL also reaches all child groups.
+   * For a container, other signals go to the runtime, which forwards them.
    */
-  signal(runId: string, signal: NodeJS.Signals, told?: number): void {
+  signal(runId: string, signal: NodeJS.Signals, alreadySignalled?: number): void {
     const withRuntime = (group: string): string[] => [group, join(group, RUNTIME)];
     const processes = signal === "SIGKILL" ? this.processesIn(runId) : this.directoriesOf(runId).flatMap(withRuntime).flatMap(members);
     for (const pid of new Set(processes)) {
-      if (told === undefined || !isOfGroup(pid, told)) {
+      if (alreadySignalled === undefined || !isOfGroup(pid, alreadySignalled)) {
         try {
           process.kill(pid, signal);
         } catch {
-          // It ended meanwhile.
+          // The process has already exited.
         }
       }
     }
   }
 
-  /** Also those in groups within the run's. */
+  /** Includes the processes of child groups. */
   processesIn(runId: string): number[] {
     return this.directoriesOf(runId).flatMap(withInnerGroups).flatMap(members);
   }
 
-  /** The run's memory limit in bytes, if the kernel ended any of its processes for that; else undefined. */
+  /** Returns the run's memory limit in bytes if the kernel killed any of its processes for exceeding it, otherwise undefined. */
   exceededMemory(runId: string): number | undefined {
     const { parent, memory } = this.#memoryOf(runId);
     const reader = (group: string) => (file: string) => numbersIn(join(group, file));
@@ -286,30 +286,30 @@ export class ControlGroups {
     return isExceeded ? this.#memoryLimit(runId) : undefined;
   }
 
-  /** How many processes of the run the OOM killer has ended. */
+  /** Returns how many processes of the run the OOM killer has killed. */
   oomKills(runId: string): number {
     const { parent, memory } = this.#memoryOf(runId);
     return numbersIn(join(limitedGroup(parent, runId), memory.events)).get("oom_kill") ?? 0;
   }
 
-  /** Of everything in the run's group: what the kernel counts there, and the rest by its processes. */
+  /** Returns the usage of the run's group. Values that the group does not account for are summed over its processes. */
   usage(runId: string): RunUsage {
     const pids = this.#of(runId).flatMap(({ parent }) => withInnerGroups(limitedGroup(parent, runId)).flatMap(members));
     const counted = this.#of(runId).map(({ parent, usage }) => usage((file) => numbersIn(join(limitedGroup(parent, runId), file))));
-    // A container begins in the network that it was given; what it starts may make others.
+    // Use the lowest pid: the container's first process is in the assigned network namespace, while its children may create others.
     const traffic = pids.length === 0 ? {} : trafficOf(pids.reduce((first, pid) => Math.min(first, pid)));
     return Object.assign(usageOfAll([...new Set(pids)]), traffic, ...counted) as RunUsage;
   }
 
-  /** Ends what is left in groups within the run's. */
+  /** Kills the processes that remain in child groups of the run's group. */
   endInner(runId: string): void {
     for (const directory of this.directoriesOf(runId)) for (const name of innerGroups(directory)) this.signal(join(runId, name), "SIGKILL");
   }
 
-  /** Rejects with EBUSY while anything runs in it, or in a group within it. */
+  /** Rejects with EBUSY while the group or a child group contains a process. */
   async remove(runId: string): Promise<void> {
     const [{ mount, parent, isUnified }] = this.#of(runId) as [Hierarchy];
-    // A runtime makes groups in every hierarchy that the host has, and tasks that may do so make some in theirs.
+    // A runtime creates groups in every hierarchy of the host, and tasks with the permission can create child groups.
     const mounts = isUnified === true ? [mount] : readdirSync(dirname(mount)).map((name) => join(dirname(mount), name));
     const isShared = this.sharedIdOf(runId) !== undefined;
     for (const each of mounts) {
@@ -320,23 +320,23 @@ export class ControlGroups {
         await removeGroup(group);
       }
     }
-    this.#elsewhere.delete(runId);
-    if (!isShared || [...this.#elsewhere.values()].some(([first]) => first!.parent === parent)) return;
+    this.#relocated.delete(runId);
+    if (!isShared || [...this.#relocated.values()].some(([first]) => first!.parent === parent)) return;
     this.#sharedBounds.delete(basename(parent));
-    // Synchronously, so that no other run is on its way into it.
+    // Remove it synchronously, so that no other run can be joining it.
     for (const each of mounts) removeIfEmpty(join(each, relative(mount, parent)));
   }
 
   /** Returns the hierarchies whose `parent` holds the run's group. `path` is a run id, or leads from it to an inner group. */
   #of(path: string): readonly Hierarchy[] {
-    return this.#elsewhere.get(path.split("/", 1)[0]!) ?? this.#hierarchies;
+    return this.#relocated.get(path.split("/", 1)[0]!) ?? this.#hierarchies;
   }
 
   /** Remembers the groups below these parents that are not in the usual place. */
   #findRuns(hierarchies: readonly Hierarchy[]): void {
     for (const name of innerGroups(hierarchies[0]!.parent)) {
       if (name.startsWith(SHARED)) this.#findRuns(inside(hierarchies, name));
-      else if (hierarchies !== this.#hierarchies) this.#elsewhere.set(name, hierarchies);
+      else if (hierarchies !== this.#hierarchies) this.#relocated.set(name, hierarchies);
     }
   }
 
@@ -391,12 +391,12 @@ export class ControlGroups {
   #memoryLimit(runId: string): number | undefined {
     const { parent, memory } = this.#memoryOf(runId);
     const limit = numbersIn(join(limitedGroup(parent, runId), memory.limit)).get("");
-    // Without one it is a word, or a number larger than any memory.
+    // An unlimited group has "max", or a number larger than any memory size.
     return Number.isSafeInteger(limit) ? limit : undefined;
   }
 
-  /** Puts a process into a group with limits: whether that is allowed shows in nothing else. */
-  async #tryOut(): Promise<void> {
+  /** Moves a process into a group with limits, which is the only way to find out whether that is permitted. */
+  async #probe(): Promise<void> {
     const name = `trial-${randomBytes(8).toString("hex")}`;
     this.anticipate();
     try {
@@ -408,7 +408,7 @@ export class ControlGroups {
   }
 }
 
-/** The group may be gone, and the kernel takes no memory that is in use. */
+/** Ignores the errors for a group that is gone, and for a memory limit below the current usage. */
 async function writeLimit(file: string, value: number | string): Promise<void> {
   await writeFile(file, String(value), { flag: "r+" }).catch((error: NodeJS.ErrnoException) => {
     if (!["ENOENT", "ENODEV", "EBUSY"].includes(error.code ?? "")) throw error;
@@ -427,18 +427,18 @@ function removeIfEmpty(directory: string): void {
   }
 }
 
-/** That which has the run's limits. */
+/** Returns the group that has the run's limits. */
 function limitedGroup(parent: string, runId: string): string {
   const container = join(parent, runId, CONTAINER);
   return existsSync(container) ? container : join(parent, runId);
 }
 
-/** Of a container that is to have its due among other runs, as its own group counts only within that of its run. */
+/** Selects the values that must also be set on the run's group, because those of a container's group count only among its siblings. */
 function shareOf({ cpus, keptMemoryBytes }: RunLimits): RunLimits {
   return { ...(cpus !== undefined && { cpus }), ...(keptMemoryBytes !== undefined && { keptMemoryBytes }) };
 }
 
-/** What was killed takes a moment to be gone. */
+/** Retries, because killed processes take a moment to leave the group. */
 async function removeGroup(directory: string): Promise<void> {
   for (let tries = 1; ; tries += 1) {
     try {
@@ -452,7 +452,7 @@ async function removeGroup(directory: string): Promise<void> {
   }
 }
 
-/** Each before those that lie in it. */
+/** Lists a group and its descendants, parents first. */
 function withInnerGroups(directory: string): string[] {
   return [directory, ...innerGroups(directory).flatMap((name) => withInnerGroups(join(directory, name)))];
 }
@@ -465,7 +465,7 @@ function innerGroups(directory: string): string[] {
   }
 }
 
-/** Of a file in a group, as `ReadNumbers` says. */
+/** Parses a file of a group as `ReadNumbers` describes. */
 export function numbersIn(file: string): ReadonlyMap<string, number> {
   try {
     return new Map(

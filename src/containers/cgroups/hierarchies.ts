@@ -1,4 +1,4 @@
-/** Where control groups can be made, and what their files are called, in version 2 and in version 1. */
+/** Finds where control groups can be created, and maps limits and usage to the files of cgroup v2 and v1. */
 import { existsSync, readFileSync } from "node:fs";
 import { access, mkdir, readFile, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
@@ -9,11 +9,11 @@ import { TICKS_PER_SECOND } from "../host/process-identity.ts";
 
 type Setting = readonly [file: string, value: number | string];
 
-/** Those that each run has alike on a host. */
+/** Limits that are the same for every run on a host. */
 export interface CommonLimits {
-  /** With their threads. */
+  /** The maximum number of processes and threads. */
   readonly processes?: number | undefined;
-  /** False: what is beyond its memory limit is not swapped out. */
+  /** If false, memory beyond a run's limit is not swapped out. */
   readonly swaps?: boolean;
 }
 
@@ -21,19 +21,18 @@ export interface GroupLimits extends RunLimits, CommonLimits {
   readonly devices?: RunDevices | undefined;
 }
 
-/** One hierarchy of control groups: where ours are, and the files that hold their limits. */
+/** One cgroup hierarchy: the parent of the runs' groups, and the files that hold their limits. */
 export interface Hierarchy {
-  /** Where it is mounted. */
   readonly mount: string;
-  /** Of version 2. */
+  /** True for cgroup v2. */
   readonly isUnified?: true;
   readonly parent: string;
-  /** The limits that it enforces, for people. */
+  /** Human-readable names of the limits that this hierarchy enforces. */
   readonly enforces: readonly string[];
   limitFiles(limits: GroupLimits): Setting[];
   /** Only the hierarchy with the memory controller has it. */
   readonly memory?: MemoryController;
-  /** What a group uses, by the numbers in its files. */
+  /** Computes a group's usage from its files. */
   usage(read: ReadNumbers): RunUsage;
 }
 
@@ -44,17 +43,20 @@ export interface MemoryController {
   readonly events: string;
   /** The switch that makes an OOM kill end all processes of a group. Version 1 has none. */
   readonly killsTogether?: string;
-  /** Whether the kernel ended anything in a group because of the limit of `limiting`: by default, that of the group itself. */
+  /** Whether the kernel killed a process of a group because of the limit of `limiting`, which defaults to the group itself. */
   isExceeded(read: ReadNumbers, limiting?: ReadNumbers): boolean;
 }
 
-/** Numbers by their names, of several in a line the total; one that is alone in its file has none. Nothing for a file that is not there. */
+/**
+ * Reads the numbers of a file by name. A line with several numbers yields its `total`, and a number without a name has the key "".
+ * A missing file yields an empty map.
+ */
 export type ReadNumbers = (file: string) => ReadonlyMap<string, number>;
 
-/** Over which `cpuLimit` is kept, in microseconds: the kernel's own choice. */
+/** The period over which `cpuLimit` is enforced, in microseconds. This is the kernel's default. */
 export const PERIOD_US = 100_000;
-/** The least that the kernel takes. */
-const LEAST_QUOTA_US = 1_000;
+/** The smallest quota that the kernel accepts. */
+const MIN_QUOTA_US = 1_000;
 /** The kernel rejects a larger quota, which would look like a failure of the host. */
 const MAX_QUOTA_US = 2 ** 44 - 1;
 const PROCESSOR = ["cpu shares", "cpu limits"];
@@ -63,38 +65,38 @@ export const GPUS = "gpus";
 export const SOFT_LIMITS = "soft memory limits";
 /** Version 2 has this file since Linux 4.19. */
 export const OOM_GROUP = "memory.oom.group";
-/** Of version 1. */
-const KEPT = "memory.soft_limit_in_bytes";
+/** Exists only in cgroup v1. */
+const SOFT_LIMIT_FILE = "memory.soft_limit_in_bytes";
 /** More bytes than any host has, but fewer than the number that stands for no limit. */
 const HARMLESS_LIMIT = 2 ** 52;
 
 /**
- * Ways to get hierarchies for groups inside the group `name`, the best first. Each rejects where it leads nowhere. `givesDevices`:
- * if possible also that which keeps devices from runs. `within`: the path of a group that systemd has delegated, the only place to use.
+ * Returns strategies that open the hierarchies for groups below the group `name`, best first. Each rejects if it does not work here.
+ * `givesDevices` adds the devices controller if possible. `within` is the path of a group delegated by systemd; no other group is then used.
  */
 export function waysToHierarchies(root: string, name: string, givesDevices = false, within = ""): (() => Promise<Hierarchy[]>)[] {
   if (!isUnified(root)) {
     // A controller that is not mounted must not become a plain directory.
     const others = ["pids", ...(givesDevices ? ["devices"] : []), "blkio"].filter((each) => existsSync(join(root, each, "cgroup.procs")));
-    return [...others.keys(), others.length].toReversed().map((many) => () => openLegacy(root, join(within, name), others.slice(0, many)));
+    return [...others.keys(), others.length].toReversed().map((count) => () => openLegacy(root, join(within, name), others.slice(0, count)));
   }
-  const places = [
+  const openers = [
     (counts: boolean) => openUnified(root, join(root, within), name, counts),
     ...(within === "" ? [(counts: boolean) => openInOwn(ownGroup(root), name, counts, root)] : []),
   ];
-  // Not every host has the controller that counts processes.
-  return places.flatMap((open) => [() => open(true), () => open(false)]);
+  // Not every host has the pids controller.
+  return openers.flatMap((open) => [() => open(true), () => open(false)]);
 }
 
-/** The group that this very process is in, by the hierarchy that has `cpu`; undefined where that is not to be seen. */
+/** Returns the group of this process in the hierarchy with the `cpu` controller, or undefined if it is not visible. */
 export function ownGroup(root: string): string | undefined {
   const mounted = isUnified(root) ? root : join(root, "cpu");
   const path = groupPath(readFileSync("/proc/self/cgroup", "latin1"), isUnified(root) ? "" : "cpu") ?? "";
-  // What is mounted need not begin where that path does.
+  // The root of the mount may differ from the root of that path.
   return [join(mounted, path), mounted].find((directory) => members(directory).includes(process.pid));
 }
 
-/** Path of a process's group as /proc/PID/cgroup tells it, where one line may speak of several controllers. */
+/** Extracts a group's path from the text of /proc/PID/cgroup, where one line can list several controllers. */
 export function groupPath(text: string, controller: string): string | undefined {
   return [...text.matchAll(/^\d+:([^:]*):(.*)$/gm)].find(([, controllers = ""]) => controllers.split(",").includes(controller))?.[2];
 }
@@ -102,7 +104,7 @@ export function groupPath(text: string, controller: string): string | undefined 
 /** The processes in a group. */
 export function members(directory: string): number[] {
   try {
-    // 0 is one that lies outside our namespace of pids, and a signal to 0 would be one to ourselves.
+    // A process outside our pid namespace is listed as 0, and signalling pid 0 would signal our own process group.
     return readFileSync(join(directory, "cgroup.procs"), "latin1").split("\n").map(Number).filter(Boolean);
   } catch {
     return [];
@@ -110,8 +112,8 @@ export function members(directory: string): number[] {
 }
 
 /**
- * Below our own group, which is all we may use in a container and under systemd's `Delegate=`. A group that limits its
- * children can have no processes itself, so those that are in it move to a leaf first.
+ * Opens a hierarchy below the agent's own group, the only place allowed in a container and under systemd's `Delegate=`. A group that
+ * limits its children cannot contain processes, so its processes are first moved to a leaf.
  */
 export async function openInOwn(own: string | undefined, name: string, countsProcesses: boolean, root = own ?? ""): Promise<Hierarchy[]> {
   if (own === undefined) throw new Error("the control group of the agent is not to be seen");
@@ -124,8 +126,8 @@ export async function openInOwn(own: string | undefined, name: string, countsPro
   const leafName = `${name}-agent`;
   const base = basename(own) === leafName ? dirname(own) : own;
   const leaf = join(base, leafName);
-  await mkdir(leaf).catch(unlessThere);
-  // One that has ended, or cannot move, shows in what follows.
+  await mkdir(leaf).catch(ignoreExisting);
+  // The process may have exited. If it cannot be moved, the next step fails.
   for (const pid of members(base)) await writeFile(join(leaf, "cgroup.procs"), String(pid)).catch(() => {});
   return openUnified(root, base, name, countsProcesses);
 }
@@ -134,12 +136,12 @@ async function openUnified(root: string, base: string, name: string, countsProce
   const parent = join(base, name);
   const controllers = `+cpu +memory${countsProcesses ? " +pids" : ""}`;
   const control = async (directory: string): Promise<void> => {
-    // Not everybody is given it, and nothing depends on it.
+    // The io controller is optional, and is not always delegated.
     await writeFile(join(directory, "cgroup.subtree_control"), "+io").catch(() => {});
     await writeFile(join(directory, "cgroup.subtree_control"), controllers);
   };
   await control(base);
-  await mkdir(parent).catch(unlessThere);
+  await mkdir(parent).catch(ignoreExisting);
   await control(parent);
   const weights = ["io.weight", "io.bfq.weight"].filter((file) => existsSync(join(parent, file)));
   const countsSwap = existsSync(join(parent, "memory.swap.max"));
@@ -155,16 +157,16 @@ async function openUnified(root: string, base: string, name: string, countsProce
         ...(existsSync(join(parent, OOM_GROUP)) && { killsTogether: OOM_GROUP }),
         // The local file, where the kernel has it, leaves out the limits of groups that the task made itself.
         isExceeded: (read, limiting = read) =>
-          areCounted(read("memory.events"), "oom_kill") && areCounted(limiting("memory.events"), "oom") && limiting("memory.events.local").get("oom") !== 0,
+          arePositive(read("memory.events"), "oom_kill") && arePositive(limiting("memory.events"), "oom") && limiting("memory.events.local").get("oom") !== 0,
       },
       limitFiles: ({ cpus, cpuLimit, memoryBytes, keptMemoryBytes, swaps, processes }) => [
         ...settings(cpus, (share) => [["cpu.weight", weightOf(share)]]),
         ...settings(cpus, (share) => weights.map((file) => [file, diskWeightOf(share)])),
         ...settings(cpuLimit, (limit) => [["cpu.max", `${Number.isFinite(limit) ? quotaOf(limit) : "max"} ${PERIOD_US}`]]),
-        ...settings(memoryBytes, (most) => [["memory.max", Number.isFinite(most) ? most : "max"]]),
-        ...settings(keptMemoryBytes, (kept) => [["memory.low", kept]]),
+        ...settings(memoryBytes, (max) => [["memory.max", Number.isFinite(max) ? max : "max"]]),
+        ...settings(keptMemoryBytes, (reserved) => [["memory.low", reserved]]),
         ...(swaps === false && countsSwap ? [["memory.swap.max", 0] as const] : []),
-        ...settings(countsProcesses ? processes : undefined, (most) => [["pids.max", most]]),
+        ...settings(countsProcesses ? processes : undefined, (max) => [["pids.max", max]]),
       ],
       usage: (read) => {
         const [cpu, memory] = [read("cpu.stat"), read("memory.stat")];
@@ -196,8 +198,8 @@ async function openLegacy(root: string, name: string, others: readonly string[])
   const controllers = ["cpu", "memory", ...others];
   for (const controller of controllers) await access(join(root, controller, "cgroup.procs"));
   const [cpu, memory] = controllers.map((controller) => join(root, controller, name));
-  for (const controller of controllers) await mkdir(join(root, controller, name)).catch(unlessThere);
-  const keepsMemory = await takesSoftLimit(join(memory!, KEPT));
+  for (const controller of controllers) await mkdir(join(root, controller, name)).catch(ignoreExisting);
+  const hasSoftLimit = await supportsSoftLimit(join(memory!, SOFT_LIMIT_FILE));
   return [
     {
       mount: join(root, "cpu"),
@@ -208,7 +210,7 @@ async function openLegacy(root: string, name: string, others: readonly string[])
         ...settings(cpuLimit, (limit) => [["cpu.cfs_period_us", PERIOD_US], ["cpu.cfs_quota_us", Number.isFinite(limit) ? quotaOf(limit) : -1]]),
       ],
       usage: (read) => {
-        // Where both are one hierarchy.
+        // This file exists only if cpu and cpuacct are mounted together.
         const account = read("cpuacct.stat");
         return {
           ...seconds("cpusUserTimeSecs", account.get("user"), TICKS_PER_SECOND),
@@ -220,15 +222,15 @@ async function openLegacy(root: string, name: string, others: readonly string[])
     {
       mount: join(root, "memory"),
       parent: memory!,
-      enforces: ["memory", ...(keepsMemory ? [SOFT_LIMITS] : [])],
+      enforces: ["memory", ...(hasSoftLimit ? [SOFT_LIMITS] : [])],
       memory: {
         limit: "memory.limit_in_bytes",
         events: "memory.oom_control",
-        isExceeded: (read, limiting = read) => areCounted(read("memory.oom_control"), "oom_kill") && areCounted(limiting("memory.failcnt"), ""),
+        isExceeded: (read, limiting = read) => arePositive(read("memory.oom_control"), "oom_kill") && arePositive(limiting("memory.failcnt"), ""),
       },
       limitFiles: ({ memoryBytes, keptMemoryBytes, swaps }) => [
-        ...settings(memoryBytes, (most) => [["memory.limit_in_bytes", Number.isFinite(most) ? most : -1]]),
-        ...settings(keepsMemory ? keptMemoryBytes : undefined, (kept) => [[KEPT, kept]]),
+        ...settings(memoryBytes, (max) => [["memory.limit_in_bytes", Number.isFinite(max) ? max : -1]]),
+        ...settings(hasSoftLimit ? keptMemoryBytes : undefined, (reserved) => [[SOFT_LIMIT_FILE, reserved]]),
         ...(swaps === false ? [["memory.swappiness", 0] as const] : []),
       ],
       usage: (read) => {
@@ -249,12 +251,12 @@ async function openLegacy(root: string, name: string, others: readonly string[])
         };
       },
     },
-    ...others.flatMap((controller) => OTHERS[controller]!(join(root, controller), name)),
+    ...others.flatMap((controller) => OPTIONAL_CONTROLLERS[controller]!(join(root, controller), name)),
   ];
 }
 
 /** Real-time kernels have the file and refuse writes. Newer kernels accept writes and ignore them, so the limit is read back. */
-async function takesSoftLimit(file: string): Promise<boolean> {
+async function supportsSoftLimit(file: string): Promise<boolean> {
   const read = async (): Promise<number> => Number(await readFile(file, "latin1"));
   try {
     await writeFile(file, String(Math.min(await read(), HARMLESS_LIMIT)));
@@ -264,14 +266,14 @@ async function takesSoftLimit(file: string): Promise<boolean> {
   }
 }
 
-const OTHERS: Readonly<Record<string, (mount: string, name: string) => Hierarchy | []>> = { pids: processes, devices, blkio: disks };
+const OPTIONAL_CONTROLLERS: Readonly<Record<string, (mount: string, name: string) => Hierarchy | []>> = { pids: processes, devices, blkio: disks };
 
 function processes(mount: string, name: string): Hierarchy {
-  const limitFiles: Hierarchy["limitFiles"] = (limits) => settings(limits.processes, (most) => [["pids.max", most]]);
+  const limitFiles: Hierarchy["limitFiles"] = (limits) => settings(limits.processes, (max) => [["pids.max", max]]);
   return { mount, parent: join(mount, name), enforces: [PROCESSES], limitFiles, usage: () => ({}) };
 }
 
-/** All but those that are withheld. Version 2 does it by programs within the kernel, which only the runtime of containers writes. */
+/** Allows all devices except the withheld ones. Cgroup v2 needs eBPF programs for this, which only the container runtime installs. */
 function devices(mount: string, name: string): Hierarchy {
   const rule = ({ major, minor }: Device): string => `c ${major}:${minor} rwm`;
   const limitFiles: Hierarchy["limitFiles"] = ({ devices: { own, withheld } = { own: [], withheld: [] } }) => [
@@ -281,7 +283,7 @@ function devices(mount: string, name: string): Hierarchy {
   return { mount, parent: join(mount, name), enforces: [GPUS], limitFiles, usage: () => ({}) };
 }
 
-/** Whether weights have an effect is up to the scheduler of each disk, so this enforces nothing. Nothing where there are none. */
+/** Sets I/O weights if the host has them. Their effect depends on each disk's scheduler, so they are not reported as enforced. */
 function disks(mount: string, name: string): Hierarchy | [] {
   const parent = join(mount, name);
   const weight = ["blkio.bfq.weight", "blkio.weight"].find((file) => existsSync(join(parent, file)));
@@ -290,8 +292,8 @@ function disks(mount: string, name: string): Hierarchy | [] {
   return { mount, parent, enforces: [], limitFiles, usage: () => ({}) };
 }
 
-/** What the kernel ended is counted also when it was the whole host that had too little: then the group's own limit was never reached. */
-function areCounted(numbers: ReadonlyMap<string, number>, ...names: readonly string[]): boolean {
+/** Whether all these counters are positive. `oom_kill` alone also counts host-wide OOM kills, where the group's limit was not reached. */
+function arePositive(numbers: ReadonlyMap<string, number>, ...names: readonly string[]): boolean {
   return names.every((name) => (numbers.get(name) ?? 0) > 0);
 }
 
@@ -301,7 +303,7 @@ function throttling(cpu: ReadonlyMap<string, number>, time: string, unit: number
   return { cpusNrPeriods: periods, cpusNrThrottled: throttled, ...seconds("cpusThrottledTimeSecs", cpu.get(time), unit) };
 }
 
-/** Nothing for what is not counted, so that it hides nothing that is known otherwise. */
+/** Omits a missing value, so that it does not overwrite one from another source. */
 function seconds(name: keyof RunUsage, value: number | undefined, unit: number): RunUsage {
   return value === undefined ? {} : { [name]: value / unit };
 }
@@ -310,12 +312,12 @@ function bytes(name: keyof RunUsage, value: number | undefined): RunUsage {
   return value === undefined ? {} : { [name]: BigInt(value) };
 }
 
-/** None for a limit that was not asked for. */
+/** Returns no settings if the limit is not set. */
 function settings(limit: number | undefined, filesFor: (limit: number) => Setting[]): Setting[] {
   return limit === undefined ? [] : filesFor(limit);
 }
 
-/** One processor weighs as much as a service has by default. */
+/** One CPU corresponds to the default weight of a service. */
 export function weightOf(processors: number): number {
   return Math.min(10_000, Math.max(1, Math.round(processors * 100)));
 }
@@ -324,19 +326,19 @@ export function sharesOf(processors: number): number {
   return Math.max(2, Math.round(processors * 1024));
 }
 
-/** Who has more of the processors has more of the disks: within what every scheduler takes. */
+/** The I/O weight is proportional to the CPU share, clamped to the range that every I/O scheduler accepts. */
 function diskWeightOf(processors: number): number {
   return Math.min(1_000, Math.max(10, Math.round(processors * 100)));
 }
 
 export function quotaOf(processors: number): number {
-  return Math.min(MAX_QUOTA_US, Math.max(LEAST_QUOTA_US, Math.round(processors * PERIOD_US)));
+  return Math.min(MAX_QUOTA_US, Math.max(MIN_QUOTA_US, Math.round(processors * PERIOD_US)));
 }
 
 function isUnified(root: string): boolean {
   return existsSync(join(root, "cgroup.controllers"));
 }
 
-function unlessThere(error: NodeJS.ErrnoException): void {
+function ignoreExisting(error: NodeJS.ErrnoException): void {
   if (error.code !== "EEXIST") throw error;
 }

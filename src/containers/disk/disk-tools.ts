@@ -6,14 +6,14 @@ import { DEFAULT_PATH } from "../monitor/launch-script.ts";
 
 const run = promisify(execFile);
 
-/** Runs a script over the tools of this host, as root and with nothing but these variables. Returns its output, or rejects with its error. */
+/** Runs a shell script as root, with only these environment variables. Returns its stdout, or rejects with its last error line. */
 export async function useTools(script: string, variables: Readonly<Record<string, string>>, path = DEFAULT_PATH): Promise<string> {
   try {
     return (await run("/bin/sh", ["-ec", script], { cwd: "/", env: { ...variables, PATH: path, LC_ALL: "C" } })).stdout;
   } catch (cause) {
     const { stderr = "", message } = cause as { stderr?: string; message: string };
-    const said = printable(stderr.trim().split("\n").at(-1)!) || message;
+    const reason = printable(stderr.trim().split("\n").at(-1)!) || message;
     const isFull = /no space left on device|quota exceeded/i.test(stderr);
-    throw new MesarchError(isFull ? "exhausted" : "unavailable", isFull ? "there is not enough free disk space" : said, { cause });
+    throw new MesarchError(isFull ? "exhausted" : "unavailable", isFull ? "there is not enough free disk space" : reason, { cause });
   }
 }

@@ -1,4 +1,4 @@
-/** How much of the disk runs take, by looking again and again: their sandboxes, and what containers write to their images. */
+/** Periodically measures the disk usage of runs: their sandboxes and the writable layers of their containers. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { setPriority } from "node:os";
 import { createInterface } from "node:readline";
@@ -6,9 +6,9 @@ import type { Clock } from "../../async/clock.ts";
 import { DEFAULT_PATH } from "../monitor/launch-script.ts";
 
 export interface DiskBounds {
-  /** Time between two looks at a sandbox, in milliseconds. */
+  /** The time between two scans of a sandbox. */
   readonly intervalMs: number;
-  /** A run that takes more than its limit is ended. */
+  /** Whether a run that exceeds its limit is killed. */
   readonly isEnforced: boolean;
 }
 
@@ -16,9 +16,9 @@ export const defaultDiskBounds: DiskBounds = Object.freeze({ intervalMs: 15_000,
 
 export interface DiskUseOptions extends Pick<DiskBounds, "intervalMs"> {
   readonly clock: Clock;
-  /** Has the sandbox of each run as `<run id>/sandbox`, its writable layer as `<run id>/written`, and its anonymous volumes. */
+  /** Contains each run's sandbox as `<run id>/sandbox`, its writable layer as `<run id>/written`, and its anonymous volumes. */
   readonly directory: string;
-  /** Asked at every look. */
+  /** Called before every scan. */
   readonly runs: () => Iterable<string>;
   readonly onCount: (runId: string, bytes: number) => void;
   readonly onProblem: (problem: unknown) => void;
@@ -30,20 +30,20 @@ interface Count {
   readonly at: number;
 }
 
-/** At some runs, one after the other. */
-interface Look {
+/** A process that measures several runs in sequence. */
+interface Scan {
   readonly process: ChildProcess;
-  /** Whose turn it is, since when, and what was found. */
+  /** The run being measured. The next two fields hold its size so far and the start of its measurement. */
   runId: string;
   kibibytes: number | undefined;
   begunAt: number;
 }
 
-/** Sandboxes that take longer are looked at apart from others, which do not wait for them. */
+/** Sandboxes that take longer than this are scanned by a separate process, so that they do not delay the others. */
 const LONG_MS = 1_000;
-/** Times as long as a look took a sandbox is left alone: a large one must not keep the disk busy. */
-const REST = 9;
-/** As du(1) counts, without what else is mounted there, and after all others that want the disk. Ends when nobody listens any more. */
+/** After a scan, a sandbox is skipped for this multiple of the scan's duration, so that a large one does not keep the disk busy. */
+const PAUSE_FACTOR = 9;
+/** Runs du(1) at idle I/O priority, without crossing mount points. Exits when its output is closed. */
 const SCRIPT =
   'ionice -c 3 -p $$; for run; do echo "$run"; du -s -k -x "$run/sandbox/." "$run/written/." "$run/container/anonymous"; [ $? -le 1 ] || exit; echo; done';
 
@@ -51,8 +51,8 @@ export class DiskUse implements Disposable {
   readonly #options: DiskUseOptions;
   readonly #counts = new Map<string, Count>();
   readonly #long = new Set<string>();
-  /** Under way: at long ones, and at the others. */
-  readonly #looks = new Map<"long" | "short", Look>();
+  /** The scans in progress: at most one for the slow sandboxes and one for the others. */
+  readonly #scans = new Map<"long" | "short", Scan>();
   #cancel: () => void = () => {};
 
   constructor(options: DiskUseOptions) {
@@ -60,45 +60,45 @@ export class DiskUse implements Disposable {
     this.#schedule();
   }
 
-  /** Undefined until it was counted. */
+  /** Returns undefined until the run has been measured. */
   bytesOf(runId: string): number | undefined {
     return this.#counts.get(runId)?.bytes;
   }
 
   [Symbol.dispose](): void {
     this.#cancel();
-    for (const look of this.#looks.values()) end(look);
+    for (const scan of this.#scans.values()) killScan(scan);
   }
 
   #schedule(): void {
     const { clock, intervalMs } = this.#options;
     this.#cancel = clock.after(intervalMs, () => {
       this.#schedule();
-      this.#lookAtAll();
+      this.#measureAll();
     });
   }
 
-  #lookAtAll(): void {
+  #measureAll(): void {
     const runs = new Set(this.#options.runs());
     for (const known of [this.#counts, this.#long]) for (const runId of known.keys()) if (!runs.has(runId)) known.delete(runId);
     const now = this.#options.clock.now();
-    const short = this.#looks.get("short");
+    const short = this.#scans.get("short");
     if (short !== undefined && now - short.begunAt > LONG_MS) {
       this.#long.add(short.runId);
-      this.#looks.delete("short");
-      end(short);
+      this.#scans.delete("short");
+      killScan(short);
     }
     const due = [...runs].filter((runId) => {
       const last = this.#counts.get(runId);
-      return last === undefined || now - last.at >= last.tookMs * REST;
+      return last === undefined || now - last.at >= last.tookMs * PAUSE_FACTOR;
     });
     const { long = [], short: others = [] } = Object.groupBy(due, (runId) => (this.#long.has(runId) ? "long" : "short"));
-    this.#look("long", long);
-    this.#look("short", others);
+    this.#startScan("long", long);
+    this.#startScan("short", others);
   }
 
-  #look(which: "long" | "short", runIds: readonly string[]): void {
-    if (runIds.length === 0 || this.#looks.has(which)) return;
+  #startScan(which: "long" | "short", runIds: readonly string[]): void {
+    if (runIds.length === 0 || this.#scans.has(which)) return;
     const { directory, clock, onProblem } = this.#options;
     const child = spawn("/bin/sh", ["-c", SCRIPT, "sh", ...runIds], {
       cwd: directory,
@@ -106,20 +106,20 @@ export class DiskUse implements Disposable {
       env: { PATH: DEFAULT_PATH },
       stdio: ["ignore", "pipe", "ignore"],
     });
-    const look: Look = { process: child, runId: runIds[0]!, kibibytes: undefined, begunAt: clock.now() };
-    this.#looks.set(which, look);
-    child.on("error", onProblem).once("close", () => void (this.#looks.get(which) === look && this.#looks.delete(which)));
+    const scan: Scan = { process: child, runId: runIds[0]!, kibibytes: undefined, begunAt: clock.now() };
+    this.#scans.set(which, scan);
+    child.on("error", onProblem).once("close", () => void (this.#scans.get(which) === scan && this.#scans.delete(which)));
     if (child.pid === undefined) return;
-    lower(child.pid);
+    lowerPriority(child.pid);
     createInterface(child.stdout).on("line", (line) => {
       const [, kibibytes] = /^(\d+)\s/.exec(line) ?? [];
-      if (kibibytes !== undefined) look.kibibytes = (look.kibibytes ?? 0) + Number(kibibytes);
-      else if (line === "") this.#counted(look);
-      else Object.assign(look, { runId: line, kibibytes: undefined, begunAt: clock.now() });
+      if (kibibytes !== undefined) scan.kibibytes = (scan.kibibytes ?? 0) + Number(kibibytes);
+      else if (line === "") this.#counted(scan);
+      else Object.assign(scan, { runId: line, kibibytes: undefined, begunAt: clock.now() });
     });
   }
 
-  #counted({ runId, kibibytes, begunAt }: Look): void {
+  #counted({ runId, kibibytes, begunAt }: Scan): void {
     if (kibibytes === undefined) return;
     const bytes = kibibytes * 1024;
     const at = this.#options.clock.now();
@@ -131,20 +131,20 @@ export class DiskUse implements Disposable {
   }
 }
 
-/** It has ended, or may not: it is quick, or waits for others anyway. */
-function lower(pid: number): void {
+/** Lowers the CPU priority of a process. This fails if the process has exited, or if it is not permitted. */
+function lowerPriority(pid: number): void {
   try {
     setPriority(pid, 19);
   } catch {
-    // Nothing depends on it.
+    // The priority is only an optimization.
   }
 }
 
-/** With the du(1) that it waits for. */
-function end({ process: { pid } }: Look): void {
+/** Kills the scan's process group, which includes du(1). */
+function killScan({ process: { pid } }: Scan): void {
   try {
     if (pid !== undefined) process.kill(-pid, "SIGKILL");
   } catch {
-    // It ended meanwhile.
+    // The process has already exited.
   }
 }

@@ -4,20 +4,23 @@ import type { DiskLimits } from "../../ports/disk-limits.ts";
 import { useTools } from "./disk-tools.ts";
 
 export interface LimitersOptions {
-  /** Where it keeps what it knows of each run; nothing else lies there. On the disk of the sandboxes. */
+  /** A directory reserved for the limiter's state of each run, on the same disk as the sandboxes. */
   readonly directory: string;
-  /** Absolute path of the sandbox of a run, there or not. */
+  /** Returns the absolute path of a run's sandbox, which may not exist. */
   readonly sandbox: (runId: string) => string;
   readonly onProblem: (problem: unknown) => void;
 }
 
-/** One way to do it. `limit` is asked for a new sandbox, which is empty or missing, or again for one that it has; the others for those only. */
+/**
+ * One mechanism for enforcing disk limits. `limit` is called for a new sandbox, which is empty or missing, or again for a sandbox that
+ * the limiter already manages. The other operations are called only for sandboxes that it manages.
+ */
 export interface DiskLimiter extends Omit<DiskLimits, "usedBytes"> {
-  /** A clause for those who look after the host. */
+  /** Describes the mechanism to operators. */
   readonly how: string;
-  /** What it does not hold to anything. */
+  /** Describes what the mechanism does not limit. */
   readonly except: string;
-  /** Of sandboxes whose tasks have ended, as each costs the host something. Absent: any number. */
+  /** How many sandboxes of finished tasks may be retained, because each uses host resources. Unlimited if absent. */
   readonly maxKept?: number;
   has(runId: string): boolean;
   /** Absent if a sandbox takes only the space of its files. */
@@ -25,15 +28,15 @@ export interface DiskLimiter extends Omit<DiskLimits, "usedBytes"> {
 }
 
 export interface HostDiskLimitsOptions extends Pick<LimitersOptions, "sandbox"> {
-  /** All ways in which sandboxes of this host are held to their limits. */
+  /** All mechanisms that limit sandboxes on this host. */
   readonly limiters: readonly DiskLimiter[];
-  /** That of new ones. Default: they are only counted. */
+  /** The mechanism for new sandboxes. By default their usage is only measured. */
   readonly chosen?: DiskLimiter | undefined;
   /** Bytes that a sandbox may take beyond its limit. */
   readonly spareBytes: number;
 }
 
-/** Each sandbox stays with the way it began with, whatever an agent is told later. */
+/** Each sandbox keeps the mechanism that it was created with, even if the agent's configuration changes. */
 export class HostDiskLimits implements DiskLimits {
   readonly chosen: DiskLimiter | undefined;
   readonly #options: HostDiskLimitsOptions;
@@ -77,7 +80,7 @@ async function bytesBelow(directory: string): Promise<number> {
   return 1024 * (Number.parseInt(await useTools('du -s -k -x "$directory" 2> /dev/null || :', { directory })) || 0);
 }
 
-/** Or missing. */
+/** A missing directory counts as empty. */
 async function isEmpty(directory: string): Promise<boolean> {
   return readdir(directory).then(
     (names) => names.length === 0,

@@ -2,35 +2,35 @@ import { HostDiskLimits, type LimitersOptions } from "./host-disk-limits.ts";
 import { OwnDisks } from "./own-disks.ts";
 import { ProjectQuotas } from "./project-quotas.ts";
 
-/** How sandboxes are held to their limits; auto: by project quotas, where their disk has them; loop: by file systems of their own. */
+/** How sandbox limits are enforced. `auto` uses project quotas if the disk has them, and `loop` uses a file system per sandbox. */
 export type DiskLimitsChoice = "auto" | "loop" | "off";
 
 export interface DiskLimitsOptions extends Pick<LimitersOptions, "sandbox"> {
   readonly choice: DiskLimitsChoice;
-  /** Directory for what is known of quotas. */
+  /** The directory for the state of project quotas. */
   readonly quotas: string;
-  /** Directory for file systems of sandboxes. */
+  /** The directory for the file system images of sandboxes. */
   readonly disks: string;
-  /** Tasks that take more are ended. */
+  /** Whether tasks that exceed their limit are killed. */
   readonly areTasksEnded: boolean;
-  /** There are quotas, but they cannot be set. */
+  /** Called if the disk has project quotas, but they cannot be set. */
   readonly onQuotaProblem: (problem: unknown) => void;
-  /** The file system of a sandbox from before a restart of the host is not to be had. */
+  /** Called if the file system of a sandbox cannot be mounted again after a reboot. */
   readonly onMountProblem: (problem: unknown) => void;
 }
 
-/** As in Mesos: a task that is to be ended has to get beyond its limit first. */
+/** As in Mesos, this slack lets a task exceed its limit, so that it can be detected and killed. */
 const SPARE_BYTES = 10 * 1024 * 1024;
 
-/** Rejects with `refused` if this host cannot do what was chosen. */
+/** Rejects with `refused` if this host does not support the chosen mechanism. */
 export async function openDiskLimits(options: DiskLimitsOptions): Promise<HostDiskLimits> {
   const { choice, sandbox, quotas, disks, areTasksEnded, onQuotaProblem, onMountProblem } = options;
-  const own = await OwnDisks.open({ directory: disks, sandbox, isWanted: choice === "loop", onProblem: onMountProblem });
+  const loopDisks = await OwnDisks.open({ directory: disks, sandbox, isWanted: choice === "loop", onProblem: onMountProblem });
   const found = await ProjectQuotas.open({ directory: quotas, sandbox, onProblem: choice === "auto" ? onQuotaProblem : () => {} });
   return new HostDiskLimits({
     sandbox,
-    limiters: [own, ...(found === undefined ? [] : [found])],
-    chosen: { auto: found, loop: own, off: undefined }[choice],
+    limiters: [loopDisks, ...(found === undefined ? [] : [found])],
+    chosen: { auto: found, loop: loopDisks, off: undefined }[choice],
     spareBytes: areTasksEnded ? SPARE_BYTES : 0,
   });
 }

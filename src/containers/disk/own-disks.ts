@@ -1,6 +1,6 @@
 /**
- * Sandboxes with file systems of their own, each in a file named like its run, and mounted by the kernel in place of the
- * sandbox. So they need no process of ours, and after a restart of the host the next agent mounts them again.
+ * Gives each sandbox its own file system, in an image file that is named after the run and loop-mounted on the sandbox directory.
+ * The mounts do not depend on any mesarch process. After a reboot, the next agent mounts them again.
  */
 import { existsSync } from "node:fs";
 import { readdir, readFile, realpath, rm, stat, unlink } from "node:fs/promises";
@@ -13,13 +13,13 @@ import { useTools } from "./disk-tools.ts";
 import type { DiskLimiter, LimitersOptions } from "./host-disk-limits.ts";
 
 export interface OwnDisksOptions extends LimitersOptions {
-  /** New sandboxes will have one, too. */
+  /** Whether new sandboxes also get their own file system. */
   readonly isWanted: boolean;
 }
 
 /**
- * All of it is taken from the host's disk at once: a write for which that has no room left would be lost without a word to the
- * task. The file is all zeros, so that neither mkfs nor the kernel need write any.
+ * The whole image is preallocated, because a write would be lost without an error to the task if the host's disk were full.
+ * The file starts as all zeros, so neither mkfs nor the kernel has to zero anything.
  */
 const MAKE = `
 rm -f "$image.new"
@@ -37,16 +37,16 @@ losetup -c "$device"
 resize2fs "$device" > /dev/null`;
 
 const MEBIBYTE = 1024 * 1024;
-/** With less there is no journal. */
-const LEAST_MEBIBYTES = 12;
-/** Mounted at a time, after a restart of the host. */
-const MOUNTS = 8;
+/** A smaller file system gets no journal. */
+const MIN_MEBIBYTES = 12;
+/** How many images are mounted concurrently after a reboot. */
+const MOUNT_CONCURRENCY = 8;
 const TRIAL = "trial";
 
 export class OwnDisks implements DiskLimiter {
   readonly how = "enforced by a file system for each sandbox";
   readonly except = "what containers write to their images";
-  /** Each has a thread of the kernel. */
+  /** Each mounted file system uses a kernel thread. */
   readonly maxKept = 1_000;
   readonly #options: OwnDisksOptions;
 
@@ -54,13 +54,13 @@ export class OwnDisks implements DiskLimiter {
     this.#options = options;
   }
 
-  /** Finds those that there are. Rejects with `refused` if more are wanted, and this host cannot make them. */
+  /** Recovers the existing images. Rejects with `refused` if `isWanted` is set and this host cannot create new ones. */
   static async open(options: OwnDisksOptions): Promise<OwnDisks> {
     const { directory, isWanted } = options;
     const disks = new OwnDisks(options);
     if (isWanted) await makeDirectory(directory, 0o700);
-    if (existsSync(directory)) await disks.#findAll();
-    if (isWanted) await disks.#try();
+    if (existsSync(directory)) await disks.#recover();
+    if (isWanted) await disks.#probe();
     return disks;
   }
 
@@ -77,7 +77,7 @@ export class OwnDisks implements DiskLimiter {
     if (more > 0) await checkRoom(this.#options.directory, more);
     if (before === undefined) await useTools(MAKE, { image, bytes: String(size) });
     await mount(image, sandbox);
-    // It cannot shrink while it is used. An earlier attempt may have got no further than the file.
+    // A mounted file system cannot shrink. At equal size, an earlier attempt may have grown only the file.
     if (before !== undefined && before.size <= size) await useTools(GROW, { image, bytes: String(size) });
   }
 
@@ -105,28 +105,28 @@ export class OwnDisks implements DiskLimiter {
     await remove(this.#image(runId), this.#options.sandbox(runId));
   }
 
-  /** Those without a sandbox were never used, or are of one that was removed. */
-  async #findAll(): Promise<void> {
+  /** Mounts the existing images. An image without a sandbox is deleted: it was never used, or its sandbox was removed. */
+  async #recover(): Promise<void> {
     const { directory, sandbox, onProblem } = this.#options;
     await remove(join(directory, TRIAL), join(directory, `${TRIAL}.seen`)).catch(onProblem);
     const names = (await readdir(directory)).values();
-    const findOneByOne = async (): Promise<void> => {
+    const worker = async (): Promise<void> => {
       for (const name of names) {
         const image = join(directory, name);
         if (existsSync(sandbox(name))) await mount(image, sandbox(name)).catch(onProblem);
         else await unlink(image).catch(onProblem);
       }
     };
-    await Promise.all(Array.from({ length: MOUNTS }, findOneByOne));
+    await Promise.all(Array.from({ length: MOUNT_CONCURRENCY }, worker));
   }
 
-  async #try(): Promise<void> {
+  async #probe(): Promise<void> {
     const image = join(this.#options.directory, TRIAL);
-    const place = `${image}.seen`;
+    const mountPoint = `${image}.seen`;
     try {
       await useTools(MAKE, { image, bytes: String(sizeFor(0)) });
-      await mount(image, place);
-      await remove(image, place);
+      await mount(image, mountPoint);
+      await remove(image, mountPoint);
     } catch (cause) {
       throw new MesarchError("refused", `this host cannot create a file system per sandbox: ${toMesarchError(cause).message}`, {
         remedy:
@@ -141,19 +141,19 @@ export class OwnDisks implements DiskLimiter {
   }
 }
 
-/** Of the file, for so many bytes of the task: ext4 takes a share for its tables, some to be safe, and 4 MiB for its journal. */
+/** Returns the image size that leaves `bytes` to the task. ext4 needs a share for its tables, a safety reserve, and 4 MiB for its journal. */
 function sizeFor(bytes: number): number {
   const spare = Math.min(bytes / 50, 16 * MEBIBYTE);
-  return Math.max(LEAST_MEBIBYTES, Math.ceil((bytes * 1.0225 + spare) / MEBIBYTE + 6)) * MEBIBYTE;
+  return Math.max(MIN_MEBIBYTES, Math.ceil((bytes * 1.0225 + spare) / MEBIBYTE + 6)) * MEBIBYTE;
 }
 
-/** Unless it is. */
+/** Mounts the image unless it is already mounted. */
 async function mount(image: string, sandbox: string): Promise<void> {
   await makeDirectory(sandbox, 0o755);
   if (!(await isMounted(image, sandbox))) await useTools(MOUNT, { image, sandbox });
 }
 
-/** Whether it is this file's, and not what somebody else mounted there. */
+/** Whether this image, and not some other file system, is mounted on the sandbox. */
 async function isMounted(image: string, sandbox: string): Promise<boolean> {
   const { dev } = await stat(sandbox).catch(() => ({ dev: 0 }));
   const minor = (dev % 256) + Math.floor(dev / 2 ** 20) * 256;
@@ -162,7 +162,7 @@ async function isMounted(image: string, sandbox: string): Promise<boolean> {
   return file !== "" && file.trimEnd() === (await realpath(image).catch(() => undefined));
 }
 
-/** Anything else that is mounted there stays, and so does all of this. */
+/** If anything else is mounted in the sandbox, this rejects and keeps both that mount and the image. */
 async function remove(image: string, sandbox: string): Promise<void> {
   if (await isMounted(image, sandbox)) await useTools('umount "$sandbox"', { sandbox });
   await removeTree(sandbox);

@@ -5,7 +5,7 @@ import { MesarchError } from "../../base/errors.ts";
 import type { Login, UserIds } from "../../model/run-user.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 
-/** A user of this host other than ours. */
+/** A user of this host other than the agent's own. */
 export interface Account {
   readonly name: string;
   readonly uid: number;
@@ -13,22 +13,22 @@ export interface Account {
   readonly home?: string | undefined;
 }
 
-/** Users may lie on a server that does not answer, and starts wait for one another. */
+/** The user database may be on an unresponsive server, and a slow lookup delays other starts. */
 const LOOKUP_MS = 10_000;
 /** LOGIN_NAME_MAX of Linux. */
 const MAX_NAME_LENGTH = 256;
-/** Exit status of getent(1) for what it does not find. */
+/** The exit status of getent(1) for an unknown key. */
 const NOT_FOUND = 2;
 /** The kernel's overflow gid, which owns no files. */
 const NO_GROUP = 65_534;
 
 /**
- * Undefined if `user` is who we are. Rejects with `invalid` for an unknown user, `refused` if we may not change to it (see
- * HostTools), `unavailable` if that cannot be known now, or a system error.
+ * Returns undefined if `user` is the agent's own user. Rejects with `invalid` for an unknown user, `refused` if the agent cannot switch
+ * to it (see HostTools), `unavailable` if the lookup fails, or a system error.
  */
 export async function findAccount(user: string | undefined, mayChange: boolean, lookupMs = LOOKUP_MS): Promise<Account | undefined> {
   if (user === undefined || user === ownName()) return undefined;
-  // Who may not change to another has only to know whether this is one.
+  // An agent that cannot switch users only needs to know whether this user is its own.
   const account = await lookUp(user, lookupMs).catch((error: unknown) => {
     if (mayChange) throw error;
   });
@@ -85,7 +85,7 @@ function isId(text: string): boolean {
   return /^\d{1,10}$/.test(text) && Number(text) < 2 ** 31;
 }
 
-/** What we are called: by number if we have no name, as in many containers. */
+/** Returns the agent's user name, or its uid if it has no name, as in many containers. */
 export function ownName(): string {
   return ownLogin().name;
 }
@@ -110,7 +110,7 @@ async function lookUp(user: string, lookupMs: number): Promise<Account> {
     const { code, killed } = cause as { code?: unknown; killed?: boolean };
     const quoted = JSON.stringify(user);
     if (code === NOT_FOUND) throw new MesarchError("invalid", `this host has no user ${quoted}`, { cause });
-    // It did not even run.
+    // getent could not be started.
     if (typeof code === "string") throw cause;
     const why = killed === true ? `no answer within ${lookupMs} ms` : `getent failed (${String(code)})`;
     throw new MesarchError("unavailable", `user ${quoted} cannot be looked up: ${why}`, { cause });

@@ -1,4 +1,4 @@
-/** Tells CUDA programs which GPUs are theirs. This matters where a plain process can open every GPU, as with cgroup v2. */
+/** Builds the variables that point CUDA programs to their GPUs. This matters where a plain process can open every GPU, as with cgroup v2. */
 import { type Device, numberOf, type RunDevices } from "./gpus.ts";
 
 /**

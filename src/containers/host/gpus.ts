@@ -1,4 +1,4 @@
-/** GPUs as whole devices, each for one run at a time. Which run has which is kept with the run, so that the next agent knows it. */
+/** Assigns whole GPUs exclusively to runs. The assignment is stored in the run's directory, so that it survives an agent restart. */
 import { execFile } from "node:child_process";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,15 +9,15 @@ import { replaceFile } from "../../files/replace-file.ts";
 
 /** A character device. */
 export interface Device {
-  /** Below `/dev`. */
+  /** The path relative to `/dev`. */
   readonly name: string;
   readonly major: number;
   readonly minor: number;
-  /** Of a GPU, if its driver reports one. */
+  /** The UUID of a GPU, if its driver reports one. */
   readonly uuid?: string;
 }
 
-/** What a run may use of the devices that are given to single runs. */
+/** The exclusively assigned devices that a run may use (`own`) and may not use (`withheld`). */
 export interface RunDevices {
   readonly own: readonly Device[];
   readonly withheld: readonly Device[];
@@ -25,18 +25,18 @@ export interface RunDevices {
 
 export interface HostGpus {
   readonly gpus: readonly Device[];
-  /** Those through which programs find and use any of them. */
+  /** The control devices that programs need to find and use any GPU. */
   readonly control: readonly Device[];
 }
 
-/** In the directory of a run. */
+/** The file in a run's directory that lists its GPUs. */
 const FILE = "gpus";
 /** Has a directory for each GPU once the driver is loaded. */
 const DRIVER = "/proc/driver/nvidia/gpus";
 const CREATE_MS = 30_000;
 const CONTROL = /^nvidia(?:ctl|-uvm|-uvm-tools|-modeset)$/;
 
-/** By the numbers in their names. None where there is no such directory. */
+/** Returns the GPUs sorted by the numbers in their names. A missing directory has none. */
 export async function findGpus(directory = "/dev", driver = DRIVER): Promise<HostGpus> {
   const names = (await readdir(directory).catch(() => [])).filter((name) => name.startsWith("nvidia"));
   const found = await Promise.all(names.map((name) => deviceAt(directory, name)));
@@ -51,15 +51,15 @@ export async function findGpus(directory = "/dev", driver = DRIVER): Promise<Hos
  * `nvidia-modprobe` those of unified memory, which CUDA needs. A host without these programs is left as it is.
  */
 export async function createGpuDevices(path = `${process.env["PATH"] ?? ""}:/usr/bin`): Promise<void> {
-  for (const [program, ...words] of [
+  for (const [program, ...args] of [
     ["nvidia-smi", "-L"],
     ["nvidia-modprobe", "-u", "-c", "0"],
   ] as const) {
-    await promisify(execFile)(program, words, { env: { PATH: path }, timeout: CREATE_MS, killSignal: "SIGKILL" }).catch(() => {});
+    await promisify(execFile)(program, args, { env: { PATH: path }, timeout: CREATE_MS, killSignal: "SIGKILL" }).catch(() => {});
   }
 }
 
-/** By the minor number of the device. */
+/** Returns the UUIDs by minor device number. */
 async function readUuids(driver: string): Promise<Map<number, string>> {
   const uuids = new Map<number, string>();
   for (const name of await readdir(driver).catch(() => [])) {
@@ -70,7 +70,7 @@ async function readUuids(driver: string): Promise<Map<number, string>> {
   return uuids;
 }
 
-/** As in its name; -1: it is no GPU. */
+/** Returns the number in a GPU's device name, or -1 if the device is not a GPU. */
 export function numberOf({ name }: Device): number {
   return Number(/^nvidia(\d+)$/.exec(name)?.[1] ?? -1);
 }
@@ -78,7 +78,7 @@ export function numberOf({ name }: Device): number {
 async function deviceAt(directory: string, name: string): Promise<Device | undefined> {
   const found = await stat(join(directory, name)).catch(() => undefined);
   if (found?.isCharacterDevice() !== true) return undefined;
-  // As makedev(3) puts them together.
+  // Decodes the format of makedev(3).
   const { rdev } = found;
   return { name, major: (rdev >> 8) & 0xfff, minor: (rdev & 0xff) | ((rdev >> 12) & 0xfff00) };
 }
@@ -89,21 +89,21 @@ export class Gpus {
   readonly #holders = new Map<Device, string>();
   readonly #findAgain: () => Promise<HostGpus>;
 
-  /** `offered`: those that runs can have. Nobody gets the others. `findAgain` finds the control devices that exist at a launch. */
+  /** Only the `offered` GPUs are assigned to runs. `findAgain` finds the control devices that exist at a launch. */
   constructor(all: HostGpus, offered = all.gpus, findAgain = async (): Promise<HostGpus> => all) {
     this.#findAgain = findAgain;
     this.#all = all;
     this.#offered = offered;
   }
 
-  /** False: they are only counted. */
+  /** If false, GPUs are only accounted for, and no devices are assigned. */
   get areThere(): boolean {
     return this.#offered.length > 0;
   }
 
   /**
-   * So many for this run from now on: those that it has, if they are enough. Rejects with `refused` where fewer are free, or with a
-   * system error.
+   * Sets the number of GPUs assigned to the run, preferring those that it already has. Rejects with `refused` if too few are free, or
+   * with a system error.
    */
   async give(runId: string, runDirectory: string, count: number): Promise<RunDevices> {
     const before = this.#of(runId);
@@ -120,7 +120,7 @@ export class Gpus {
     return own.length === 0 ? { own, withheld } : { own: [...own, ...(await this.#findAgain()).control], withheld };
   }
 
-  /** What an earlier process gave to a run. False: nothing. */
+  /** Restores the assignment that an earlier agent process stored. Returns false if the run has no GPUs. */
   async recover(runId: string, runDirectory: string): Promise<boolean> {
     const names = (await readFile(join(runDirectory, FILE), "utf8").catch(() => "")).split(" ");
     for (const device of this.#offered) if (names.includes(device.name)) this.#holders.set(device, runId);
@@ -131,7 +131,7 @@ export class Gpus {
     return this.#of(runId).length > 0;
   }
 
-  /** It has ended, or never began. */
+  /** Frees the GPUs of a run that has ended or never started. */
   release(runId: string): void {
     for (const device of this.#of(runId)) this.#holders.delete(device);
   }

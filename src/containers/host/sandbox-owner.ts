@@ -1,4 +1,4 @@
-/** URIs are fetched as a user of the host, before the image has named the user that runs. This gives that user the files. */
+/** URIs are fetched as a host user, before the image determines the task's user. This module transfers the files to the task's user. */
 import { execFile } from "node:child_process";
 import { stat } from "node:fs/promises";
 import { promisify } from "node:util";
@@ -15,8 +15,8 @@ import type { Account } from "./account.ts";
 export async function transferSandbox(sandbox: string, owner: Account, isRestricted: boolean, signal?: AbortSignal): Promise<void> {
   const before = await stat(sandbox).catch(() => undefined);
   if (before === undefined || (before.uid === owner.uid && before.gid === owner.gid)) return;
-  const words = ["-R", "-h", ...(isRestricted ? [`--from=+${before.uid}`] : []), "--", `${owner.uid}:${owner.gid}`, sandbox];
-  await promisify(execFile)("chown", words, { env: { PATH: DEFAULT_PATH }, signal }).catch((cause: Error & { stderr?: string }) => {
+  const args = ["-R", "-h", ...(isRestricted ? [`--from=+${before.uid}`] : []), "--", `${owner.uid}:${owner.gid}`, sandbox];
+  await promisify(execFile)("chown", args, { env: { PATH: DEFAULT_PATH }, signal }).catch((cause: Error & { stderr?: string }) => {
     signal?.throwIfAborted();
     const [why = ""] = (cause.stderr || cause.message).split("\n", 1);
     throw new MesarchError("unavailable", `the sandbox cannot be given to uid ${owner.uid}: ${printable(why)}`, { cause });

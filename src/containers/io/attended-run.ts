@@ -1,4 +1,4 @@
-/** Our ends of the pipes of a run that ends with this process. */
+/** The agent's ends of the pipes of an attended run, which is a run that ends with the agent process. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, readSync } from "node:fs";
 import { Socket } from "node:net";
@@ -6,8 +6,8 @@ import type { RunOutput } from "../../ports/open-runs.ts";
 import { DEFAULT_PATH } from "../monitor/launch-script.ts";
 
 /**
- * Outlives the agent by a moment: when its input ends, it asks for a kill as the agent does, and wakes the monitor. A line
- * says that the run has ended by itself.
+ * A watchdog that briefly outlives the agent. At the end of its input, it records a kill request as the agent would, and wakes the
+ * monitor. A line of input means that the run has already ended.
  */
 const GUARD = `
 read -r over && exit
@@ -31,9 +31,9 @@ interface OutputPipe {
 
 interface Reader {
   readonly waiting: RunOutput[];
-  /** More has come, or the end. */
+  /** Called when more output arrives or the output ends. */
   wake: () => void;
-  /** To be called when it takes more. */
+  /** Callbacks to run when the reader is ready for more output. */
   readonly onTaken: (() => void)[];
 }
 
@@ -41,17 +41,17 @@ export class AttendedRun implements Disposable {
   readonly #guard: ChildProcess;
   readonly #readers = new Set<Reader>();
   readonly #pipes: readonly OutputPipe[];
-  /** The output of a run that ended before its first reader came. */
+  /** The output of a run that ended before its first reader attached. */
   readonly #unread: RunOutput[] = [];
   #input: number | undefined;
   #open: number;
   #isRead = false;
   #isOver = false;
 
-  /** Descriptors, which it closes. `into` keeps the input open while nobody writes. */
+  /** Takes ownership of the descriptors. `into` keeps the input open while no client is writing. */
   constructor(runDirectory: string, { out, err, into }: { readonly out: number; readonly err: number; readonly into: number }) {
     this.#input = into;
-    this.#pipes = [this.#reading("stdout", out), this.#reading("stderr", err)];
+    this.#pipes = [this.#readPipe("stdout", out), this.#readPipe("stderr", err)];
     this.#open = this.#pipes.length;
     this.#guard = spawn("/bin/sh", ["-c", GUARD, "sh", runDirectory], {
       detached: true,
@@ -59,17 +59,17 @@ export class AttendedRun implements Disposable {
       env: { PATH: DEFAULT_PATH },
       cwd: "/",
     });
-    // Without it the next agent ends the run.
+    // If the watchdog fails to start, the next agent kills the run.
     this.#guard.on("error", () => {}).unref();
     this.#guard.stdin!.on("error", () => {});
   }
 
-  /** Whether somebody may still write. */
+  /** Whether the input is still open. */
   get takesInput(): boolean {
     return this.#input !== undefined;
   }
 
-  /** All of it from the first reader on; the run waits for the slowest. */
+  /** Streams the output. The first reader receives it from the start, and the slowest reader applies backpressure to the run. */
   async *output(signal: AbortSignal): AsyncGenerator<RunOutput, void> {
     const reader: Reader = { waiting: this.#unread.splice(0), wake: () => {}, onTaken: [] };
     const wake = (): void => reader.wake();
@@ -97,7 +97,7 @@ export class AttendedRun implements Disposable {
     }
   }
 
-  /** What reads the input comes to its end once nobody writes. */
+  /** Closes our end of the input. The run reads EOF once all other writers have closed theirs. */
   endInput(): void {
     if (this.#input !== undefined) closeSync(this.#input);
     this.#input = undefined;
@@ -117,14 +117,14 @@ export class AttendedRun implements Disposable {
     }
   }
 
-  /** Ends the run, if it has not. */
+  /** Kills the run if it is still running. */
   [Symbol.dispose](): void {
     this.#guard.stdin!.end();
     this.endInput();
     for (const { socket } of this.#pipes) socket.destroy();
   }
 
-  #reading(from: RunOutput["from"], fd: number): OutputPipe {
+  #readPipe(from: RunOutput["from"], fd: number): OutputPipe {
     const socket = new Socket({ fd, readable: true, writable: false });
     socket.pause().on("error", () => {});
     socket.on("close", () => {

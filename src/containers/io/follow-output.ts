@@ -1,4 +1,4 @@
-/** What a run writes to its sandbox from now on, as soon as it is there. */
+/** Follows the output that a run writes to its sandbox, like `tail -f`. */
 import { constants, lstatSync, watch } from "node:fs";
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -8,8 +8,8 @@ import type { RunOutput } from "../../ports/open-runs.ts";
 import { hasProcessFiles } from "../host/process-table.ts";
 
 const CHUNK_BYTES = 64 * 1024;
-/** Linux tells of what is written; this finds the end of the run, and what was not told. */
-const LOOK_MS = 200;
+/** On Linux, inotify reports writes. Polling detects the end of the run and any writes that were not reported. */
+const POLL_MS = 200;
 
 interface Chunk {
   readonly data: Uint8Array;
@@ -17,7 +17,7 @@ interface Chunk {
   readonly end: number;
 }
 
-/** Ends with the run. `path` is below the run's own directory; the sandbox is the task's to change. */
+/** Ends when the run ends. `path` is below the run's own directory, because the task can modify its sandbox. */
 export async function* followOutput(path: string, isRunning: () => Promise<boolean>, signal: AbortSignal): AsyncGenerator<RunOutput, void> {
   // Before the first await: the client may send input as soon as it is attached, and expects the response to that.
   const { size } = lstatSync(path);
@@ -30,32 +30,32 @@ export async function* followOutput(path: string, isRunning: () => Promise<boole
     return chunk.data;
   };
   let wake = (): void => {};
-  let isNews = false;
-  const news = (): void => {
-    isNews = true;
+  let hasChanged = false;
+  const notify = (): void => {
+    hasChanged = true;
     wake();
   };
-  const watcher = hasProcessFiles ? watch(`/proc/self/fd/${log.fd}`, { persistent: false }, news).on("error", () => {}) : undefined;
-  signal.addEventListener("abort", news);
+  const watcher = hasProcessFiles ? watch(`/proc/self/fd/${log.fd}`, { persistent: false }, notify).on("error", () => {}) : undefined;
+  signal.addEventListener("abort", notify);
   try {
     for (let isLast = false; !signal.aborted;) {
-      isNews = false;
+      hasChanged = false;
       for (let data = await next(); data.length > 0 && !signal.aborted; data = await next()) yield { from: "stdout", data };
       if (isLast) return;
-      if (isNews) continue;
-      let isSilent = false;
+      if (hasChanged) continue;
+      let timedOut = false;
       const timer = setTimeout(() => {
-        isSilent = true;
+        timedOut = true;
         wake();
-      }, LOOK_MS);
+      }, POLL_MS);
       await new Promise<void>((resolve) => void (wake = resolve));
       clearTimeout(timer);
-      if (!isSilent) continue;
-      // What it wrote until its end is read after this.
+      if (!timedOut) continue;
+      // One more pass reads the output that the run wrote before it ended.
       isLast = !(await isRunning());
     }
   } finally {
-    signal.removeEventListener("abort", news);
+    signal.removeEventListener("abort", notify);
     watcher?.close();
   }
 }

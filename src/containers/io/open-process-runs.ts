@@ -1,4 +1,4 @@
-/** The way in to runs: pipes in their directories, the terminals that they hold, and what they write to their sandboxes. */
+/** Gives access to the input and output of runs, through the pipes in their directories, their terminals and their sandbox logs. */
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { WindowSize } from "../../ports/containers.ts";
@@ -41,7 +41,7 @@ export class OpenProcessRuns implements OpenRuns, Disposable {
     if (attended?.takesInput === false) return undefined;
     const directory = this.#directoryOf(runId);
     const terminal = await PipeInput.open(join(directory, "terminal"), () => {});
-    // Without its agent an attended run is about to end.
+    // An attended run that this agent process does not attend is about to be killed.
     return terminal ?? (attended && PipeInput.open(join(directory, "input"), () => attended.endInput()));
   }
 
@@ -74,7 +74,7 @@ export class OpenProcessRuns implements OpenRuns, Disposable {
     });
   }
 
-  /** The first process of a run, while it is there. */
+  /** Returns the first process of a run, if it is still running. */
   async #command(runId: string): Promise<ProcessIdentity | undefined> {
     const { child, exit } = (await readLedger(this.#directoryOf(runId))) ?? {};
     return exit === undefined && typeof child === "object" && isRunning(child) ? child : undefined;

@@ -4,12 +4,12 @@ import { drained } from "../../async/drained.ts";
 import type { RunInput } from "../../ports/open-runs.ts";
 import { openDescriptor } from "./run-files.ts";
 
-/** Writes to a named pipe that somebody reads. */
+/** Writes to a named pipe that has a reader. */
 export class PipeInput implements RunInput {
   readonly #socket: Socket;
   readonly #end: () => void;
 
-  /** Undefined where nobody does. `end`: what else keeps it open. */
+  /** Returns undefined if the pipe is missing or has no reader. `end` closes any other descriptor that keeps the pipe open. */
   static async open(path: string, end: () => void): Promise<PipeInput | undefined> {
     try {
       return new PipeInput(await openDescriptor(path, constants.O_WRONLY | constants.O_NONBLOCK), end);
@@ -21,7 +21,7 @@ export class PipeInput implements RunInput {
   }
 
   private constructor(fd: number, end: () => void) {
-    // What nobody reads any more is told by its end.
+    // Write errors are ignored: if the reader is gone, the client sees the run end.
     this.#socket = new Socket({ fd, readable: false, writable: true }).on("error", () => {});
     this.#end = end;
   }

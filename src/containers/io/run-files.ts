@@ -1,4 +1,4 @@
-/** What a run has open when it begins: files in its sandbox, or pipes in its directory. */
+/** Opens the standard streams of a run: files in its sandbox, or pipes in its directory. */
 import { execFile } from "node:child_process";
 import { close, constants, open } from "node:fs";
 import { chmod, chown, lstat } from "node:fs/promises";
@@ -10,22 +10,22 @@ import { AttendedRun } from "./attended-run.ts";
 import { openOutput } from "../monitor/prepare-run.ts";
 
 const { O_RDONLY, O_WRONLY, O_RDWR, O_NONBLOCK } = constants;
-/** Numbers, not handles: they are given to others, who close them. */
+/** Returns a raw descriptor instead of a handle, because its ownership is passed on. */
 export const openDescriptor = promisify(open);
 const closeDescriptor = promisify(close);
 
-/** Where input of the run comes in: that of a terminal never ends. */
+/** The name of a run's input pipe. The input of a terminal never reaches EOF. */
 export type InputPipe = "terminal" | "input";
 
 export interface RunFiles extends AsyncDisposable {
   readonly stdout: number;
   readonly stderr: number;
   readonly input?: number;
-  /** The other ends of its pipes. */
+  /** The agent's ends of the pipes. */
   readonly attended?: AttendedRun;
 }
 
-/** To be disposed of when the run has them. Rejects with a system error. */
+/** Dispose of the result once the run has inherited the descriptors. Rejects with a system error. */
 export async function openRunFiles(spec: RunSpec, runDirectory: string, account: Account | undefined): Promise<RunFiles> {
   const input = spec.terminal !== undefined ? "terminal" : "input";
   const hasInput = spec.terminal !== undefined || spec.attended === true;
@@ -37,14 +37,14 @@ async function openSandboxFiles({ sandbox, terminal }: RunSpec, runDirectory: st
   await using opened = new AsyncDisposableStack();
   const stdout = opened.use(await openOutput(sandbox, "stdout", account));
   const stderr = opened.use(await openOutput(sandbox, "stderr", account));
-  // Whoever holds the terminal has both ends of its input, so that this outlives all who write.
+  // The terminal's holder gets both ends of the input pipe, so that the pipe stays open when writers disconnect.
   const input = terminal && (await openDescriptor(join(runDirectory, "terminal"), O_RDWR));
   if (input !== undefined) opened.defer(() => closeDescriptor(input));
   const rest = opened.move();
   return { stdout: stdout.fd, stderr: stderr.fd, ...(input !== undefined && { input }), [Symbol.asyncDispose]: () => rest.disposeAsync() };
 }
 
-/** Our ends first, and without waiting: then those of the run are opened at once, and read and write as files do. */
+/** Opens the agent's ends first, non-blocking. The run's ends then open immediately and can use blocking I/O. */
 async function openPipes(runDirectory: string, name: InputPipe): Promise<RunFiles> {
   await using ours = new AsyncDisposableStack();
   await using theirs = new AsyncDisposableStack();
@@ -61,17 +61,17 @@ async function openPipes(runDirectory: string, name: InputPipe): Promise<RunFile
   const stdout = await openFor(theirs, "stdout", O_WRONLY);
   const stderr = await openFor(theirs, "stderr", O_WRONLY);
   const input = await openFor(theirs, name, name === "terminal" ? O_RDWR : O_RDONLY);
-  // From here on they are closed with it.
+  // From here on, the AttendedRun owns these descriptors.
   ours.move();
   const attended = new AttendedRun(runDirectory, { out, err, into });
   const rest = theirs.move();
   return { stdout, stderr, input, attended, [Symbol.asyncDispose]: () => rest.disposeAsync() };
 }
 
-/** Those that are there stay. The run's user may open its own streams by name. */
+/** Creates the pipes that are missing. The run's user owns them, so that it can reopen its streams by path. */
 async function makePipes(runDirectory: string, names: readonly string[], account: Account | undefined): Promise<void> {
   const paths = names.map((name) => join(runDirectory, name));
-  const there = await Promise.all(
+  const existing = await Promise.all(
     paths.map((path) =>
       lstat(path).then(
         () => true,
@@ -79,7 +79,7 @@ async function makePipes(runDirectory: string, names: readonly string[], account
       ),
     ),
   );
-  const missing = paths.filter((_, i) => !there[i]);
+  const missing = paths.filter((_, i) => !existing[i]);
   if (missing.length > 0) await promisify(execFile)("mkfifo", ["--", ...missing]);
   for (const path of missing) await chmod(path, 0o600);
   if (account !== undefined) for (const path of paths) await chown(path, account.uid, account.gid);

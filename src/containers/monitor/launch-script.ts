@@ -7,10 +7,10 @@ import { terminalHolder } from "../io/terminal.ts";
 
 export const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/** Descriptor at which a run finds its input, if it has any. */
+/** The descriptor on which a run receives its input, if it has any. */
 export const INPUT = 4;
 
-/** Names that some shell keeps to itself, and those that no shell can hold. */
+/** Names that some shells reserve, and names that are not valid shell variables. */
 const NOT_EXPORTABLE = new RegExp(
   "^(?:_|E?UID|PPID|GROUPS|SHELLOPTS|SHLVL|BASH.*|LINENO|OPTIND|S?RANDOM|SECONDS|EPOCH.*|HISTCMD|FUNCNAME|DIRSTACK" +
     "|[0-9].*|.*[^A-Za-z0-9_].*)$",
@@ -23,27 +23,27 @@ export function isExportable(name: string): boolean {
 }
 
 /**
- * What each task starts with, whatever the agent has. With this, the launcher and the monitor nothing is left to chance: what a
- * task has of the agent is its groups (unless the user changes), hard limits, processors and place in the file system.
+ * Resets the process state of each task, independently of the agent's. After this, the launcher and the monitor, a task inherits only
+ * the agent's groups (unless the user changes), hard limits, CPU affinity and view of the file system.
  */
-const ownState = (limits: RunLimits | undefined): readonly string[] => [
+const resetState = (limits: RunLimits | undefined): readonly string[] => [
   "umask 022",
-  // The agent has raised its own to the hard limit, which is too many for who closes all or uses select(2).
+  // The agent has raised its own limit to the hard limit, which is too high for programs that close every descriptor or use select(2).
   "ulimit -S -n 1024",
   `echo ${oomScoreOf(limits)} > /proc/self/oom_score_adj`,
 ];
 
-/** As Mesos has it: where the whole host has no memory left, those end first who may use more than they asked for. A container has it from its runtime. */
+/** As in Mesos, a host-wide OOM kills tasks first whose limit exceeds their request. A container inherits the score from its runtime. */
 function oomScoreOf({ memoryBytes = Infinity, keptMemoryBytes = memoryBytes }: RunLimits = {}): number {
   return keptMemoryBytes < memoryBytes ? Math.max(0, 1000 - Math.floor((1000 * keptMemoryBytes) / totalmem())) : 0;
 }
 
 /**
- * The shell script that turns its shell into the command: exports, then `exec`. It is read from standard input, after
- * the change of user, so that neither the environment's secrets nor its LD_PRELOAD reach anyone but the task.
+ * Returns the shell script that exports the environment and then execs the command. The shell reads it from standard input after the
+ * change of user, so that secrets and LD_PRELOAD in the environment reach only the task.
  *
  * Variables that a shell cannot export (`a.b`, `UID`) go through `env`: see `throughEnv`.
- * Throws `invalid` for a NUL byte or a name that is empty or holds "=": no process can be given those.
+ * Throws `invalid` for a NUL byte, or for a name that is empty or contains "=", because these cannot be passed to a process.
  */
 export function launchScript(spec: Pick<RunSpec, "command" | "environment" | "terminal" | "attended" | "limits">, tools: HostTools): string {
   const { command, environment, terminal } = spec;
@@ -53,20 +53,20 @@ export function launchScript(spec: Pick<RunSpec, "command" | "environment" | "te
   }
   const exported = variables.filter(([name]) => !NOT_EXPORTABLE.test(name));
   const others = variables.filter(([name]) => NOT_EXPORTABLE.test(name));
-  const name = ownNameOf(command);
+  const name = customArgv0(command);
   const byEnv = name !== undefined && tools.envNames;
-  // Bash has variables of its own, and would change those of the task.
+  // Bash sets some variables itself, and would overwrite those of the task.
   const byBash = name !== undefined && !byEnv && tools.bashNames && others.length === 0 && !("IFS" in environment);
   const { carriers, operands } = throughEnv(others, exported, tools);
-  const words = [
+  const args = [
     ...(others.length > 0 || byEnv ? ["/usr/bin/env", ...(byEnv ? [`--argv0=${name}`] : []), ...operands] : []),
     ...(byBash ? ["/bin/bash", "-p", "-c", 'exec -a "$0" "$@"', name] : []),
-    ...commandWords(command),
+    ...commandArguments(command),
   ];
   const exports = [...exported, ...carriers].map((variable) => `export ${quote(assignment(variable))}`);
   const input = terminal !== undefined || spec.attended === true ? `<&${INPUT} ${INPUT}<&-` : "< /dev/null";
-  const run = terminal === undefined ? execLine(words) : inTerminal(execLine(words), terminal, environment["SHELL"]);
-  const script = ["{", ...ownState(spec.limits), "} 2> /dev/null", ...exports, `${run} ${input}`];
+  const run = terminal === undefined ? execLine(args) : inTerminal(execLine(args), terminal, environment["SHELL"]);
+  const script = ["{", ...resetState(spec.limits), "} 2> /dev/null", ...exports, `${run} ${input}`];
   return `${script.join("\n")}\n`;
 }
 
@@ -88,30 +88,30 @@ function throughEnv(variables: readonly Variable[], exported: readonly Variable[
   return { carriers, operands: [...carriers.map(([name]) => `-u${name}`), "-S", `-- ${expansions.join(" ")}`] };
 }
 
-/** `line` with a terminal as its streams. Whoever holds it runs the shell that the environment names, which is the task's to choose. */
+/** Runs `line` in a terminal. `script` runs $SHELL, which the task can set, so SHELL is overridden and then restored. */
 function inTerminal(line: string, size: WindowSize, shell: string | undefined): string {
-  const ownShell = shell === undefined ? "unset SHELL" : `SHELL=${quote(shell)}`;
-  return `export SHELL=/bin/sh\n${execLine(terminalHolder(`${ownShell}; ${line}`, size))}`;
+  const restoreShell = shell === undefined ? "unset SHELL" : `SHELL=${quote(shell)}`;
+  return `export SHELL=/bin/sh\n${execLine(terminalHolder(`${restoreShell}; ${line}`, size))}`;
 }
 
-function execLine(words: readonly string[]): string {
-  return `exec ${words.map(quote).join(" ")}`;
+function execLine(args: readonly string[]): string {
+  return `exec ${args.map(quote).join(" ")}`;
 }
 
-/** With the variables that every run has unless it is given others. */
+/** Adds the default variables, which the run's environment can override. */
 export function withDefaults({ environment, terminal }: Pick<RunSpec, "environment" | "terminal">): RunSpec["environment"] {
   return { PATH: DEFAULT_PATH, ...(terminal && { TERM: "xterm" }), ...environment };
 }
 
-/** A shell that joins the control groups that $0 names, and becomes its arguments. */
+/** A script that joins the control groups listed in $0 and then execs its arguments. */
 const JOIN = 'for group in $0; do echo 0 > "$group/cgroup.procs" || exit; done; exec "$@"';
 
-/** What goes before a program and its arguments so that it is in these control groups. */
+/** Returns the argv prefix that runs a program in these control groups. */
 export function joining(groups: readonly string[]): string[] {
   return ["/bin/sh", "-c", JOIN, groups.join(" ")];
 }
 
-/** Program and arguments that make a shell reading a launch script: as that user, nothing inherited, in a session of its own unless it has one. */
+/** Returns the argv of the shell that reads a launch script. It runs as `account`, with an empty environment, and in its own session. */
 export function launcher(account: Account | undefined, tools: HostTools, hasSession = false, noNewPrivileges = false): string[] {
   const options = [
     ...(account === undefined ? [] : [`--reuid=${account.name}`, `--regid=${account.gid}`, "--init-groups"]),
@@ -120,22 +120,22 @@ export function launcher(account: Account | undefined, tools: HostTools, hasSess
   const changeUser = options.length === 0 ? [] : ["setpriv", ...options];
   // Shells start background jobs with INT and QUIT ignored and cannot undo it.
   const defaultSignals = tools.defaultSignals ? ["--default-signal"] : [];
-  return [...(tools.ownNiceness ? ownNiceness() : []), ...(hasSession ? [] : ["setsid"]), ...changeUser, "env", "-i", ...defaultSignals, "/bin/sh"];
+  return [...(tools.ownNiceness ? resetNiceness() : []), ...(hasSession ? [] : ["setsid"]), ...changeUser, "env", "-i", ...defaultSignals, "/bin/sh"];
 }
 
-/** Back to 0, which only root may do from above it. */
-function ownNiceness(): string[] {
+/** Resets the niceness to 0. Only root can lower it. */
+function resetNiceness(): string[] {
   const priority = getPriority();
   return priority < 0 || (priority > 0 && process.getuid?.() === 0) ? ["nice", "-n", String(-priority)] : [];
 }
 
-/** What the program is called by, if not by its path. */
-function ownNameOf(command: RunCommand): string | undefined {
+/** Returns the command's argv[0] if that differs from its path. */
+function customArgv0(command: RunCommand): string | undefined {
   const name = command.shell ? undefined : command.arguments[0];
   return command.shell || name === command.value ? undefined : name;
 }
 
-function commandWords(command: RunCommand): string[] {
+function commandArguments(command: RunCommand): string[] {
   if (command.shell) return ["/bin/sh", "-c", command.value];
   return [command.value, ...command.arguments.slice(1)];
 }
@@ -144,8 +144,8 @@ function assignment([name, value]: [string, string]): string {
   return `${name}=${value}`;
 }
 
-/** A word for a shell script. Throws `invalid` for a NUL byte. */
-export function quote(word: string): string {
-  if (word.includes("\0")) throw new MesarchError("invalid", "a command and its environment cannot contain NUL bytes");
-  return `'${word.replaceAll("'", "'\\''")}'`;
+/** Quotes an argument for a shell script. Throws `invalid` for a NUL byte. */
+export function quote(argument: string): string {
+  if (argument.includes("\0")) throw new MesarchError("invalid", "a command and its environment cannot contain NUL bytes");
+  return `'${argument.replaceAll("'", "'\\''")}'`;
 }

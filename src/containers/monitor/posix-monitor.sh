@@ -1,10 +1,10 @@
 #!/bin/sh
-# Stands in for monitor.sh on hosts without /proc, by what POSIX has. Usage: posix-monitor.sh RUN BOOT LAUNCHER...
+# Replaces monitor.sh on hosts without /proc, using POSIX features. Usage: posix-monitor.sh RUN BOOT LAUNCHER...
 #
-#   BOOT  name of the time since the host started
+#   BOOT  the boot id of the host
 #
-# RUN and LAUNCHER are as there, but for the session: here the command leads a process group, or at least is in the monitor's.
-# Kills are the agent's to carry out. The environment has ps(1) tell times as the agent reads them.
+# RUN and LAUNCHER are as in monitor.sh, but the command gets no session: it leads a process group, or else is in the monitor's group.
+# The agent carries out kills. The environment makes ps(1) print times in the format that the agent parses.
 
 # Appends the entry "$*"; true if it is the first of its kind.
 claim() {
@@ -16,14 +16,14 @@ has() {
   grep -q "^$1 " "$ledger"
 }
 
-# When process $1 started, as one word.
+# Prints the start time of process $1, without spaces.
 start_of() {
   ps -o lstart= -p "$1" | awk '{ $1 = $1; gsub(" ", "_"); print }'
 }
 
 become_task() {
   trap - TERM HUP INT QUIT USR1
-  # Of a request made from here on the agent knows whom to signal.
+  # For a kill requested after this point, the agent knows which process to signal.
   has kill && exit
   pid=$(exec sh -c 'echo "$PPID"')
   claim child "$pid" "$(start_of "$pid")" && exec "$@" < "$run/launch" 2>&3 3>&-
@@ -53,7 +53,7 @@ main() {
     sleep 1
   done
   sync
-  # What had no group of its own is in this one.
+  # A command without its own process group has left its processes in the monitor's group.
   kill -s KILL 0
 }
 

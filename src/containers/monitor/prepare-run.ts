@@ -15,21 +15,21 @@ import { writeMonitorScript } from "./monitor-script.ts";
 /** The errors of opening a directory, a symbolic link, a pipe or socket, and a running program. A task can put each in place of its log. */
 const NOT_A_LOG = ["EISDIR", "ELOOP", "ENXIO", "ETXTBSY"];
 
-/** Makes run directory and ledger, which is all a mark needs. Rejects with a system error. */
+/** Creates the run's directory and ledger, which is enough to record a mark. Rejects with a system error. */
 export async function prepareLedger(runDirectory: string): Promise<void> {
   await makeDirectory(runDirectory, 0o700);
   await createLedger(runDirectory);
 }
 
-/** Writes all that a monitor needs before it is spawned. Rejects with a system error, or `invalid`. */
+/** Writes the files that a monitor needs before it is spawned. Rejects with a system error, or `invalid`. */
 export async function prepareRun(runDirectory: string, spec: RunSpec, account: Account | undefined, tools: HostTools): Promise<void> {
   const script = launchScript(spec, tools);
-  // Where a run is attended the sandbox is that of another.
+  // An attended run uses the sandbox of another run.
   const isOwnSandbox = spec.attended !== true;
   const written = writtenLayer(spec.container);
   await Promise.all([prepareLedger(runDirectory), isOwnSandbox && makeSandbox(spec.sandbox, account)]);
   await Promise.all([
-    // An earlier monitor may be reading them.
+    // Replace the files atomically, because an earlier monitor may be reading them.
     replaceFile(join(runDirectory, "launch"), script, { mode: 0o600 }),
     writeMonitorScript(runDirectory),
     spec.note !== undefined && replaceFile(join(runDirectory, "note"), spec.note, { mode: 0o600 }),
@@ -44,7 +44,7 @@ export async function prepareRun(runDirectory: string, spec: RunSpec, account: A
  */
 export async function openOutput(sandbox: string, name: "stdout" | "stderr", account: Account | undefined): Promise<FileHandle> {
   const { O_APPEND, O_CREAT, O_WRONLY, O_NOFOLLOW, O_NONBLOCK } = constants;
-  // The sandbox belongs to the task's user, who must not choose where root writes, nor let it wait for a pipe's reader.
+  // The task's user owns the sandbox, and must not be able to redirect root's writes or block the agent on a pipe.
   const file = await open(join(sandbox, name), O_APPEND | O_CREAT | O_WRONLY | O_NOFOLLOW | O_NONBLOCK, 0o640).catch(
     (cause: NodeJS.ErrnoException) => {
       if (!NOT_A_LOG.includes(cause.code ?? "")) throw cause;
@@ -53,7 +53,7 @@ export async function openOutput(sandbox: string, name: "stdout" | "stderr", acc
   );
   try {
     const stat = await file.stat();
-    // An empty one was just made, now or before an agent died, and is given to the task.
+    // An empty file was just created, by this call or by an agent that then died, and is given to the task's user.
     const owner = stat.size === 0 || account === undefined ? stat : account;
     if (!isOwnLog(stat, owner)) throw new MesarchError("invalid", `${name} in ${sandbox} is not the file that the agent created`);
     if (account) await file.chown(account.uid, account.gid);
@@ -64,21 +64,21 @@ export async function openOutput(sandbox: string, name: "stdout" | "stderr", acc
   }
 }
 
-/** One that is there is taken over. Rejects with a system error. */
+/** Creates the sandbox, or takes over an existing one. Rejects with a system error. */
 export async function makeSandbox(sandbox: string, account: Account | undefined): Promise<void> {
   await makeDirectory(sandbox, 0o755);
-  // What a task writes may be secret, and its user's group may be everybody's.
+  // A task's files may be secret, and other users may share its user's group.
   await chmod(sandbox, 0o700);
   if (account) await chown(sandbox, account.uid, account.gid);
 }
 
-/** Of a container with an image: what it has of its own in its root. */
+/** Returns the directory of a container's writable layer, if it has an image. */
 function writtenLayer(container: RunSpec["container"]): string | undefined {
   const options = container?.root?.mounts.flatMap((mount) => (mount.type === "overlay" ? mount.options : [])) ?? [];
   return options.find((option) => option.startsWith("upperdir="))?.slice("upperdir=".length);
 }
 
-/** Where its files are, for log rotation, the count of its disk, and people. */
+/** Links to the run's files from its directory, for log rotation, disk usage measurement and operators. */
 async function link(runDirectory: string, name: "sandbox" | "written", target: string): Promise<void> {
   await symlink(target, join(runDirectory, name)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "EEXIST") throw error;

@@ -19,30 +19,30 @@ export interface MonitorSpec {
   readonly noNewPrivileges?: boolean;
   readonly tools: HostTools;
   readonly files: RunFiles;
-  /** Control groups that are another run's: it joins them, and leaves them as they are. */
+  /** The control groups of another run, which this run joins but does not modify. */
   readonly joined: readonly string[];
   /** The control groups of the monitor itself. Default: those of this process. */
   readonly ownGroups?: readonly string[] | undefined;
 }
 
 /**
- * Spawns a monitor that neither ends with this process nor holds anything of it. `onExit` is called when it has ended,
- * if this process sees that. Rejects with a system error; then nothing was spawned.
+ * Spawns a detached monitor that outlives this process and holds none of its resources. `onExit` is called if the monitor exits while
+ * this process is running. Rejects with a system error, in which case nothing was spawned.
  */
 export async function spawnMonitor(spec: MonitorSpec, onExit: () => void): Promise<void> {
   const { stdout, stderr, input } = spec.files;
-  const words = [
+  const args = [
     ...(spec.joined.length === 0 ? [] : joining(spec.joined)),
     ...launcher(spec.account, spec.tools, !hasProcessFiles, spec.noNewPrivileges),
   ];
-  const place = hasProcessFiles ? spec.controlGroups.join(" ") : bootId();
+  const groupsOrBootId = hasProcessFiles ? spec.controlGroups.join(" ") : bootId();
   const [program, ...before] = [...(spec.ownGroups === undefined ? [] : joining(spec.ownGroups)), spec.shell];
-  const monitor = spawn(program, [...before, monitorScriptPath(spec.runDirectory), spec.runDirectory, place, ...words], {
+  const monitor = spawn(program, [...before, monitorScriptPath(spec.runDirectory), spec.runDirectory, groupsOrBootId, ...args], {
     argv0: "sh",
     cwd: spec.sandbox,
     detached: true,
     env: { PATH: DEFAULT_PATH, ...(hasProcessFiles ? LOG_COPIER_ENVIRONMENT : TIMES) },
-    // The monitor needs the fourth for itself: see INPUT.
+    // The monitor uses descriptor 3 itself: see INPUT.
     stdio: ["ignore", stdout, stderr, ...(input === undefined ? [] : (["ignore", input] as const))],
   });
   monitor.once("exit", onExit);

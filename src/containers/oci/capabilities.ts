@@ -1,4 +1,4 @@
-/** What a container may do of what is root's alone. */
+/** Sets the Linux capabilities of a container. */
 import { MesarchError } from "../../base/errors.ts";
 import { DEFAULT_CAPABILITIES } from "../../model/privileges.ts";
 import type { RunContainer } from "../../ports/run-container.ts";
@@ -18,12 +18,12 @@ export const capabilities: Isolator = ({ process }, { container, user, ownCapabi
   const allowed = (names: Iterable<string>): string[] => [...names].filter((name) => ownCapabilities.has(name));
   const { addedCapabilities: added = [], droppedCapabilities } = container;
   const dropped = new Set(droppedCapabilities);
-  const isEach = container.isPrivileged === true || added.includes("CAP_ALL");
+  const grantsAll = container.isPrivileged === true || added.includes("CAP_ALL");
   const given = dropped.has("CAP_ALL") ? [] : (bounding ?? effective ?? DEFAULT_CAPABILITIES).filter((name) => !dropped.has(name));
-  const most = allowed(isEach ? [...ownCapabilities].filter((name) => !dropped.has(name)) : new Set([...given, ...added]));
-  // As after any change to a user who is not root, unless they are asked for.
-  const now = effective === undefined ? (user.uid === 0 ? most : []) : allowed(effective);
-  Object.assign(process.capabilities, { bounding: most, effective: now, permitted: now });
-  // Kept by what a user other than root executes.
-  if (effective !== undefined) Object.assign(process.capabilities, { inheritable: now, ambient: now });
+  const boundingSet = allowed(grantsAll ? [...ownCapabilities].filter((name) => !dropped.has(name)) : new Set([...given, ...added]));
+  // A user other than root starts without capabilities, as after setuid, unless the task requests them.
+  const effectiveSet = effective === undefined ? (user.uid === 0 ? boundingSet : []) : allowed(effective);
+  Object.assign(process.capabilities, { bounding: boundingSet, effective: effectiveSet, permitted: effectiveSet });
+  // Ambient capabilities survive an exec by a user other than root.
+  if (effective !== undefined) Object.assign(process.capabilities, { inheritable: effectiveSet, ambient: effectiveSet });
 };

@@ -1,4 +1,4 @@
-/** The configuration that an OCI runtime is given: made by isolators, each of which sees to one thing. Only what is used here is named. */
+/** Builds the OCI runtime configuration from isolators, each of which handles one aspect. The types declare only the fields in use. */
 import { type Login, loginEnvironment, type UserIds } from "../../model/run-user.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../ports/containers.ts";
 import type { RunContainer } from "../../ports/run-container.ts";
@@ -67,46 +67,46 @@ export interface Configuration {
   };
 }
 
-/** A run that becomes a container, with what is known of it only here. */
+/** A run that becomes a container, with the host-specific inputs of its configuration. */
 export interface ContainerOrder {
   readonly spec: RunSpec;
-  /** Its images are among its volumes. */
+  /** Its `volumes` include the image volumes. */
   readonly container: RunContainer;
   readonly user: ContainerUser;
-  /** Directory at which its root is mounted. */
+  /** The directory where the container's root is mounted. */
   readonly rootDirectory: string;
-  /** Of its control group, from where those are mounted. */
+  /** The path of the container's control group, relative to the cgroup mount point. */
   readonly groupPath: string;
-  /** Directories of the host that hold what is the agent's, or that of others' tasks. */
+  /** Host directories to hide, because they contain files of the agent or of other tasks. */
   readonly hidden: readonly string[];
-  /** Files that it has in the place of its image's, by their path. */
+  /** Host files that replace files of the image, by their path in the container. */
   readonly files: Readonly<Record<string, string>>;
-  /** What the agent itself may do: nobody can be given more. */
+  /** The agent's own capabilities. A container cannot get any others. */
   readonly ownCapabilities: ReadonlySet<string>;
-  /** Processes and threads that it may have; undefined: any number. */
+  /** The maximum number of processes and threads. Unlimited if absent. */
   readonly maxProcesses?: number;
   readonly swaps?: false;
-  /** The host has control groups of version 2. */
+  /** Whether the host uses cgroup v2. */
   readonly isUnified?: boolean;
   /** False if the host's control groups cannot limit swap. */
   readonly countsSwap?: boolean;
   /** False if the kernel does not have the mount option `rro`. */
   readonly hasRecursiveReadOnly?: boolean;
   readonly devices?: RunDevices | undefined;
-  /** The other devices of the host that it gets. */
+  /** The other host devices that the container gets. */
   readonly deviceNodes?: readonly DeviceNode[];
   readonly addedGroupIds?: readonly number[];
-  /** Replaces the default one. */
+  /** Replaces the default profile. */
   readonly seccompProfile?: SeccompProfile | undefined;
 }
 
 export interface ContainerUser extends UserIds {
-  /** Of an account of the host. For an account of the image, the runtime sets HOME as Docker does. */
+  /** Set for a host account. For an account of the image, the runtime sets HOME as Docker does. */
   readonly login?: Login | undefined;
 }
 
-/** Adds its part to the configuration; what others have added is there already, in the order below. */
-export type Isolator = (configuration: Configuration, order: ContainerOrder) => void;
+/** Adds one aspect to the configuration. Isolators run in the order below, and each sees the changes of the earlier ones. */
+export type Isolator = (configuration: Configuration, inputs: ContainerOrder) => void;
 
 const isolators: readonly Isolator[] = [
   filesystem,
@@ -122,8 +122,8 @@ const isolators: readonly Isolator[] = [
   addedGroups,
 ];
 
-export function configurationOf(order: ContainerOrder): Configuration {
-  const { spec, container, user, rootDirectory, groupPath } = order;
+export function configurationOf(inputs: ContainerOrder): Configuration {
+  const { spec, container, user, rootDirectory, groupPath } = inputs;
   const { command } = spec;
   const configuration: Configuration = {
     ociVersion: "1.0.2",
@@ -141,7 +141,7 @@ export function configurationOf(order: ContainerOrder): Configuration {
     mounts: [],
     linux: { namespaces: [], cgroupsPath: groupPath, resources: {}, maskedPaths: [], readonlyPaths: [] },
   };
-  for (const isolate of isolators) isolate(configuration, order);
+  for (const isolate of isolators) isolate(configuration, inputs);
   return configuration;
 }
 
@@ -153,7 +153,7 @@ export function processTerminal(size: WindowSize | undefined): Terminal {
   return size === undefined ? { terminal: false } : { terminal: true, consoleSize: { height: size.rows, width: size.columns } };
 }
 
-/** A name of its own is nothing that a runtime could give to a program. */
+/** A custom argv[0] is dropped, because an OCI runtime cannot set one. */
 export function processArguments(command: RunCommand): string[] {
   return command.shell ? ["/bin/sh", "-c", command.value] : [command.value, ...command.arguments.slice(1)];
 }

@@ -19,7 +19,7 @@ export const devices: Isolator = ({ linux }, { container, deviceNodes = [], devi
   ];
 };
 
-/** The runtime would create the node inside the volume that is mounted there. */
+/** Whether the node's path is at or below a taken path. The runtime would create such a node inside the volume mounted there. */
 function isCovered({ path }: DeviceNode, taken: ReadonlySet<string>): boolean {
   const components = path.split("/");
   return components.some((_, at) => taken.has(components.slice(0, at + 1).join("/")));

@@ -1,9 +1,9 @@
-/** What a container sees of files: its root, the kernel's own file systems, its sandbox and its volumes. */
+/** Sets up a container's file systems: its root, the kernel's pseudo file systems, its sandbox and its volumes. */
 import { join } from "node:path";
 import type { RunVolume } from "../../ports/run-container.ts";
 import type { Isolator, Mount } from "./configuration.ts";
 
-/** What tells of the host, or changes it. */
+/** Paths that expose information about the host or can modify it. */
 const MASKED = [
   "/proc/acpi",
   "/proc/asound",
@@ -41,7 +41,7 @@ export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidde
   };
   const hasWritableNames = container.nameFiles !== undefined && container.isReadOnly !== true;
   mounts.push(
-    // Of the host's root only: an image has none of this.
+    // Needed only with the host's root, because an image does not contain these directories.
     ...(container.root === undefined
       ? hidden.map((destination) => ({ destination, type: "tmpfs", source: "tmpfs", options: ["nosuid", "nodev", "mode=755"] }))
       : []),
@@ -59,7 +59,7 @@ export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidde
     { destination: "/sys/fs/cgroup", type: "cgroup", source: "cgroup", options: ["nosuid", "noexec", "nodev", "relatime", mode] },
     ...Object.entries(files).map(([path, file]) => (hasWritableNames ? writableFile(file, path) : bind(file, path, "ro"))),
     bind(spec.sandbox, container.sandbox, "rw"),
-    // None hides another that lies in it, in whatever order they were named.
+    // Mount parents first, so that no volume hides a volume nested in it.
     ...container.volumes.map(volumeMount).toSorted((a, b) => depthOf(a) - depthOf(b)),
   );
   if (container.isPrivileged === true || container.unmasksPaths === true) return;

@@ -1,4 +1,4 @@
-/** Files by which programs find other hosts: of an image they would be those of whoever made it. */
+/** Provides a container's name resolution files. The copies in an image would describe the machine that built it. */
 import { existsSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -20,12 +20,17 @@ export interface NameFileMounts {
  * `bundle` receives the container's own files, and `own` contains the host's, which need not have all of them.
  * A container with the root of the host gets no file that the host lacks, because its mount point would be created on the host.
  */
-export async function namesOfHost(bundle: string, rootDirectory: string, { root, nameFiles }: RunContainer, own = "/etc"): Promise<NameFileMounts> {
-  const isOnHost = (name: string): boolean => existsSync(join(own, name));
+export async function namesOfHost(
+  bundle: string,
+  rootDirectory: string,
+  { root, nameFiles }: RunContainer,
+  hostEtc = "/etc",
+): Promise<NameFileMounts> {
+  const isOnHost = (name: string): boolean => existsSync(join(hostEtc, name));
   const placed = (from: string, names: readonly string[]): Record<string, string> =>
     Object.fromEntries(names.map((name) => [`/etc/${name}`, join(from, name)]));
   const unlinked = root === undefined ? [] : [removeLinks(join(rootDirectory, "etc"))];
-  if (nameFiles === undefined) return { files: root === undefined ? {} : placed(own, NAMES.filter(isOnHost)), lines: unlinked };
+  if (nameFiles === undefined) return { files: root === undefined ? {} : placed(hostEtc, NAMES.filter(isOnHost)), lines: unlinked };
   const [initial, memory] = [join(bundle, "initial-names"), join(bundle, "names")];
   for (const directory of [initial, memory]) await mkdir(directory, { recursive: true, mode: 0o700 });
   for (const [name, text] of Object.entries(nameFiles)) await writeFile(join(initial, name), text);

@@ -9,7 +9,7 @@ const MAX_COMPONENTS = 64;
 
 interface Entry {
   readonly stats: Stats;
-  /** Of a symbolic link. */
+  /** Set for a symbolic link. */
   readonly target?: string;
 }
 

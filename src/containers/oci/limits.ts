@@ -1,4 +1,4 @@
-/** What a container may use of its host. */
+/** Sets the CPU, memory and process limits of a container. */
 import type { Isolator } from "./configuration.ts";
 import { OOM_GROUP, PERIOD_US, quotaOf, sharesOf } from "../cgroups/hierarchies.ts";
 import { effectiveLimits } from "./resource-overrides.ts";
@@ -14,10 +14,10 @@ export const limits: Isolator = ({ linux }, { spec, container, maxProcesses, swa
       ...(memoryBytes !== undefined &&
         Number.isFinite(memoryBytes) && {
           limit: memoryBytes,
-          // The bound of version 2 is for both together. That of version 1 is missing on many hosts, and `limit` could not be raised beyond it.
+          // For cgroup v2, `swap` limits memory plus swap. The v1 equivalent is missing on many hosts, and would prevent raising `limit`.
           ...(swaps === false && (isUnified === true ? { swap: memoryBytes } : { swappiness: 0 })),
         }),
-      // In version 1 the group around it sees to that.
+      // In cgroup v1, the parent group provides the reservation.
       ...(keptMemoryBytes !== undefined && isUnified === true && { reservation: keptMemoryBytes }),
     },
     ...(isUnified === true && { unified: { [OOM_GROUP]: "1" } }),

@@ -1,4 +1,4 @@
-/** The shell's line that mounts a part of a container's root. */
+/** Builds the shell command that mounts a part of a container's root. */
 import { dirname } from "node:path";
 import type { RootMount } from "../../ports/run-container.ts";
 import { quote } from "../monitor/launch-script.ts";
@@ -6,12 +6,12 @@ import { quote } from "../monitor/launch-script.ts";
 const DIRECTORIES = /^(lowerdir|upperdir|workdir)=(.*)$/;
 
 /**
- * The kernel takes one page of options, which the layers of a large image exceed: so they are named from where they all are. Since
- * version 2.39 mount(8) has another way to tell it, which takes 255 bytes for all layers, unless it is told to use the old one.
+ * The kernel accepts one page of mount options, which the layer paths of a large image exceed, so they are made relative to their common
+ * directory. Since version 2.39, mount(8) must also be forced to use mount(2), because the new mount API allows 255 bytes for all layers.
  */
 export function mountLine({ type, source, options }: RootMount, directory: string): string {
   const shared = type === "overlay" ? sharedDirectory(options) : undefined;
-  const words = [
+  const args = [
     "mount",
     "-t",
     type,
@@ -19,11 +19,11 @@ export function mountLine({ type, source, options }: RootMount, directory: strin
     source,
     directory,
   ];
-  const line = `LIBMOUNT_FORCE_MOUNT2=always ${words.map(quote).join(" ")}`;
+  const line = `LIBMOUNT_FORCE_MOUNT2=always ${args.map(quote).join(" ")}`;
   return shared === undefined ? line : `(cd ${quote(shared)} && ${line})`;
 }
 
-/** The deepest directory in which all of them are; undefined if there is none to speak of. */
+/** Returns the deepest common ancestor of the overlay's directories, or undefined if that is only "/" or ".". */
 function sharedDirectory(options: readonly string[]): string | undefined {
   const paths = options.flatMap((option) => DIRECTORIES.exec(option)?.[2]?.split(":") ?? []);
   if (paths.length === 0) return undefined;

@@ -1,4 +1,4 @@
-/** What a container sees of processes, memory, names and networks of its host. */
+/** Chooses which namespaces a container gets and which it shares. */
 import type { Isolator } from "./configuration.ts";
 
 export const namespaces: Isolator = (configuration, { container, isUnified }) => {
@@ -9,10 +9,10 @@ export const namespaces: Isolator = (configuration, { container, isUnified }) =>
   if ((container.cgroupNamespace ?? (isUnified === true ? "private" : "host")) === "private") own.push({ type: "cgroup" });
   if (container.sharesProcesses !== true) own.push({ type: "pid" });
   if (container.sharesMemory !== true) own.push({ type: "ipc", ...(container.groupIpc && { path: container.groupIpc.namespace }) });
-  // Where the network is that of the host, so is its name, unless another is asked for.
+  // A container on the host's network also has the host's name, unless it requests another.
   if (hostname !== undefined || domainname !== undefined || (network !== undefined && container.sharesHostname !== true)) own.push({ type: "uts" });
   if (hostname !== undefined) configuration.hostname = hostname;
-  // runc knows the field `domainname` only since 1.2.
+  // runc supports the field `domainname` only since 1.2.
   if (domainname !== undefined) (configuration.linux.sysctl ??= {})["kernel.domainname"] = domainname;
   if (network !== undefined) own.push({ type: "network", path: network.namespace });
 };

@@ -1,11 +1,11 @@
-/** Limits of each process in a container. */
+/** Sets the per-process resource limits (rlimits) of a container. */
 import { readFileSync } from "node:fs";
 import type { Isolator } from "./configuration.ts";
 
-/** What the kernel takes for no limit, as near as a double comes to it. */
+/** The closest double to the kernel's RLIM_INFINITY. */
 export const NO_LIMIT = 2 ** 64;
 
-/** In the order of the kernel's numbers, which is that of /proc/self/limits. */
+/** Ordered by the kernel's resource numbers, like the rows of /proc/self/limits. */
 const TYPES = "CPU FSIZE DATA STACK CORE RSS NPROC NOFILE MEMLOCK AS LOCKS SIGPENDING MSGQUEUE NICE RTPRIO RTTIME".split(" ");
 
 /** Returns the hard limits of this process, which every task inherits, by names such as RLIMIT_NOFILE. */

@@ -1,6 +1,6 @@
 /**
- * Runs that are containers: the command of such a run is `runc`, under the same monitor as any other. Its root is mounted just
- * before, in a mount namespace of its own, so that nothing is left mounted however it ends.
+ * Runs containers. The command of a container's run is `runc`, under the same monitor as any other command. The root is mounted just
+ * before runc starts, in a separate mount namespace, so that no mounts remain however the run ends.
  */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -50,10 +50,10 @@ import { recordProgram, type RuntimeFiles, runtimeFiles } from "./runtime-files.
 import { readyImages, readySecrets, readyVolumes, stageVolumes } from "./volumes.ts";
 
 const run = promisify(execFile);
-/** Node has it; the compiler's library does not say so yet. */
+/** Node has `JSON.rawJSON`, but TypeScript's library does not declare it yet. */
 const raw = JSON as unknown as { rawJSON(text: string): unknown };
 
-/** In the directory of a run. */
+/** Names below the directory of a run. */
 const BUNDLE = "container";
 const ROOT = "root";
 const IMAGES = "images";
@@ -62,26 +62,26 @@ const STATE = "state";
 const USERS = "users.json";
 const MOUNTS = "mounts.sh";
 
-/** Where users of a container are looked up, for those who come later. */
+/** The image layers in which to look up users, stored for commands that enter the container later. */
 interface Users {
   readonly layers: readonly string[] | undefined;
 }
 
-/** What is run beside the command of a container. */
+/** A command to execute in a running container. */
 export interface Visitor extends Pick<RunSpec, "command" | "environment" | "terminal" | "sandbox" | "grant"> {
   readonly user: string | undefined;
-  /** Default: that of the container. */
+  /** Defaults to the container's group. */
   readonly group?: VisitorGroup | undefined;
   readonly files: RuntimeFiles;
 }
 
-/** Descriptor at which the runtime finds what to run. */
-const VISIT = 9;
-const LOOKS = 500;
-const LOOK_MS = 10;
+/** The descriptor from which the runtime reads the process specification. */
+const PROCESS_FD = 9;
+const MAX_POLLS = 500;
+const POLL_MS = 10;
 
-/** Prints where runc is. Since 1.1 it has the options that are used here. */
-const TRIAL = [
+/** Prints the path of runc, if it has the options used here. They exist since runc 1.1. */
+const PROBE = [
   "runc=$(PATH=$PATH:$1 && command -v runc) && case $runc in /*) ;; *) false ;; esac",
   '"$runc" run --help | grep -q -e --keep',
   '"$runc" exec --help | grep -q -e --cgroup',
@@ -89,21 +89,21 @@ const TRIAL = [
   'printf %s "$runc"',
 ].join(" && ");
 
-/** Those of the kernel begin here in the protocol, in its order. */
+/** The protocol's enum lists the kernel's capabilities in the kernel's order, starting at this value. */
 const FIRST_CAPABILITY = Capability.CHOWN;
 
 export interface ContainerRuntimeOptions {
-  /** Directories in which runs have theirs. */
+  /** The directories that contain run directories. */
   readonly runs: readonly string[];
-  /** Directories that no container sees, but for its own sandbox. */
+  /** Directories that are hidden from containers, except for each container's own sandbox. */
   readonly hidden: readonly string[];
-  /** Processes and threads in one container. */
+  /** The maximum number of processes and threads in one container. */
   readonly maxProcesses?: number | undefined;
-  /** False: what is beyond a memory limit is not swapped out. */
+  /** If false, memory beyond a container's limit is not swapped out. */
   readonly swaps?: boolean | undefined;
-  /** The directory of the named volumes. Absent: a task that names one is refused. */
+  /** The directory of the named volumes. If it is absent, a task that uses a named volume is refused. */
   readonly namedVolumes?: string | undefined;
-  /** Replaces the default one. */
+  /** Replaces the default profile. */
   readonly seccompProfile?: SeccompProfile | undefined;
   /** Whether the kernel has the mount option `rro`. By default its version decides. */
   readonly hasRecursiveReadOnly?: boolean;
@@ -120,10 +120,10 @@ export class ContainerRuntime {
     this.#runc = runc;
   }
 
-  /** Looks in the system's directories, then on the agent's PATH. Undefined where no runc works, and `onProblem` is told why. */
+  /** Searches the system directories for runc, then the agent's PATH. If runc does not work, calls `onProblem` and returns undefined. */
   static async open(options: ContainerRuntimeOptions, onProblem: (problem: unknown) => void = () => {}): Promise<ContainerRuntime | undefined> {
     try {
-      const { stdout } = await run("/bin/sh", ["-c", TRIAL, "sh", process.env["PATH"] ?? DEFAULT_PATH], { env: { PATH: DEFAULT_PATH } });
+      const { stdout } = await run("/bin/sh", ["-c", PROBE, "sh", process.env["PATH"] ?? DEFAULT_PATH], { env: { PATH: DEFAULT_PATH } });
       return new ContainerRuntime(options, stdout);
     } catch (error) {
       onProblem(error);
@@ -214,11 +214,14 @@ export class ContainerRuntime {
     });
   }
 
-  /** A run is seen before its container is made, and has its limits: resolves then, or after a while. Undefined: the run is none. */
+  /**
+   * Waits a bounded time until the runtime has created the container and set its limits, which happens after the run becomes visible.
+   * Returns the bundle directory, or undefined if the run is not a container.
+   */
   async made(runId: string): Promise<string | undefined> {
     const bundle = this.#options.runs.map((directory) => join(directory, runId, BUNDLE)).find(existsSync);
     if (bundle === undefined) return undefined;
-    for (let look = 0; look < LOOKS && !existsSync(join(bundle, STATE, runId, "state.json")); look += 1) await pause(LOOK_MS);
+    for (let attempt = 0; attempt < MAX_POLLS && !existsSync(join(bundle, STATE, runId, "state.json")); attempt += 1) await pause(POLL_MS);
     return bundle;
   }
 
@@ -226,22 +229,22 @@ export class ContainerRuntime {
    * Like `enter`, for a nested container: it gets its own sandbox, which this creates for `owner` and mounts into the container.
    * `runDirectory` is that of the nested run.
    */
-  async nest(runId: string, runDirectory: string, visitor: Visitor): Promise<{ readonly command: RunCommand; readonly owner: Account } | undefined> {
+  async nest(runId: string, runDirectory: string, execSpec: Visitor): Promise<{ readonly command: RunCommand; readonly owner: Account } | undefined> {
     const bundle = await this.made(runId);
     if (bundle === undefined) return undefined;
     const configuration = await readConfiguration(bundle);
-    const { uid, gid } = await visitorUser(bundle, configuration, visitor);
+    const { uid, gid } = await execUser(bundle, configuration, execSpec);
     const owner = { name: String(uid), uid, gid };
     await makeDirectory(runDirectory, 0o700);
-    await makeSandbox(visitor.sandbox, owner);
-    if (nestedSandboxPath(bundle, configuration, visitor.sandbox) !== undefined) {
+    await makeSandbox(execSpec.sandbox, owner);
+    if (nestedSandboxPath(bundle, configuration, execSpec.sandbox) !== undefined) {
       const state = JSON.parse(await readFile(join(bundle, STATE, runId, "state.json"), "utf8")) as { readonly init_process_pid: number };
-      await mountNestedSandbox(bundle, state.init_process_pid, visitor.sandbox, runDirectory);
+      await mountNestedSandbox(bundle, state.init_process_pid, execSpec.sandbox, runDirectory);
     }
-    return { command: (await this.enter(runId, visitor))!, owner };
+    return { command: (await this.enter(runId, execSpec))!, owner };
   }
 
-  /** What runs a command in the container of that run, as its user unless another is named. Undefined: the run is none. */
+  /** Returns a command that executes `given` in the run's container, by default as its user. Returns undefined if the run is not a container. */
   async enter(runId: string, given: Visitor): Promise<RunCommand | undefined> {
     const { command, environment, terminal, group, sandbox } = given;
     const bundle = await this.made(runId);
@@ -250,32 +253,32 @@ export class ContainerRuntime {
     const process = { ...configuration.process, env: programEnvironment(configuration.process.env) };
     const nestedSandbox = basename(sandbox) === runId ? undefined : nestedSandboxPath(bundle, configuration, sandbox);
     const file = join(bundle, `visitor-${randomBytes(8).toString("hex")}.json`);
-    // Where it is, the container knows better.
-    const kept = nestedSandbox !== undefined && "PATH" in environment ? /^MESOS_SANDBOX=/ : /^(?:MESOS_SANDBOX|PATH)=/;
-    const places = process.env.filter((variable) => kept.test(variable));
-    const visitor: Process = {
+    // The container's values of these variables take precedence, because they are paths inside it.
+    const preserved = nestedSandbox !== undefined && "PATH" in environment ? /^MESOS_SANDBOX=/ : /^(?:MESOS_SANDBOX|PATH)=/;
+    const preservedVariables = process.env.filter((variable) => preserved.test(variable));
+    const execSpec: Process = {
       ...process,
       ...processTerminal(terminal),
-      user: await visitorUser(bundle, configuration, given),
+      user: await execUser(bundle, configuration, given),
       cwd: nestedSandbox ?? process.cwd,
       args: processArguments(command),
       env: [
         ...process.env,
         ...processEnvironment(environment),
-        ...places,
+        ...preservedVariables,
         ...(nestedSandbox === undefined ? [] : [`MESOS_SANDBOX=${nestedSandbox}`]),
       ],
     };
-    await writeFile(file, inJson(visitor), { mode: 0o600 });
-    // There may be one every second for years, so none leaves its file.
+    await writeFile(file, inJson(execSpec), { mode: 0o600 });
+    // Delete the file once it is open, because a check may run every second for years.
     const opened = [
-      ...relayed(terminal),
-      `exec ${VISIT}< ${quote(file)}`,
+      ...disableOutputProcessing(terminal),
+      `exec ${PROCESS_FD}< ${quote(file)}`,
       `rm ${quote(file)}`,
       ...(group === undefined ? [] : [`mkdir -p ${quote(group.directory)}`]),
     ];
-    const place = group === undefined ? [] : ["--cgroup", group.name];
-    const runtime = this.#runcLine(bundle, given.files, "exec", "--process", `/proc/self/fd/${VISIT}`, ...place, runId);
+    const groupArguments = group === undefined ? [] : ["--cgroup", group.name];
+    const runtime = this.#runcLine(bundle, given.files, "exec", "--process", `/proc/self/fd/${PROCESS_FD}`, ...groupArguments, runId);
     return { shell: true, value: [...opened, `exec ${runtime}`].join(" && ") };
   }
 
@@ -286,12 +289,14 @@ export class ContainerRuntime {
     const runtime = this.#runcLine(bundle, files, "run", "--keep", "--bundle", bundle, runId);
     // The errors of these commands go to the runtime's log, and to the task's if the runtime is not reached.
     const logErrors = `exec 8>&2 2>> ${quote(files.log)} && trap ${quote(`cat ${quote(files.log)} >&8`)} EXIT`;
-    return [logErrors, ...ownGroups.map(moveInto), ...mounts, ...more, ...relayed(terminal), `exec ${runtime} 2>&8 8>&-`].join(" &&\n");
+    return [logErrors, ...ownGroups.map(moveInto), ...mounts, ...more, ...disableOutputProcessing(terminal), `exec ${runtime} 2>&8 8>&-`].join(
+      " &&\n",
+    );
   }
 
-  #runcLine(bundle: string, { log, pid }: RuntimeFiles, action: "run" | "exec", ...words: readonly string[]): string {
+  #runcLine(bundle: string, { log, pid }: RuntimeFiles, action: "run" | "exec", ...args: readonly string[]): string {
     const options = ["--root", join(bundle, STATE), "--log", log, "--log-format", "json"];
-    return [this.#runc, ...options, action, "--pid-file", pid, ...words].map(quote).join(" ");
+    return [this.#runc, ...options, action, "--pid-file", pid, ...args].map(quote).join(" ");
   }
 }
 
@@ -306,7 +311,7 @@ async function readConfiguration(bundle: string): Promise<Configuration> {
   return JSON.parse(await readFile(join(bundle, "config.json"), "utf8")) as Configuration;
 }
 
-async function visitorUser(bundle: string, { process }: Configuration, { user, grant }: Visitor): Promise<Process["user"]> {
+async function execUser(bundle: string, { process }: Configuration, { user, grant }: Visitor): Promise<Process["user"]> {
   if (user === undefined) return process.user;
   const { layers } = JSON.parse(await readFile(join(bundle, USERS), "utf8")) as Users;
   const found = await findRunUser(user, layers, grant, "host");
@@ -314,24 +319,23 @@ async function visitorUser(bundle: string, { process }: Configuration, { user, g
   return processUser(grant !== undefined && process.user.additionalGids === undefined ? { ...found, groups: [] } : found);
 }
 
-/** What comes from the terminal of a container is complete. The runtime says so to that around it, but only after the first of it has gone through. */
-function relayed(terminal: WindowSize | undefined): string[] {
+/** Disables output processing on the outer terminal, because the container's terminal does it. The runtime does so too, but too late. */
+function disableOutputProcessing(terminal: WindowSize | undefined): string[] {
   return terminal === undefined ? [] : ["{ stty -opost || :; }"];
 }
 
-/** All of the run: who holds its terminal, too. */
+/** Returns a shell command that moves all processes of the run into `group`, including the holder of its terminal. */
 function moveInto(group: string): string {
   const [from, to] = [dirname(group), group].map((directory) => quote(join(directory, "cgroup.procs")));
   return `mkdir -p ${quote(group)} && echo 0 > ${to} && { while read -r other; do echo "$other" > ${to}; done < ${from}; :; }`;
 }
 
-/** All that the host has mounted, but for what the kernel shows: the container gets that of its own. */
+/** Bind-mounts the host's whole tree except /proc, /sys and /dev, of which the container gets its own. */
 function hostRoot(directory: string): string[] {
   const own = ["proc", "sys", "dev"].map((name) => quote(join(directory, name))).join(" ");
   return [`mount --rbind / ${quote(directory)}`, `{ umount --recursive --lazy ${own} 2> /dev/null || :; }`];
 }
 
-/** Whether the run with this directory is one. */
 function isContainer(runDirectory: string): boolean {
   return existsSync(join(runDirectory, BUNDLE));
 }
@@ -341,15 +345,15 @@ export function isUnderRuntime(runDirectory: string): boolean {
   return isContainer(runDirectory) || hasNestedSandbox(runDirectory);
 }
 
-/** Removes what the runtime left in the run's directory. Nothing is mounted there, so nothing but that is removed. */
+/** Removes the runtime's files from the run's directory. Nothing is mounted there, so no other files can be deleted. */
 export async function removeContainer(runDirectory: string): Promise<void> {
   const bundle = join(runDirectory, BUNDLE);
   await unmountNestedSandbox(runDirectory);
-  await rmdir(join(bundle, ROOT)).catch(unlessMissing);
+  await rmdir(join(bundle, ROOT)).catch(ignoreMissing);
   await rm(bundle, { recursive: true, force: true });
 }
 
-/** With the largest number of the kernel, which no double holds, where there is no limit. */
+/** Serializes a configuration. `NO_LIMIT` is written as 2^64 - 1, which a double cannot represent. */
 export function inJson(value: unknown): string {
   return JSON.stringify(value, (_, each: unknown) => (each === NO_LIMIT ? raw.rawJSON(String(2n ** 64n - 1n)) : each));
 }
@@ -360,6 +364,6 @@ function ownCapabilities(): ReadonlySet<string> {
   return new Set(known.flatMap(([name, number]) => ((mask >> BigInt(number - FIRST_CAPABILITY)) & 1n ? [`CAP_${name}`] : [])));
 }
 
-function unlessMissing(error: NodeJS.ErrnoException): void {
+function ignoreMissing(error: NodeJS.ErrnoException): void {
   if (error.code !== "ENOENT") throw error;
 }

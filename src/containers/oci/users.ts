@@ -6,7 +6,7 @@ import type { ContainerUser } from "./configuration.ts";
 import { readImageFile } from "./image-files.ts";
 
 const ROOT: ContainerUser = { uid: 0, gid: 0, groups: [] };
-/** Of an account file. Images are untrusted. */
+/** The size limit of an account file, because images are untrusted. */
 const MAX_BYTES = 1024 * 1024;
 /** As in Docker. */
 const MAX_ID = 2 ** 31 - 1;
@@ -44,9 +44,9 @@ function loginOf(name: string, uid: number, passwd: readonly Row[]): NonNullable
   return { name, home: passwd.find(([, , id]) => id === String(uid))?.[5] };
 }
 
-/** Every image has root, and every number, whether or not it lists them. */
+/** Root and numeric uids are valid in every image, even if its passwd file does not list them. */
 function inImage(name: string, passwd: readonly Row[], groups: readonly Row[]): ContainerUser | undefined {
-  const account = passwd.find(([called, , uid]) => called === name || uid === name);
+  const account = passwd.find(([entryName, , uid]) => entryName === name || uid === name);
   if (account === undefined) {
     const uid = name === "root" ? 0 : numberOf(name);
     return uid === undefined ? undefined : { uid, gid: 0, groups: [] };
@@ -67,7 +67,7 @@ async function outsideImage(name: string, passwd: readonly Row[], mayUseHost: bo
 }
 
 async function groupId(group: string, groups: readonly Row[], mayUseHost: boolean): Promise<number> {
-  const listed = groups.find(([called]) => called === group)?.[2];
+  const listed = groups.find(([entryName]) => entryName === group)?.[2];
   const id = listed === undefined ? (group === "root" ? 0 : numberOf(group)) : Number(listed);
   if (id !== undefined) return id;
   if (mayUseHost) return findGroupId(group);

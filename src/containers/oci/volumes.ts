@@ -1,4 +1,4 @@
-/** What a container is to see of its host and its sandbox, made ready for the runtime, which makes whatever is missing as root. */
+/** Prepares the volumes of a container. Otherwise the runtime would create any missing paths as root. */
 import { existsSync } from "node:fs";
 import { chown, lstat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
@@ -14,10 +14,10 @@ import type { ContainerUser } from "./configuration.ts";
 import { mountLine } from "./mount-line.ts";
 import { checkPathInVolume, openInSandbox, stageVolume } from "./volume-sources.ts";
 
-/** With sources that are there. Rejects with a system error, or `invalid`. */
+/** Returns the volumes, after creating their sources where required. Rejects with a system error, or `invalid`. */
 export async function readyVolumes(container: RunContainer, sandbox: string, user: ContainerUser): Promise<RunVolume[]> {
   const { volumes } = container;
-  await checkPlaces(container, sandbox, user);
+  await checkTargets(container, sandbox, user);
   return Promise.all(
     volumes.map(async (volume) => {
       const { source, within = sandbox, isMade } = volume;
@@ -28,14 +28,14 @@ export async function readyVolumes(container: RunContainer, sandbox: string, use
   );
 }
 
-/** Like `readyVolumes`, for a restricted run: the shell commands mount each source in `directory`, from where it is a volume. */
+/** Like `prepareVolumes`, for a restricted run. The shell commands mount each source below `directory`, and the volumes refer to those mounts. */
 export async function stageVolumes(
   container: RunContainer,
   { sandbox, grant }: { readonly sandbox: string; readonly grant: RunGrant },
   user: ContainerUser,
   directory: string,
 ): Promise<{ volumes: RunVolume[]; lines: string[] }> {
-  await checkPlaces(container, sandbox, user);
+  await checkTargets(container, sandbox, user);
   if (container.root !== undefined) await checkPathsInVolumes(container, user, grant);
   const volumes = container.volumes.map((volume, at) => ({ ...volume, source: join(directory, String(at)) }));
   const lines: string[] = [];
@@ -57,13 +57,13 @@ async function makeWithin(sandbox: string, path: string, user: ContainerUser): P
   return join(sandbox, ...pathComponents(path));
 }
 
-async function checkPlaces({ root, volumes, images = [], secrets = [] }: RunContainer, sandbox: string, user: ContainerUser): Promise<void> {
-  if (root === undefined) for (const { target } of [...images, ...secrets, ...volumes]) await checkPlace(target, sandbox, user);
+async function checkTargets({ root, volumes, images = [], secrets = [] }: RunContainer, sandbox: string, user: ContainerUser): Promise<void> {
+  if (root === undefined) for (const { target } of [...images, ...secrets, ...volumes]) await checkTarget(target, sandbox, user);
 }
 
 /**
- * Images that a container sees below its root: these lines of a shell mount them in `directory`, from where they are volumes. The
- * runtime itself has no room for the names of all layers that an image may have.
+ * Prepares image volumes. The shell commands mount the images below `directory`, and the volumes refer to those mounts. The runtime
+ * cannot mount them itself, because the layer paths of an image may be too long for it.
  */
 export async function readyImages(images: RunContainer["images"] = [], directory: string): Promise<{ volumes: RunVolume[]; lines: string[] }> {
   const volumes = images.map(({ target, isReadOnly }, at) => ({ source: join(directory, String(at)), target, isReadOnly }));
@@ -72,8 +72,8 @@ export async function readyImages(images: RunContainer["images"] = [], directory
 }
 
 /**
- * Secrets that a container sees as files: these lines of a shell move them into memory that is mounted for this run alone, which the
- * kernel never swaps out. The journal has them on the same disk, so they may wait there.
+ * Prepares secrets that are mounted as files. The shell commands move them into a ramfs private to this run, which is never swapped out.
+ * Storing them on disk until then is acceptable, because the journal on the same disk also contains them.
  */
 export async function readySecrets(
   secrets: RunContainer["secrets"] = [],
@@ -81,26 +81,26 @@ export async function readySecrets(
   { uid, gid }: ContainerUser,
 ): Promise<{ volumes: RunVolume[]; lines: string[] }> {
   if (secrets.length === 0) return { volumes: [], lines: [] };
-  const [waiting, memory] = [join(bundle, "secrets"), join(bundle, "memory")];
-  for (const directory of [waiting, memory]) await makeDirectory(directory, 0o700);
+  const [staging, memory] = [join(bundle, "secrets"), join(bundle, "memory")];
+  for (const directory of [staging, memory]) await makeDirectory(directory, 0o700);
   for (const [at, { data, isReadOnly }] of secrets.entries()) {
-    const file = join(waiting, String(at));
+    const file = join(staging, String(at));
     await replaceFile(file, data, { mode: isReadOnly ? 0o400 : 0o600 });
     await chown(file, uid, gid);
   }
   return {
     volumes: secrets.map(({ target, isReadOnly }, at) => ({ source: join(memory, String(at)), target, isReadOnly })),
-    lines: [`mount -t ramfs -o mode=700 secrets ${quote(memory)}`, `mv ${quote(waiting)}/* ${quote(memory)}`],
+    lines: [`mount -t ramfs -o mode=700 secrets ${quote(memory)}`, `mv ${quote(staging)}/* ${quote(memory)}`],
   };
 }
 
-/** What a task asks for in vain says nothing of how its host is. */
+/** Throws `refused`, because a path that a task requests and that cannot be created does not indicate an unhealthy host. */
 function refuse(source: string, cause: unknown): never {
   throw new MesarchError("refused", `volume ${JSON.stringify(source)} cannot be created on the host: ${fileTrouble(cause)}`, { cause });
 }
 
-/** For a container that has the root of its host: a path that is made there would stay, and mean something to others. */
-async function checkPlace(target: string, sandbox: string, user: ContainerUser): Promise<void> {
+/** Checks a mount point of a container that uses the host's root. A path created there would persist and affect other processes. */
+async function checkTarget(target: string, sandbox: string, user: ContainerUser): Promise<void> {
   const isOnHost = target.startsWith("/");
   if (isOnHost && existsSync(target)) return;
   if (isOnHost) {
@@ -112,7 +112,7 @@ async function checkPlace(target: string, sandbox: string, user: ContainerUser):
       },
     );
   }
-  const place = join(await makeWithin(sandbox, dirname(target), user), basename(target));
-  const found = await lstat(place).catch(() => undefined);
+  const mountPoint = join(await makeWithin(sandbox, dirname(target), user), basename(target));
+  const found = await lstat(mountPoint).catch(() => undefined);
   if (found?.isSymbolicLink() === true) throw new MesarchError("invalid", `volume ${JSON.stringify(target)} is a symbolic link`);
 }

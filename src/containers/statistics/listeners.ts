@@ -1,14 +1,14 @@
-/** Who listens on which TCP ports of the host, as `/proc` tells it. */
+/** Finds the TCP ports of the host on which each run listens, using `/proc`. */
 import { readdir, readFile, readlink } from "node:fs/promises";
 
-/** Of a socket that listens, in /proc/net/tcp. */
-const LISTENS = "0A";
+/** The state of a listening socket in /proc/net/tcp. */
+const TCP_LISTEN = "0A";
 
 export class Listeners {
-  /** Of sockets that listened at the last look, by inode: the run that has it, if any. */
+  /** Maps the inode of each listening socket at the last scan to the run that owns it, if any. */
   #owners = new Map<string, string | undefined>();
 
-  /** The ports of each run that listens. What its processes have open is looked at only when a socket is new. */
+  /** Returns the listening ports by run. The descriptors of processes are scanned only when a new socket appears. */
   async of(runIds: readonly string[], processesIn: (runId: string) => readonly number[]): Promise<Map<string, number[]>> {
     const sockets = new Map((await Promise.all(["tcp", "tcp6"].map(readTable))).flat());
     if ([...sockets.keys()].some((inode) => !this.#owners.has(inode))) {
@@ -32,11 +32,11 @@ async function readTable(name: string): Promise<[inode: string, port: number][]>
   return listening(text);
 }
 
-/** `table`: as in /proc/net/tcp. */
+/** Returns the listening sockets of a table in the format of /proc/net/tcp. */
 export function listening(table: string): [inode: string, port: number][] {
   return table.split("\n").flatMap((line) => {
     const [, local = "", , state, , , , , , inode = ""] = line.trim().split(/\s+/);
-    return state === LISTENS ? [[inode, parseInt(local.split(":")[1]!, 16)] as [string, number]] : [];
+    return state === TCP_LISTEN ? [[inode, parseInt(local.split(":")[1]!, 16)] as [string, number]] : [];
   });
 }
 
@@ -44,7 +44,7 @@ export function listening(table: string): [inode: string, port: number][] {
 async function socketsOf(processes: Iterable<number>): Promise<string[]> {
   const found: string[] = [];
   for (const pid of processes) {
-    // It may end meanwhile.
+    // The process may have exited.
     const files = await readdir(`/proc/${pid}/fd`).catch(() => []);
     const links = await Promise.all(files.map((file) => readlink(`/proc/${pid}/fd/${file}`).catch(() => "")));
     found.push(...links.flatMap((link) => /^socket:\[(\d+)\]$/.exec(link)?.[1] ?? []));

@@ -1,9 +1,9 @@
-/** What goes through networks that are not those of the host, as the kernel counts it for each of them. */
+/** Reads the kernel's traffic counters for network namespaces other than the host's. */
 import { readFileSync, readlinkSync } from "node:fs";
 import type { RunUsage } from "../../ports/containers.ts";
 
-/** As the columns of the file have them: received, then sent. */
-const COUNTED = [
+/** The columns of /proc/PID/net/dev: received, then sent. */
+const COLUMNS = [
   "netRxBytes",
   "netRxPackets",
   "netRxErrors",
@@ -15,11 +15,11 @@ const COUNTED = [
   "netTxDropped",
 ] as const;
 
-/** Of the network that a process is in, without its loopback; nothing where that is ours. */
+/** Returns the traffic of a process's network namespace, excluding loopback. The result is empty for the agent's own namespace. */
 export function trafficOf(pid: number): RunUsage {
   try {
-    const [own, its] = ["self", pid].map((each) => readlinkSync(`/proc/${each}/ns/net`));
-    return own === its ? {} : parseTraffic(readFileSync(`/proc/${pid}/net/dev`, "latin1"));
+    const [own, other] = ["self", pid].map((each) => readlinkSync(`/proc/${each}/ns/net`));
+    return own === other ? {} : parseTraffic(readFileSync(`/proc/${pid}/net/dev`, "latin1"));
   } catch {
     return {};
   }
@@ -29,5 +29,5 @@ export function parseTraffic(text: string): RunUsage {
   const interfaces = [...text.matchAll(/^ *(\S+):(.*)$/gm)].filter(([, name]) => name !== "lo");
   const counts = interfaces.map(([, , numbers = ""]) => numbers.trim().split(/\s+/).map(BigInt));
   const total = (column: number): bigint => counts.reduce((sum, each) => sum + (each[column] ?? 0n), 0n);
-  return Object.fromEntries(COUNTED.flatMap((name, column) => (name === undefined ? [] : [[name, total(column)]])));
+  return Object.fromEntries(COLUMNS.flatMap((name, column) => (name === undefined ? [] : [[name, total(column)]])));
 }

@@ -1,4 +1,4 @@
-/** What processes use, from /proc: for hosts that have no control groups, or do not count there. */
+/** Reads the resource usage of processes from /proc, for hosts without control groups or without their accounting. */
 import { readdirSync, readFileSync } from "node:fs";
 import type { RunUsage } from "../../ports/containers.ts";
 import { descendants, TICKS_PER_SECOND } from "../host/process-identity.ts";
@@ -11,7 +11,7 @@ interface ProcessUse {
   readonly residentBytes: number;
 }
 
-/** By the session that they belong to: each run has one of its own. */
+/** Sums the usage by session. Each run has its own session. */
 export function usageBySession(): Map<number, RunUsage> {
   const processes = readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? (useOf(Number(name)) ?? []) : []));
   return new Map([...Map.groupBy(processes, ({ session }) => session)].map(([session, own]) => [session, sumOf(own)]));
@@ -22,25 +22,25 @@ export function usageOfAll(pids: readonly number[]): RunUsage {
 }
 
 /**
- * Changes whenever this process, or one that it started, is given a processor: who waits for a disk or a file server that does
- * not answer never is. Undefined where the host does not tell.
+ * Returns a value that changes whenever the process or a descendant is scheduled. It stays the same while they are blocked on an
+ * unresponsive disk or file server. Returns undefined if the host has no scheduler statistics.
  */
 export function turnsOf(pid: number): string | undefined {
-  const own = turnsOfOne(pid);
-  return own && [own, ...descendants(pid).map(turnsOfOne)].join();
+  const own = schedulerStats(pid);
+  return own && [own, ...descendants(pid).map(schedulerStats)].join();
 }
 
-function turnsOfOne(pid: number): string | undefined {
+function schedulerStats(pid: number): string | undefined {
   try {
-    // The one is exact, the other knows of all threads. Some kernels count nothing, which is told as zeros.
-    const [turns, stat] = ["schedstat", "stat"].map((name) => readFileSync(`/proc/${pid}/${name}`, "latin1"));
-    return turns!.startsWith("0 ") ? undefined : `${turns} ${stat}`;
+    // schedstat is exact, while stat covers all threads. Kernels without scheduler statistics report zeros.
+    const [schedstat, stat] = ["schedstat", "stat"].map((name) => readFileSync(`/proc/${pid}/${name}`, "latin1"));
+    return schedstat!.startsWith("0 ") ? undefined : `${schedstat} ${stat}`;
   } catch {
     return undefined;
   }
 }
 
-/** Undefined for a process that is not there. */
+/** Returns undefined if the process does not exist. */
 function useOf(pid: number): ProcessUse | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
@@ -49,7 +49,7 @@ function useOf(pid: number): ProcessUse | undefined {
       .slice(stat.lastIndexOf(")") + 2)
       .split(" ")
       .map(Number);
-    // With those of its children that ended.
+    // The times include those of children that have exited.
     const [user = 0, system = 0, childrenUser = 0, childrenSystem = 0] = fields.slice(11, 15);
     const resident = /^VmRSS:\s*(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, "latin1"))?.[1] ?? 0;
     return {
