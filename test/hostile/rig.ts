@@ -9,6 +9,7 @@ import { openMasterHttp } from "../../src/http/master-door.ts";
 import { Master } from "../../src/master/master.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";
 import type { DoorSecurity, ToMaster } from "../../src/ports/door-security.ts";
+import type { DrillFaults } from "../../src/ports/drill-faults.ts";
 import type { Identities } from "../../src/ports/identities.ts";
 import type { RowWrite } from "../../src/ports/registry.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
@@ -31,6 +32,8 @@ export interface RigDoors {
   readonly toMaster?: ToMaster;
   /** Of another master, which leads. */
   readonly server?: MemoryStoreServer;
+  /** Default: drills are not allowed. */
+  readonly drills?: DrillFaults;
 }
 
 /** As whom a client speaks to a master, and how. A rig's own: nobody, over a plain connection. */
@@ -101,7 +104,7 @@ export class Rig implements AsyncDisposable, Way {
     const http = { hostname: "127.0.0.1", ip: "127.0.0.1", port: rig.http };
     rig.master = new Master(
       { ...defaultMasterOptions, rehearsals: 0, leaseTtlSeconds: LEASE_SECONDS, name: "m1", address: rig.address, http, ...options },
-      { store: rig.store, peers, clock: systemClock, random: seededRandom(1), telemetry: rig.telemetry, mesos: { flags: rig.flags, files: rig.files, build: {} } },
+      { store: rig.store, peers, clock: systemClock, random: seededRandom(1), telemetry: rig.telemetry, drills: doors.drills, mesos: { flags: rig.flags, files: rig.files, build: {} } },
     );
     rig.master.start();
     await until(() => rig.master.leading || (doors.server !== undefined && rig.master.views.leader !== undefined), "a leader");

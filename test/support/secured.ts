@@ -16,6 +16,7 @@ import { identityCredentials, toMaster } from "../../src/identity/channel-creden
 import { ClusterAuthority } from "../../src/identity/cluster-authority.ts";
 import { type Grant, KINDS } from "../../src/model/caller.ts";
 import type { DoorSecurity, TlsMaterial } from "../../src/ports/door-security.ts";
+import type { DrillFaults } from "../../src/ports/drill-faults.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { openClient } from "../../src/wire/channel.ts";
 import { MesosOperatorItem, MesosOperatorServiceService } from "../../src/wire/gen/mesarch/v1/mesos_operator.ts";
@@ -28,6 +29,7 @@ import { encodeChange } from "../../src/wire/registry-codec.ts";
 import { Rig, task } from "../hostile/rig.ts";
 import { merged } from "./merged.ts";
 
+const FIRST_EPOCH = { generation: 1, revision: 1 };
 const KEY_FILE = "a file of many random digits";
 const PATIENCE_MS = 600_000;
 /** Both masters stand still whenever this process does. That is no reason for one of them to fall silent, or to depose the other. */
@@ -138,7 +140,7 @@ export class Person {
   }
 }
 
-function heardOf({ code, details }: ServiceError): Heard {
+export function heardOf({ code, details }: Pick<ServiceError, "code" | "details">): Heard {
   return { code: grpcCodes[code] ?? 500, text: details };
 }
 
@@ -151,6 +153,12 @@ export interface Audited {
   readonly what: string;
   readonly on: unknown;
   readonly code: number;
+}
+
+export interface SecuredOptions {
+  /** Stored in the registry in addition to the rows that each principal owns. */
+  readonly extraRows?: readonly Change[];
+  readonly drills?: DrillFaults;
 }
 
 export class Secured implements AsyncDisposable {
@@ -179,7 +187,7 @@ export class Secured implements AsyncDisposable {
     this.#identities = identities;
   }
 
-  static async start(): Promise<Secured> {
+  static async start({ extraRows = [], drills }: SecuredOptions = {}): Promise<Secured> {
     const now = Date.now();
     let record: Authorities = await Authority.next(undefined, KEY_FILE, now);
     const { log } = new TelemetryRecorder();
@@ -197,8 +205,8 @@ export class Secured implements AsyncDisposable {
       tls: { material, isOptional: false },
       callerOf: authentication({ isRequired: true, tokens: [(token) => identities.read(token)] }),
     };
-    const doors = { security, identities, credentials: identityCredentials({ material, server: "master" }), toMaster: toMaster(material) };
-    const leader = await Rig.start({ ...PATIENT, name: "m1" }, leftOvers(), doors);
+    const doors = { security, identities, drills, credentials: identityCredentials({ material, server: "master" }), toMaster: toMaster(material) };
+    const leader = await Rig.start({ ...PATIENT, name: "m1" }, [...leftOvers(), ...extraRows.map((row) => encodeChange(row))], doors);
     const standby = await Rig.start({ ...PATIENT, name: "m2" }, [], { ...doors, server: leader.server });
 
     const authority = await Authority.open(record, KEY_FILE);
@@ -230,7 +238,6 @@ export class Secured implements AsyncDisposable {
 
 /** For each principal a framework, an agent, an executor, and a task on it, whose names begin with `f-`, `a-`, `e-` and `t-`. */
 function leftOvers(): { key: string; value: Uint8Array }[] {
-  const epoch = { generation: 1, revision: 1 };
   const names = [...KINDS, "anybody", "other"];
   const changes = names.flatMap((name, index): Change[] => {
     const launch = (digit: string): string => `${digit}${index.toString(16)}`.padEnd(32, "0");
@@ -251,43 +258,9 @@ function leftOvers(): { key: string; value: Uint8Array }[] {
       role: name,
       launchedAt: 1,
     };
-    const scalar = (of: string, value: number) => ({ name: of, type: 0, scalar: { value }, reservations: [] });
     return [
-      {
-        table: "agents",
-        id: `a-${name}`,
-        record: {
-          info: { hostname: name, resources: [scalar("cpus", 8), scalar("mem", 4096)], attributes: [] } as never,
-          incarnation: { starts: 1, nonce: `i-${name}` },
-          address: "127.0.0.1:1",
-          registrationNonce: `n-${name}`,
-          term: 1,
-          standing: { $case: "in", value: true },
-          unreachableTimeMs: 0,
-          deactivated: false,
-          generation: 1,
-          principal: name,
-        },
-      },
-      {
-        table: "frameworks",
-        id: `f-${name}`,
-        record: {
-          info: FrameworkInfo.fromPartial({
-            id: { value: `f-${name}` },
-            user: name,
-            name,
-            principal: name,
-            roles: [name],
-            capabilities: [{ type: 6 }],
-            failoverTimeout: 600,
-          } as never),
-          principal: name,
-          suppressedRoles: [],
-          standing: { $case: "subscribed", value: epoch },
-          lostByMaster: false,
-        },
-      },
+      agentRow(`a-${name}`, name),
+      frameworkRow(`f-${name}`, name),
       { table: "weights", id: name, record: { role: name, weight: 2 } },
       {
         table: "tasks",
@@ -311,6 +284,51 @@ function leftOvers(): { key: string; value: Uint8Array }[] {
     ];
   });
   const meta = MetaRecord.encode({ clusterId: "c", generation: 1, format: 1, lastEpochBefore: undefined }).finish();
-  const head = HeadRecord.encode({ epoch, master: "m0", n: 1, ops: 0, clusterClock: 10 }).finish();
+  const head = HeadRecord.encode({ epoch: FIRST_EPOCH, master: "m0", n: 1, ops: 0, clusterClock: 10 }).finish();
   return [{ key: "meta", value: meta }, { key: "head", value: head }, ...changes.map((change) => encodeChange(change))];
+}
+
+const scalar = (of: string, value: number) => ({ name: of, type: 0, scalar: { value }, reservations: [] });
+
+/** A registered agent of the principal `name`. */
+export function agentRow(id: string, name: string): Change {
+  return {
+    table: "agents",
+    id,
+    record: {
+      info: { hostname: name, resources: [scalar("cpus", 8), scalar("mem", 4096)], attributes: [] } as never,
+      incarnation: { starts: 1, nonce: `i-${name}` },
+      address: "127.0.0.1:1",
+      registrationNonce: `n-${name}`,
+      term: 1,
+      standing: { $case: "in", value: true },
+      unreachableTimeMs: 0,
+      deactivated: false,
+      generation: 1,
+      principal: name,
+    },
+  };
+}
+
+/** A subscribed framework whose principal, role and user are `name`. */
+export function frameworkRow(id: string, name: string): Change {
+  return {
+    table: "frameworks",
+    id,
+    record: {
+      info: FrameworkInfo.fromPartial({
+        id: { value: id },
+        user: name,
+        name,
+        principal: name,
+        roles: [name],
+        capabilities: [{ type: 6 }],
+        failoverTimeout: 600,
+      } as never),
+      principal: name,
+      suppressedRoles: [],
+      standing: { $case: "subscribed", value: FIRST_EPOCH },
+      lostByMaster: false,
+    },
+  };
 }

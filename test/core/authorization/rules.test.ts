@@ -6,20 +6,29 @@ import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import test from "ava";
 import type { ServiceError } from "@grpc/grpc-js";
+import { MesarchError } from "../../../src/base/errors.ts";
 import { type Action, type Rule, rules, type Scope } from "../../../src/core/authorization/rules.ts";
 import { makeRequest } from "../../../src/identity/certificates.ts";
+import { KINDS } from "../../../src/model/caller.ts";
 import { LEADER_PATH } from "../../../src/model/sdk-http.ts";
 import { ClusterServiceService } from "../../../src/wire/gen/mesarch/v1/cluster.ts";
-import { type EnrollResponse, IdentityServiceService } from "../../../src/wire/gen/mesarch/v1/identity.ts";
+import {
+  ChangeAuthorityRequest_Change as AuthorityChange,
+  type EnrollResponse,
+  IdentityServiceService,
+} from "../../../src/wire/gen/mesarch/v1/identity.ts";
 import { PeerHeartbeat, PeerServiceService } from "../../../src/wire/gen/mesarch/v1/peers.ts";
 import { Call_Type as Mesos, type Call as MesosCall } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { TaskStatus_Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type as Scheduler, Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { encodeJson } from "../../../src/wire/json/index.ts";
 import { accept, RawAgent, RawScheduler, task, until } from "../../hostile/rig.ts";
-import { type Heard, type Person, Secured } from "../../support/secured.ts";
+import { agentRow, frameworkRow, type Heard, heardOf, type Person, Secured } from "../../support/secured.ts";
 
-/** Whether it was let through. `name`: of whom it is about. Undefined: there is no such call for who asks. */
+/**
+ * Makes a call about what belongs to `name`. Resolves with true if it succeeded, false if it was denied, and undefined if the caller has
+ * no such call. Any other result rejects.
+ */
 type Try = (by: Person, name: string) => Promise<boolean | undefined>;
 
 interface Tries {
@@ -32,8 +41,27 @@ let cluster: Secured;
 let framework: RawScheduler;
 let agent: RawAgent;
 
+/** A teardown succeeds only once, so each principal has enough spare frameworks for every caller and transport. */
+const SPARE_FRAMEWORKS = 12;
+const GONE_AGENT = "spare-gone";
+const IDLE_AGENT = "spare-idle";
+/** A real crash sends no response. The fake one fails the call with this message. */
+const CRASHED = "the drill crashed the master";
+
 test.before(async () => {
-  cluster = await Secured.start();
+  const frameworks = [...KINDS, "anybody", "other"].flatMap((name) =>
+    Array.from({ length: SPARE_FRAMEWORKS }, (_, i) => frameworkRow(`spare-${name}-${i}`, name)),
+  );
+  cluster = await Secured.start({
+    extraRows: [...frameworks, agentRow(GONE_AGENT, GONE_AGENT), agentRow(IDLE_AGENT, IDLE_AGENT)],
+    drills: {
+      crash: () => {
+        throw new MesarchError("unavailable", CRASHED);
+      },
+      hang: async () => {},
+    },
+  });
+  for (const { files } of [cluster.leader, cluster.standby]) files.attach("/master/log", import.meta.filename);
   agent = new RawAgent(cluster.person("agent").at(cluster.leader), "agent", { starts: 2, nonce: "i2-agent" });
   agent.agentId = "a-agent";
   agent.greet("a-agent");
@@ -46,12 +74,30 @@ test.after.always(() => cluster?.[Symbol.asyncDispose]());
 const REFUSED =
   /may not |requires authentication|does not match the framework's principal|Changing framework's principal|only an authenticated admin/;
 
-function isThrough({ code, text }: Heard): boolean {
-  if (code === 500) throw new Error(text);
-  return !REFUSED.test(text);
+/** True for a success and false for a denial. Any other response, such as 404 or 503, says nothing about the permission and throws. */
+function isAllowed({ code, text }: Heard): boolean {
+  if (code === 200 || code === 202) return true;
+  // As in Mesos, a scheduler call with the wrong principal gets 400.
+  if ([400, 401, 403].includes(code) && REFUSED.test(text)) return false;
+  throw new Error(`${code} ${text}`);
 }
 
-const isShown = ({ code, text }: Heard, word: string): boolean => code === 200 && text.includes(`"${word}"`);
+/** Subscriptions and registrations are denied by a message in their stream, not by its status. */
+function isAccepted(accepted: boolean, error: string): boolean {
+  if (accepted || REFUSED.test(error)) return accepted;
+  throw new Error(error);
+}
+
+const isShown = (heard: Heard, word: string): boolean => isAllowed(heard) && heard.text.includes(`"${word}"`);
+
+/** Sends a scheduler call over gRPC. Resolves with its reply, or with the status that ended the stream. */
+async function schedulerGrpc(by: Person, call: object): Promise<Heard> {
+  const raw = by.kind === "framework" ? framework : new RawScheduler(by.at(cluster.leader), "");
+  const number = raw.call(call as never);
+  await until(() => raw.ended || raw.reply(number) !== undefined, "an answer");
+  const reply = raw.reply(number);
+  return reply === undefined ? heardOf({ code: raw.code!, details: raw.details }) : { code: reply.code, text: reply.message };
+}
 
 type Judge = (heard: Heard, name: string) => boolean;
 
@@ -65,11 +111,17 @@ function asking<Call>(callFor: (name: string) => Call, send: (by: Person, call: 
   };
 }
 
-/** An order or a question of our own API. */
-const order = (callFor: (name: string) => object, judge: Judge = isThrough, at: "leader" | "standby" = "leader"): Try =>
-  asking(callFor, (by, call) => by.order(cluster[at], call as never, at === "standby"), judge);
+/** A standby denies nothing itself: it refers the caller to the leader. */
+const unlessReferred =
+  (judge: Judge): Judge =>
+  (heard, name) =>
+    heard.text !== "this master is not the leader" && judge(heard, name);
 
-const get = (path: string, judge: Judge = isThrough): Try =>
+/** An order or a question of our own API. */
+const order = (callFor: (name: string) => object, judge: Judge = isAllowed, at: "leader" | "standby" = "leader"): Try =>
+  asking(callFor, (by, call) => by.order(cluster[at], call as never, at === "standby"), at === "standby" ? unlessReferred(judge) : judge);
+
+const get = (path: string, judge: Judge = isAllowed): Try =>
   asking(
     () => path,
     (by) => by.http(cluster.leader, "GET", path),
@@ -77,7 +129,7 @@ const get = (path: string, judge: Judge = isThrough): Try =>
   );
 
 /** A call of Mesos' operator API, which there is either way. */
-function mesos(type: Mesos, more: (name: string) => Partial<MesosCall> = () => ({}), judge: Judge = isThrough): Tries {
+function mesos(type: Mesos, more: (name: string) => Partial<MesosCall> = () => ({}), judge: Judge = isAllowed): Tries {
   const title = Object.entries(Mesos).find(([, value]) => value === type)![0];
   const callFor = (name: string): Partial<MesosCall> => ({ type, ...more(name) });
   return {
@@ -94,14 +146,9 @@ function scheduler(call: (name: string) => object): Tries {
   const title = "scheduler API";
   return {
     grpc: {
-      [title]: async (by, name) => {
-        const raw = by.kind === "framework" ? framework : new RawScheduler(by.at(cluster.leader), `f-${name}`);
-        const number = raw.call({ frameworkId: { value: `f-${name}` }, ...call(name) } as never);
-        await until(() => raw.ended || raw.reply(number) !== undefined, "an answer");
-        return isThrough({ code: raw.reply(number)?.code ?? 401, text: raw.reply(number)?.message ?? raw.details });
-      },
+      [title]: async (by, name) => isAllowed(await schedulerGrpc(by, { frameworkId: { value: `f-${name}` }, ...call(name) })),
     },
-    http: { [title]: async (by, name) => isThrough(await schedulerHttp(by, { frameworkId: { value: `f-${name}` }, ...call(name) })) },
+    http: { [title]: async (by, name) => isAllowed(await schedulerHttp(by, { frameworkId: { value: `f-${name}` }, ...call(name) })) },
   };
 }
 
@@ -120,14 +167,15 @@ function subscribe(id: (by: Person, name: string) => string): Tries {
         raw.subscribe(info(name));
         await until(() => raw.ended || raw.subscribed || raw.events(Event_Type.ERROR).length > 0, "an answer");
         raw.close();
-        return isThrough({ code: 200, text: raw.subscribed ? "" : (raw.events(Event_Type.ERROR)[0]?.error?.message ?? raw.details) });
+        return isAccepted(raw.subscribed, raw.events(Event_Type.ERROR)[0]?.error?.message ?? raw.details);
       },
     },
     http: {
       SUBSCRIBE: async (by, name) => {
         const frameworkId = { value: id(by, name) };
         const call = { type: Scheduler.SUBSCRIBE, frameworkId, subscribe: { frameworkInfo: { id: frameworkId, ...info(name) } } };
-        return isThrough(await schedulerHttp(by, call, true));
+        const heard = await schedulerHttp(by, call, true);
+        return isAllowed(heard) && isAccepted(heard.text.includes('"SUBSCRIBED"'), heard.text);
       },
     },
   };
@@ -135,7 +183,7 @@ function subscribe(id: (by: Person, name: string) => string): Tries {
 
 /** The only one that has offers is our framework; others are refused before it matters. */
 async function runsAs(by: Person, name: string, send: (call: object) => Promise<Heard>): Promise<boolean> {
-  if (by.kind !== "framework") return isThrough(await send({ frameworkId: { value: `f-${by.name}` }, ...accept(["o"], [task("t", "a-agent")]) }));
+  if (by.kind !== "framework") return isAllowed(await send({ frameworkId: { value: `f-${by.name}` }, ...accept(["o"], [task("t", "a-agent")]) }));
   const taskId = `run-${framework.updates.length}-${agent.said("launch").length}-${name}`;
   const used = new Set(framework.events(Event_Type.RESCIND).map(({ rescind }) => rescind!.offerId!.value));
   const offer = (): string | undefined => framework.offers.findLast(({ id }) => !used.has(id!.value!) && !taken.has(id!.value!))?.id?.value;
@@ -145,7 +193,9 @@ async function runsAs(by: Person, name: string, send: (call: object) => Promise<
   await send({ frameworkId: { value: "f-framework" }, ...accept([offerId], [task(taskId, "a-agent", { command: { value: "true", user: name } })]) });
   const refusal = () => framework.updates.find((status) => status.taskId?.value === taskId);
   await until(() => refusal() !== undefined || agent.said("launch").some((one) => one.task?.taskId?.value === taskId), "a launch or a refusal");
-  return refusal()?.reason !== TaskStatus_Reason.REASON_TASK_UNAUTHORIZED;
+  const status = refusal();
+  if (status !== undefined && status.reason !== TaskStatus_Reason.REASON_TASK_UNAUTHORIZED) throw new Error(status.message);
+  return status === undefined;
 }
 const taken = new Set<string>();
 
@@ -154,13 +204,43 @@ function both(...given: readonly Partial<Tries>[]): Tries {
   return { grpc: Object.assign({}, ...given.map(({ grpc }) => grpc)), http: Object.assign({}, ...given.map(({ http }) => http)) };
 }
 
+/** Applies `wrap` to every attempt. */
+function wrapped({ grpc, http }: Tries, wrap: (attempt: Try) => Try): Tries {
+  const each = (attempts: Tries["grpc"]) => Object.fromEntries(Object.entries(attempts).map(([title, attempt]) => [title, wrap(attempt)]));
+  return { grpc: each(grpc), http: each(http) };
+}
+
+/** The number of spare frameworks that were torn down, by principal. */
+const tornDown = new Map<string, number>();
+const spareFramework = (name: string): string => `spare-${name}-${tornDown.get(name) ?? 0}`;
+
+const usingUpSpare =
+  (attempt: Try): Try =>
+  async (by, name) => {
+    const isDone = await attempt(by, name);
+    if (isDone) tornDown.set(name, (tornDown.get(name) ?? 0) + 1);
+    return isDone;
+  };
+
+const afterDeactivation =
+  (attempt: Try): Try =>
+  async (by, name) => {
+    isAllowed(await cluster.person("admin").order(cluster.leader, { $case: "setAgentActive", value: { agentId: IDLE_AGENT, active: false } }));
+    return attempt(by, name);
+  };
+
+/** `getTask` reports a task that the caller may not see as not found. */
+const unlessHidden =
+  (judge: Judge): Judge =>
+  (heard, name) =>
+    heard.code !== 404 && judge(heard, name);
+
 const shows =
   (letter: string) =>
   (heard: Heard, name: string): boolean =>
     isShown(heard, `${letter}-${name}`);
-const tellsSecrets = ({ text }: Heard): boolean => text.includes("secret-other");
+const tellsSecrets = (heard: Heard): boolean => isAllowed(heard) && heard.text.includes("secret-other");
 const listTasks = { $case: "listTasks", value: { frameworkId: "", agentId: "", finished: false, limit: 0 } };
-const nobody = { agentId: { value: "a-nobody" } };
 const NOT_YET = "comes with its feature";
 const AGENTS = "is decided by agents: see test/api/agent-access.test.ts";
 const ofAgents = [
@@ -175,13 +255,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
   resubscribe: subscribe((by, name) => (by.kind === "framework" && name === "framework" ? "again" : `f-${name}`)),
   runTask: {
     grpc: {
-      ACCEPT: (by, name) =>
-        runsAs(by, name, async (call) => {
-          const raw = by.kind === "framework" ? framework : new RawScheduler(by.at(cluster.leader), "");
-          const number = raw.call(call as never);
-          await until(() => raw.ended || raw.reply(number) !== undefined, "an answer");
-          return { code: raw.reply(number)?.code ?? 401, text: raw.reply(number)?.message ?? raw.details };
-        }),
+      ACCEPT: (by, name) => runsAs(by, name, (call) => schedulerGrpc(by, call)),
     },
     http: { ACCEPT: (by, name) => runsAs(by, name, (call) => schedulerHttp(by, call)) },
   },
@@ -197,10 +271,17 @@ const tries: Readonly<Record<string, Tries | string>> = {
       },
     },
   ),
-  teardownFramework: both(
-    { grpc: { teardownFramework: order((name) => ({ $case: "teardownFramework", value: { frameworkId: `f-${name}` } })) } },
-    mesos(Mesos.TEARDOWN, (name) => ({ teardown: { frameworkId: { value: `f-${name}` } } }) as never),
-    { http: { "/teardown": async (by, name) => isThrough(await by.http(cluster.leader, "POST", "/teardown", `frameworkId=f-${name}`)) } },
+  teardownFramework: wrapped(
+    both(
+      { grpc: { teardownFramework: order((name) => ({ $case: "teardownFramework", value: { frameworkId: spareFramework(name) } })) } },
+      mesos(Mesos.TEARDOWN, (name) => ({ teardown: { frameworkId: { value: spareFramework(name) } } }) as never),
+      {
+        http: {
+          "/teardown": async (by, name) => isAllowed(await by.http(cluster.leader, "POST", "/teardown", `frameworkId=${spareFramework(name)}`)),
+        },
+      },
+    ),
+    usingUpSpare,
   ),
 
   reserveResources: NOT_YET,
@@ -212,7 +293,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
   updateWeight: both(
     { grpc: { setWeight: order((role) => ({ $case: "setWeight", value: { role, weight: 2 } })) } },
     mesos(Mesos.UPDATE_WEIGHTS, (role) => ({ updateWeights: { weightInfos: [{ role, weight: 2 }] } })),
-    { http: { "/weights": async (by, role) => isThrough(await by.http(cluster.leader, "PUT", "/weights", JSON.stringify([{ role, weight: 2 }]))) } },
+    { http: { "/weights": async (by, role) => isAllowed(await by.http(cluster.leader, "PUT", "/weights", JSON.stringify([{ role, weight: 2 }]))) } },
   ),
   updateMaintenance: NOT_YET,
   drainAgent: NOT_YET,
@@ -239,8 +320,8 @@ const tries: Readonly<Record<string, Tries | string>> = {
     {
       grpc: {
         listTasks: order(() => ({ $case: "listTasks", value: { frameworkId: "", agentId: "", finished: false, limit: 0 } }), shows("t")),
-        getTask: order((name) => ({ $case: "getTask", value: { id: `t-${name}` } }), shows("t")),
-        "getTask of a standby": order((name) => ({ $case: "getTask", value: { id: `t-${name}` } }), shows("t"), "standby"),
+        getTask: order((name) => ({ $case: "getTask", value: { id: `t-${name}` } }), unlessHidden(shows("t"))),
+        "getTask of a standby": order((name) => ({ $case: "getTask", value: { id: `t-${name}` } }), unlessHidden(shows("t")), "standby"),
         // Of several it names some.
         "getTask by a part": async (by, name) => {
           const { text } = await by.order(cluster.leader, { $case: "getTask", value: { id: "t-" } });
@@ -260,14 +341,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
       grpc: Object.fromEntries(
         (["getStatus", "listMasters", "listAgents", "getLeaderHistory"] as const).flatMap(($case) => [
           [$case, order(() => ({ $case, value: { limit: 0 } }))],
-          [
-            `${$case} of a standby`,
-            order(
-              () => ({ $case, value: { limit: 0 } }),
-              ({ code }) => code === 200,
-              "standby",
-            ),
-          ],
+          [`${$case} of a standby`, order(() => ({ $case, value: { limit: 0 } }), isAllowed, "standby")],
         ]),
       ),
     },
@@ -285,7 +359,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
     {
       grpc: {
         dumpRegistry: order(() => ({ $case: "dumpRegistry", value: { kinds: ["tasks"], after: "", limit: 0 } }), tellsSecrets),
-        getTask: order(() => ({ $case: "getTask", value: { id: "t-other" } }), tellsSecrets),
+        getTask: order(() => ({ $case: "getTask", value: { id: "t-other" } }), unlessHidden(tellsSecrets)),
         listTasks: order(() => listTasks, tellsSecrets),
         "listTasks, by a standby": order(() => listTasks, tellsSecrets, "standby"),
       },
@@ -296,21 +370,30 @@ const tries: Readonly<Record<string, Tries | string>> = {
   ),
 
   markAgentGone: both(
-    { grpc: { markAgentGone: order(() => ({ $case: "markAgentGone", value: { agentId: "a-nobody" } })) } },
-    mesos(Mesos.MARK_AGENT_GONE, () => ({ markAgentGone: nobody }) as never),
+    { grpc: { markAgentGone: order(() => ({ $case: "markAgentGone", value: { agentId: GONE_AGENT } })) } },
+    mesos(Mesos.MARK_AGENT_GONE, () => ({ markAgentGone: { agentId: { value: GONE_AGENT } } }) as never),
   ),
   deactivateAgent: both(
-    { grpc: { setAgentActive: order(() => ({ $case: "setAgentActive", value: { agentId: "a-nobody", active: false } })) } },
-    mesos(Mesos.DEACTIVATE_AGENT, () => ({ deactivateAgent: nobody }) as never),
+    { grpc: { setAgentActive: order(() => ({ $case: "setAgentActive", value: { agentId: IDLE_AGENT, active: false } })) } },
+    mesos(Mesos.DEACTIVATE_AGENT, () => ({ deactivateAgent: { agentId: { value: IDLE_AGENT } } }) as never),
   ),
-  reactivateAgent: both(
-    { grpc: { setAgentActive: order(() => ({ $case: "setAgentActive", value: { agentId: "a-nobody", active: true } })) } },
-    mesos(Mesos.REACTIVATE_AGENT, () => ({ reactivateAgent: nobody }) as never),
+  reactivateAgent: wrapped(
+    both(
+      { grpc: { setAgentActive: order(() => ({ $case: "setAgentActive", value: { agentId: IDLE_AGENT, active: true } })) } },
+      mesos(Mesos.REACTIVATE_AGENT, () => ({ reactivateAgent: { agentId: { value: IDLE_AGENT } } }) as never),
+    ),
+    afterDeactivation,
   ),
   setLogLevel: mesos(Mesos.SET_LOGGING_LEVEL, () => ({ setLoggingLevel: { level: 0, duration: { nanoseconds: 0n } } })),
   stepDown: { grpc: { stepDown: order(() => ({ $case: "stepDown", value: {} })) }, http: {} },
   drill: {
-    grpc: { crashLeader: order(() => ({ $case: "crashLeader", value: {} })), hangLeader: order(() => ({ $case: "hangLeader", value: {} })) },
+    grpc: {
+      crashLeader: order(
+        () => ({ $case: "crashLeader", value: {} }),
+        (heard) => heard.text.includes(CRASHED) || isAllowed(heard),
+      ),
+      hangLeader: order(() => ({ $case: "hangLeader", value: {} })),
+    },
     http: {},
   },
   viewCredentials: { grpc: { listCredentials: order(() => ({ $case: "listCredentials", value: { tokens: true } })) }, http: {} },
@@ -322,8 +405,8 @@ const tries: Readonly<Record<string, Tries | string>> = {
   },
   manageIdentities: {
     grpc: {
-      CreateToken: (by) => identities(by, "createToken", { grant: "mesarch:viewer/v", lifeMs: 1_000 }),
-      ChangeAuthority: (by) => identities(by, "changeAuthority", { change: 0 }),
+      CreateToken: (by) => identities(by, "createToken", { grant: "mesarch:viewer/v", lifeMs: 60_000 }),
+      ChangeAuthority: (by) => identities(by, "changeAuthority", { change: AuthorityChange.CHANGE_REVOKE_TOKENS }),
     },
     http: {},
   },
@@ -336,7 +419,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
         raw.greet();
         await raw.judged();
         raw.close();
-        return raw.said("confirm").length > 0;
+        return isAccepted(raw.said("confirm").length > 0, raw.said("refusal")[0]?.reason ?? raw.details);
       },
     },
     http: {},
@@ -360,30 +443,30 @@ const tries: Readonly<Record<string, Tries | string>> = {
         return firstOf(by.at(cluster.leader).client().makeServerStreamRequest(path, requestSerialize, responseDeserialize, {}));
       },
     },
-    http: { [LEADER_PATH]: async (by) => isThrough(await by.http(cluster.leader, "GET", LEADER_PATH, "", {}, true)) },
+    http: { [LEADER_PATH]: async (by) => isAllowed(await by.http(cluster.leader, "GET", LEADER_PATH, "", {}, true)) },
   },
 };
 
-function isFlagged({ code, text }: Heard): boolean {
-  return code === 200 && text.includes('"flags":');
+function isFlagged(heard: Heard): boolean {
+  return isAllowed(heard) && heard.text.includes('"flags":');
 }
 
 function identities(by: Person, name: "createToken" | "changeAuthority", value: object): Promise<boolean> {
   const { path, requestSerialize, responseDeserialize } = IdentityServiceService[name];
-  return new Promise((resolve) => {
-    const answer = (error: ServiceError | null): void => resolve(isThrough({ code: error?.code ?? 0, text: error?.details ?? "" }));
+  return new Promise<Heard>((resolve) => {
+    const answer = (error: ServiceError | null): void => resolve(error === null ? { code: 200, text: "" } : heardOf(error));
     by.at(cluster.leader)
       .client()
       .makeUnaryRequest(path, requestSerialize as never, responseDeserialize, value, answer);
-  });
+  }).then(isAllowed);
 }
 
 /** Whether anything is said on it. */
 function firstOf(stream: { on(event: string, listener: (value: never) => void): unknown; cancel(): void }): Promise<boolean> {
-  return new Promise((resolve) => {
-    stream.on("data", () => (resolve(true), stream.cancel()));
-    stream.on("error", ({ code, details }: ServiceError) => resolve(isThrough({ code, text: details })));
-  });
+  return new Promise<Heard>((resolve) => {
+    stream.on("data", () => (resolve({ code: 200, text: "" }), stream.cancel()));
+    stream.on("error", (error: ServiceError) => resolve(heardOf(error)));
+  }).then(isAllowed);
 }
 
 test.serial("nobody is believed to speak for somebody else, but a master that passes a request on", async (t) => {
@@ -473,9 +556,9 @@ for (const action of [...actions, ...LAST]) {
           ...Object.entries(given.http).map((one) => ["HTTP", one] as const),
         ]) {
           const [title, attempt] = each;
-          const isDone = await attempt(by, name);
-          if (isDone !== undefined && isDone !== expected)
-            missed.push(`${by.kind} ${isDone ? "may" : "may not"} ${action} of ${name === by.name ? "its own" : "others"} by ${way}, ${title}`);
+          const cell = `${by.kind}, ${name === by.name ? "its own" : "another's"}, by ${way}, ${title}`;
+          const isDone = await attempt(by, name).catch((error) => void missed.push(`${cell}: neither allowed nor denied: ${error.message}`));
+          if (isDone !== undefined && isDone !== expected) missed.push(`${cell}: ${isDone ? "allowed" : "denied"}`);
         }
       }
     }
