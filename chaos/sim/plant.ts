@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { withPlanted } from "../plant-bug.ts";
 import { type PlantedBug, plantedBugs } from "./planted-bugs.ts";
+import { bugsForCommit } from "./rotation.ts";
 import { BUGS_USAGE, type Hunt, parseHunt } from "./usage.ts";
 
 /** All that the simulation reads. */
@@ -24,7 +25,8 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(BUGS_USAGE);
     return 2;
   }
-  const chosen = plantedBugs.filter(({ name }) => name.includes(hunt.only));
+  const candidates = hunt.commit === undefined ? plantedBugs : bugsForCommit(hunt.commit);
+  const chosen = candidates.filter(({ name }) => name.includes(hunt.only));
   if (hunt.help) console.log(BUGS_USAGE);
   else if (chosen.length === 0) console.error(`no planted bug has "${hunt.only}" in its name`);
   else return huntFor(chosen, hunt.jobs);

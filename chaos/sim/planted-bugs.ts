@@ -14,6 +14,8 @@ export interface PlantedBug extends SourceBug {
   readonly minutes?: number;
   /** In `plans/`, for what drawn plans seldom come to: the seeds decide only what is left to chance. */
   readonly plan?: string;
+  /** CI runs it for some commits. Only for bugs that the first seeds expose, so that an unrelated change cannot hide them. */
+  readonly inRotation?: true;
 }
 
 export const plantedBugs: readonly PlantedBug[] = [
@@ -27,6 +29,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "answers before the commit",
+    inRotation: true,
     file: "src/master/leading/leader-loop.ts",
     find: "for (const word of this.#uncommitted.take(step)) this.#options",
     replace: "this.#uncommitted.take(step);\n    for (const word of step.words) this.#options",
@@ -51,6 +54,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "an offer stays after it was used",
+    inRotation: true,
     file: "src/core/master/scheduler/accept.ts",
     find: "for (const id of taken.keys()) offers.take(state, id);",
     replace: "for (const id of taken.keys()) if (taken.size > 1) offers.take(state, id);",
@@ -136,6 +140,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "resources are freed twice",
+    inRotation: true,
     file: "src/core/master/offers/allocation.ts",
     find: "export function taskFreed(state: MasterState, tx: Tx, task: TaskRecord): void {",
     replace: "export function taskFreed(state: MasterState, tx: Tx, task: TaskRecord, again = true): void {\n  if (again) taskFreed(state, tx, task, false);",
@@ -208,6 +213,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "news is told before it is committed",
+    inRotation: true,
     file: "src/core/master/step/output.ts",
     find: 'if (output.kind === "milestone") return true;',
     replace: 'if (output.kind === "milestone" || output.kind === "notice") return true;',

@@ -15,7 +15,8 @@ export const USAGE = `usage:
 Exit code 0: all is well. 1: a seed is red, or the simulation failed. 2: usage.`;
 
 export const BUGS_USAGE = `usage:
-  npm run sim:bugs -- [--only TEXT] [--jobs N]
+  npm run sim:bugs -- [--only TEXT] [--commit HASH] [--jobs N]
+      --commit: the few bugs that CI runs for this commit
       --only: bugs with this in their names
 
 Exit code 0: every bug was found. 1: one was not, or the simulation failed. 2: usage.`;
@@ -81,6 +82,8 @@ export interface Hunt {
   readonly help: boolean;
   /** Part of a bug's name. */
   readonly only: string;
+  /** Selects the bugs that CI runs for the commit with this hash. */
+  readonly commit: string | undefined;
   readonly jobs: number;
 }
 
@@ -89,11 +92,14 @@ export function parseHunt(args: readonly string[]): Hunt {
     args: [...args],
     options: {
       only: { type: "string", default: "" },
+      commit: { type: "string" },
       jobs: { type: "string", default: String(availableParallelism()) },
       help: { type: "boolean", short: "h", default: false },
     },
   });
-  return { help: values.help, only: values.only, jobs: whole("jobs", values.jobs, 1) };
+  const { commit } = values;
+  if (commit !== undefined && !/^[\da-f]+$/.test(commit)) throw new Error(`--commit ${commit}: a hexadecimal commit hash is needed`);
+  return { help: values.help, only: values.only, commit, jobs: whole("jobs", values.jobs, 1) };
 }
 
 /** As a red seed wrote it. Plans of versions that drew less cannot be run. */

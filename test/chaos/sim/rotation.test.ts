@@ -1,0 +1,16 @@
+import test from "ava";
+import { plantedBugs } from "../../../chaos/sim/planted-bugs.ts";
+import { bugsForCommit } from "../../../chaos/sim/rotation.ts";
+import { parseHunt } from "../../../chaos/sim/usage.ts";
+
+test("each commit selects three different bugs, and every bug of the rotation gets its turn", (t) => {
+  const pool = plantedBugs.filter(({ inRotation }) => inRotation);
+  const selections = pool.map((_, index) => bugsForCommit(index.toString(16).padStart(8, "0").padEnd(40, "f")));
+  for (const bugs of selections) t.is(new Set(bugs).size, 3);
+  t.is(new Set(selections.flat()).size, pool.length);
+});
+
+test("--commit takes only a hash", (t) => {
+  t.is(parseHunt(["--commit", "0a1b"]).commit, "0a1b");
+  t.throws(() => parseHunt(["--commit", "HEAD"]), { message: /hexadecimal/ });
+});
