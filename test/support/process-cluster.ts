@@ -25,6 +25,8 @@ export interface ProcessClusterOptions {
   /** A cluster of its own is made from options; one that is given is left to who made it. */
   readonly etcd?: EtcdClusterOptions | EtcdCluster;
   readonly masterFlags?: readonly string[];
+  /** Masters keep their default heartbeat, silence timeout and warm-up, which cost more processor time. */
+  readonly defaultTimings?: boolean;
   /** One for each master. Default: they serve no HTTP. */
   readonly httpPorts?: readonly number[];
   readonly agentFlags?: readonly string[];
@@ -118,8 +120,8 @@ export class ProcessCluster implements AsyncDisposable {
 
   /** One more master, not started yet. */
   member(name: string, port: number, flags: readonly string[] = []): Member {
-    const { masterFlags: more = [], env } = this.#options;
-    const own = [...masterFlags(name, port), ...thriftyMaster, ...more, ...flags];
+    const { masterFlags: more = [], env, defaultTimings = false } = this.#options;
+    const own = [...masterFlags(name, port), ...(defaultTimings ? [] : thriftyMaster), ...more, ...flags];
     // A list may be given in parts: the store's own addresses would stand beside others.
     const isGiven = own.some((flag) => flag.startsWith("--etcd-endpoints="));
     const store = isGiven ? [] : [`--etcd-endpoints=${this.etcd.endpoints.join(",")}`];

@@ -4,12 +4,18 @@ import { judge } from "../../../chaos/sim/judge.ts";
 import { plantedBugs as realBugs } from "../../../chaos/real/planted-bugs.ts";
 import { plantedBugs } from "../../../chaos/sim/planted-bugs.ts";
 import { drawPlan } from "../../../chaos/sim/plan.ts";
+import { defaultMasterOptions } from "../../../src/master/options.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /** 65 has found a bug; 211 has a restore, and 209 cores that have to do alone. */
-const SEEDS = [65, 205, 209, 211];
+const SEEDS = [65, 205, 209, 211, 214, 217, 2, 3, 4, 5, 6, 106, 239, 250];
 const digests = new Map<number, string>();
+
+test("at least three of the seeds run several masters with the default heartbeat", (t) => {
+  const plans = SEEDS.map((seed) => drawPlan(seed));
+  t.true(plans.filter(({ masters, heartbeatMs }) => masters > 1 && heartbeatMs === defaultMasterOptions.heartbeatMs).length >= 3);
+});
 
 for (const seed of SEEDS) {
   test.serial(`seed ${seed} is not red, under all faults it draws`, async (t) => {
