@@ -1,0 +1,21 @@
+/** The program behind `scripts/release-check`. */
+import { randomInt } from "node:crypto";
+import { runSteps } from "./run-steps.ts";
+import { parseReleaseCheck, USAGE } from "./steps.ts";
+
+process.exitCode = main(process.argv.slice(2));
+
+function main(args: readonly string[]): number {
+  let request: ReturnType<typeof parseReleaseCheck>;
+  try {
+    request = parseReleaseCheck(args, randomInt(1_000_000, 1_000_000_000));
+  } catch (error) {
+    console.error(`${error instanceof Error ? error.message : String(error)}\n${USAGE}`);
+    return 2;
+  }
+  const { action, steps } = request;
+  if (action === "run") return runSteps(steps, console.log) ? 0 : 1;
+  if (action === "help") console.log(`${USAGE}\n`);
+  for (const { name, command } of steps) console.log(`${name.padEnd(10)}  ${command.join(" ")}`);
+  return 0;
+}

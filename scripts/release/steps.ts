@@ -1,0 +1,54 @@
+/** The checks that are too long for CI, or that need tools which CI may lack. */
+import { parseArgs } from "node:util";
+
+export interface Step {
+  readonly name: string;
+  readonly command: readonly [program: string, ...args: string[]];
+}
+
+export const USAGE = `usage: scripts/release-check [--only STEP,...] [--seeds N] [--chaos-seconds N] [--bugs TEXT] [--list]
+  --only STEP,...     run only these steps
+  --seeds N           the number of fresh simulation seeds (default 500)
+  --chaos-seconds N   how long to inject faults into real processes (default 600)
+  --bugs TEXT         plant only the bugs with TEXT in their names
+  --list              print the steps and their commands, and run nothing
+
+Exit code 0: every step passed. 1: a step failed. 2: usage error.`;
+
+/** Throws for invalid arguments. `seed` is the first simulation seed, and the seed of the chaos run. */
+export function parseReleaseCheck(
+  args: readonly string[],
+  seed: number,
+): { readonly action: "help" | "list" | "run"; readonly steps: readonly Step[] } {
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      only: { type: "string" },
+      seeds: { type: "string", default: "500" },
+      "chaos-seconds": { type: "string", default: "600" },
+      bugs: { type: "string" },
+      list: { type: "boolean", default: false },
+      help: { type: "boolean", short: "h", default: false },
+    },
+  });
+  for (const name of ["seeds", "chaos-seconds"] as const) {
+    if (!/^[1-9]\d*$/.test(values[name])) throw new Error(`--${name} must be a positive integer, not "${values[name]}"`);
+  }
+  const npm = (script: string, ...more: readonly string[]): Step["command"] => ["npm", "run", "--silent", script, "--", ...more];
+  const bugFilter = values.bugs === undefined ? [] : ["--only", values.bugs];
+  const all: readonly Step[] = [
+    { name: "seeds", command: npm("sim", "--seeds", values.seeds, "--seed-base", String(seed)) },
+    { name: "sim-bugs", command: npm("sim:bugs", ...bugFilter) },
+    { name: "chaos", command: npm("chaos", "--time", values["chaos-seconds"], "--seed", String(seed)) },
+    { name: "chaos-bugs", command: npm("chaos:bugs", ...bugFilter) },
+    { name: "interop", command: ["scripts/interop"] },
+    { name: "etcd-3.5", command: ["scripts/test", "--etcd", "3.5"] },
+    { name: "etcd-3.6", command: ["scripts/test", "--etcd", "3.6"] },
+    { name: "guest", command: ["scripts/guest"] },
+  ];
+  const names = all.map(({ name }) => name);
+  const wanted = values.only?.split(",") ?? names;
+  const unknown = wanted.find((name) => !names.includes(name));
+  if (unknown !== undefined) throw new Error(`--only: there is no step "${unknown}"; the steps are ${names.join(", ")}`);
+  return { action: values.help ? "help" : values.list ? "list" : "run", steps: all.filter(({ name }) => wanted.includes(name)) };
+}
