@@ -18,7 +18,7 @@ async function temporary(t: ExecutionContext): Promise<string> {
   return directory;
 }
 
-test("the user of a sandbox chooses nowhere where the agent writes, and reads what is there", async (t) => {
+test("the CA file is readable by the sandbox's user, who cannot redirect the write with a link", async (t) => {
   const directory = await temporary(t);
   const [sandbox, other] = [join(directory, "sandbox"), join(directory, "other")];
   await writeFile(other, "others'");
@@ -32,7 +32,7 @@ test("the user of a sandbox chooses nowhere where the agent writes, and reads wh
   t.deepEqual(await readdir(sandbox), [AUTHORITIES_FILE]);
 });
 
-test("the first executor of an agent takes the place of sandboxes from nobody, and starts whatever is in its own", async (t) => {
+test("the parent of the first sandbox is accessible to all users, and a failed write does not prevent a start", async (t) => {
   const directory = await temporary(t);
   const problems: string[] = [];
   const authorities = new AgentAuthorities({
@@ -51,7 +51,7 @@ test("the first executor of an agent takes the place of sandboxes from nobody, a
   t.deepEqual(await readdir(sandbox), [AUTHORITIES_FILE]);
 });
 
-test("a sandbox that cannot be written to keeps no other from being told, is told of once, and is tried again", async (t) => {
+test("a failed write to one sandbox is reported once, is retried, and does not affect other sandboxes", async (t) => {
   const directory = await temporary(t);
   const sandboxes = ["first", "second"].map((name) => join(directory, name));
   const [first, second] = sandboxes as [string, string];
@@ -66,17 +66,17 @@ test("a sandbox that cannot be written to keeps no other from being told, is tol
     onProblem: (sandbox) => void problems.push(sandbox),
   });
   const ending = new AbortController();
-  const kept = t.throwsAsync(authorities.keep(ending.signal), { name: "AbortError" });
-  const looked = (): Promise<unknown> => eventually("it has looked", () => clock.nextDue() !== undefined);
-  await looked();
+  const stopped = t.throwsAsync(authorities.keep(ending.signal), { name: "AbortError" });
+  const polled = (): Promise<unknown> => eventually("the poll has finished", () => clock.nextDue() !== undefined);
+  await polled();
   t.is(await readFile(join(second, AUTHORITIES_FILE), "utf8"), "pem");
   clock.advance(MINUTE);
-  await looked();
+  await polled();
   t.deepEqual(problems, [first]);
   await rm(join(first, AUTHORITIES_FILE), { recursive: true });
   clock.advance(MINUTE);
-  await looked();
+  await polled();
   t.is(await readFile(join(first, AUTHORITIES_FILE), "utf8"), "pem");
   ending.abort();
-  await kept;
+  await stopped;
 });

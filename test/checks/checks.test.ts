@@ -13,7 +13,7 @@ import type { Finding } from "../../src/ports/checks.ts";
 import type { InnerCommand, InnerEnd } from "../../src/ports/containers.ts";
 import { selfSigned } from "../support/self-signed.ts";
 
-const forEver = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 const command = { kind: "command", command: { name: "check" } as InnerCommand } as const;
 
 function checks(execute: (command: InnerCommand, signal: AbortSignal) => Promise<InnerEnd> = () => Promise.reject(new Error("none"))): HostChecks {
@@ -30,23 +30,23 @@ async function listening(t: ExecutionContext, server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-const serving = (t: ExecutionContext, answer: RequestListener): Promise<number> => listening(t, createServer(answer));
-const ask = (url: string, timeoutMs = 20_000): Promise<Finding> => checks().run({ kind: "http", url }, timeoutMs, forEver);
+const serving = (t: ExecutionContext, handler: RequestListener): Promise<number> => listening(t, createServer(handler));
+const probe = (url: string, timeoutMs = 20_000): Promise<Finding> => checks().run({ kind: "http", url }, timeoutMs, neverAborted);
 
-test("Mesos 8.6: the status of an HTTP check is that of the last answer, once redirects were followed", async (t) => {
+test("Mesos 8.6: an HTTP check follows redirects and reports the status of the final response", async (t) => {
   const port = await serving(t, ({ url }, response) => {
     const [, status, location] = url!.split("/");
     response.writeHead(Number(status), location === undefined ? {} : { location: `/${location}` }).end("body");
   });
   const at = `http://127.0.0.1:${port}`;
-  t.deepEqual(await ask(`${at}/200`), { kind: "answered", code: 200 });
-  t.deepEqual(await ask(`${at}/503`), { kind: "answered", code: 503 });
-  t.deepEqual(await ask(`${at}/302/204`), { kind: "answered", code: 204 });
-  t.deepEqual(await ask(`${at}/304`), { kind: "answered", code: 304 });
-  t.deepEqual(await ask(`${at}/302`), { kind: "answered", code: 302 }, "it leads nowhere");
+  t.deepEqual(await probe(`${at}/200`), { kind: "answered", code: 200 });
+  t.deepEqual(await probe(`${at}/503`), { kind: "answered", code: 503 });
+  t.deepEqual(await probe(`${at}/302/204`), { kind: "answered", code: 204 });
+  t.deepEqual(await probe(`${at}/304`), { kind: "answered", code: 304 });
+  t.deepEqual(await probe(`${at}/302`), { kind: "answered", code: 302 }, "a redirect without a location is final");
 });
 
-test("Mesos 8.6: an HTTP check without an end, without an answer, or in circles has failed, and says why", async (t) => {
+test("Mesos 8.6: an HTTP check fails with a reason on a timeout, a missing response or a redirect loop", async (t) => {
   const port = await serving(t, ({ url }, response) => {
     if (url === "/circle") response.writeHead(302, { location: "/circle" }).end();
     else if (url === "/elsewhere") response.writeHead(302, { location: "ftp://127.0.0.1/" }).end();
@@ -55,19 +55,19 @@ test("Mesos 8.6: an HTTP check without an end, without an answer, or in circles 
     else response.writeHead(200).write("x");
   });
   const at = `http://127.0.0.1:${port}`;
-  t.like(await ask(`${at}/circle`), { kind: "failed", reason: `${at}/circle redirects more than 50 times` });
-  t.regex(JSON.stringify(await ask(`${at}/elsewhere`)), /ftp: is not followed/);
-  t.like(await ask(`${at}/broken`), { kind: "failed" });
-  t.deepEqual(await ask(`${at}/silent`, 100), { kind: "failed", reason: "it took longer than 0.1 s" });
-  t.deepEqual(await ask(`${at}/endless`), { kind: "answered", code: 200 }, "that is an answer");
+  t.like(await probe(`${at}/circle`), { kind: "failed", reason: `${at}/circle redirects more than 50 times` });
+  t.regex(JSON.stringify(await probe(`${at}/elsewhere`)), /ftp: is not followed/);
+  t.like(await probe(`${at}/broken`), { kind: "failed" });
+  t.deepEqual(await probe(`${at}/silent`, 100), { kind: "failed", reason: "it took longer than 0.1 s" });
+  t.deepEqual(await probe(`${at}/endless`), { kind: "answered", code: 200 }, "an endless body counts as a response");
   const closed = createTcpServer();
   const free = await listening(t, closed);
   closed.close();
   await once(closed, "close");
-  t.regex(JSON.stringify(await ask(`http://127.0.0.1:${free}`)), /no answer from .*ECONNREFUSED/);
+  t.regex(JSON.stringify(await probe(`http://127.0.0.1:${free}`)), /no answer from .*ECONNREFUSED/);
 });
 
-test("Mesos 8.6: an HTTPS check takes any certificate", async (t) => {
+test("Mesos 8.6: an HTTPS check accepts any certificate", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-checks-"));
   t.teardown(() => rm(directory, { recursive: true }));
   const [cert, key] = await selfSigned(directory);
@@ -75,52 +75,55 @@ test("Mesos 8.6: an HTTPS check takes any certificate", async (t) => {
     t,
     createTlsServer({ cert, key }, (_request, response) => void response.writeHead(200).end()),
   );
-  t.deepEqual(await ask(`https://127.0.0.1:${port}/`), { kind: "answered", code: 200 });
+  t.deepEqual(await probe(`https://127.0.0.1:${port}/`), { kind: "answered", code: 200 });
 });
 
-test("Mesos 8.6: a TCP check tells whether anything takes connections", async (t) => {
+test("Mesos 8.6: a TCP check reports whether the port accepts connections", async (t) => {
   const server = createTcpServer((socket) => socket.destroy());
   const port = await listening(t, server);
-  const connect = (): Promise<Finding> => checks().run({ kind: "tcp", host: "127.0.0.1", port }, 20_000, forEver);
+  const connect = (): Promise<Finding> => checks().run({ kind: "tcp", host: "127.0.0.1", port }, 20_000, neverAborted);
   t.deepEqual(await connect(), { kind: "connected" });
   server.close();
   await once(server, "close");
   t.regex(JSON.stringify(await connect()), /"refused".*ECONNREFUSED/);
-  t.deepEqual(await checks().run({ kind: "tcp", host: "127.0.0.1", port: 0 }, 20_000, forEver), { kind: "refused", reason: "there is no port 0" });
+  t.deepEqual(await checks().run({ kind: "tcp", host: "127.0.0.1", port: 0 }, 20_000, neverAborted), {
+    kind: "refused",
+    reason: "there is no port 0",
+  });
 });
 
-test("Mesos 8.6: a command tells its status; where it cannot be run the task is to blame only if it never could be", async (t) => {
-  const run = (execute: () => Promise<InnerEnd>): Promise<Finding> => checks(execute).run(command, 20_000, forEver);
+test("Mesos 8.6: a command check reports its exit status; a launch error fails the check only if it is permanent", async (t) => {
+  const run = (execute: () => Promise<InnerEnd>): Promise<Finding> => checks(execute).run(command, 20_000, neverAborted);
   t.deepEqual(await run(async () => ({ status: 3, signal: undefined })), { kind: "exited", status: 3 });
   t.deepEqual(await run(async () => ({ status: undefined, signal: "SIGSEGV" })), { kind: "failed", reason: "its command was ended by SIGSEGV" });
   t.like(await run(() => Promise.reject(new MesarchError("invalid", "a NUL byte"))), { kind: "failed" });
   t.like(await run(() => Promise.reject(new MesarchError("exhausted", "no process left"))), { kind: "undone" });
 });
 
-test("7.7 that a host cannot carry out checks is told once, and again after one that it could", async (t) => {
-  const told: string[] = [];
+test("7.7 a host's failure to run checks is reported once, and again only after a check has run", async (t) => {
+  const reported: string[] = [];
   const ends: (() => Promise<InnerEnd>)[] = [];
-  const lacks = (): Promise<InnerEnd> => Promise.reject(new MesarchError("exhausted", "no process left"));
-  const over = (): Promise<InnerEnd> => Promise.reject(new MesarchError("cancelled", "the run has ended"));
+  const exhausted = (): Promise<InnerEnd> => Promise.reject(new MesarchError("exhausted", "no process left"));
+  const cancelled = (): Promise<InnerEnd> => Promise.reject(new MesarchError("cancelled", "the run has ended"));
   const host = new HostChecks({
     commands: { execute: () => ends.shift()!() },
     clock: systemClock,
-    onTrouble: (error) => told.push((error as Error).message),
+    onTrouble: (error) => reported.push((error as Error).message),
   });
   for (const [end, times] of [
-    [over, 0],
-    [lacks, 1],
-    [lacks, 1],
+    [cancelled, 0],
+    [exhausted, 1],
+    [exhausted, 1],
     [async () => ({ status: 0, signal: undefined }), 1],
-    [lacks, 2],
+    [exhausted, 2],
   ] as const) {
     ends.push(end);
-    await host.run(command, 20_000, forEver);
-    t.is(told.length, times);
+    await host.run(command, 20_000, neverAborted);
+    t.is(reported.length, times);
   }
 });
 
-test("7.7 so many checks begin at once, and none that hangs keeps others waiting for long", async (t) => {
+test("7.7 concurrent check starts are bounded, and hanging checks delay others only briefly", async (t) => {
   let begun = 0;
   const stop = new AbortController();
   const hanging = checks((_command, signal) => {

@@ -1,4 +1,4 @@
-/** Commands beside those of a run, such as its checks (7.7). */
+/** Tests the auxiliary commands of a run, such as its checks (7.7). */
 import test from "ava";
 import { mkdir, rm, rmdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ test.after.always(async () => {
   for (const hierarchy of ["", "cpu", "memory", "pids", "blkio"]) await rmdir(join("/sys/fs/cgroup", hierarchy, PARENT)).catch(() => {});
 });
 
-function beside({ runId, sandbox }: RunSpec, value: string, changes: Partial<InnerCommand> = {}): InnerCommand {
+function auxiliary({ runId, sandbox }: RunSpec, value: string, changes: Partial<InnerCommand> = {}): InnerCommand {
   return { runId, sandbox, name: "check", command: { shell: true, value }, environment: {}, ...changes };
 }
 
@@ -27,38 +27,45 @@ async function started(host: ProcessHost, containers: ProcessContainers): Promis
   return { runs, spec };
 }
 
-const forEver = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
-test("a command beside a run has its sandbox and its user, and variables of its own; its output is appended to stderr", async (t) => {
+test("an auxiliary command has the run's sandbox and user and its own variables, and its output is appended to stderr", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   const { spec } = await started(host, containers);
-  const command = beside(spec, 'echo "$A $(pwd) $(id -un)"; exit 3', {
+  const command = auxiliary(spec, 'echo "$A $(pwd) $(id -un)"; exit 3', {
     environment: { A: "b c" },
     ...(process.getuid?.() === 0 && { user: "nobody" }),
   });
-  t.deepEqual(await containers.execute(command, forEver), { status: 3, signal: undefined });
+  t.deepEqual(await containers.execute(command, neverAborted), { status: 3, signal: undefined });
   t.regex(await host.output(spec.runId, "stderr"), new RegExp(`^b c ${spec.sandbox} ${process.getuid?.() === 0 ? "nobody" : ".+"}\n$`));
-  t.deepEqual(await containers.execute(beside(spec, "kill -9 $$"), forEver), { status: undefined, signal: "SIGKILL" });
+  t.deepEqual(await containers.execute(auxiliary(spec, "kill -9 $$"), neverAborted), { status: undefined, signal: "SIGKILL" });
   await rm(join(spec.sandbox, "stderr"));
   await mkdir(join(spec.sandbox, "stderr"));
-  t.deepEqual(await containers.execute(beside(spec, "echo x; exit 4"), forEver), { status: 4, signal: undefined }, "also where the log is gone");
+  t.deepEqual(
+    await containers.execute(auxiliary(spec, "echo x; exit 4"), neverAborted),
+    { status: 4, signal: undefined },
+    "the command runs even if the log was replaced",
+  );
 });
 
-test("one that is given up goes with all that it started, and so does what one that ends leaves behind", async (t) => {
+test("all processes of an auxiliary command are killed when it is aborted or exits", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   for (const groups of new Set([undefined, controlGroups])) {
     await using host = await ProcessHost.make({ controlGroups: groups });
     await using containers = await host.open();
     const { spec } = await started(host, containers);
     const pids = async () => [...(await host.output(spec.runId, "stderr").catch(() => "")).matchAll(/^pid (\d+)$/gm)].map(([, pid]) => Number(pid));
-    await containers.execute(beside(spec, "sleep 1000 & echo pid $!"), forEver);
-    const giveUp = new AbortController();
-    // Only a control group knows of what has no parent any more.
+    await containers.execute(auxiliary(spec, "sleep 1000 & echo pid $!"), neverAborted);
+    const controller = new AbortController();
+    // Only a control group can track an orphaned process.
     const stray = groups === undefined ? "" : "(setsid sh -c 'echo pid $$; exec sleep 1000' &);";
-    const hanging = containers.execute(beside(spec, `${stray} setsid sleep 1000 & echo pid $!; sleep 1000 & echo pid $!; wait`), giveUp.signal);
+    const hanging = containers.execute(
+      auxiliary(spec, `${stray} setsid sleep 1000 & echo pid $!; sleep 1000 & echo pid $!; wait`),
+      controller.signal,
+    );
     await eventually(async () => (await pids()).length === (groups === undefined ? 3 : 4), "start of all");
-    giveUp.abort(new Error("enough"));
+    controller.abort(new Error("enough"));
     await t.throwsAsync(hanging, { message: "enough" });
     for (const pid of await pids()) await eventually(() => identify(pid) === undefined, `end of ${pid}`);
     t.like(await containers.inspect(spec.runId), { kind: "running" });
@@ -68,32 +75,32 @@ test("one that is given up goes with all that it started, and so does what one t
   }
 });
 
-test("it ends with its run", async (t) => {
+test("an auxiliary command ends with its run", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   const { spec } = await started(host, containers);
-  const hanging = containers.execute(beside(spec, "echo begun; sleep 1000"), forEver);
+  const hanging = containers.execute(auxiliary(spec, "echo begun; sleep 1000"), neverAborted);
   await eventually(async () => (await host.output(spec.runId, "stderr")).includes("begun"), "start");
   await host.finish(spec.runId, 0);
   await t.throwsAsync(hanging, { message: /has ended/ });
 });
 
-test("where groups can be made: what an agent left when it was killed goes with the next command, or with the run", async (t) => {
+test("with cgroups: a command left by a killed agent is killed by the next command of that name, or with the run", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return t.pass("no control groups for us");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const { runs, spec } = await started(host, containers);
-  const left = async (name: string): Promise<number> => {
-    // Another instance knows nothing of it, as one that starts anew.
+  const startOrphan = async (name: string): Promise<number> => {
+    // Start the command from another instance, so that `containers` does not know it, as after a restart.
     await using earlier = await host.open();
-    void earlier.execute(beside(spec, `echo ${name} $$; exec sleep 1000`, { name }), forEver).catch(() => {});
+    void earlier.execute(auxiliary(spec, `echo ${name} $$; exec sleep 1000`, { name }), neverAborted).catch(() => {});
     const pid = async () => new RegExp(`^${name} (\\d+)$`, "m").exec(await host.output(spec.runId, "stderr").catch(() => ""))?.[1];
     await eventually(async () => (await pid()) !== undefined, name);
     return Number(await pid());
   };
-  const [first, second] = [await left("one"), await left("two")];
-  await containers.execute(beside(spec, "true", { name: "one" }), forEver);
+  const [first, second] = [await startOrphan("one"), await startOrphan("two")];
+  await containers.execute(auxiliary(spec, "true", { name: "one" }), neverAborted);
   await eventually(() => identify(first) === undefined, "end of the first");
   t.truthy(identify(second));
   await host.finish(spec.runId, 0);
@@ -109,7 +116,7 @@ test("where groups can be made: what an agent left when it was killed goes with 
   t.is(identify(second), undefined);
 });
 
-test.serial("6.10: a command beside a restricted run has no_new_privs also if it runs as the agent's own user", async (t) => {
+test.serial("6.10: an auxiliary command of a restricted run has no_new_privs even if it runs as the agent's own user", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   if (!containers.tools.noNewPrivileges) return t.pass("this host has no setpriv");
@@ -119,6 +126,6 @@ test.serial("6.10: a command beside a restricted run has no_new_privs also if it
   process.getuid = () => 1000;
   t.teardown(() => void (process.getuid = getuid!));
   const grant = { users: [], privileges: [], capabilities: [], hostPaths: [] };
-  await containers.execute(beside(spec, "grep NoNewPrivs /proc/self/status", { grant }), forEver);
+  await containers.execute(auxiliary(spec, "grep NoNewPrivs /proc/self/status", { grant }), neverAborted);
   t.is(await host.output(spec.runId, "stderr"), "NoNewPrivs:\t1\n");
 });

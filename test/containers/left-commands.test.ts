@@ -1,11 +1,11 @@
-/** Commands beside runs that outlived the agent that began them. */
+/** Tests the cleanup of auxiliary commands that outlive the agent that started them. */
 import test from "ava";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { endLeftCommands, marked } from "../../src/containers/left-commands.ts";
 import type { InnerCommand } from "../../src/ports/containers.ts";
 
-test("7.7 the next agent ends the checks that the last one left, with all that they started, and no others", async (t) => {
+test("7.7 the next agent kills the previous agent's checks and their children, and no other processes", async (t) => {
   const directory = `/runs/${process.pid}`;
   const command = { name: "health", environment: { OWN: "1" } } as unknown as InnerCommand;
   const start = async (environment: Readonly<Record<string, string>>): Promise<ChildProcess> => {
@@ -17,10 +17,10 @@ test("7.7 the next agent ends the checks that the last one left, with all that t
   };
   const { environment } = marked(command, directory);
   t.is(environment["OWN"], "1");
-  const left = await start(environment);
+  const orphan = await start(environment);
   const others = [await start(marked(command, `${directory}0`).environment), await start({})];
-  // Closed once nothing holds it any more, so by its child, too.
-  const closed = once(left, "close");
+  // "close" fires only when the shell's child has also closed stdout.
+  const closed = once(orphan, "close");
   endLeftCommands(directory);
   t.deepEqual(await closed, [null, "SIGKILL"]);
   for (const other of others) t.deepEqual([other.exitCode, other.signalCode], [null, null]);

@@ -1,4 +1,4 @@
-/** Processes where there is no /proc, and no tools but those of POSIX and ps(1). */
+/** Tests processes on a host without /proc, with only POSIX tools and ps(1). */
 import "../support/without-proc.ts";
 import test from "ava";
 import { existsSync } from "node:fs";
@@ -13,11 +13,11 @@ const tools: HostTools = {
   ...{ session: false, defaultSignals: false, envNames: false, bashNames: false, terminals: false, changeUser: false, jobGroups: false },
 };
 
-// One makes no process groups without a terminal, the other does.
+// Without a terminal, bash creates process groups and dash does not.
 for (const shell of ["/bin/dash", "/bin/bash"].filter((path) => existsSync(path))) {
   containersContract(test, `without /proc, under ${shell}`, () => ProcessHost.make({ shell, tools }));
 
-  test(`without /proc, what ignores TERM gets KILL, and so do its children, under ${shell}`, async (t) => {
+  test(`without /proc, a task that ignores TERM is killed with its children, under ${shell}`, async (t) => {
     await using host = await ProcessHost.make({ shell, tools });
     await using containers = await host.open();
     const runs = new ObservedRuns(containers);
@@ -31,7 +31,7 @@ for (const shell of ["/bin/dash", "/bin/bash"].filter((path) => existsSync(path)
     await eventually(() => identify(child) === undefined, "end of the child");
   });
 
-  test(`without /proc, a kill asked for while no agent was there is obeyed, and a task that is stopped has not ended, under ${shell}`, async (t) => {
+  test(`without /proc, a kill requested while the agent was down is carried out, and a stopped task has not ended, under ${shell}`, async (t) => {
     await using host = await ProcessHost.make({ shell, tools });
     const spec = host.spec();
     const first = await host.open();
@@ -49,7 +49,7 @@ for (const shell of ["/bin/dash", "/bin/bash"].filter((path) => existsSync(path)
   });
 }
 
-test("without /proc, a process is known by what ps tells", (t) => {
+test("without /proc, a process is identified through ps", (t) => {
   const own = identify(process.pid)!;
   t.regex(own.startTime, /^\w+_\w+_\d+_[\d:]+_\d{4}$/);
   t.is(startedAt(own), 0);
@@ -68,9 +68,9 @@ test("without /proc, a ps that cannot be run does not make processes seem gone",
   }
 });
 
-test("without /proc, what cannot be done is told", (t) => {
-  const told = shortcomingsOf(tools, false);
-  t.regex(told.join(), /because there is no \/proc.*only the first process.*SIGINT and SIGQUIT ignored/);
-  t.is(shortcomingsOf({ ...tools, jobGroups: true }, false).length, told.length - 2);
+test("without /proc, the missing features are reported", (t) => {
+  const shortcomings = shortcomingsOf(tools, false);
+  t.regex(shortcomings.join(), /because there is no \/proc.*only the first process.*SIGINT and SIGQUIT ignored/);
+  t.is(shortcomingsOf({ ...tools, jobGroups: true }, false).length, shortcomings.length - 2);
   t.regex(limitsKept(undefined, undefined), /memory, processes: not counted/);
 });

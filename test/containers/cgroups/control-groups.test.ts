@@ -15,7 +15,7 @@ test.after.always(async () => {
   for (const hierarchy of ["", "cpu", "memory", "pids", "devices", "blkio"]) await rmdir(join("/sys/fs/cgroup", hierarchy, PARENT)).catch(() => {});
 });
 
-test("where groups can be made: limits hold, and what leaves the session is found", async (t) => {
+test("with cgroups: a task runs in its group, and a process that leaves the session is killed with it", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return t.pass("no control groups for us");
   await using host = await ProcessHost.make({ controlGroups });
@@ -28,11 +28,11 @@ test("where groups can be made: limits hold, and what leaves the session is foun
   const output = await host.output(spec.runId);
   t.true(output.includes(`/${PARENT}/${spec.runId}`));
   const child = Number(/child (\d+)/.exec(output)?.[1]);
-  await eventually(() => identify(child) === undefined, "end of what escaped");
+  await eventually(() => identify(child) === undefined, "the escaped process has exited");
   await containers.remove(spec.runId);
 });
 
-test("8.16 where groups can be made: a run within another one counts towards its limits, and ends with it", async (t) => {
+test("8.16 with cgroups: a nested run counts towards its parent's limits and ends with it", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return t.pass("no control groups for us");
   await using host = await ProcessHost.make({ controlGroups });
@@ -43,21 +43,21 @@ test("8.16 where groups can be made: a run within another one counts towards its
   await runs.until(outer.runId, "running");
   const inner = host.shell("cat /proc/self/cgroup; exec sleep 1000", { within: outer.runId });
   await containers.start(inner);
-  await eventually(async () => (await host.output(inner.runId).catch(() => "")).includes(`/${PARENT}/${outer.runId}`), "its group");
-  await eventually(async () => (await containers.usage([inner.runId])).get(inner.runId)?.processes === 1, "its only process");
+  await eventually(async () => (await host.output(inner.runId).catch(() => "")).includes(`/${PARENT}/${outer.runId}`), "the nested run is in its parent's group");
+  await eventually(async () => (await containers.usage([inner.runId])).get(inner.runId)?.processes === 1, "the nested run reports one process");
   await host.finish(outer.runId, 0);
   await runs.until(outer.runId, "exited");
   t.is((await runs.until(inner.runId, "exited")).status, 137);
   for (const { runId } of [inner, outer]) await containers.remove(runId);
 });
 
-test("where groups can be made: a task gets no more processor time than its limit", async (t) => {
+test("with cgroups: a task is throttled at its CPU limit", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return t.pass("no control groups for us");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
-  // The time that the kernel held it back, by either version of its file.
+  // Print the throttling statistics from the cgroup v2 or v1 file.
   const busy = `turns=0; while [ $turns -lt 100000 ]; do turns=$((turns + 1)); done
     for group in $(cut -d: -f3 /proc/self/cgroup | grep ${PARENT}); do cat /sys/fs/cgroup$group/cpu.stat /sys/fs/cgroup/cpu$group/cpu.stat 2> /dev/null; done`;
   const spec = host.shell(busy, { limits: { cpuLimit: 0.1 } });
@@ -67,7 +67,7 @@ test("where groups can be made: a task gets no more processor time than its limi
   await containers.remove(spec.runId);
 });
 
-test("where groups can be made: what a task uses is told, also of what has left the session", async (t) => {
+test("with cgroups: a task's usage includes processes that have left its session", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return t.pass("no control groups for us");
   await using host = await ProcessHost.make({ controlGroups });
@@ -77,7 +77,7 @@ test("where groups can be made: what a task uses is told, also of what has left 
   await containers.start(spec);
   await runs.until(spec.runId, "running");
   const used = async () => (await containers.usage([spec.runId, "0".repeat(32)])).get(spec.runId);
-  await eventually(async () => ((await used())?.processes ?? 0) >= 2, "both");
+  await eventually(async () => ((await used())?.processes ?? 0) >= 2, "both processes are counted");
   const { cpusUserTimeSecs = -1, memTotalBytes = 0n, memRssBytes = 0n } = (await used())!;
   t.true(cpusUserTimeSecs >= 0 && memTotalBytes > 0n && memRssBytes > 0n);
   await writeFile(join(spec.sandbox, "end"), "");
@@ -86,33 +86,33 @@ test("where groups can be made: what a task uses is told, also of what has left 
   await containers.remove(spec.runId);
 });
 
-test("where no groups can be made a limit of processor time is refused", async (t) => {
+test("without cgroups, a CPU limit is refused", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   const problem = { name: "MesarchError", code: "refused", message: /CPU limit cannot be enforced/ };
   await t.throwsAsync(containers.start(host.shell("true", { limits: { cpus: 1, cpuLimit: 1 } })), problem);
 });
 
-test("where groups can be made: TERM reaches what has left the task's process group, each process once", async (t) => {
+test("with cgroups: TERM reaches each process once, including those outside the task's process group", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return t.pass("no control groups for us");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
-  const deaf = (name: string): string => `trap "echo ${name}" TERM; echo ready; until [ -e end ]; do sleep 0.05; done`;
-  const spec = host.shell(`setsid sh -c '${deaf("stray")}' & ${deaf("leader")}; wait`);
+  const trapsTerm = (name: string): string => `trap "echo ${name}" TERM; echo ready; until [ -e end ]; do sleep 0.05; done`;
+  const spec = host.shell(`setsid sh -c '${trapsTerm("stray")}' & ${trapsTerm("leader")}; wait`);
   await containers.start(spec);
   const output = async (): Promise<string> => host.output(spec.runId).catch(() => "");
-  await eventually(async () => (await output()) === "ready\nready\n", "both");
+  await eventually(async () => (await output()) === "ready\nready\n", "both processes are ready");
   await containers.kill(spec.runId, 60_000);
-  await eventually(async () => (await output()).split("\n").length > 4, "both had TERM");
+  await eventually(async () => (await output()).split("\n").length > 4, "both processes have received TERM");
   await writeFile(join(spec.sandbox, "end"), "");
   await runs.until(spec.runId, "exited");
   t.deepEqual((await output()).trim().split("\n").sort(), ["leader", "ready", "ready", "stray"]);
   await containers.remove(spec.runId);
 });
 
-test("where groups can be made: TERM reaches what keeps a container in a group of its own", async (t) => {
+test("with cgroups: TERM reaches the container runtime in its child group", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return t.pass("no control groups for us");
   await using host = await ProcessHost.make({ controlGroups });
@@ -120,16 +120,16 @@ test("where groups can be made: TERM reaches what keeps a container in a group o
   const runs = new ObservedRuns(containers);
   const { runId } = host.spec();
   const inner = join(controlGroups.directoriesOf(runId)[0]!, "runtime");
-  const keeper = `mkdir ${inner} && echo 0 > ${inner}/cgroup.procs && trap "touch asked" TERM && touch ready && while :; do sleep 0.05; done`;
-  const spec = host.shell(`trap : TERM; setsid sh -c '${keeper}' & until [ -e asked ]; do sleep 0.05; done; exit 0`, { runId, sandbox: host.sandbox(runId) });
+  const runtimeScript = `mkdir ${inner} && echo 0 > ${inner}/cgroup.procs && trap "touch asked" TERM && touch ready && while :; do sleep 0.05; done`;
+  const spec = host.shell(`trap : TERM; setsid sh -c '${runtimeScript}' & until [ -e asked ]; do sleep 0.05; done; exit 0`, { runId, sandbox: host.sandbox(runId) });
   await containers.start(spec);
-  await eventually(() => existsSync(join(spec.sandbox, "ready")), "both");
+  await eventually(() => existsSync(join(spec.sandbox, "ready")), "the process in the child group is ready");
   await containers.kill(runId, 10_000);
   t.like(await runs.until(runId, "exited"), { status: 0, killed: true });
   await containers.remove(runId);
 });
 
-test("where groups can be made: too much memory ends the task, not its monitor, and is told, also of a child", async (t) => {
+test("with cgroups: an OOM kill of a task or its child is reported, and the monitor survives", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return t.pass("no control groups for us");
   await using host = await ProcessHost.make({ controlGroups });
@@ -146,7 +146,7 @@ test("where groups can be made: too much memory ends the task, not its monitor, 
   }
 });
 
-test("where groups can be made: a task that forks without end has no more processes than its limit", async (t) => {
+test("with cgroups: a task that keeps forking cannot exceed its process limit", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, { processes: 12, swaps: false });
   if (controlGroups?.enforces.includes("processes") !== true) return t.pass("no control groups that count processes");
   await using host = await ProcessHost.make({ controlGroups });
@@ -155,9 +155,9 @@ test("where groups can be made: a task that forks without end has no more proces
   const spec = host.shell('fork() { sleep 1000 & fork; }; (fork); [ -e end ] || sleep 1000', { limits: { memoryBytes: 2 ** 27 } });
   await containers.start(spec);
   const used = async () => (await containers.usage([spec.runId])).get(spec.runId)?.processes ?? 0;
-  await eventually(async () => (await used()) >= 11, "all that it may have");
+  await eventually(async () => (await used()) >= 11, "the task reaches its process limit");
   t.true((await used()) <= 12);
-  // Others start all the same.
+  // Other runs can still start.
   const other = host.shell("exit 4");
   await containers.start(other);
   t.is((await runs.until(other.runId, "exited")).status, 4);
@@ -166,7 +166,7 @@ test("where groups can be made: a task that forks without end has no more proces
   for (const { runId } of [spec, other]) await containers.remove(runId);
 });
 
-test("a run that an older agent started need not have a group of each kind", async (t) => {
+test("a run started by an older agent may lack a group in some hierarchies", async (t) => {
   t.false((await ControlGroups.open(PARENT))?.enforces.includes("processes") ?? false);
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, { processes: 1000 });
   if (controlGroups?.enforces.includes("processes") !== true) return t.pass("no control groups that count processes");
@@ -178,7 +178,7 @@ test("a run that an older agent started need not have a group of each kind", asy
   t.false(controlGroups.has(runId));
 });
 
-test("what was made within a run's group goes with it, also what a removal that was cut short left", async (t) => {
+test("removing a run's group removes its child groups, including those left by an interrupted removal", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return t.pass("no control groups for us");
   const runId = "e".repeat(32);
@@ -186,7 +186,7 @@ test("what was made within a run's group goes with it, also what a removal that 
   await mkdir(join(directory!, "container", "of a container"), { recursive: true });
   await controlGroups.remove(runId);
   t.false(controlGroups.has(runId));
-  // Of version 1, where a runtime makes groups in each hierarchy.
+  // In cgroup v1, a runtime creates groups in every hierarchy.
   const other = "/sys/fs/cgroup/devices";
   if (!existsSync(other)) return;
   await mkdir(join(other, PARENT, runId, "container"), { recursive: true });
@@ -194,16 +194,16 @@ test("what was made within a run's group goes with it, also what a removal that 
   t.false(existsSync(join(other, PARENT, runId)));
 });
 
-test("8.15 where no groups can be made there are none, and it is said why", async (t) => {
+test("8.15 if groups cannot be created, open returns undefined and reports the error", async (t) => {
   const problems: unknown[] = [];
   t.is(await ControlGroups.open(PARENT, "/no/such/directory", (problem) => problems.push(problem)), undefined);
   t.like(problems, [{ code: "ENOENT" }]);
 });
 
-test("8.15 groups that could be made, but take no process, are none", async (t) => {
+test("8.15 groups that can be created but not joined are not used", async (t) => {
   const root = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(root, { recursive: true }));
-  // As one that root left to an agent of another user: the group is there.
+  // The group already exists, as if root had left it to an agent that runs as another user.
   for (const controller of ["cpu", "memory"]) {
     await mkdir(join(root, controller, PARENT), { recursive: true });
     await writeFile(join(root, controller, "cgroup.procs"), "");
@@ -212,7 +212,7 @@ test("8.15 groups that could be made, but take no process, are none", async (t) 
   t.is(await ControlGroups.open(PARENT, root), undefined);
 });
 
-test("version 2, in a group of our own: its processes move to a leaf, so that limits can be kept below it", async (t) => {
+test("version 2: the processes of the agent's own group move to a leaf, so that limits can be set below it", async (t) => {
   const own = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(own, { recursive: true }));
   await writeFile(join(own, "cgroup.procs"), "17\n0\n");
@@ -224,14 +224,14 @@ test("version 2, in a group of our own: its processes move to a leaf, so that li
   const files = [["cpu.weight", 200], ["cpu.max", "150000 100000"], ["memory.max", 8192], ["memory.low", 4096], ["pids.max", 10]] as const;
   t.deepEqual(hierarchy!.limitFiles(limits), files);
   t.deepEqual(hierarchy!.limitFiles({ cpuLimit: Infinity }), [["cpu.max", "max 100000"]]);
-  // The next agent begins where this one has moved to.
+  // The next agent starts in the leaf that this one has moved to.
   await writeFile(join(own, "tasks/memory.swap.max"), "max");
   const [next] = await openInOwn(join(own, "tasks-agent"), "tasks", false);
   t.is(next!.parent, join(own, "tasks"));
   t.deepEqual(next!.limitFiles(limits), [...files.slice(0, 4), ["memory.swap.max", 0]]);
 });
 
-test("version 2: memory is told as Mesos names it, with how long a task waited for some", async (t) => {
+test("version 2: memory usage is reported under the Mesos field names, with the stall time", async (t) => {
   const own = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(own, { recursive: true }));
   const [hierarchy] = await openInOwn(own, "tasks", true);
@@ -252,7 +252,7 @@ test("version 2: memory is told as Mesos names it, with how long a task waited f
   });
 });
 
-test("version 2: where disks know weights, a task has more of them the more processors it asked for", async (t) => {
+test("version 2: the I/O weight is proportional to the requested CPUs", async (t) => {
   const own = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(own, { recursive: true }));
   await mkdir(join(own, "tasks"));
@@ -262,7 +262,7 @@ test("version 2: where disks know weights, a task has more of them the more proc
   t.deepEqual(hierarchy!.limitFiles({ cpus: 0.01 }).slice(1, 2), [["io.weight", 10]]);
 });
 
-test("version 1: the same, by whichever file the host has, and not where it has none", async (t) => {
+test("version 1: the I/O weight is written to whichever weight file the host has, if any", async (t) => {
   const root = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(root, { recursive: true }));
   for (const controller of ["cpu", "memory", "blkio"]) {
@@ -278,7 +278,7 @@ test("version 1: the same, by whichever file the host has, and not where it has 
   t.is(waysToHierarchies(root, PARENT).length, 2);
 });
 
-test("version 1: a task keeps what it asked for and may have more, or soft limits are not claimed", async (t) => {
+test("version 1: a task's memory request becomes its soft limit, which is reported as enforced only if the kernel supports it", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, {}, { keptMemoryBytes: 2 ** 30 });
   const soft = join("/sys/fs/cgroup/memory", PARENT, "memory.soft_limit_in_bytes");
   if (!controlGroups || !existsSync(soft)) return t.pass("no control groups of version 1 for us");
@@ -294,7 +294,7 @@ test("version 1: a task keeps what it asked for and may have more, or soft limit
   if (kernelHasThem) t.deepEqual([ofAll, ofTask], [2 ** 30, 2 ** 26]);
 });
 
-test("version 1: soft limits are written where the kernel keeps them, and one that is set stays", async (t) => {
+test("version 1: soft limits are written only if the kernel stores them, and the probe preserves an existing one", async (t) => {
   const root = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(root, { recursive: true }));
   for (const controller of ["cpu", "memory"]) {
@@ -311,7 +311,7 @@ test("version 1: soft limits are written where the kernel keeps them, and one th
   t.is(await readFile(soft, "latin1"), "8192");
 });
 
-test("a process that was ended for want of memory has exceeded its limit only if that was reached", async (t) => {
+test("an OOM kill counts as exceeding the limit only if the group reached its limit", async (t) => {
   const own = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(own, { recursive: true }));
   const [hierarchy] = await openInOwn(own, "tasks", true);
@@ -320,7 +320,7 @@ test("a process that was ended for want of memory has exceeded its limit only if
   t.deepEqual([isExceeded(1, 1), isExceeded(0, 1), isExceeded(1, 0)], [true, false, false]);
 });
 
-test("a group is found by its controller, also where several are mounted as one", (t) => {
+test("a group is found by its controller, even if several controllers share a hierarchy", (t) => {
   const text = "12:cpu,cpuacct:/a:b\n4:cpuset:/c\n0::/d\n";
   t.deepEqual(["cpu", "cpuset", "", "memory"].map((controller) => groupPath(text, controller)), ["/a:b", "/c", "/d", undefined]);
 });

@@ -12,7 +12,7 @@ import { ProcessHost } from "../process-host.ts";
 const MEBIBYTE = 1024 * 1024;
 const RUNS = ["a", "b"].map((digit) => digit.repeat(32));
 
-async function looked(t: ExecutionContext) {
+async function setUp(t: ExecutionContext) {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-disk-"));
   for (const runId of RUNS) await mkdir(join(directory, runId, "sandbox/deep"), { recursive: true });
   const clock = new ManualClock();
@@ -33,15 +33,15 @@ async function looked(t: ExecutionContext) {
   return { directory, clock, counts, runs, use };
 }
 
-test("what sandboxes take is counted from time to time, and forgotten with the run", async (t) => {
-  const { directory, clock, counts, runs, use } = await looked(t);
+test("disk usage is measured periodically and forgotten with the run", async (t) => {
+  const { directory, clock, counts, runs, use } = await setUp(t);
   await writeFile(join(directory, RUNS[1]!, "sandbox/deep/file"), Buffer.alloc(MEBIBYTE, 1));
   t.is(use.bytesOf(RUNS[1]!), undefined);
   clock.advance(15_000);
   const [, bytes] = await counts.next(([runId]) => runId === RUNS[1]);
   t.true(bytes >= MEBIBYTE && bytes < 2 * MEBIBYTE);
   t.is(use.bytesOf(RUNS[1]!), bytes);
-  // As of an image.
+  // Simulate the writable layer of an image.
   await mkdir(join(directory, RUNS[1]!, "written"));
   await writeFile(join(directory, RUNS[1]!, "written/file"), Buffer.alloc(MEBIBYTE, 1));
   clock.advance(15_000);
@@ -51,17 +51,17 @@ test("what sandboxes take is counted from time to time, and forgotten with the r
   t.is(use.bytesOf(RUNS[1]!), undefined);
 });
 
-test("a sandbox that takes long to count does not hold up the others", async (t) => {
-  const { clock, counts, use } = await looked(t);
+test("a sandbox that is slow to measure does not delay the others", async (t) => {
+  const { clock, counts, use } = await setUp(t);
   clock.advance(15_000);
-  // Before the first has answered.
+  // The next interval passes before the first scan has produced a result.
   clock.advance(15_000);
   await counts.next();
   await counts.next();
   t.true(RUNS.every((runId) => use.bytesOf(runId) !== undefined));
 });
 
-test("a run whose sandbox takes more than its limit is ended, and that is the reason told, also by the next agent", async (t) => {
+test("a run that exceeds its disk limit is killed, and the reason survives an agent restart", async (t) => {
   const limit = 2 * MEBIBYTE;
   await using host = await ProcessHost.make({ disk: { intervalMs: 20, isEnforced: true } });
   const greedy = host.shell("head -c 4194304 /dev/urandom > file; exec sleep 1000");
@@ -71,7 +71,10 @@ test("a run whose sandbox takes more than its limit is ended, and that is the re
     const runs = new ObservedRuns(containers);
     for (const spec of [greedy, modest]) await containers.start(spec);
     await runs.until(modest.runId, "running");
-    await eventually(async () => ((await containers.usage([greedy.runId])).get(greedy.runId)?.diskUsedBytes ?? 0n) > BigInt(limit), "its count");
+    await eventually(
+      async () => ((await containers.usage([greedy.runId])).get(greedy.runId)?.diskUsedBytes ?? 0n) > BigInt(limit),
+      "the measured usage exceeds the limit",
+    );
     t.is((await containers.inspect(greedy.runId)).kind, "running");
     containers.limitDisk(() => limit);
     t.like(await runs.until(greedy.runId, "exited"), { killed: true, diskLimit: limit });
@@ -81,7 +84,7 @@ test("a run whose sandbox takes more than its limit is ended, and that is the re
   t.is((await next.inspect(modest.runId)).kind, "running");
 });
 
-test("an agent that died before the kill leaves it to the next one", async (t) => {
+test("the next agent kills a run whose exceeded disk limit was recorded before a crash", async (t) => {
   await using host = await ProcessHost.make();
   const spec = host.shell("exec sleep 1000");
   {
@@ -95,7 +98,7 @@ test("an agent that died before the kill leaves it to the next one", async (t) =
   t.like(await new ObservedRuns(containers).until(spec.runId, "exited"), { killed: true, diskLimit: 4096 });
 });
 
-test("where it is only counted nothing is ended; nor is a limit the reason for the end of what was not killed for it", async (t) => {
+test("an unenforced disk limit kills nothing, and a limit is reported only for a run that was killed for it", async (t) => {
   await using host = await ProcessHost.make({ disk: { intervalMs: 20, isEnforced: false } });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -103,7 +106,7 @@ test("where it is only counted nothing is ended; nor is a limit the reason for t
   containers.limitDisk(() => 1);
   await containers.start(spec);
   await runs.until(spec.runId, "running");
-  await eventually(async () => (await containers.usage([spec.runId])).get(spec.runId)?.diskUsedBytes !== undefined, "its count");
+  await eventually(async () => (await containers.usage([spec.runId])).get(spec.runId)?.diskUsedBytes !== undefined, "the usage has been measured");
   await host.finish(spec.runId, 3);
   t.false("diskLimit" in (await runs.until(spec.runId, "exited")));
   const other = "c".repeat(32);
@@ -111,7 +114,7 @@ test("where it is only counted nothing is ended; nor is a limit the reason for t
   t.false("diskLimit" in (await containers.inspect(other)));
 });
 
-test("what is enforced, and what is only counted, is told in words", (t) => {
+test("the summary of limits states which are enforced and which are only counted", (t) => {
   const disk = { intervalMs: 15_000, isEnforced: true };
   const all = ["cpu shares", "cpu limits", "memory", "soft memory limits", "processes"];
   t.is(limitsKept(all, disk), "cpu shares, cpu limits, memory, soft memory limits, processes: enforced; disk: enforced by looking every 15 s");

@@ -1,4 +1,4 @@
-/** Run in a mount namespace of its own: what becomes of sandboxes with file systems of their own, printed. */
+/** Exercises sandboxes that have their own file systems, and prints the results as JSON. Run it in a separate mount namespace. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,11 +13,11 @@ const [one, two] = ["a", "b"].map((digit) => digit.repeat(32)) as [string, strin
 const problems: string[] = [];
 const open = (isWanted = true): Promise<OwnDisks> =>
   OwnDisks.open({ directory, sandbox, isWanted, onProblem: (problem) => problems.push((problem as Error).message) });
-const roomOf = (runId: string): number => {
+const freeMebibytes = (runId: string): number => {
   const { bavail, bsize } = statfsSync(sandbox(runId));
   return (bavail * bsize) / MEBIBYTE;
 };
-const takenBy = (runId: string): number => (statSync(join(directory, runId)).blocks * 512) / MEBIBYTE;
+const allocatedMebibytes = (runId: string): number => (statSync(join(directory, runId)).blocks * 512) / MEBIBYTE;
 const failureOf = async (attempt: Promise<unknown>): Promise<string> =>
   attempt.then(
     () => "",
@@ -28,8 +28,8 @@ const results: Record<string, unknown> = {};
 const disks = await open();
 await disks.limit(one, 4 * MEBIBYTE);
 await disks.limit(two, 512 * MEBIBYTE);
-results["rooms"] = [one, two].map(roomOf);
-results["isTaken"] = takenBy(two) >= 512;
+results["rooms"] = [one, two].map(freeMebibytes);
+results["isTaken"] = allocatedMebibytes(two) >= 512;
 results["isEmpty"] = readdirSync(sandbox(one)).length === 0;
 const { stderr } = spawnSync("dd", ["if=/dev/zero", "of=file", "bs=1M", "count=64"], {
   cwd: sandbox(one),
@@ -39,13 +39,13 @@ const { stderr } = spawnSync("dd", ["if=/dev/zero", "of=file", "bs=1M", "count=6
 results["filled"] = /No space left on device/.test(stderr);
 writeFileSync(join(sandbox(two), "stdout"), "x");
 
-// Which takes CAP_SYS_RESOURCE.
-results["grown"] = (await failureOf(disks.limit(one, 64 * MEBIBYTE))) || roomOf(one) >= 64;
+// Growing a mounted file system requires CAP_SYS_RESOURCE.
+results["grown"] = (await failureOf(disks.limit(one, 64 * MEBIBYTE))) || freeMebibytes(one) >= 64;
 
 await disks.ended(two);
-results["isGivenBack"] = takenBy(two) < 100;
+results["isGivenBack"] = allocatedMebibytes(two) < 100;
 
-// The next agent, and one after a restart of the host.
+// Simulate an agent restart, and then a reboot.
 const again = await open();
 await again.limit(two, 512 * MEBIBYTE);
 results["afterAgent"] = existsSync(join(sandbox(two), "stdout"));
@@ -55,7 +55,7 @@ await open(false);
 results["afterHost"] = existsSync(join(sandbox(two), "stdout"));
 
 await again.empty(one);
-results["emptied"] = readdirSync(sandbox(one)).length === 0 && roomOf(one) >= 4;
+results["emptied"] = readdirSync(sandbox(one)).length === 0 && freeMebibytes(one) >= 4;
 
 const outside = join(root, "outside");
 mkdirSync(outside);

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { SmallDisk } from "../../support/small-disk.ts";
 
 test.runIf(SmallDisk.canBeExt4)(
-  "a sandbox with a file system of its own has its room and no more, outlives agent and host, and goes alone",
+  "a sandbox's own file system enforces its size, survives restarts and reboots, and is removed without touching other mounts",
   async (t) => {
     const { stdout } = await promisify(execFile)("unshare", ["-m", process.execPath, join(import.meta.dirname, "own-disks-main.ts")]);
     const { rooms, grown, covered, busy, ...results } = JSON.parse(stdout);

@@ -11,16 +11,16 @@ import { SmallDisk } from "../../support/small-disk.ts";
 const MEBIBYTE = 1024 * 1024;
 const RUNS = ["a", "b"].map((digit) => digit.repeat(32)) as [string, string];
 
-/** A disk of this type, with tools that only say what they were told. */
-async function world(t: ExecutionContext, type: string, settings = "rw,prjquota") {
+/** Fakes a disk of this type, with tools that only log their arguments. */
+async function setUp(t: ExecutionContext, type: string, settings = "rw,prjquota") {
   const root = await realpath(await mkdtemp(join(tmpdir(), "mesarch-quotas-")));
   t.teardown(() => rm(root, { recursive: true }));
-  const told = join(root, "told");
+  const callLog = join(root, "told");
   const mounts = join(root, "mountinfo");
   await writeFile(mounts, `1 0 8:1 / / rw - btrfs /dev/a rw\n2 1 8:2 / ${root} rw,noatime shared:1 - ${type} /dev/b ${settings}\n`);
   await mkdir(join(root, "tools"));
   const setTool = async (name: string, more = ""): Promise<void> => {
-    await writeFile(join(root, "tools", name), `#!/bin/sh\necho "${name} $*" >> ${told}\n${more}\n`);
+    await writeFile(join(root, "tools", name), `#!/bin/sh\necho "${name} $*" >> ${callLog}\n${more}\n`);
     await chmod(join(root, "tools", name), 0o755);
   };
   for (const name of ["chattr", "setquota", "xfs_quota"]) await setTool(name);
@@ -34,22 +34,22 @@ async function world(t: ExecutionContext, type: string, settings = "rw,prjquota"
       path: join(root, "tools"),
       onProblem: (problem) => problems.push((problem as Error).message),
     });
-  /** Since it was last asked, with a letter for each project. */
+  /** Maps project ids to the placeholders P0, P1, ... in the logged calls. */
   const projects = new Map<string, string>();
-  const heard = async (): Promise<string[]> => {
-    const text = await readFile(told, "utf8").catch(() => "");
-    await rm(told, { force: true });
+  const takeCalls = async (): Promise<string[]> => {
+    const text = await readFile(callLog, "utf8").catch(() => "");
+    await rm(callLog, { force: true });
     const named = text.replace(/\b\d{10}\b/g, (project) => {
       if (!projects.has(project)) projects.set(project, `P${projects.size}`);
       return projects.get(project)!;
     });
     return named.replaceAll(root, "~").trimEnd().split("\n");
   };
-  return { root, sandbox, setTool, problems, open, heard };
+  return { root, sandbox, setTool, problems, open, heard: takeCalls };
 }
 
-test("ext4: a sandbox belongs to a project with its limit, also for the next agent, and until it is removed", async (t) => {
-  const w = await world(t, "ext4");
+test("ext4: a sandbox keeps its project and limit across agent restarts, until it is removed", async (t) => {
+  const w = await setUp(t, "ext4");
   const first = (await w.open())!;
   t.deepEqual(await w.heard(), ["setquota -P P0 0 4 0 0 ~", "chattr +P -p P0 ~/quotas/trial", "setquota -P P0 0 0 0 0 ~"]);
   await first.limit(RUNS[0], MEBIBYTE);
@@ -71,8 +71,8 @@ test("ext4: a sandbox belongs to a project with its limit, also for the next age
   t.deepEqual([await readdir(join(w.root, "sandboxes")), await readdir(join(w.root, "quotas")), w.problems], [[], [], []]);
 });
 
-test("XFS: the same, by its own tool, which fails by what it says", async (t) => {
-  const w = await world(t, "xfs");
+test("XFS: quotas are set with xfs_quota, and output on stderr counts as a failure", async (t) => {
+  const w = await setUp(t, "xfs");
   const quotas = (await w.open())!;
   await w.heard();
   await quotas.limit(RUNS[0], MEBIBYTE);
@@ -81,22 +81,22 @@ test("XFS: the same, by its own tool, which fails by what it says", async (t) =>
   await t.throwsAsync(quotas.limit(RUNS[1], MEBIBYTE), { code: "unavailable", message: "cannot set limits" });
 });
 
-test("there are none where the disk does not enforce them, and where they cannot be set that is told", async (t) => {
+test("quotas are not used if the disk does not enforce them, and a failure to set them is reported", async (t) => {
   for (const [type, settings] of [
     ["ext4", "rw"],
     ["xfs", "rw,pqnoenforce"],
     ["btrfs", "rw,prjquota"],
   ] as const) {
-    const w = await world(t, type, settings);
+    const w = await setUp(t, type, settings);
     t.deepEqual([await w.open(), w.problems], [undefined, []]);
   }
-  const w = await world(t, "ext4");
+  const w = await setUp(t, "ext4");
   await w.setTool("setquota", "echo Operation not permitted >&2; exit 1");
   t.deepEqual([await w.open(), w.problems], [undefined, ["Operation not permitted"]]);
 });
 
-test("what was begun without a limit stays without, and what has one keeps it whatever is chosen later", async (t) => {
-  const w = await world(t, "ext4");
+test("a sandbox keeps its mechanism, or lack of one, when the configuration changes", async (t) => {
+  const w = await setUp(t, "ext4");
   const quotas = (await w.open())!;
   const limits = (chosen?: ProjectQuotas) => new HostDiskLimits({ sandbox: w.sandbox, limiters: [quotas], chosen, spareBytes: 0 });
   await mkdir(w.sandbox(RUNS[0]), { recursive: true });
@@ -113,7 +113,7 @@ test("what was begun without a limit stays without, and what has one keeps it wh
   t.deepEqual(await readdir(join(w.root, "sandboxes")), []);
 });
 
-test.runIf(SmallDisk.canHaveQuotas)("a task that goes beyond its quota is told that its disk is full", async (t) => {
+test.runIf(SmallDisk.canHaveQuotas)("a task cannot write beyond its quota", async (t) => {
   const { stdout } = await promisify(execFile)("unshare", ["-m", process.execPath, join(import.meta.dirname, "quotas-main.ts")]);
   t.deepEqual(JSON.parse(stdout), { written: MEBIBYTE, removed: true });
 });

@@ -1,4 +1,4 @@
-/** Run in a mount namespace of its own: fills a sandbox on a disk with project quotas, and prints how far that got. */
+/** Fills a sandbox on a disk with project quotas, and prints how much was written. Run it in a separate mount namespace. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,7 +19,7 @@ const onProblem = (problem: unknown): never => {
 const quotas = (await ProjectQuotas.open({ directory: join(disk, "quotas"), sandbox: () => sandbox, onProblem }))!;
 await quotas.limit(runId, 1024 * 1024);
 chownSync(sandbox, 1, 1);
-// Root goes beyond quotas.
+// Write as another user, because root can exceed quotas.
 spawnSync("setpriv", ["--reuid=1", "--regid=1", "--clear-groups", "dd", "if=/dev/zero", "of=file", "bs=4096", "count=512"], { cwd: sandbox });
 const written = statSync(join(sandbox, "file")).size;
 await quotas.remove(runId);

@@ -18,7 +18,7 @@ function standIns(t) {
   return dev;
 }
 
-test("where nothing withholds GPUs, a plain task is told which one it has", async (t) => {
+test("without device isolation, a plain task gets its GPU in CUDA_VISIBLE_DEVICES", async (t) => {
   const gpus = new Gpus(await findGpus(standIns(t)));
   await using host = await ProcessHost.make({ gpus });
   await using containers = await host.open();
@@ -30,7 +30,7 @@ test("where nothing withholds GPUs, a plain task is told which one it has", asyn
   t.is(await host.output(spec.runId), "PCI_BUS_ID 1\n");
 });
 
-test("a GPU is named by the UUID that its driver reports, and not at all where the others are withheld", async (t) => {
+test("a GPU is identified by its driver's UUID, and no variable is set if the other GPUs are withheld", async (t) => {
   const dev = standIns(t);
   const uuid = "GPU-01234567-89ab-cdef-0123-456789abcdef";
   mkdirSync(join(dev, "driver/0000:00:04.0"), { recursive: true });

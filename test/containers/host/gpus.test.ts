@@ -1,4 +1,4 @@
-/** GPUs, for which other devices stand in. */
+/** Tests GPU assignment, with other character devices as stand-ins. */
 import test from "ava";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rm, rmdir, symlink, writeFile } from "node:fs/promises";
@@ -40,7 +40,7 @@ async function standIns(t) {
   return findGpus(dev);
 }
 
-test("GPUs are found by their devices, and nothing else is taken for one", async (t) => {
+test("GPUs are found by their device files, and other files are ignored", async (t) => {
   t.deepEqual(await standIns(t), {
     gpus: [
       { name: "nvidia0", major: 1, minor: 7 },
@@ -51,13 +51,13 @@ test("GPUs are found by their devices, and nothing else is taken for one", async
   t.deepEqual(await findGpus("/no/such/directory"), { gpus: [], control: [] });
 });
 
-test("each is for one run at a time, also for the next agent", async (t) => {
+test("a GPU is assigned to one run at a time, also after an agent restart", async (t) => {
   const [found, runs] = [await standIns(t), await directory(t)];
   const names = ({ own, withheld }) => [own, withheld].map((devices) => devices.map(({ name }) => name).join(" "));
   const gpus = new Gpus(found);
   t.deepEqual(names(await gpus.give(A, join(runs, A), 1)), ["nvidia0 nvidiactl", "nvidia1"]);
   t.deepEqual(names(await gpus.give(B, join(runs, B), 1)), ["nvidia1 nvidiactl", "nvidia0"]);
-  t.deepEqual(names(await gpus.give(A, join(runs, A), 1)), ["nvidia0 nvidiactl", "nvidia1"], "asked again");
+  t.deepEqual(names(await gpus.give(A, join(runs, A), 1)), ["nvidia0 nvidiactl", "nvidia1"], "a repeated request returns the same GPU");
   t.deepEqual(names(await gpus.give(C, join(runs, C), 0)), ["", "nvidia0 nvidia1"]);
   await t.throwsAsync(gpus.give(C, join(runs, C), 1), { message: /needs 1 GPUs, but only 0/ });
   gpus.release(A);
@@ -66,14 +66,14 @@ test("each is for one run at a time, also for the next agent", async (t) => {
   t.deepEqual(names(await next.give(C, join(runs, C), 1)), ["nvidia0 nvidiactl", "nvidia1"]);
 });
 
-test("what is kept of them is told", (t) => {
+test("the summary of limits describes how GPUs are enforced", (t) => {
   t.is(gpusKept(false, ["gpus"], true), "counted, not enforced, because their devices are not found");
   t.is(gpusKept(true, ["memory", "gpus"], true), undefined);
   t.is(gpusKept(true, ["memory"], true), "enforced for containers, counted for other tasks");
   t.is(gpusKept(true, undefined, false), "counted, not enforced");
 });
 
-test("where devices can be withheld: a task opens its own, and no other; one that ended leaves them to the next", async (t) => {
+test("with device isolation: a task can open only its own GPUs, which are released when it ends", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, {}, { givesDevices: true });
   if (controlGroups?.enforces.includes("gpus") !== true) return t.pass("no control groups for devices");
   const found = await standIns(t);
@@ -94,7 +94,7 @@ test("where devices can be withheld: a task opens its own, and no other; one tha
   t.is(await run({ limits: { gpus: 1 } }), "zero\n");
   t.is(await run({ limits: { gpus: 1 } }), "zero\n");
   t.is(await run({}), "");
-  // Another agent over the same runs.
+  // A second agent that uses the same directory of runs.
   await using next = await ProcessContainers.open({ directory: host.runs, controlGroups, gpus: new Gpus(found) });
   await t.throwsAsync(next.start(host.shell(open, { limits: { gpus: 2 } })), { code: "refused", message: /only 1 are free on this host/ });
   for (const runId of await containers.list()) {
@@ -104,7 +104,7 @@ test("where devices can be withheld: a task opens its own, and no other; one tha
   }
 });
 
-test("where devices can be withheld: who runs more tasks gets more of them meanwhile, and gives them back", async (t) => {
+test("with device isolation: resizing a run grants and revokes GPUs while it runs", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, {}, { givesDevices: true });
   if (controlGroups?.enforces.includes("gpus") !== true) return t.pass("no control groups for devices");
   await using host = await ProcessHost.make({ controlGroups, gpus: new Gpus(await standIns(t)) });
@@ -122,7 +122,7 @@ test("where devices can be withheld: who runs more tasks gets more of them meanw
   t.pass();
 });
 
-test("a container has the devices that are its own, and no other", async (t) => {
+test("a container has only its own GPU devices", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, {}, { givesDevices: true });
   const runtime = await ContainerRuntime.open({ runs: [], hidden: [] });
   if (controlGroups === undefined || runtime === undefined) return t.pass("no containers here");

@@ -1,4 +1,4 @@
-/** Runs that somebody talks to. */
+/** Tests the input, output and terminals of interactive runs. */
 import test from "ava";
 import type { OpenRuns } from "../../../src/ports/open-runs.ts";
 import { Collector } from "../../support/collector.ts";
@@ -7,43 +7,43 @@ import { ProcessHost } from "../process-host.ts";
 
 const never = new AbortController().signal;
 
-/** What is read of a run, and whether that has ended. */
+/** Collects the output of a run. `ended` resolves when the output ends. */
 function listen(streams: OpenRuns, runId: string, signal = never) {
-  const heard = new Collector<string>();
+  const received = new Collector<string>();
   const all = { stdout: "", stderr: "" };
   const ended = (async () => {
     for await (const { from, data } of streams.output(runId, signal)) {
       all[from] += Buffer.from(data).toString();
-      heard.add(all[from]);
+      received.add(all[from]);
     }
   })();
-  return { all, ended, until: (text: string) => heard.until(text, () => (all.stdout + all.stderr).includes(text)) };
+  return { all, ended, until: (text: string) => received.until(text, () => (all.stdout + all.stderr).includes(text)) };
 }
 
-test("an attended run reads what is written until the end of its input, and its output is told apart", async (t) => {
+test("an attended run reads its input until EOF, and its stdout and stderr are kept separate", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
   const spec = host.shell("cat; echo to stderr > /dev/stderr; exit 3", { attended: true, sandbox: host.directory });
   await containers.start(spec);
   const { streams } = containers;
-  const heard = listen(streams, spec.runId);
+  const received = listen(streams, spec.runId);
   {
     using input = (await streams.input(spec.runId))!;
     await input.write(Buffer.from("one "));
-    await heard.until("one");
+    await received.until("one");
   }
   const next = (await streams.input(spec.runId))!;
   await next.write(Buffer.from("two"));
-  await heard.until("one two");
+  await received.until("one two");
   next.end();
   t.is((await runs.until(spec.runId, "exited")).status, 3);
-  await heard.ended;
-  t.deepEqual(heard.all, { stdout: "one two", stderr: "to stderr\n" });
+  await received.ended;
+  t.deepEqual(received.all, { stdout: "one two", stderr: "to stderr\n" });
   t.is(await streams.input(spec.runId), undefined);
 });
 
-test("an attended run waits for who reads it, and nothing of it is lost", async (t) => {
+test("an attended run waits for a slow reader, and no output is lost", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -69,18 +69,18 @@ test("8.16 an attended run ends with the process that attends it", async (t) => 
     await containers.start(spec);
     await runs.until(spec.runId, "running");
   }
-  await eventually(async () => (await host.ledger(spec.runId)).exit !== undefined, "its end");
+  await eventually(async () => (await host.ledger(spec.runId)).exit !== undefined, "the run has exited");
   t.pass();
 });
 
-test("8.16 a run has a terminal of the size it asked for, which outlives who writes to it", async (t) => {
+test("8.16 a run has a terminal of the requested size, which survives an agent restart", async (t) => {
   await using host = await ProcessHost.make();
   const spec = host.shell("stty size; echo $TERM ${SHELL-none}; exec sh", { terminal: { rows: 11, columns: 22 } });
   const first = await host.open();
-  const seen = new ObservedRuns(first);
+  const firstRuns = new ObservedRuns(first);
   await first.start(spec);
-  await seen.until(spec.runId, "running");
-  await eventually(async () => (await host.output(spec.runId)).includes("11 22\r\nxterm none\r\n"), "its size");
+  await firstRuns.until(spec.runId, "running");
+  await eventually(async () => (await host.output(spec.runId)).includes("11 22\r\nxterm none\r\n"), "the terminal size is printed");
   {
     using input = (await first.streams.input(spec.runId))!;
     await input.write(Buffer.from("word=kept\n"));
@@ -89,23 +89,23 @@ test("8.16 a run has a terminal of the size it asked for, which outlives who wri
 
   await using second = await host.open();
   const runs = new ObservedRuns(second);
-  const heard = listen(second.streams, spec.runId);
+  const received = listen(second.streams, spec.runId);
   await second.streams.resize(spec.runId, { rows: 33, columns: 44 });
   using input = (await second.streams.input(spec.runId))!;
   await input.write(Buffer.from("echo $word; stty size\n"));
-  await heard.until("kept\r\n33 44\r\n");
+  await received.until("kept\r\n33 44\r\n");
   await input.write(Buffer.from("kill -9 $$\n"));
   t.is((await runs.until(spec.runId, "exited")).status, 137);
-  await heard.ended;
+  await received.ended;
 });
 
-test("what runs in a terminal has the grace of a kill", async (t) => {
+test("a command in a terminal gets the grace period of a kill", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
   const spec = host.shell("trap 'sleep 2.2; exit 5' TERM; echo ready; while :; do sleep 0.05; done", { terminal: { rows: 1, columns: 1 } });
   await containers.start(spec);
-  await eventually(async () => (await host.output(spec.runId).catch(() => "")).includes("ready"), "its trap");
+  await eventually(async () => (await host.output(spec.runId).catch(() => "")).includes("ready"), "the trap is installed");
   await containers.kill(spec.runId, 20_000);
   t.is((await runs.until(spec.runId, "exited")).status, 5);
 });
@@ -117,7 +117,7 @@ test("a signal reaches the command, in a terminal and without one", async (t) =>
   for (const terminal of [undefined, { rows: 1, columns: 1 }]) {
     const spec = host.shell("trap 'exit 6' USR1; echo ready; while :; do sleep 0.05; done", terminal && { terminal });
     await containers.start(spec);
-    await eventually(async () => (await host.output(spec.runId).catch(() => "")).includes("ready"), "its trap");
+    await eventually(async () => (await host.output(spec.runId).catch(() => "")).includes("ready"), "the trap is installed");
     t.true(await containers.streams.signal(spec.runId, 10));
     t.is((await runs.until(spec.runId, "exited")).status, 6);
     t.false(await containers.streams.signal(spec.runId, 10));

@@ -1,4 +1,4 @@
-/** What a runtime is told, also where this host could not do it. */
+/** Tests the generated runtime configuration, including features that this host may lack. */
 import test from "ava";
 import { checkCapabilities } from "../../../src/containers/oci/capabilities.ts";
 import { configurationOf } from "../../../src/containers/oci/configuration.ts";
@@ -20,14 +20,14 @@ function configuration(container = {}, more = {}) {
   });
 }
 
-test("the host's root is seen without what belongs to others, and the sandbox lies over that", (t) => {
+test("with the host's root, the agent's directories are hidden and the sandbox is mounted on top", (t) => {
   const { mounts } = configuration();
-  const places = mounts.map(({ destination }) => destination);
-  t.true(places.indexOf("/work") >= 0 && places.indexOf("/work") < places.indexOf("/work/s"));
+  const destinations = mounts.map(({ destination }) => destination);
+  t.true(destinations.indexOf("/work") >= 0 && destinations.indexOf("/work") < destinations.indexOf("/work/s"));
   t.false(configuration({ root: { mounts: [], layers: [] } }).mounts.some(({ destination }) => destination === "/work"));
 });
 
-test("a volume is seen in another one, whichever was named first", (t) => {
+test("a nested volume is mounted after its parent, in whatever order they are listed", (t) => {
   const volume = (target) => ({ source: "/srv", target, isReadOnly: false });
   const { mounts } = configuration({ volumes: [volume("/data/logs"), volume("own"), volume("/data/")] });
   t.deepEqual(
@@ -36,7 +36,7 @@ test("a volume is seen in another one, whichever was named first", (t) => {
   );
 });
 
-test("nobody gets more than the agent has, and a user who is not root begins with nothing", (t) => {
+test("capabilities are limited to the agent's, and a user other than root starts with none", (t) => {
   t.deepEqual(configuration().process.capabilities.effective, ["CAP_CHOWN", "CAP_KILL"]);
   t.deepEqual(configuration({ isPrivileged: true }).process.capabilities.bounding, [...ownCapabilities]);
   const user = { uid: 7, gid: 7, groups: [] };
@@ -50,7 +50,7 @@ test("nobody gets more than the agent has, and a user who is not root begins wit
   });
 });
 
-test("calls are refused unless their capability was given, and to nobody who asks for none of this", (t) => {
+test("system calls are denied without their capability, except in unfiltered and privileged containers", (t) => {
   const refused = (container) => configuration(container).linux.seccomp?.syscalls.flatMap(({ names, errnoRet }) => (errnoRet ? names : [])) ?? [];
   t.true(["mount", "bpf", "keyctl", "io_uring_setup"].every((name) => refused({}).includes(name)));
   const admin = refused({ capabilities: { bounding: ["CAP_SYS_ADMIN"] } });
@@ -60,7 +60,7 @@ test("calls are refused unless their capability was given, and to nobody who ask
   t.deepEqual(refused({ isPrivileged: true }), []);
 });
 
-test("name spaces are its own unless it shares them; another network is joined by its path", (t) => {
+test("a container has its own namespaces unless it shares them, and joins a network namespace by path", (t) => {
   const types = (container) => configuration(container).linux.namespaces.map(({ type }) => type);
   t.deepEqual(types({}), ["mount", "pid", "ipc"]);
   t.deepEqual(types({ sharesProcesses: true, sharesMemory: true }), ["mount"]);
@@ -68,7 +68,7 @@ test("name spaces are its own unless it shares them; another network is joined b
   t.deepEqual(configuration({ network }).linux.namespaces.at(-1), { type: "network", path: "/run/netns/x" });
 });
 
-test("limits are the run's; none is written as the kernel has it", (t) => {
+test("the run's limits are applied, and an infinite limit is written in the kernel's form", (t) => {
   const { linux, process } = configuration(
     { rlimits: [{ type: "RLIMIT_NOFILE", soft: 5, hard: Infinity }] },
     { maxProcesses: 9, swaps: false, isUnified: true, spec: { limits: { cpus: 0.5, cpuLimit: 2, memoryBytes: 64, keptMemoryBytes: 32 } } },
@@ -82,7 +82,7 @@ test("limits are the run's; none is written as the kernel has it", (t) => {
   t.is(configuration({}, { spec: { limits: { memoryBytes: Infinity } } }).linux.resources.memory.limit, undefined);
 });
 
-test("programs are found, and terminals known, unless the run says otherwise", (t) => {
+test("PATH and TERM have defaults that the run can override", (t) => {
   const terminal = { rows: 24, columns: 80 };
   const usual = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   t.deepEqual(configuration().process.env, [usual, "A=b"]);
@@ -90,7 +90,7 @@ test("programs are found, and terminals known, unless the run says otherwise", (
   t.deepEqual(configuration({}, { spec: { terminal, environment: { PATH: "/opt", TERM: "vt100" } } }).process.env, ["PATH=/opt", "TERM=vt100"]);
 });
 
-test("devices of others are withheld from it, even where it may use all of the host's", (t) => {
+test("the GPUs of other runs are withheld even from a privileged container", (t) => {
   const [own, other] = [7, 8].map((minor) => ({ name: `nvidia${minor}`, major: 195, minor }));
   const rules = (container) => configuration(container, { devices: { own: [own], withheld: [other] } }).linux.resources.devices;
   const rule = (minor, allow) => ({ allow, type: "c", major: 195, minor, access: "rwm" });

@@ -11,7 +11,7 @@ async function directory(t) {
   return made;
 }
 
-test("an image has the names that its host knows, as far as that has such files", async (t) => {
+test("a container with an image gets those name resolution files that exist on the host", async (t) => {
   const own = await directory(t);
   await writeFile(join(own, "hosts"), "127.0.0.1 localhost\n");
   const root = { mounts: [], layers: [] };

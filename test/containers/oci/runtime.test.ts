@@ -1,4 +1,4 @@
-/** Runs that are containers, with the host's own root: needs root, control groups and runc. */
+/** Tests containers that use the host's root. Requires root, control groups and runc. */
 import test from "ava";
 import { spawn, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -23,7 +23,7 @@ test.after.always(async () => {
   for (const name of ["", ...readdirSync("/sys/fs/cgroup")]) await rmdir(join("/sys/fs/cgroup", name, groupName)).catch(() => {});
 });
 
-test("no limit is written as the kernel has it, and a task's own text as it is", (t) => {
+test("an infinite limit is serialized as 2^64 - 1, and strings are left unchanged", (t) => {
   t.is(inJson({ soft: 2 ** 64, env: ["N=18446744073709552000"] }), '{"soft":18446744073709551615,"env":["N=18446744073709552000"]}');
 });
 
@@ -41,14 +41,14 @@ async function start(t, changes = {}, container = {}, options = {}) {
     await containers[Symbol.asyncDispose]();
     await host[Symbol.asyncDispose]();
   });
-  const run = (value, more = {}, about = {}) => {
+  const run = (value, more = {}, containerChanges = {}) => {
     const spec = host.shell(value, { ...changes, ...more });
-    return { ...spec, container: { sandbox: spec.sandbox, workingDirectory: spec.sandbox, volumes: [], ...container, ...about } };
+    return { ...spec, container: { sandbox: spec.sandbox, workingDirectory: spec.sandbox, volumes: [], ...container, ...containerChanges } };
   };
   return { host, containers, runs: observed, run };
 }
 
-test.runIf(Runtime.possible)("it sees its own processes only, and its status, output and environment are as of any run", async (t) => {
+test.runIf(Runtime.possible)("a container sees only its own processes, and has the status, output and environment of any run", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run('echo "$$ $GREETING $(ls /proc | grep -c "^[0-9]")"; pwd; echo trouble >&2; exit 7', {
     environment: { GREETING: "hello there", "a.b": "c" },
@@ -67,17 +67,17 @@ test.runIf(Runtime.possible)("it sees its own processes only, and its status, ou
   t.false(readFileSync("/proc/self/mountinfo", "utf8").includes(host.directory));
 });
 
-test.runIf(Runtime.possible)("a kill reaches its first process, and after the grace everything in it ends", async (t) => {
+test.runIf(Runtime.possible)("a kill signals the container's first process, and kills all processes after the grace period", async (t) => {
   const { host, containers, runs, run } = await start(t);
-  const patient = run("trap 'echo asked' TERM; setsid sleep 600 & touch ready; while :; do wait; done");
-  await containers.start(patient);
-  while (!existsSync(join(patient.sandbox, "ready"))) await new Promise((resolve) => setTimeout(resolve, 5));
-  await containers.kill(patient.runId, 300);
-  const { killed } = await runs.until(patient.runId, "exited");
+  const trapsTerm = run("trap 'echo asked' TERM; setsid sleep 600 & touch ready; while :; do wait; done");
+  await containers.start(trapsTerm);
+  while (!existsSync(join(trapsTerm.sandbox, "ready"))) await new Promise((resolve) => setTimeout(resolve, 5));
+  await containers.kill(trapsTerm.runId, 300);
+  const { killed } = await runs.until(trapsTerm.runId, "exited");
   t.true(killed);
-  t.is(await host.output(patient.runId), "asked\n");
-  t.deepEqual(await containers.usage([patient.runId]), new Map());
-  await containers.remove(patient.runId);
+  t.is(await host.output(trapsTerm.runId), "asked\n");
+  t.deepEqual(await containers.usage([trapsTerm.runId]), new Map());
+  await containers.remove(trapsTerm.runId);
 });
 
 test.runIf(Runtime.possible)("memory and processes are bounded", async (t) => {
@@ -93,7 +93,7 @@ test.runIf(Runtime.possible)("memory and processes are bounded", async (t) => {
   t.is(await host.output(many.runId), "");
 });
 
-test.runIf(Runtime.possible)("it can be given more memory, also while it is being made, and where it does not swap", async (t) => {
+test.runIf(Runtime.possible)("a container's memory limit can be raised while it is being created, with swap disabled", async (t) => {
   const { host, containers, runs, run } = await start(t, {}, {}, { swaps: false });
   const spec = run("until [ -e more ]; do sleep 0.05; done; head -c 100000000 /dev/zero | tail -c 80000000 | wc -c", {
     limits: { memoryBytes: 64 * 1024 * 1024 },
@@ -105,7 +105,7 @@ test.runIf(Runtime.possible)("it can be given more memory, also while it is bein
   t.is(await host.output(spec.runId), "80000000\n");
 });
 
-test.runIf(Runtime.possible)("what goes through a network of its own is told", async (t) => {
+test.runIf(Runtime.possible)("a container with its own network reports its traffic", async (t) => {
   const { containers, runs, run } = await start(t);
   const holder = spawn("unshare", ["--net", "sh", "-c", "echo ready; read -r end"], { stdio: ["pipe", "pipe", "inherit"] });
   t.teardown(() => holder.stdin.end());
@@ -114,11 +114,11 @@ test.runIf(Runtime.possible)("what goes through a network of its own is told", a
   const spec = run("touch ready; exec sleep 1000", {}, { network });
   await containers.start(spec);
   await runs.until(spec.runId, "running");
-  await eventually(() => existsSync(join(spec.sandbox, "ready")), "its command");
+  await eventually(() => existsSync(join(spec.sandbox, "ready")), "the command has started");
   t.like((await containers.usage([spec.runId])).get(spec.runId), { netRxBytes: 0n, netTxBytes: 0n });
 });
 
-test.runIf(Runtime.possible)("a secret is a file in memory, for its user alone, and stays nowhere else", async (t) => {
+test.runIf(Runtime.possible)("a secret is an in-memory file that only its user can read, and leaves no copy on disk", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const secrets = [{ target: "keys/token", data: Buffer.from("hunter2\n"), isReadOnly: true }];
   const value = "cat keys/token; stat -c '%a %u' keys/token; stat -f -c %T keys/token; ! echo more >> keys/token";
@@ -132,7 +132,7 @@ test.runIf(Runtime.possible)("a secret is a file in memory, for its user alone, 
   t.deepEqual(left.trim().split("\n"), [join(spec.sandbox, "stdout")]);
 });
 
-test.runIf(Runtime.possible)("what it was not given it cannot do", async (t) => {
+test.runIf(Runtime.possible)("by default a container cannot mount, create user namespaces, set the clock or change the kernel", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run(
     "mount -t tmpfs none /mnt || echo no mount; unshare --user true || echo no namespace; date -s @0 > clock || echo no clock; echo 1 > /proc/sys/vm/drop_caches || echo no kernel",
@@ -142,12 +142,12 @@ test.runIf(Runtime.possible)("what it was not given it cannot do", async (t) => 
   t.is(await host.output(spec.runId), "no mount\nno namespace\nno clock\nno kernel\n");
 });
 
-test.runIf(Runtime.possible)("a command beside it sees what it sees, and may be given up", async (t) => {
+test.runIf(Runtime.possible)("an auxiliary command shares the container's environment and processes, and can be aborted", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run("exec sleep 600", { environment: { GREETING: "hello" } });
   await containers.start(spec);
   await runs.until(spec.runId, "running");
-  const beside = (value) => ({
+  const auxiliary = (value) => ({
     runId: spec.runId,
     name: "check",
     sandbox: spec.sandbox,
@@ -156,22 +156,22 @@ test.runIf(Runtime.possible)("a command beside it sees what it sees, and may be 
   });
   const none = new AbortController().signal;
   t.deepEqual(
-    await containers.execute(beside('[ "$GREETING $ANSWER" = "hello 42" ] && [ "$(cat /proc/1/comm)" = sleep ] && exit 9'), none),
+    await containers.execute(auxiliary('[ "$GREETING $ANSWER" = "hello 42" ] && [ "$(cat /proc/1/comm)" = sleep ] && exit 9'), none),
     { status: 9, signal: undefined },
     await host.output(spec.runId, "stderr"),
   );
-  const patience = new AbortController();
-  const hanging = containers.execute(beside("touch hanging; exec sleep 601"), patience.signal);
+  const controller = new AbortController();
+  const hanging = containers.execute(auxiliary("touch hanging; exec sleep 601"), controller.signal);
   while (!existsSync(join(spec.sandbox, "hanging"))) await new Promise((resolve) => setTimeout(resolve, 5));
-  patience.abort(new Error("enough"));
+  controller.abort(new Error("enough"));
   await t.throwsAsync(hanging, { message: "enough" });
-  const isGone = beside("! grep -l '[6]01' /proc/[0-9]*/cmdline");
+  const isGone = auxiliary("! grep -l '[6]01' /proc/[0-9]*/cmdline");
   t.is((await containers.execute(isGone, none)).status, 0);
-  t.is((await containers.execute(beside("setsid sleep 601 > /dev/null 2>&1 & sleep 0.1"), none)).status, 0);
-  t.is((await containers.execute(isGone, none)).status, 0, "nor is anything left by one that ended");
+  t.is((await containers.execute(auxiliary("setsid sleep 601 > /dev/null 2>&1 & sleep 0.1"), none)).status, 0);
+  t.is((await containers.execute(isGone, none)).status, 0, "a command that exits leaves no processes");
 });
 
-test.runIf(Runtime.possible)("it has a terminal of the size that was asked for", async (t) => {
+test.runIf(Runtime.possible)("a container has a terminal of the requested size", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run("tty; stty size; exit 5", { terminal: { rows: 30, columns: 90 } });
   await containers.start(spec);
@@ -179,14 +179,14 @@ test.runIf(Runtime.possible)("it has a terminal of the size that was asked for",
   t.regex(await host.output(spec.runId), /^\/dev\/pts\/0\r\n30 90\r\n$/);
 });
 
-test.runIf(Runtime.possible)("who looks into it is who runs it, unless somebody is named, and leaves nothing", async (t) => {
+test.runIf(Runtime.possible)("a command in a container runs as the container's user by default, and leaves no files", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run("exec sleep 600", { user: "nobody" });
   await containers.start(spec);
   await runs.until(spec.runId, "running");
   const { runId, sandbox } = spec;
   const isUser = (name) => ({ environment: {}, command: { shell: true, value: `[ "$(id -un)" = ${name} ] && exit 9` } });
-  // As its task is called outside of it: the image need not know that.
+  // `user` is the task's user on the host, which need not exist in the image.
   const check = { ...isUser("nobody"), runId, sandbox, name: "check", user: "somebody-of-the-host" };
   t.is((await containers.execute(check, new AbortController().signal)).status, 9, await host.output(runId, "stderr"));
   for (const [name, more] of [
@@ -201,7 +201,7 @@ test.runIf(Runtime.possible)("who looks into it is who runs it, unless somebody 
   t.deepEqual(readdirSync(join(host.runs, runId, "container")).sort(), ["config.json", "root", "state", "users.json"]);
 });
 
-test.runIf(Runtime.possible)("who begins with it is not disturbed by an agent that makes it ready again", async (t) => {
+test.runIf(Runtime.possible)("preparing a container again does not disturb a runtime that is reading its configuration", async (t) => {
   const { host, run } = await start(t);
   const directory = join(host.directory, "prepared");
   const prepare = (value) =>
@@ -217,7 +217,7 @@ test.runIf(Runtime.possible)("who begins with it is not disturbed by an agent th
   t.true(JSON.parse(await read.readFile("utf8")).process.env.includes("value=first"));
 });
 
-test.runIf(Runtime.possible)("it has its share of the processors among other runs", async (t) => {
+test.runIf(Runtime.possible)("a container's CPU share applies relative to other runs", async (t) => {
   const { containers, runs, run } = await start(t);
   const spec = run("exec sleep 600", { limits: { cpus: 2 } });
   await containers.start(spec);
@@ -230,9 +230,9 @@ test.runIf(Runtime.possible)("it has its share of the processors among other run
   t.true([3072, 300].includes(share()[0]));
 });
 
-test.runIf(Runtime.possible)("programs for 32 bits run as on the host", async (t) => {
+test.runIf(Runtime.possible)("32-bit programs run as on the host", async (t) => {
   const { containers, runs, run } = await start(t);
-  // exit(9), after the headers of a program that has nothing else.
+  // A minimal 32-bit ELF executable that calls exit(9).
   const program = Buffer.from(
     "7f454c4601010100000000000000000002000300010000005480040834000000000000000000000034002000010000000000000001000000000000000080040800" +
       "80040860000000600000000500000000100000b801000000bb09000000cd80",
@@ -241,7 +241,7 @@ test.runIf(Runtime.possible)("programs for 32 bits run as on the host", async (t
   const host = run("true");
   await mkdir(host.sandbox, { recursive: true });
   await writeFile(join(host.sandbox, "small"), program, { mode: 0o755 });
-  if (spawnSync(join(host.sandbox, "small")).status !== 9) return t.pass("this host runs none");
+  if (spawnSync(join(host.sandbox, "small")).status !== 9) return t.pass("this host cannot run 32-bit programs");
   await containers.start(run(`exec ${join(host.sandbox, "small")}`, { runId: host.runId, sandbox: host.sandbox }));
   t.is((await runs.until(host.runId, "exited")).status, 9);
 });

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findContainerUser } from "../../../src/containers/oci/users.ts";
 
-/** A layer whose files are made by a shell. */
+/** Creates an image layer with these account files. */
 async function layer(t, passwd, group = "") {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-users-"));
   t.teardown(() => rm(directory, { recursive: true }));
@@ -15,7 +15,7 @@ async function layer(t, passwd, group = "") {
   return directory;
 }
 
-test("a user is who the image says, by name or number, with its groups", async (t) => {
+test("a user and its groups are resolved in the image, by name or by number", async (t) => {
   const below = await layer(t, "web:x:1:1::/:\n");
   const top = await layer(t, "root:x:0:0::/:\nweb:x:33:34::/:\n", "web:x:34:\nlogs:x:40:web,x\n");
   const of = (user) => findContainerUser(user, [top, below]);
@@ -53,13 +53,13 @@ test("links to the account files are resolved within the image, across its layer
   }
 });
 
-test("numbers that cannot be a user's are the image's fault, not the host's", async (t) => {
+test("an invalid uid or gid is reported as an error of the image, not of the host", async (t) => {
   const odd = await layer(t, "high:x:4294967296:1::/:\nword:x:one:1::/:\n");
   for (const user of ["high", "word", "5000000000", "1:5000000000"])
     await t.throwsAsync(findContainerUser(user, [odd]), { code: "invalid", message: /invalid uid or gid/ });
 });
 
-test("what is no plain file in the place of a list holds nobody up, and names nobody", async (t) => {
+test("a pipe or a link to the host in place of the passwd file does not block and yields no users", async (t) => {
   const pipe = await layer(t);
   execFileSync("mkfifo", [join(pipe, "etc/passwd")]);
   const link = await layer(t);

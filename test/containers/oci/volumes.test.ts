@@ -14,7 +14,7 @@ async function directory(t) {
   return made;
 }
 
-test("a task that sees its host puts volumes where there is a path, or into its sandbox, and makes none elsewhere", async (t) => {
+test("with the host's root, a mount point must exist on the host or be inside the sandbox", async (t) => {
   const [host, sandbox] = [await directory(t), await directory(t)];
   const volume = (target) => ({ source: "own", target, isReadOnly: false });
   const ready = (target, more = {}) => readyVolumes({ sandbox, workingDirectory: sandbox, volumes: [volume(target)], ...more }, sandbox, user);
@@ -29,7 +29,7 @@ test("a task that sees its host puts volumes where there is a path, or into its 
   await t.notThrowsAsync(ready(missing, { root: { mounts: [], layers: [] } }), "an image has its own root");
 });
 
-test("a path of the host is made where that is asked for", async (t) => {
+test("a missing host path is created only on request", async (t) => {
   const [host, sandbox] = [await directory(t), await directory(t)];
   const source = join(host, "a/b");
   const ready = (more) =>
@@ -42,7 +42,7 @@ test("a path of the host is made where that is asked for", async (t) => {
   await t.throwsAsync(ready({ isMade: true, source: join(host, "file/x") }), { code: "refused", message: /cannot be created on the host/ });
 });
 
-test("a path of the sandbox that leads through a file is the task's fault, not the host's", async (t) => {
+test("a sandbox path that leads through a file is an error of the task, not of the host", async (t) => {
   const sandbox = await directory(t);
   await writeFile(join(sandbox, "file"), "");
   const volume = { source: "file/x", target: "/data", isReadOnly: false };
@@ -50,7 +50,7 @@ test("a path of the sandbox that leads through a file is the task's fault, not t
   await t.throwsAsync(ready, { code: "invalid", message: /a component of its path is a file/ });
 });
 
-test("an image that is a volume is mounted as that of a root is, and seen from there", async (t) => {
+test("an image volume is mounted like a root image, and that mount is the volume's source", async (t) => {
   const bundle = await directory(t);
   const mounts = [{ type: "overlay", source: "overlay", options: ["lowerdir=/layers/2/fs:/layers/1/fs"] }];
   const ready = await readyImages([{ target: "/tool", mounts, isReadOnly: true }], join(bundle, "images"));

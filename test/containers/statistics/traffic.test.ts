@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { parseTraffic, trafficOf } from "../../../src/containers/statistics/traffic.ts";
 
-test("what goes through all interfaces of a network is told, without what stays in it", (t) => {
+test("traffic is summed over all interfaces except loopback", (t) => {
   const text = `Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
     lo: 9000 90 0 0 0 0 0 0 9000 90 0 0 0 0 0 0
@@ -22,11 +22,11 @@ test("what goes through all interfaces of a network is told, without what stays 
   });
 });
 
-test("who has the network of the host has no traffic of its own", async (t) => {
+test("a process on the host's network reports no traffic", async (t) => {
   t.deepEqual(trafficOf(process.pid), {});
   const child = spawn("unshare", ["--net", "sh", "-c", "echo ready; read -r end"], { stdio: ["pipe", "pipe", "ignore"] });
-  const [said] = await Promise.race([once(child.stdout, "data"), once(child, "exit").then(() => []), once(child, "error").then(() => [])]);
-  if (said === undefined) return t.pass("no network namespaces for us");
+  const [output] = await Promise.race([once(child.stdout, "data"), once(child, "exit").then(() => []), once(child, "error").then(() => [])]);
+  if (output === undefined) return t.pass("no network namespaces for us");
   t.like(trafficOf(child.pid!), { netRxBytes: 0n, netTxPackets: 0n });
   child.stdin.end();
   await once(child, "exit");
