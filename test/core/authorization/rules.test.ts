@@ -1,6 +1,6 @@
 /**
- * Every cell of the table of who may do what, tried on a secured cluster: as allowed and as refused, over gRPC and over HTTP.
- * A thing is tried on what belongs to the caller, in its role or as its user, and on what is another's.
+ * Checks every cell of the permission table on a secured cluster, both allowed and denied, over gRPC and over HTTP. Each action is
+ * attempted on the caller's own object, role or user, and on that of another principal.
  */
 import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
@@ -37,7 +37,7 @@ interface Tries {
 }
 
 let cluster: Secured;
-/** The one framework that is subscribed, and an agent whose offers it gets. */
+/** The only subscribed framework, and an agent whose offers it receives. */
 let framework: RawScheduler;
 let agent: RawAgent;
 
@@ -88,7 +88,7 @@ function isAccepted(accepted: boolean, error: string): boolean {
   throw new Error(error);
 }
 
-const isShown = (heard: Heard, word: string): boolean => isAllowed(heard) && heard.text.includes(`"${word}"`);
+const isShown = (response: Heard, value: string): boolean => isAllowed(response) && response.text.includes(`"${value}"`);
 
 /** Sends a scheduler call over gRPC. Resolves with its reply, or with the status that ended the stream. */
 async function schedulerGrpc(by: Person, call: object): Promise<Heard> {
@@ -99,10 +99,10 @@ async function schedulerGrpc(by: Person, call: object): Promise<Heard> {
   return reply === undefined ? heardOf({ code: raw.code!, details: raw.details }) : { code: reply.code, text: reply.message };
 }
 
-type Judge = (heard: Heard, name: string) => boolean;
+type Judge = (response: Heard, name: string) => boolean;
 
-/** A call that is the same whomever it is about is made once by each caller, and its answer is judged for both. */
-function asking<Call>(callFor: (name: string) => Call, send: (by: Person, call: Call) => Promise<Heard>, judge: Judge): Try {
+/** A call that does not depend on the target is sent once per caller, and its response is evaluated for both targets. */
+function cachedAttempt<Call>(callFor: (name: string) => Call, send: (by: Person, call: Call) => Promise<Heard>, judge: Judge): Try {
   let last: { readonly by: Person; readonly call: Call; readonly heard: Heard } | undefined;
   return async (by, name) => {
     const call = callFor(name);
@@ -114,34 +114,34 @@ function asking<Call>(callFor: (name: string) => Call, send: (by: Person, call: 
 /** A standby denies nothing itself: it refers the caller to the leader. */
 const unlessReferred =
   (judge: Judge): Judge =>
-  (heard, name) =>
-    heard.text !== "this master is not the leader" && judge(heard, name);
+  (response, name) =>
+    response.text !== "this master is not the leader" && judge(response, name);
 
-/** An order or a question of our own API. */
+/** A command or a query of mesarch's own operator API. */
 const order = (callFor: (name: string) => object, judge: Judge = isAllowed, at: "leader" | "standby" = "leader"): Try =>
-  asking(callFor, (by, call) => by.order(cluster[at], call as never, at === "standby"), at === "standby" ? unlessReferred(judge) : judge);
+  cachedAttempt(callFor, (by, call) => by.order(cluster[at], call as never, at === "standby"), at === "standby" ? unlessReferred(judge) : judge);
 
 const get = (path: string, judge: Judge = isAllowed): Try =>
-  asking(
+  cachedAttempt(
     () => path,
     (by) => by.http(cluster.leader, "GET", path),
     judge,
   );
 
-/** A call of Mesos' operator API, which there is either way. */
+/** A call of the Mesos operator API, over both transports. */
 function mesos(type: Mesos, more: (name: string) => Partial<MesosCall> = () => ({}), judge: Judge = isAllowed): Tries {
   const title = Object.entries(Mesos).find(([, value]) => value === type)![0];
   const callFor = (name: string): Partial<MesosCall> => ({ type, ...more(name) });
   return {
-    grpc: { [title]: asking(callFor, (by, call) => by.mesos(cluster.leader, call), judge) },
+    grpc: { [title]: cachedAttempt(callFor, (by, call) => by.mesos(cluster.leader, call), judge) },
     http: {
-      [title]: asking(callFor, (by, call) => by.mesosHttp(cluster.leader, call), judge),
-      [`${title}, by a standby`]: asking(callFor, (by, call) => by.mesosHttp(cluster.standby, call), judge),
+      [title]: cachedAttempt(callFor, (by, call) => by.mesosHttp(cluster.leader, call), judge),
+      [`${title}, by a standby`]: cachedAttempt(callFor, (by, call) => by.mesosHttp(cluster.standby, call), judge),
     },
   };
 }
 
-/** A call of a framework. */
+/** A call of the scheduler API. */
 function scheduler(call: (name: string) => object): Tries {
   const title = "scheduler API";
   return {
@@ -157,7 +157,7 @@ function schedulerHttp(by: Person, call: object, isStream = false): Promise<Hear
   return by.http(cluster.leader, "POST", "/api/v1/scheduler", encodeJson(Call, Call.fromPartial(call as never)), headers, isStream);
 }
 
-/** `id`: of a framework that there is, or a new one. */
+/** `id` returns the id of an existing framework, or a new id. */
 function subscribe(id: (by: Person, name: string) => string): Tries {
   const info = (name: string) => ({ user: name, name, roles: [name], failoverTimeout: 600, capabilities: [{ type: 6 }] });
   return {
@@ -174,14 +174,14 @@ function subscribe(id: (by: Person, name: string) => string): Tries {
       SUBSCRIBE: async (by, name) => {
         const frameworkId = { value: id(by, name) };
         const call = { type: Scheduler.SUBSCRIBE, frameworkId, subscribe: { frameworkInfo: { id: frameworkId, ...info(name) } } };
-        const heard = await schedulerHttp(by, call, true);
-        return isAllowed(heard) && isAccepted(heard.text.includes('"SUBSCRIBED"'), heard.text);
+        const response = await schedulerHttp(by, call, true);
+        return isAllowed(response) && isAccepted(response.text.includes('"SUBSCRIBED"'), response.text);
       },
     },
   };
 }
 
-/** The only one that has offers is our framework; others are refused before it matters. */
+/** Only the subscribed framework has offers. Other callers are rejected before the offer is checked. */
 async function runsAs(by: Person, name: string, send: (call: object) => Promise<Heard>): Promise<boolean> {
   if (by.kind !== "framework") return isAllowed(await send({ frameworkId: { value: `f-${by.name}` }, ...accept(["o"], [task("t", "a-agent")]) }));
   const taskId = `run-${framework.updates.length}-${agent.said("launch").length}-${name}`;
@@ -199,7 +199,7 @@ async function runsAs(by: Person, name: string, send: (call: object) => Promise<
 }
 const taken = new Set<string>();
 
-/** All of these. */
+/** Merges several sets of attempts. */
 function both(...given: readonly Partial<Tries>[]): Tries {
   return { grpc: Object.assign({}, ...given.map(({ grpc }) => grpc)), http: Object.assign({}, ...given.map(({ http }) => http)) };
 }
@@ -232,14 +232,14 @@ const afterDeactivation =
 /** `getTask` reports a task that the caller may not see as not found. */
 const unlessHidden =
   (judge: Judge): Judge =>
-  (heard, name) =>
-    heard.code !== 404 && judge(heard, name);
+  (response, name) =>
+    response.code !== 404 && judge(response, name);
 
 const shows =
   (letter: string) =>
-  (heard: Heard, name: string): boolean =>
-    isShown(heard, `${letter}-${name}`);
-const tellsSecrets = (heard: Heard): boolean => isAllowed(heard) && heard.text.includes("secret-other");
+  (response: Heard, name: string): boolean =>
+    isShown(response, `${letter}-${name}`);
+const revealsSecrets = (response: Heard): boolean => isAllowed(response) && response.text.includes("secret-other");
 const listTasks = { $case: "listTasks", value: { frameworkId: "", agentId: "", finished: false, limit: 0 } };
 const NOT_YET = "comes with its feature";
 const AGENTS = "is decided by agents: see test/api/agent-access.test.ts";
@@ -322,7 +322,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
         listTasks: order(() => ({ $case: "listTasks", value: { frameworkId: "", agentId: "", finished: false, limit: 0 } }), shows("t")),
         getTask: order((name) => ({ $case: "getTask", value: { id: `t-${name}` } }), unlessHidden(shows("t"))),
         "getTask of a standby": order((name) => ({ $case: "getTask", value: { id: `t-${name}` } }), unlessHidden(shows("t")), "standby"),
-        // Of several it names some.
+        // The error for an ambiguous prefix lists some of the matching tasks.
         "getTask by a part": async (by, name) => {
           const { text } = await by.order(cluster.leader, { $case: "getTask", value: { id: "t-" } });
           return name === by.name ? undefined : new RegExp(`t-(?!${by.name}\\b)`).test(text);
@@ -358,15 +358,15 @@ const tries: Readonly<Record<string, Tries | string>> = {
   dumpSecrets: both(
     {
       grpc: {
-        dumpRegistry: order(() => ({ $case: "dumpRegistry", value: { kinds: ["tasks"], after: "", limit: 0 } }), tellsSecrets),
-        getTask: order(() => ({ $case: "getTask", value: { id: "t-other" } }), unlessHidden(tellsSecrets)),
-        listTasks: order(() => listTasks, tellsSecrets),
-        "listTasks, by a standby": order(() => listTasks, tellsSecrets, "standby"),
+        dumpRegistry: order(() => ({ $case: "dumpRegistry", value: { kinds: ["tasks"], after: "", limit: 0 } }), revealsSecrets),
+        getTask: order(() => ({ $case: "getTask", value: { id: "t-other" } }), unlessHidden(revealsSecrets)),
+        listTasks: order(() => listTasks, revealsSecrets),
+        "listTasks, by a standby": order(() => listTasks, revealsSecrets, "standby"),
       },
-      http: { "/state": get("/state", tellsSecrets), "/frameworks": get("/frameworks", tellsSecrets) },
+      http: { "/state": get("/state", revealsSecrets), "/frameworks": get("/frameworks", revealsSecrets) },
     },
-    mesos(Mesos.GET_EXECUTORS, undefined, tellsSecrets),
-    mesos(Mesos.GET_STATE, undefined, tellsSecrets),
+    mesos(Mesos.GET_EXECUTORS, undefined, revealsSecrets),
+    mesos(Mesos.GET_STATE, undefined, revealsSecrets),
   ),
 
   markAgentGone: both(
@@ -390,7 +390,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
     grpc: {
       crashLeader: order(
         () => ({ $case: "crashLeader", value: {} }),
-        (heard) => heard.text.includes(CRASHED) || isAllowed(heard),
+        (response) => response.text.includes(CRASHED) || isAllowed(response),
       ),
       hangLeader: order(() => ({ $case: "hangLeader", value: {} })),
     },
@@ -447,8 +447,8 @@ const tries: Readonly<Record<string, Tries | string>> = {
   },
 };
 
-function isFlagged(heard: Heard): boolean {
-  return isAllowed(heard) && heard.text.includes('"flags":');
+function isFlagged(response: Heard): boolean {
+  return isAllowed(response) && response.text.includes('"flags":');
 }
 
 function identities(by: Person, name: "createToken" | "changeAuthority", value: object): Promise<boolean> {
@@ -461,7 +461,7 @@ function identities(by: Person, name: "createToken" | "changeAuthority", value: 
   }).then(isAllowed);
 }
 
-/** Whether anything is said on it. */
+/** Resolves to true if the stream delivers a message, or fails for a reason other than authorization. */
 function firstOf(stream: { on(event: string, listener: (value: never) => void): unknown; cancel(): void }): Promise<boolean> {
   return new Promise<Heard>((resolve) => {
     stream.on("data", () => (resolve({ code: 200, text: "" }), stream.cancel()));
@@ -469,7 +469,7 @@ function firstOf(stream: { on(event: string, listener: (value: never) => void): 
   }).then(isAllowed);
 }
 
-test.serial("nobody is believed to speak for somebody else, but a master that passes a request on", async (t) => {
+test.serial("only a master that forwards a request may act on behalf of another caller", async (t) => {
   const path = "/weights";
   const body = JSON.stringify([{ role: "other", weight: 2 }]);
   for (const claimed of ["mesarch:admin/admin", "mesarch:master/m1", ""]) {
@@ -482,42 +482,42 @@ test.serial("nobody is believed to speak for somebody else, but a master that pa
   t.is((await cluster.person("admin").http(cluster.standby, "PUT", path, body)).code, 200);
 });
 
-test.serial("each change and each refusal is told once, whichever way it was asked for", async (t) => {
+test.serial("each change and each denial is audited once, on every API", async (t) => {
   const { audited, leader } = cluster;
   const weights = (role: string) => ({ updateWeights: { weightInfos: [{ role, weight: 2 }] } });
-  const told = async (ask: Promise<unknown>): Promise<string> => {
+  const auditEntries = async (pending: Promise<unknown>): Promise<string> => {
     const before = audited.length;
-    await ask;
+    await pending;
     return audited
       .slice(before)
       .map(({ principal, what, code }) => `${principal || "?"} ${what} ${code}`)
       .join(", ");
   };
-  const [viewer, admin, stranger] = [cluster.person("viewer"), cluster.person("admin"), cluster.person("anybody")];
-  t.is(await told(admin.order(leader, { $case: "setWeight", value: { role: "r", weight: 2 } })), "admin setWeight 200");
-  t.is(await told(viewer.order(leader, { $case: "setWeight", value: { role: "r", weight: 2 } })), "viewer setWeight 403");
-  t.is(await told(viewer.order(leader, { $case: "getStatus", value: {} })), "");
+  const [viewer, admin, unauthenticated] = [cluster.person("viewer"), cluster.person("admin"), cluster.person("anybody")];
+  t.is(await auditEntries(admin.order(leader, { $case: "setWeight", value: { role: "r", weight: 2 } })), "admin setWeight 200");
+  t.is(await auditEntries(viewer.order(leader, { $case: "setWeight", value: { role: "r", weight: 2 } })), "viewer setWeight 403");
+  t.is(await auditEntries(viewer.order(leader, { $case: "getStatus", value: {} })), "");
   for (const way of ["mesos", "mesosHttp"] as const) {
-    t.is(await told(admin[way](leader, { type: Mesos.UPDATE_WEIGHTS, ...weights("r") })), "admin UPDATE_WEIGHTS 200");
-    t.is(await told(viewer[way](leader, { type: Mesos.UPDATE_WEIGHTS, ...weights("r") })), "viewer UPDATE_WEIGHTS 403");
+    t.is(await auditEntries(admin[way](leader, { type: Mesos.UPDATE_WEIGHTS, ...weights("r") })), "admin UPDATE_WEIGHTS 200");
+    t.is(await auditEntries(viewer[way](leader, { type: Mesos.UPDATE_WEIGHTS, ...weights("r") })), "viewer UPDATE_WEIGHTS 403");
   }
-  t.is(await told(stranger.http(leader, "GET", "/state")), "? GET /state 401");
-  t.is(await told(cluster.person("framework").http(leader, "GET", "/flags")), "framework GET /flags 403");
-  t.is(await told(stranger.order(leader, { $case: "getStatus", value: {} })), "? /mesarch.v1.OperatorService/Call 401");
+  t.is(await auditEntries(unauthenticated.http(leader, "GET", "/state")), "? GET /state 401");
+  t.is(await auditEntries(cluster.person("framework").http(leader, "GET", "/flags")), "framework GET /flags 403");
+  t.is(await auditEntries(unauthenticated.order(leader, { $case: "getStatus", value: {} })), "? /mesarch.v1.OperatorService/Call 401");
   const kill = { frameworkId: { value: "f-other" }, type: Scheduler.KILL, kill: { taskId: { value: "t-other" } } };
-  t.is(await told(schedulerHttp(viewer, kill)), "viewer KILL 400");
+  t.is(await auditEntries(schedulerHttp(viewer, kill)), "viewer KILL 400");
   t.regex(audited.at(-1)!.from, /^127\.0\.0\.1:\d+$/);
   t.deepEqual((audited.at(-1)!.on as { taskId: string }).taskId, "t-other");
 });
 
-test.serial("pages of other sites read nothing in the name of who looks at them", async (t) => {
+test.serial("cross-site script requests with credentials are rejected", async (t) => {
   const page = { "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": "script" };
   const { code, text } = await cluster.person("viewer").http(cluster.leader, "GET", "/state?jsonp=f", "", page);
   t.is(code, 403);
   t.notRegex(text, /f-other/);
 });
 
-test.serial("a certificate is given for what the caller is already, and to nobody else", async (t) => {
+test.serial("a certificate is issued only for the caller's own identity, and only to eligible callers", async (t) => {
   const { request } = await makeRequest();
   for (const by of cluster.people.values()) {
     const { path, requestSerialize, responseDeserialize } = IdentityServiceService.enroll;
@@ -533,7 +533,7 @@ test.serial("a certificate is given for what the caller is already, and to nobod
   }
 });
 
-/** What ends something that others need comes last. */
+/** These actions destroy state that the other tests need, so they run last. */
 const LAST: readonly Action[] = ["registerAgent", "killTask", "teardownFramework", "stepDown"];
 const actions = (Object.keys(rules) as Action[]).filter((action) => !LAST.includes(action));
 
@@ -541,12 +541,12 @@ for (const action of [...actions, ...LAST]) {
   test.serial(`who may ${rules[action].what} (${action})`, async (t) => {
     t.timeout(60_000);
     const given = tries[action]!;
-    // Without a call, or with one elsewhere.
+    // The action has no call yet, or is tested elsewhere.
     if (typeof given === "string") return void t.pass(given);
     const { may }: Rule = rules[action];
     const missed: string[] = [];
     const scopeOf = ({ kind }: Person): Scope | undefined => (kind === "anybody" ? undefined : may[kind]);
-    // Who is let through may end what the others need.
+    // Denied callers go first, because an allowed call may destroy the target.
     for (const by of [...cluster.people.values()].sort((a, b) => Number(scopeOf(a) !== undefined) - Number(scopeOf(b) !== undefined))) {
       const scope = scopeOf(by);
       for (const name of ["other", by.name]) {
