@@ -82,12 +82,12 @@ export class SimExecutor {
     const { chance, moods, mayFail } = world;
     this.#world = world;
     const has = (fault: keyof typeof FAULTS): boolean => chance.happens(FAULTS[fault]) && mayFail;
-    const [dies, mute] = [has("dies"), has("mute")];
+    const [dies, neverSubscribes] = [has("dies"), has("mute")];
     this.#lateMs = has("late") ? LATE_MS : 0;
     this.#repeats = has("repeats");
     this.#exitsWhenIdle = chance.happens(EXITS_WHEN_IDLE);
     if (dies) this.#after(chance.between(0, 2) * LIFE_MS, () => this.#exit(FAILED));
-    if (!mute) this.#after(chance.tailed(BEGIN_MS), () => this.#subscribe());
+    if (!neverSubscribes) this.#after(chance.tailed(BEGIN_MS), () => this.#subscribe());
     if (moods.happens(DISCONNECTS) && mayFail) this.#after(moods.between(0, 0.5) * LIFE_MS, () => this.#disconnect());
   }
 
@@ -110,9 +110,9 @@ export class SimExecutor {
   }
 
   #subscribe(): void {
-    const door = this.#world.door();
-    if (door === undefined || this.#avoids(door)) return this.#subscribeLater();
-    const { process, sessions } = door;
+    const endpoint = this.#world.door();
+    if (endpoint === undefined || this.#avoids(endpoint)) return this.#subscribeLater();
+    const { process, sessions } = endpoint;
     let open = true;
     const closed = (): void => {
       if (!open) return;
@@ -209,10 +209,10 @@ export class SimExecutor {
 
   /** The reply includes the executor's name, so that the sender can verify that the right executor received the message. */
   #answer(text: string): void {
-    const door = this.#world.door();
-    if (door === undefined) return;
+    const endpoint = this.#world.door();
+    if (endpoint === undefined) return;
     const data = Buffer.from(`${this.#world.framework}/${this.#world.executor}: ${text}`);
-    this.#send(door.process, () => void door.sessions.call(this.#call({ type: CallType.MESSAGE, message: { data } }), PEER));
+    this.#send(endpoint.process, () => void endpoint.sessions.call(this.#call({ type: CallType.MESSAGE, message: { data } }), PEER));
   }
 
   /** Resends the updates, because those created while SUBSCRIBE was in flight were not part of it. */
@@ -223,10 +223,10 @@ export class SimExecutor {
 
   /** An update that cannot be sent now is sent with the next SUBSCRIBE, or right after it. */
   #sendUpdate(status: TaskStatus): void {
-    const door = this.#world.door();
-    if (!this.#subscribed || door === undefined) return;
-    this.#send(door.process, () => {
-      void door.sessions.call(this.#call({ type: CallType.UPDATE, update: { status } }), PEER).then(({ code }) => {
+    const endpoint = this.#world.door();
+    if (!this.#subscribed || endpoint === undefined) return;
+    this.#send(endpoint.process, () => {
+      void endpoint.sessions.call(this.#call({ type: CallType.UPDATE, update: { status } }), PEER).then(({ code }) => {
         if (code !== 202) this.#receive(() => this.#reconnect());
       });
     });

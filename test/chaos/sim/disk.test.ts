@@ -12,25 +12,25 @@ async function afterDeath(kill: (disk: SimDisk, process: SimProcess) => void) {
   const time = new VirtualTime(new Chance(1, "ties").random);
   const disk = new SimDisk(time, new Chance(2, "disk"), 10);
   const process = new SimProcess(time, "p", "h");
-  const heard: JournalRecord[] = [];
-  const checkpoint = disk.open(process, (records) => heard.push(...records));
+  const reported: JournalRecord[] = [];
+  const checkpoint = disk.open(process, (records) => reported.push(...records));
   const opened = checkpoint.rewrite([]);
   await time.runUntil(1_000);
   await opened;
   void checkpoint.append(written);
   kill(disk, process);
   await time.runUntil(2_000);
-  return { heard, held: disk.journal.map((bytes) => JournalRecord.decode(bytes)) };
+  return { heard: reported, held: disk.journal.map((bytes) => JournalRecord.decode(bytes)) };
 }
 
 test("a completed write is reported even if the agent is killed before the write returns", async (t) => {
-  const { heard, held } = await afterDeath((disk, process) => (disk.onWritten = () => process.kill()));
-  t.deepEqual(held, written);
-  t.deepEqual(heard, held);
+  const { heard: reported, held: stored } = await afterDeath((disk, process) => (disk.onWritten = () => process.kill()));
+  t.deepEqual(stored, written);
+  t.deepEqual(reported, stored);
 });
 
 test("a torn write reports exactly the records that reached the journal", async (t) => {
-  const { heard, held } = await afterDeath((_, process) => process.kill());
-  t.true(held.length > 0 && held.length < written.length, `${held.length}`);
-  t.deepEqual(heard, held);
+  const { heard: reported, held: stored } = await afterDeath((_, process) => process.kill());
+  t.true(stored.length > 0 && stored.length < written.length, `${stored.length}`);
+  t.deepEqual(reported, stored);
 });
