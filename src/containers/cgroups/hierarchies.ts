@@ -116,7 +116,7 @@ export function members(directory: string): number[] {
  * limits its children cannot contain processes, so its processes are first moved to a leaf.
  */
 export async function openInOwn(own: string | undefined, name: string, countsProcesses: boolean, root = own ?? ""): Promise<Hierarchy[]> {
-  if (own === undefined) throw new Error("the control group of the agent is not to be seen");
+  if (own === undefined) throw new Error("the control group of the agent is not visible");
   // systemd starts the next process in that group, which the kernel refuses while limited groups exist below it (status 219/CGROUP).
   if (own.endsWith(".service")) {
     throw new MesarchError("refused", `limits below ${basename(own)} would keep systemd from restarting it while tasks run`, {

@@ -48,8 +48,8 @@ export async function tryTools(path: string): Promise<HostTools> {
   const names = Object.keys({ ...PROBES, ...LINUX_PROBES, ...POSIX_PROBES });
   const tools = Object.fromEntries(names.map((name) => [name, supported.has(name)])) as HostTools;
   if (!hasProcessFiles && !tools.startTimes) {
-    throw new MesarchError("unavailable", "this host cannot start tasks: there is no /proc, and ps -o lstart does not tell when a process started", {
-      remedy: "On Linux mount /proc. Elsewhere install a ps that knows lstart, below /usr/bin or /bin.",
+    throw new MesarchError("unavailable", "this host cannot start tasks: there is no /proc, and ps -o lstart does not report process start times", {
+      remedy: "On Linux mount /proc. Elsewhere install a ps that supports lstart, below /usr/bin or /bin.",
     });
   }
   const missing = [...(tools.session || !hasProcessFiles ? [] : ["setsid"]), ...(tools.emptyEnvironment ? [] : ["env"])];
@@ -80,7 +80,7 @@ export function limitsKept(
   limiter?: Pick<DiskLimiter, "how" | "except">,
 ): string {
   const diskStatus =
-    disk === undefined ? "not counted, because du cannot be run" : disk.isEnforced ? `enforced by looking every ${disk.intervalMs / 1000} s` : "counted, not enforced";
+    disk === undefined ? "not counted, because du cannot be run" : disk.isEnforced ? `enforced by scanning every ${disk.intervalMs / 1000} s` : "counted, not enforced";
   const counted = enforced === undefined ? ["cpu shares", "memory", PROCESSES] : [SOFT_LIMITS, PROCESSES].filter((limit) => !enforced.includes(limit));
   return [
     ...(enforced === undefined ? ["cpu limits: refused"] : [`${enforced.join(", ")}: enforced`]),

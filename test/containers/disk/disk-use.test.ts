@@ -117,7 +117,7 @@ test("an unenforced disk limit kills nothing, and a limit is reported only for a
 test("the summary of limits states which are enforced and which are only counted", (t) => {
   const disk = { intervalMs: 15_000, isEnforced: true };
   const all = ["cpu shares", "cpu limits", "memory", "soft memory limits", "processes"];
-  t.is(limitsKept(all, disk), "cpu shares, cpu limits, memory, soft memory limits, processes: enforced; disk: enforced by looking every 15 s");
+  t.is(limitsKept(all, disk), "cpu shares, cpu limits, memory, soft memory limits, processes: enforced; disk: enforced by scanning every 15 s");
   t.is(
     limitsKept(all.slice(0, 3), { ...disk, isEnforced: false }),
     "cpu shares, cpu limits, memory: enforced; soft memory limits, processes: counted, not enforced; disk: counted, not enforced",
@@ -128,6 +128,6 @@ test("the summary of limits states which are enforced and which are only counted
   );
   const limiter = { how: "enforced by project quotas", except: "what containers write to their images" };
   const rest = "disk of what containers write to their images";
-  t.true(limitsKept(all, disk, limiter).endsWith(`; disk of sandboxes: enforced by project quotas; ${rest}: enforced by looking every 15 s`));
+  t.true(limitsKept(all, disk, limiter).endsWith(`; disk of sandboxes: enforced by project quotas; ${rest}: enforced by scanning every 15 s`));
   t.true(limitsKept(all, undefined, limiter).endsWith(`; ${rest}: not counted, because du cannot be run`));
 });
