@@ -1,5 +1,5 @@
 /**
- * What a task can request from its host beyond the rights of its user, and whether a grant covers the request. The master checks the
+ * The host privileges that a task can request beyond the rights of its user, and whether a grant covers them. The master checks the
  * task as it was submitted, and the agent checks the container that it is about to start.
  */
 import { printable } from "../base/printable.ts";

@@ -15,7 +15,7 @@ export interface Login {
   readonly home?: string | undefined;
 }
 
-/** What replaces a user that the image does not list: the host's account of that name, or another user of the image. */
+/** The replacement for a user that the image does not list: the host's account of that name, or another user of the image. */
 export type UnknownUser = "host" | { readonly instead: string };
 
 export interface UserSources {

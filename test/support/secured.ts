@@ -1,6 +1,6 @@
 /**
- * A secured cluster in this process: a leader and a standby behind their real doors, over TLS, and callers of every kind. What
- * each of them owns was left by an earlier leader, since most kinds could not make it themselves.
+ * An in-process secured cluster: a leader and a standby with their real TLS servers, and a caller of every kind. The objects that
+ * each caller owns are seeded as if by an earlier leader, because most kinds of caller could not create them.
  */
 import { Agent, type IncomingMessage, request, type RequestOptions } from "node:https";
 import { createSecureContext } from "node:tls";
@@ -31,11 +31,14 @@ import { merged } from "./merged.ts";
 
 const FIRST_EPOCH = { generation: 1, revision: 1 };
 const KEY_FILE = "a file of many random digits";
-const PATIENCE_MS = 600_000;
-/** Both masters stand still whenever this process does. That is no reason for one of them to fall silent, or to depose the other. */
-const PATIENT = { muteAfterMs: PATIENCE_MS, suspicion: { ...defaultSuspicionSettings, silenceMs: PATIENCE_MS, stuckMs: PATIENCE_MS } };
+const LONG_TIMEOUT_MS = 600_000;
+/** Both masters pause whenever this process does. Long timeouts keep a pause from stalling the leader or causing a takeover. */
+const LONG_TIMEOUTS = {
+  muteAfterMs: LONG_TIMEOUT_MS,
+  suspicion: { ...defaultSuspicionSettings, silenceMs: LONG_TIMEOUT_MS, stuckMs: LONG_TIMEOUT_MS },
+};
 
-/** What came back, whichever way: codes are those of HTTP. */
+/** A response from either transport, with an HTTP status code. */
 export interface Heard {
   readonly code: number;
   readonly text: string;
@@ -45,14 +48,14 @@ export interface Heard {
 const grpcCodes: Readonly<Record<number, number>> = { 3: 400, 5: 404, 7: 403, 14: 503, 16: 401 };
 const asIs = (bytes: Buffer): Buffer => bytes;
 
-/** Somebody with a certificate, or without one, and how it speaks to a master. */
+/** A client of the masters, with or without a certificate. */
 export class Person {
-  /** Its principal, and what its role, framework, task and agent are called by. */
+  /** The principal, from which the names of its role, framework, task and agent are derived. */
   readonly name: string;
   readonly kind: Grant["kind"] | "anybody";
   readonly #material: TlsMaterial;
   readonly #clients: { close(): void }[];
-  /** What was opened to each master, for all calls. */
+  /** The connections to each master, shared by all calls. */
   readonly #open = new Map<Rig, { readonly client: Client; readonly agent: Agent }>();
 
   constructor(grant: Grant | undefined, material: TlsMaterial, clients: { close(): void }[]) {
@@ -62,7 +65,7 @@ export class Person {
     this.#clients = clients;
   }
 
-  /** To this master, as a rig's own. */
+  /** Returns this caller's gRPC client for the master, with the same interface as a rig. */
   at(rig: Rig): { client(): Client } {
     const { client } = this.#to(rig);
     return { client: () => client };
@@ -84,9 +87,9 @@ export class Person {
   order(rig: Rig, call: OperatorRequest["call"], allowStale = false): Promise<Heard & { readonly response?: OperatorResponse }> {
     const { path, requestSerialize, responseDeserialize } = OperatorServiceService.call;
     return new Promise((resolve) => {
-      const answer = (error: ServiceError | null, response?: OperatorResponse): void =>
+      const onResponse = (error: ServiceError | null, response?: OperatorResponse): void =>
         resolve(error === null ? { code: 200, text: JSON.stringify(response, plain), response: response! } : heardOf(error));
-      this.at(rig).client().makeUnaryRequest(path, requestSerialize, responseDeserialize, { allowStale, call }, answer);
+      this.at(rig).client().makeUnaryRequest(path, requestSerialize, responseDeserialize, { allowStale, call }, onResponse);
     });
   }
 
@@ -113,7 +116,7 @@ export class Person {
     return this.http(rig, "POST", "/api/v1", encodeJson(Call, Call.fromPartial(call as never)));
   }
 
-  /** Resolves with the first part of an answer that has no end, if `isStream`. */
+  /** If `isStream`, resolves with the first chunk of the response. */
   http(
     rig: Rig,
     method: string,
@@ -126,14 +129,14 @@ export class Person {
     const json = { "Content-Type": "application/json", Accept: "application/json" };
     const options = { host: "127.0.0.1", port: rig.http, method, path, agent };
     return new Promise((resolve, reject) => {
-      const sent = request({ ...options, headers: { ...(body.length > 0 ? json : {}), ...headers } } as RequestOptions, (answer) => {
+      const sent = request({ ...options, headers: { ...(body.length > 0 ? json : {}), ...headers } } as RequestOptions, (onResponse) => {
         let text = "";
-        const end = (): void => resolve({ code: answer.statusCode!, text, headers: answer.headers });
-        answer.on("data", (chunk) => {
+        const end = (): void => resolve({ code: onResponse.statusCode!, text, headers: onResponse.headers });
+        onResponse.on("data", (chunk) => {
           text += String(chunk);
           if (isStream) (end(), sent.destroy());
         });
-        answer.on("end", end).on("error", end);
+        onResponse.on("end", end).on("error", end);
       });
       sent.on("error", reject).end(body);
     });
@@ -146,7 +149,7 @@ export function heardOf({ code, details }: Pick<ServiceError, "code" | "details"
 
 const plain = (_: string, value: unknown): unknown => (typeof value === "bigint" ? String(value) : value);
 
-/** What the audit log would have. */
+/** An entry of the audit log. */
 export interface Audited {
   readonly principal: string;
   readonly from: string;
@@ -165,7 +168,7 @@ export class Secured implements AsyncDisposable {
   readonly audited: Audited[];
   readonly leader: Rig;
   readonly standby: Rig;
-  /** By kind; "anybody" shows no certificate, and "other" is a framework that owns what is nobody else's. */
+  /** By kind. "anybody" presents no certificate. The principal "other" owns objects that belong to none of these callers. */
   readonly people = new Map<Person["kind"], Person>();
   readonly authority: Authority;
   readonly #clients: { close(): void }[];
@@ -205,9 +208,15 @@ export class Secured implements AsyncDisposable {
       tls: { material, isOptional: false },
       callerOf: authentication({ isRequired: true, tokens: [(token) => identities.read(token)] }),
     };
-    const doors = { security, identities, drills, credentials: identityCredentials({ material, server: "master" }), toMaster: toMaster(material) };
-    const leader = await Rig.start({ ...PATIENT, name: "m1" }, [...leftOvers(), ...extraRows.map((row) => encodeChange(row))], doors);
-    const standby = await Rig.start({ ...PATIENT, name: "m2" }, [], { ...doors, server: leader.server });
+    const serverOptions = {
+      security,
+      identities,
+      drills,
+      credentials: identityCredentials({ material, server: "master" }),
+      toMaster: toMaster(material),
+    };
+    const leader = await Rig.start({ ...LONG_TIMEOUTS, name: "m1" }, [...seedRows(), ...extraRows.map((row) => encodeChange(row))], serverOptions);
+    const standby = await Rig.start({ ...LONG_TIMEOUTS, name: "m2" }, [], { ...serverOptions, server: leader.server });
 
     const authority = await Authority.open(record, KEY_FILE);
     const clients: { close(): void }[] = [];
@@ -218,10 +227,10 @@ export class Secured implements AsyncDisposable {
     return cluster;
   }
 
-  /** Somebody with a certificate that this authority made at that time. */
+  /** Creates a caller whose certificate was issued by this authority at this time. */
   async enrolled(grant: Grant, by = this.authority, at = Date.now()): Promise<Person> {
-    const { key, request: asked } = await makeRequest();
-    return new Person(grant, { key, cert: await by.issue(asked, grant, [], at), ca: this.authority.trusted }, this.#clients);
+    const { key, request: signingRequest } = await makeRequest();
+    return new Person(grant, { key, cert: await by.issue(signingRequest, grant, [], at), ca: this.authority.trusted }, this.#clients);
   }
 
   person(kind: Person["kind"]): Person {
@@ -236,8 +245,8 @@ export class Secured implements AsyncDisposable {
   }
 }
 
-/** For each principal a framework, an agent, an executor, and a task on it, whose names begin with `f-`, `a-`, `e-` and `t-`. */
-function leftOvers(): { key: string; value: Uint8Array }[] {
+/** Seeds a framework, an agent, an executor and a task for each principal, with the id prefixes `f-`, `a-`, `e-` and `t-`. */
+function seedRows(): { key: string; value: Uint8Array }[] {
   const names = [...KINDS, "anybody", "other"];
   const changes = names.flatMap((name, index): Change[] => {
     const launch = (digit: string): string => `${digit}${index.toString(16)}`.padEnd(32, "0");

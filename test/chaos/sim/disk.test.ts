@@ -20,17 +20,17 @@ async function afterDeath(kill: (disk: SimDisk, process: SimProcess) => void) {
   void checkpoint.append(written);
   kill(disk, process);
   await time.runUntil(2_000);
-  return { heard: reported, held: disk.journal.map((bytes) => JournalRecord.decode(bytes)) };
+  return { reported, stored: disk.journal.map((bytes) => JournalRecord.decode(bytes)) };
 }
 
 test("a completed write is reported even if the agent is killed before the write returns", async (t) => {
-  const { heard: reported, held: stored } = await afterDeath((disk, process) => (disk.onWritten = () => process.kill()));
+  const { reported, stored } = await afterDeath((disk, process) => (disk.onWritten = () => process.kill()));
   t.deepEqual(stored, written);
   t.deepEqual(reported, stored);
 });
 
 test("a torn write reports exactly the records that reached the journal", async (t) => {
-  const { heard: reported, held: stored } = await afterDeath((_, process) => process.kill());
+  const { reported, stored } = await afterDeath((_, process) => process.kill());
   t.true(stored.length > 0 && stored.length < written.length, `${stored.length}`);
   t.deepEqual(reported, stored);
 });
