@@ -129,14 +129,14 @@ export class Person {
     const json = { "Content-Type": "application/json", Accept: "application/json" };
     const options = { host: "127.0.0.1", port: rig.http, method, path, agent };
     return new Promise((resolve, reject) => {
-      const sent = request({ ...options, headers: { ...(body.length > 0 ? json : {}), ...headers } } as RequestOptions, (onResponse) => {
+      const sent = request({ ...options, headers: { ...(body.length > 0 ? json : {}), ...headers } } as RequestOptions, (response) => {
         let text = "";
-        const end = (): void => resolve({ code: onResponse.statusCode!, text, headers: onResponse.headers });
-        onResponse.on("data", (chunk) => {
+        const end = (): void => resolve({ code: response.statusCode!, text, headers: response.headers });
+        response.on("data", (chunk) => {
           text += String(chunk);
           if (isStream) (end(), sent.destroy());
         });
-        onResponse.on("end", end).on("error", end);
+        response.on("end", end).on("error", end);
       });
       sent.on("error", reject).end(body);
     });
