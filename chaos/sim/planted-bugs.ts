@@ -181,6 +181,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a framework kills another's task",
+    inRotation: true,
     file: "src/core/master/tasks/kill.ts",
     find: "const record = state.tables.taskById(subscription.frameworkId, taskId);",
     replace: "const record = [...state.tables.tasks.values()].find(({ info }) => info?.taskId?.value === taskId);",
@@ -313,6 +314,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "offer constraints are not looked at",
+    inRotation: true,
     file: "src/core/allocator/wishes.ts",
     find: "(constraints?.admits(facts) ?? true)",
     replace: "(constraints?.admits(facts) || true)",
