@@ -1,8 +1,9 @@
 /**
- * 13.8 beside 40,000 agents and 100,000 tasks no step costs what the cluster costs: each input, deadline and question is
- * sent at its bound, and what a step touches is counted. One world for all of them, in the order in which they stand.
+ * 13.8, 13.9: the work of one step does not grow with the cluster, except as `KNOWN_GROWTH` lists. Each input is sent to two
+ * clusters of different sizes, and the operations of its longest step are compared.
+ * The tests share these clusters and depend on their order.
  */
-import test from "ava";
+import test, { type ExecutionContext } from "ava";
 import { seededRandom } from "../../../src/base/random.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import type { Question } from "../../../src/core/views/mesos/questions.ts";
@@ -15,36 +16,85 @@ import { operationsOf } from "../../support/operations.ts";
 import { parsed } from "./kit/cluster-agent.ts";
 import { type Agent, Cluster, type Framework } from "./kit/cluster.ts";
 
-const AGENTS = 40_000;
-/** Look-ups, changes and elements walked over in one step: some milliseconds' worth, or a copy of the ids of a framework's tasks. */
-const MOST = 300_000;
+const SMALL = { agents: 20_000, tasks: 50_000 };
+const LARGE = { agents: 40_000, tasks: limits.liveTasksPerFramework };
+/** Look-ups, changes and visited elements in one step: a few milliseconds of work. */
+const MAX_OPERATIONS = 300_000;
+/** A scan of all agents adds at least one operation for each agent that only the large cluster has. */
+const MAX_GROWTH = (LARGE.agents - SMALL.agents) / 2;
+
+/** Steps that do grow with the cluster, with their operations for each agent and each task. One more scan in them still fails. */
+const KNOWN_GROWTH: Readonly<Record<string, Partial<typeof SMALL>>> = {
+  // Collects warnings about the agents' certificates and token settings.
+  getStatus: { agents: 4 },
+  // An unknown id is tried as a prefix of every launch id.
+  getTask: { tasks: 2 },
+  // A response about the whole cluster starts from references to all rows (13.9).
+  state: { agents: 2, tasks: 1 },
+  roles: { agents: 1 },
+  tasksByFramework: { tasks: 1 },
+  taskCounts: { agents: 1 },
+  // These visit every task of the framework, or every agent, in a single step.
+  "RECONCILE of everything": { tasks: 1 },
+  "DECLINE of all offers": { agents: 1 },
+  "a weight": { agents: 2 },
+  REVIVE: { agents: 3 },
+  SUBSCRIBE: { agents: 2 },
+  TEARDOWN: { agents: 1, tasks: 1 },
+};
 
 /** All of it takes some seconds; where many other things run, minutes. */
 const BUSY_MACHINE_MS = 15 * 60_000;
 
-const cluster = new Cluster();
+interface World {
+  readonly cluster: Cluster;
+  readonly framework: Framework;
+}
+
+let worlds: readonly World[];
+/** The cluster that is being measured, and its framework. */
+let cluster: Cluster;
 let framework: Framework;
 
-test.before("the world is built", (t) => {
+test.before("both clusters are built", (t) => {
   t.timeout(BUSY_MACHINE_MS);
+  worlds = [build(SMALL), build(LARGE)];
+});
+
+function build(size: typeof SMALL): World {
+  cluster = new Cluster();
   cluster.checking = false;
   const agents: Agent[] = [];
-  for (let i = 0; i < AGENTS; i++) {
+  for (let i = 0; i < size.agents; i++) {
     agents.push(cluster.agent(`a${i}`, "cpus:8;mem:8192"));
     cluster.words = [];
   }
   framework = cluster.framework();
   const random = seededRandom(1);
   const resources = parsed("cpus:0.1;mem:32").toMesos();
-  for (let i = 0; i < limits.liveTasksPerFramework; i++) {
+  for (let i = 0; i < size.tasks; i++) {
     const launchId = random.hex(16);
-    const agentId = agents[i % AGENTS]!.id;
+    const agentId = agents[i % size.agents]!.id;
     const info = TaskInfo.fromPartial({ name: "t", taskId: { value: `t${i}` }, agentId: { value: agentId }, resources, command: { value: "true" } });
     const state = TaskState.TASK_RUNNING;
     const row = { launchId, frameworkId: framework.id, info, agentId, agentTerm: 1, generation: 1, state, latestState: state, role: "*", launchedAt: i };
     cluster.tables.apply({ table: "tasks", id: launchId, record: TaskRecord.fromPartial(row) });
   }
-});
+  return { cluster, framework };
+}
+
+/** Measures both clusters, and describes the problem if the step is too long or grows with the cluster. */
+function compare(t: ExecutionContext, what: string, measure: () => number): string[] {
+  const [small, large] = worlds.map((world) => {
+    ({ cluster, framework } = world);
+    return measure();
+  });
+  const result = `${what}: ${small} operations in the small cluster, ${large} in the large one`;
+  t.log(result);
+  const { agents = 0, tasks = 0 } = KNOWN_GROWTH[what] ?? {};
+  const known = agents * (LARGE.agents - SMALL.agents) + tasks * (LARGE.tasks - SMALL.tasks);
+  return large > MAX_OPERATIONS || large - small > known + MAX_GROWTH ? [result] : [];
+}
 
 /** Operations of the longest step that it takes to handle this, with all that it leaves and makes due. */
 function longest(input: Input | undefined): number {
@@ -129,12 +179,7 @@ test.serial("13.9 pages list each agent once, in the order of ids", (t) => {
 
 test.serial("13.9 no answer costs what the cluster costs", (t) => {
   t.timeout(BUSY_MACHINE_MS);
-  const long: string[] = [];
-  for (const question of questions) {
-    const operations = longest(operator(question));
-    t.log(`${question.$case}: ${operations}`);
-    if (operations > MOST) long.push(`${question.$case}: ${operations} operations in one step`);
-  }
+  const long = questions.flatMap((question) => compare(t, question.$case, () => longest(operator(question))));
   t.deepEqual(long, []);
 });
 
@@ -144,38 +189,32 @@ const wholes: readonly Question[] = [
   { about: "roles" },
   { about: "tasksByFramework", withAgents: true },
   { about: "taskCounts" },
-  { about: "launches", isOldestFirst: false, offset: 50_000, limit: 1_000_000 },
+  { about: "launches", isOldestFirst: false, offset: 25_000, limit: 1_000_000 },
 ];
 
 test.serial("13.9 nor does a part of an answer about the whole cluster", (t) => {
   t.timeout(BUSY_MACHINE_MS);
-  const { machine } = cluster;
-  const long: string[] = [];
-  for (const question of wholes) {
+  const long = wholes.flatMap((question) => compare(t, question.about, () => {
+    const { machine } = cluster;
     const token = 1;
-    let [rows, most] = [0, 0];
+    let most = 0;
     for (let input: Input | undefined = { kind: "rowsWanted", token, caller: { principal: "" }, question }; input !== undefined; ) {
       const taken = input;
       most = Math.max(most, operationsOf(() => {
         const said = machine.step(taken, cluster.now).words.find((word) => word.kind === "rows")!;
-        rows += said.rows.length;
         input = said.isAll ? undefined : { kind: "rowsTaken", token, isEnough: false };
       }));
     }
-    t.log(`${question.about}: ${most}, ${rows} rows`);
-    if (most > MOST) long.push(`${question.about}: ${most} operations in one step`);
-  }
+    return most;
+  }));
   t.deepEqual(long, []);
 });
 
 test.serial("13.8 no input, and nothing that falls due, makes a step that is long", (t) => {
   t.timeout(BUSY_MACHINE_MS);
-  const long: string[] = [];
-  for (const [what, ms, input] of inputs) {
+  const long = inputs.flatMap(([what, ms, input]) => compare(t, what, () => {
     cluster.now += ms;
-    const operations = longest(input());
-    t.log(`${what}: ${operations}`);
-    if (operations > MOST) long.push(`${what}: ${operations} operations in one step`);
-  }
+    return longest(input());
+  }));
   t.deepEqual(long, []);
 });
