@@ -53,7 +53,7 @@ function checkIncompleteGroup(tally: Tally, evidence: Evidence, group: readonly 
   const [first] = group.flatMap((launch) => failureOf(evidence, launch) ?? []).sort((a, b) => a.t - b.t);
   if (first === undefined) return;
   const since = Math.max(first.t, ...group.map((launch) => registry.undoneAt(launch) ?? 0));
-  const timeoutMs = options.settleMs + unheardMs(evidence, group[0]!);
+  const timeoutMs = options.settleMs + resubscribeAllowanceMs(evidence, group[0]!);
   const due = Math.min(faults.deadline(since, timeoutMs), Math.max(since, calmFrom(evidence, options)) + timeoutMs);
   if (due > horizon) return;
   tally.tested();
@@ -152,7 +152,7 @@ function lastEnd({ registry }: Evidence, tasks: readonly Launch[]): number | und
 }
 
 /** A restarted agent cannot know whether a disconnected executor has the task. It waits up to this long for the executor to subscribe. */
-export function unheardMs(evidence: Evidence, launch: Launch): number {
+export function resubscribeAllowanceMs(evidence: Evidence, launch: Launch): number {
   if (!hasProcess(evidence, launch) || evidence.hasHadTask(launch.executor!)) return 0;
   return evidence.of("agentStarted").some(({ t, value }) => value.agent === launch.agent && t > launch.versions[0]!.commit.t) ? RESUBSCRIBE_MS : 0;
 }

@@ -2,7 +2,7 @@
 import type { Call } from "../history/calls.ts";
 import type { HistoryEvent } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
-import { unheardMs } from "./executors.ts";
+import { resubscribeAllowanceMs } from "./executors.ts";
 import type { Launch } from "./registry-log.ts";
 import { isEnd } from "./states-table.ts";
 import { type CheckOptions, Tally, type Verdict } from "./verdict.ts";
@@ -43,7 +43,7 @@ function honoured(tally: Tally, evidence: Evidence, call: Call<"kill">, { settle
   if (last !== undefined && evidence.registry.agents.get(last.agent)?.at(-1)?.standing !== "in") return;
   // Nobody knows of it any more.
   if (call.revision !== undefined && evidence.registry.isUndone(call.revision)) return;
-  const silenceMs = last === undefined ? 0 : unheardMs(evidence, last);
+  const silenceMs = last === undefined ? 0 : resubscribeAllowanceMs(evidence, last);
   const due = evidence.faults.deadline(call.endedAt, graceMs + settleMs + silenceMs);
   if (due > evidence.end) return;
   tally.tested();

@@ -1,7 +1,7 @@
 /** One run: quiet, faults by the seed, healing, rest, last readings. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Wants } from "./actors/player.ts";
-import { WAYS } from "./actors/ways.ts";
+import { LAUNCH_MODES } from "./actors/ways.ts";
 import { IMPATIENT, pacesOf } from "./expectations.ts";
 import { findFakeTime } from "./host/tools.ts";
 import { monotonicMs } from "./monotonic.ts";
@@ -16,7 +16,7 @@ const WANTS: { readonly [W in Workload]: Wants } = {
   mixed: { services: 12, jobs: 3, jobBeats: [1, 20], killEveryMs: 3_000, reconcileEveryMs: 4_000, forgetsAck: 0.1 },
   services: { services: 40, jobs: 1, jobBeats: [5, 10], killEveryMs: undefined, reconcileEveryMs: 5_000, forgetsAck: 0 },
   churn: { services: 2, jobs: 10, jobBeats: [1, 6], killEveryMs: undefined, reconcileEveryMs: 5_000, forgetsAck: 0.1 },
-  executors: { services: 12, jobs: 4, jobBeats: [5, 40], killEveryMs: 4_000, reconcileEveryMs: 5_000, forgetsAck: 0.1, ways: WAYS },
+  executors: { services: 12, jobs: 4, jobBeats: [5, 40], killEveryMs: 4_000, reconcileEveryMs: 5_000, forgetsAck: 0.1, ways: LAUNCH_MODES },
   containers: { services: 12, jobs: 3, jobBeats: [1, 20], killEveryMs: 3_000, reconcileEveryMs: 4_000, forgetsAck: 0.1, containers: 0.5 },
   images: {
     services: 12,

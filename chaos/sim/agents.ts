@@ -128,7 +128,7 @@ export class AgentHost {
         this.#agent = agent;
         const isWanted = (runId: string): boolean =>
           [...(agent.state.runs.get(runId)?.members.values() ?? [])].some(({ ended, given, killGraceMs }) => !ended && (given === false || killGraceMs !== undefined));
-        this.host.door = { process, sessions: agent.executors, isWanted };
+        this.host.door = { process, sessions: agent.executors, hasPendingEvents: isWanted };
         process.onDeath(() => (this.host.door = undefined));
         agent.done.then(
           () => process.alive && this.#ended(agent),

@@ -1,5 +1,5 @@
 /** Simulates checks and health checks. The command line of a health check sets when its task turns unhealthy: see `healthOf`. */
-import type { Checks, Finding, Probe } from "../../src/ports/checks.ts";
+import type { Checks, ProbeResult, Probe } from "../../src/ports/checks.ts";
 import type { InnerCommand } from "../../src/ports/containers.ts";
 import type { Chance } from "./chance.ts";
 import type { SimHost } from "./containers.ts";
@@ -28,19 +28,19 @@ export class SimChecks implements Checks {
     this.#world = world;
   }
 
-  run(probe: Probe, timeoutMs: number): Promise<Finding> {
+  run(probe: Probe, timeoutMs: number): Promise<ProbeResult> {
     const { time, chance, host, process } = this.#world;
     const hangs = chance.happens(HANGS) && host.mayFail && timeoutMs < Infinity;
     const isUndone = chance.happens(UNDONE) && host.mayFail;
     return new Promise((resolve) => {
       time.after(hangs ? timeoutMs : chance.tailed(CHECK_MS), () => {
-        const finding: Finding = isUndone || probe.kind !== "command" ? NOT_STARTED : this.#find(probe.command, hangs);
+        const finding: ProbeResult = isUndone || probe.kind !== "command" ? NOT_STARTED : this.#find(probe.command, hangs);
         process.deliver(() => resolve(finding));
       });
     });
   }
 
-  #find({ runId, name, command }: InnerCommand, hangs: boolean): Finding {
+  #find({ runId, name, command }: InnerCommand, hangs: boolean): ProbeResult {
     const { host } = this.#world;
     const ageMs = host.ageOf(runId);
     if (ageMs === undefined) return NOT_STARTED;
@@ -51,7 +51,7 @@ export class SimChecks implements Checks {
   }
 }
 
-const NOT_STARTED: Finding = { kind: "undone", reason: "nothing can be begun here now" };
+const NOT_STARTED: ProbeResult = { kind: "undone", reason: "nothing can be begun here now" };
 
 /** Returns the command line of a health check that fails once its task has reached this age. */
 export function healthOf(unhealthyFromMs: number): string {

@@ -3,7 +3,7 @@ import type { Containers, RunListener, RunSpec, RunState } from "../../src/ports
 import type { Unrecorded } from "../history/event.ts";
 import { SimulatedHost } from "../twins/simulated-containers.ts";
 import { Chance } from "./chance.ts";
-import { type ExecutorDoor, SimExecutor } from "./executors.ts";
+import { type ExecutorEndpoint, SimExecutor } from "./executors.ts";
 import type { SimProcess, VirtualTime } from "./virtual-time.ts";
 import { lengthOf } from "./workload.ts";
 
@@ -28,7 +28,7 @@ export class SimHost extends SimulatedHost {
   /** When each task began that has a process of its own. */
   readonly #begun = new Map<string, number>();
   /** Where an agent answers executors, while one does. */
-  door: ExecutorDoor | undefined;
+  door: ExecutorEndpoint | undefined;
   /** Whether what runs here may be badly written: executors that start now, and tasks that fall ill. */
   mayFail = true;
   #serial = 0;
@@ -116,10 +116,10 @@ export class SimHost extends SimulatedHost {
       run: runId,
       time,
       chance: new Chance(seed, `executor/${runId}`),
-      moods: new Chance(seed, `moods/${runId}`),
+      disconnectChance: new Chance(seed, `moods/${runId}`),
       framework: environment["MESOS_FRAMEWORK_ID"]!,
       executor: environment["MESOS_EXECUTOR_ID"]!,
-      door: () => this.door,
+      endpoint: () => this.door,
       began: (task) => {
         const launch = launchOf(task);
         const nonce = this.#began(task, launch, pid);

@@ -11,11 +11,11 @@ import type { Schedule, SimProcess } from "./virtual-time.ts";
 import { lengthOf } from "./workload.ts";
 
 /** The executor API of an agent process. */
-export interface ExecutorDoor {
+export interface ExecutorEndpoint {
   readonly process: SimProcess;
   readonly sessions: ExecutorSessions;
   /** Whether the agent has undelivered events for the executor of this run. */
-  readonly isWanted: (runId: string) => boolean;
+  readonly hasPendingEvents: (runId: string) => boolean;
 }
 
 export interface ExecutorWorld {
@@ -23,10 +23,10 @@ export interface ExecutorWorld {
   readonly time: Schedule;
   readonly chance: Chance;
   /** Decides whether and when the executor disconnects from its stream. */
-  readonly moods: Chance;
+  readonly disconnectChance: Chance;
   readonly framework: string;
   readonly executor: string;
-  readonly door: () => ExecutorDoor | undefined;
+  readonly endpoint: () => ExecutorEndpoint | undefined;
   /** Records the start of a task, as a witness does. Returns a function that records its end. */
   readonly began: (task: string) => (status: number, signal?: string) => void;
   /** Ends the process. */
@@ -36,7 +36,7 @@ export interface ExecutorWorld {
 }
 
 /** Executors are not authenticated. */
-const PEER: Peer = { caller: ANONYMOUS, isFromHere: true };
+const PEER: Peer = { caller: ANONYMOUS, isLocal: true };
 /** The latency of the loopback network. */
 const LATENCY_MS = 1;
 const BEGIN_MS = 50;
@@ -79,7 +79,7 @@ export class SimExecutor {
   #avoidedUntil = 0;
 
   constructor(world: ExecutorWorld) {
-    const { chance, moods, mayFail } = world;
+    const { chance, disconnectChance: moods, mayFail } = world;
     this.#world = world;
     const has = (fault: keyof typeof FAULTS): boolean => chance.happens(FAULTS[fault]) && mayFail;
     const [dies, neverSubscribes] = [has("dies"), has("mute")];
@@ -110,7 +110,7 @@ export class SimExecutor {
   }
 
   #subscribe(): void {
-    const endpoint = this.#world.door();
+    const endpoint = this.#world.endpoint();
     if (endpoint === undefined || this.#avoids(endpoint)) return this.#subscribeLater();
     const { process, sessions } = endpoint;
     let open = true;
@@ -148,13 +148,13 @@ export class SimExecutor {
   /** Disconnects on purpose: the API does not require an executor to stay subscribed. */
   #disconnect(): void {
     if (!this.#subscribed) return;
-    this.#avoided = this.#world.door()?.process;
+    this.#avoided = this.#world.endpoint()?.process;
     this.#avoidedUntil = this.#world.time.now + DISCONNECTED_MS;
     this.#reconnect();
   }
 
   /** The executor reconnects when it has an update or the agent has an event for it. Otherwise it would be killed with all of its tasks. */
-  #avoids({ process, isWanted }: ExecutorDoor): boolean {
+  #avoids({ process, hasPendingEvents: isWanted }: ExecutorEndpoint): boolean {
     const { run, time } = this.#world;
     return process === this.#avoided && time.now < this.#avoidedUntil && this.#updates.size === 0 && !isWanted(run);
   }
@@ -209,7 +209,7 @@ export class SimExecutor {
 
   /** The reply includes the executor's name, so that the sender can verify that the right executor received the message. */
   #answer(text: string): void {
-    const endpoint = this.#world.door();
+    const endpoint = this.#world.endpoint();
     if (endpoint === undefined) return;
     const data = Buffer.from(`${this.#world.framework}/${this.#world.executor}: ${text}`);
     this.#send(endpoint.process, () => void endpoint.sessions.call(this.#call({ type: CallType.MESSAGE, message: { data } }), PEER));
@@ -223,7 +223,7 @@ export class SimExecutor {
 
   /** An update that cannot be sent now is sent with the next SUBSCRIBE, or right after it. */
   #sendUpdate(status: TaskStatus): void {
-    const endpoint = this.#world.door();
+    const endpoint = this.#world.endpoint();
     if (!this.#subscribed || endpoint === undefined) return;
     this.#send(endpoint.process, () => {
       void endpoint.sessions.call(this.#call({ type: CallType.UPDATE, update: { status } }), PEER).then(({ code }) => {

@@ -58,7 +58,7 @@ class Subscriber {
   }
 
   #receive(event: Event, done: () => void = () => {}): void {
-    this.knows.hear(event);
+    this.knows.receive(event);
     if (event.type !== EventType.HEARTBEAT || this.follows) return;
     // Events that occurred during the snapshot arrive together with the heartbeat.
     this.process.clock.after(0, () => {

@@ -6,7 +6,7 @@ import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler
 import { encodeJson } from "../../src/wire/json/index.ts";
 import { RecordDecoder } from "../../src/wire/recordio.ts";
 
-export type Form = "json" | "x-protobuf";
+export type BodyEncoding = "json" | "x-protobuf";
 
 const PATH = "/api/v1/scheduler";
 const MAX_RECORD_BYTES = 16 * 1024 * 1024;
@@ -14,22 +14,22 @@ const IDLE_TIMEOUT_MS = 60_000;
 
 export class HttpFramework implements Disposable {
   /** The number of events received. */
-  heard = 0;
+  received = 0;
   /** Called for each event. */
   onEvent: () => void = () => {};
   readonly #id = newFrameworkId();
-  readonly #encoding: Form;
+  readonly #encoding: BodyEncoding;
   readonly #pipeline: HttpPipeline;
   #stream: ClientRequest | undefined;
   #streamId = "";
 
-  private constructor(port: number, encoding: Form) {
+  private constructor(port: number, encoding: BodyEncoding) {
     this.#encoding = encoding;
     this.#pipeline = new HttpPipeline(`127.0.0.1:${port}`, IDLE_TIMEOUT_MS);
   }
 
   /** Subscribes with offers suppressed. */
-  static async subscribe(port: number, encoding: Form, name: string): Promise<HttpFramework> {
+  static async subscribe(port: number, encoding: BodyEncoding, name: string): Promise<HttpFramework> {
     const framework = new HttpFramework(port, encoding);
     const info = { id: { value: framework.#id }, name, user: "nobody", failoverTimeout: 60 };
     const subscribe = { frameworkInfo: info, suppressedRoles: ["*"] };
@@ -44,7 +44,7 @@ export class HttpFramework implements Disposable {
         .on("error", () => {})
         .on("data", (part: Buffer) => {
           for (const _ of records.push(part)) {
-            framework.heard += 1;
+            framework.received += 1;
             framework.onEvent();
           }
           resolve();
@@ -56,7 +56,7 @@ export class HttpFramework implements Disposable {
   }
 
   async call(call: object): Promise<void> {
-    const { status, text } = await this.#pipeline.ask({
+    const { status, text } = await this.#pipeline.request({
       path: PATH,
       body: this.#encode(call),
       headers: { ...this.#headers(), "Mesos-Stream-Id": this.#streamId },

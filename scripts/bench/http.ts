@@ -6,7 +6,7 @@ import { connectScheduler } from "../../src/sdk/index.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Benchmark } from "./benchmark.ts";
 import type { MasterProcess } from "./cluster.ts";
-import { type Form, HttpFramework } from "./http-framework.ts";
+import { type BodyEncoding, HttpFramework } from "./http-framework.ts";
 import { Prober } from "./prober.ts";
 import { processorSeconds } from "./processes.ts";
 import { spread, summarize } from "./samples.ts";
@@ -82,7 +82,7 @@ interface Transport extends AsyncDisposable {
 }
 
 function transports({ address, httpPort }: MasterProcess): [name: string, open: () => Promise<Transport>][] {
-  const overHttp = (form: Form) => async (): Promise<Transport> => {
+  const overHttp = (form: BodyEncoding) => async (): Promise<Transport> => {
     const framework = await HttpFramework.subscribe(httpPort, form, "calls");
     return {
       decline: () => framework.call({ type: Call_Type.DECLINE, decline: { offerIds: [{ value: "none" }] } }),

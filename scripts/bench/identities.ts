@@ -6,7 +6,7 @@ import { authentication } from "../../src/identity/authentication.ts";
 import { Authority } from "../../src/identity/authority.ts";
 import { makeRequest } from "../../src/identity/certificates.ts";
 import { saveIdentity } from "../../src/identity/identity-file.ts";
-import { KeptIdentity } from "../../src/identity/kept-identity.ts";
+import { StoredIdentity } from "../../src/identity/kept-identity.ts";
 import type { Grant } from "../../src/model/caller.ts";
 
 const grants = {
@@ -34,7 +34,7 @@ export function identityFile(directory: string, role: Role): string {
 
 /** Security settings for a master or agent with this identity file. They require TLS and authentication. */
 export function securedBy(file: string): MasterSecurity {
-  const { material } = new KeptIdentity({ path: file });
-  const door = { tls: { material, isOptional: false }, callerOf: authentication({ isRequired: true }) };
-  return { door, material, isRequired: true, authority: undefined, [Symbol.dispose]: () => {} };
+  const { material } = new StoredIdentity({ path: file });
+  const server = { tls: { material, isOptional: false }, callerOf: authentication({ isRequired: true }) };
+  return { server, material, isRequired: true, authority: undefined, [Symbol.dispose]: () => {} };
 }

@@ -14,7 +14,7 @@ import type { RunSpec } from "../../src/ports/containers.ts";
 import { CommandInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { spread, summarize } from "./samples.ts";
-import { Words } from "./words.ts";
+import { StartPipe } from "./words.ts";
 
 const run = promisify(execFile);
 const ROUNDS = 20;
@@ -35,13 +35,13 @@ export const images: Benchmark = async ({ rounds = ROUNDS, progress }) => {
   containers.watch((runId, { kind }) => void (kind === "exited" && ends.get(runId)?.()));
   const store = join(directory, "images");
   const imageStore = stack.use(
-    openImages({ directory: store, stallMs: 60_000, freeShare: 0, onProblem: () => {}, hostSocket: join(directory, "none") }),
+    openImages({ directory: store, stallMs: 60_000, freeShare: 0, onPruneError: () => {}, hostSocket: join(directory, "none") }),
   );
   stack.defer(() => void execFileSync("sh", ["-c", 'kill -9 "$(cat "$0/pid")"', store]));
 
   const pipeDirectory = join(directory, "said");
   await mkdir(pipeDirectory);
-  using startPipe = new Words(join(pipeDirectory, "pipe"));
+  using startPipe = new StartPipe(join(pipeDirectory, "pipe"));
   const reference = `file:${await archive(directory)}`;
   const signalCommand = (pipeParent: string): string => `echo > ${pipeParent}/pipe`;
 

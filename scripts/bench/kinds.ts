@@ -8,7 +8,7 @@ import { AGENTS, BenchCluster } from "./cluster.ts";
 import { kindsOf, PER_GROUP, type Kind } from "./kinds-of-tasks.ts";
 import { descendants, processorSecondsOfAll, residentMb } from "./processes.ts";
 import { round, spread, summarize, type Summary } from "./samples.ts";
-import { servingMb } from "./serving.ts";
+import { helperProcessesMb } from "./serving.ts";
 
 const ROUNDS = 50;
 /** The number of tasks that one call launches in the throughput measurement. */
@@ -52,7 +52,13 @@ export const kinds: Benchmark = async (context) => {
     await framework.launch(LIVE, false);
     progress(`${name}: ${LIVE} running`);
     await delay(SETTLE_MS);
-    return { latency: summarize(latency), perSecond, processorMs, taskMb: servingMb(agent.pid) / LIVE, agentMb: round(residentMb(agent.pid)) };
+    return {
+      latency: summarize(latency),
+      perSecond,
+      processorMs,
+      taskMb: helperProcessesMb(agent.pid) / LIVE,
+      agentMb: round(residentMb(agent.pid)),
+    };
   };
   const measure = async (name: string, kind: Kind, perRound = 1): Promise<Cost> => {
     const cost = await live(name, kind, perRound);

@@ -7,7 +7,7 @@ import { LoadFramework } from "./load-framework.ts";
 import { Prober } from "./prober.ts";
 import { commandLine, descendants, residentMb } from "./processes.ts";
 import { round } from "./samples.ts";
-import { servingMb } from "./serving.ts";
+import { helperProcessesMb } from "./serving.ts";
 import { Simulated } from "./simulated.ts";
 
 const GOAL_MASTER_MB = 500;
@@ -79,7 +79,7 @@ async function measureAgent(context: BenchmarkContext): Promise<{ idle: number; 
   const below = descendants(agent.pid);
   const monitors = below.filter((pid) => isMonitor(commandLine(pid)));
   if (monitors.length !== AGENT_TASKS) throw new Error(`${monitors.length} monitors below the agent, of ${AGENT_TASKS} tasks; all below it: ${programs(below)}`);
-  const monitored = servingMb(agent.pid);
+  const monitored = helperProcessesMb(agent.pid);
   await prober[Symbol.asyncDispose]();
   await cluster.tasksEnded();
   return { idle: round(idle), loaded: round(loaded), perTask: Math.round(((monitored + Math.max(0, loaded - idle)) / AGENT_TASKS) * 100) / 100 };

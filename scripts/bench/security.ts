@@ -6,7 +6,7 @@ import type { Benchmark } from "./benchmark.ts";
 import { makeIdentities } from "./identities.ts";
 import { type Kind, LAUNCH_ONLY, measureRate, rateConditions, WHOLE_LIFE } from "./launch-rate.ts";
 import { summarize } from "./samples.ts";
-import { besides, inTurns, sideBySide } from "./side-by-side.ts";
+import { formatComparison, alternateRuns, sideBySide } from "./side-by-side.ts";
 import { crashed, openScene, repeat } from "./takeovers.ts";
 
 const CRASHES = 10;
@@ -22,7 +22,7 @@ export const security: Benchmark = async (context) => {
       );
     const launches = await measure("launches", LAUNCH_ONLY);
     const lives = await measure("lives", WHOLE_LIFE);
-    const crashes = await inTurns(rounds, async (side) => {
+    const crashes = await alternateRuns(rounds, async (side) => {
       await using scene = await openScene(side === "on" ? { ...context, identities } : context);
       return await repeat({ ...context, rounds: CRASHES }, CRASHES, () => crashed(scene));
     });
@@ -33,7 +33,7 @@ export const security: Benchmark = async (context) => {
       lines: [
         ...launches.lines,
         ...lives.lines,
-        { name: "  SIGKILL until a new task runs, p50 ms", value: besides(failover), samples: crashes.on.flat().length },
+        { name: "  SIGKILL until a new task runs, p50 ms", value: formatComparison(failover), samples: crashes.on.flat().length },
       ],
       conditions: [`security: ${rateConditions}; ${CRASHES} crashes; off, on, on, off in each round; etcd without TLS`],
     };

@@ -5,7 +5,7 @@ import { commandLine, descendants, proportionalMb } from "./processes.ts";
 const PROGRAM = UNTIL_WE_END.split(" ")[1];
 
 /** Returns the memory of the agent's descendants, excluding the task commands (which run `UNTIL_WE_END`). */
-export function servingMb(agent: number): number {
+export function helperProcessesMb(agent: number): number {
   return descendants(agent)
     .filter((pid) => commandLine(pid)[0] !== PROGRAM)
     .reduce((sum, pid) => sum + proportionalMb(pid), 0);

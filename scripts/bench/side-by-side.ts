@@ -12,13 +12,13 @@ export interface Both<T> {
   readonly on: T;
 }
 
-export async function inTurns<T>(rounds: number, measure: (side: Side) => Promise<T>): Promise<Both<T[]>> {
+export async function alternateRuns<T>(rounds: number, measure: (side: Side) => Promise<T>): Promise<Both<T[]>> {
   const done: Both<T[]> = { off: [], on: [] };
   for (const side of Array.from({ length: rounds }, () => ORDER).flat()) done[side].push(await measure(side));
   return done;
 }
 
-export function besides({ off, on }: Both<number>): string {
+export function formatComparison({ off, on }: Both<number>): string {
   return `off ${Math.round(off)}  on ${Math.round(on)}  (${on > off ? "+" : ""}${Math.round((on / off - 1) * 100)} %)`;
 }
 
@@ -32,7 +32,7 @@ export async function sideBySide(
   }: { readonly name: string; readonly key: string; readonly rounds: number | undefined; readonly what?: "launches" | "lives" },
   measure: (side: Side) => Promise<Rate>,
 ): Promise<Omit<Findings, "conditions">> {
-  const rates = await inTurns(rounds, measure);
+  const rates = await alternateRuns(rounds, measure);
   const both = (of: (rate: Rate) => number): Both<number> => ({ off: mean(rates.off.map(of)), on: mean(rates.on.map(of)) });
   const perSecond = both((rate) => rate.perSecond);
   const cost = both((rate) => rate.cost["leader"]!);
@@ -40,8 +40,8 @@ export async function sideBySide(
   return {
     report: { [`${key}_${what}_per_s`]: perSecond, [what === "launches" ? `${key}_leader_cost_us` : `${key}_${what}_leader_cost_us`]: cost },
     lines: [
-      { name: `${name}: ${what} a second`, value: besides(perSecond), samples },
-      { name: `  leader's processor time for one ${what === "launches" ? "launch" : "life"}, µs`, value: besides(cost), samples },
+      { name: `${name}: ${what} a second`, value: formatComparison(perSecond), samples },
+      { name: `  leader's processor time for one ${what === "launches" ? "launch" : "life"}, µs`, value: formatComparison(cost), samples },
     ],
   };
 }

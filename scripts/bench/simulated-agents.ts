@@ -19,7 +19,7 @@ import type { Output } from "../../src/core/agent/output.ts";
 import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
 import { Deadlines } from "../../src/core/deadlines.ts";
 import { identityCredentials } from "../../src/identity/channel-credentials.ts";
-import { KeptIdentity } from "../../src/identity/kept-identity.ts";
+import { StoredIdentity } from "../../src/identity/kept-identity.ts";
 import { GrpcMasterDialer } from "../../src/grpc/agent-link.ts";
 import { Resources } from "../../src/model/resources/resources.ts";
 import type { RunState } from "../../src/ports/containers.ts";
@@ -236,7 +236,7 @@ export class SimulatedAgents implements AsyncDisposable {
   constructor(options: SimulationOptions) {
     this.#hive = new Hive(options);
     const log = createLogger({ service: "mesarch-agent", role: "agent", name: "simulated", level: "silent" });
-    const material = options.identity === undefined ? undefined : new KeptIdentity({ path: options.identity }).material;
+    const material = options.identity === undefined ? undefined : new StoredIdentity({ path: options.identity }).material;
     const credentials = material && identityCredentials({ material, server: "master" });
     const perConnection = options.agentsPerConnection ?? 1000;
     for (let i = 0; i < options.count; i += 1) {

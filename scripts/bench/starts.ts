@@ -9,7 +9,7 @@ import { ProcessContainers } from "../../src/containers/process-containers.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { processorSecondsOfAll } from "./processes.ts";
 import { spread, summarize } from "./samples.ts";
-import { Words } from "./words.ts";
+import { StartPipe } from "./words.ts";
 
 const ROUNDS = 200;
 const GOAL_LATENCY_RATIO = 5;
@@ -26,7 +26,7 @@ export const starts: Benchmark = async ({ rounds = ROUNDS, progress }) => {
 
   // Each command first writes to this pipe, to signal that it has started.
   const pipe = join(directory, "pipe");
-  using startPipe = new Words(pipe);
+  using startPipe = new StartPipe(pipe);
   const signalCommand = `echo > ${pipe}`;
 
   const bare = async (): Promise<void> => {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { constants, openSync } from "node:fs";
 import { Socket } from "node:net";
 
-export class Words implements Disposable {
+export class StartPipe implements Disposable {
   readonly #socket: Socket;
 
   /** Creates the pipe at `path`. */

@@ -2,7 +2,7 @@
 import type { AgentState } from "../core/agent/state.ts";
 import type { LogFields } from "../telemetry/logs/logger.ts";
 
-export function aboutRun({ runs }: Pick<AgentState, "runs">, runId: string): LogFields {
+export function runLogFields({ runs }: Pick<AgentState, "runs">, runId: string): LogFields {
   const [task] = runs.get(runId)?.tasks.values() ?? [];
   const traceparent = task?.accepted.traceparent;
   return { run: runId, ...(traceparent && { traceparent }) };

@@ -4,7 +4,7 @@
  */
 import { ExecutorSessions } from "../api/executor-sessions.ts";
 import type { Clock } from "../async/clock.ts";
-import { insist } from "../async/insist.ts";
+import { retryWithBackoff } from "../async/insist.ts";
 import { Mailbox } from "../async/mailbox.ts";
 import { type Component, Scope } from "../async/scope.ts";
 import { Timer } from "../async/timer.ts";
@@ -28,21 +28,21 @@ import type { Sandboxes } from "../ports/sandboxes.ts";
 import type { AgentMessage } from "../wire/gen/mesarch/v1/agents.ts";
 import type { TaskAccepted } from "../wire/gen/mesarch/v1/checkpoint.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
-import { aboutRun } from "./about-run.ts";
+import { runLogFields } from "./about-run.ts";
 import { Durability } from "./durability.ts";
 import { MasterLinks } from "./links.ts";
-import { MesosReport, type OwnFacts } from "./mesos-report.ts";
+import { MesosReport, type AgentProcessInfo } from "./mesos-report.ts";
 import { AgentObserver } from "./observer.ts";
 import type { TaskContainer } from "./nested/nested-containers.ts";
 import { executorEnvironment } from "./executor-environment.ts";
 import { probeOf } from "./probe.ts";
 import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, ownerBehind, runSpecOf } from "./run-spec.ts";
-import { type PortBounds, watchPorts } from "./port-watch.ts";
-import { type ContainerWish, Provisioner } from "./provisioner.ts";
+import { type PortWatchSettings, watchPorts } from "./port-watch.ts";
+import { type ContainerRequest, Provisioner } from "./provisioner.ts";
 import { sharedGroupOf, sharedLimitsOf } from "./shared-limits.ts";
 import { endWithoutProcess, taskContainerOf } from "./task-container.ts";
 import { TaskRunner } from "./task-runner.ts";
-import { observeUse } from "./task-use.ts";
+import { observeTaskUsage } from "./task-use.ts";
 import { exporterVariables, telemetryEnvironment } from "./telemetry-environment.ts";
 
 /** What an agent works with; the owner disposes of it after the agent. */
@@ -61,7 +61,7 @@ export interface AgentPorts {
   readonly random: Random;
   readonly telemetry: Telemetry;
   /** Default: tasks may listen where they like. */
-  readonly portBounds?: PortBounds | undefined;
+  readonly portBounds?: PortWatchSettings | undefined;
   /** By which an executor proves who it is. Default: none gets one. */
   readonly executorToken?: ((executor: { readonly fid: string; readonly eid: string; readonly cid: string }) => string) | undefined;
   /** Leaves in the sandbox of an executor that is to start what proves that this is its agent. Default: nothing. */
@@ -71,7 +71,7 @@ export interface AgentPorts {
   /** The agent accepts JWTs without checking their issuer, which the leader reports in its status. */
   readonly acceptsAnyIssuer?: boolean | undefined;
   /** What operators are told of this process by Mesos' API. */
-  readonly mesos?: OwnFacts | undefined;
+  readonly mesos?: AgentProcessInfo | undefined;
   /** Hears what became of each run, before its tasks do. */
   readonly onRun?: ((runId: string, state: RunState) => void) | undefined;
 }
@@ -148,7 +148,7 @@ export class Agent implements Component {
       random,
       deliver,
       signal: this.#scope.signal,
-      onProblem: (runId, what, error) => telemetry.log.warn(`cannot ${what} a run`, { ...aboutRun(this.state, runId), error }),
+      onProblem: (runId, what, error) => telemetry.log.warn(`cannot ${what} a run`, { ...runLogFields(this.state, runId), error }),
     });
     const submit = (input: Input): boolean => this.#mailbox.push(input);
     const hasRunWithoutToken = (): boolean => this.state.executors.values().some((run) => run.executor?.accepted.hasToken !== true);
@@ -211,7 +211,7 @@ export class Agent implements Component {
     this.#ports.containers.recordGrace?.((runId) => this.#graceOf(runId));
     const runs = await this.#runner.inspectAll(this.state.runs.keys());
     this.#scope.defer(telemetry.instruments.epoch.observe((report) => report(this.state.epoch.revision)));
-    this.#scope.defer(observeUse(telemetry.instruments, () => this.#useOfTasks(), () => this.#ports.clock.now()));
+    this.#scope.defer(observeTaskUsage(telemetry.instruments, () => this.#useOfTasks(), () => this.#ports.clock.now()));
     this.#scope.defer(() => this.#timer[Symbol.dispose]());
     this.#scope.defer(() => this.#runner.idle());
     this.#scope.run(() => this.#durability.run());
@@ -225,7 +225,7 @@ export class Agent implements Component {
       if (!isTold) telemetry.log.warn("cannot release the networks and file systems of containers that ended while the agent was down; retrying", { error });
       isTold = true;
     };
-    insist(() => this.#provisioner.releaseOthers(runIds, isLiving), { ...this.#ports, signal: this.#scope.signal, onProblem }).catch(() => {});
+    retryWithBackoff(() => this.#provisioner.releaseOthers(runIds, isLiving), { ...this.#ports, signal: this.#scope.signal, onProblem }).catch(() => {});
     this.#runner.watch();
     this.#ports.containers.limitDisk?.((runId) => diskLimitOf(this.state.runs.get(runId)));
     this.#scope.run(() => this.#serve());
@@ -251,7 +251,7 @@ export class Agent implements Component {
     };
     const { log } = this.#ports.telemetry;
     await Promise.all(
-      [...this.state.runs.values()].map((run) => find(run).catch((error: unknown) => log.warn("cannot determine the network addresses of a task", { ...aboutRun(this.state, run.id), error }))),
+      [...this.state.runs.values()].map((run) => find(run).catch((error: unknown) => log.warn("cannot determine the network addresses of a task", { ...runLogFields(this.state, run.id), error }))),
     );
   }
 
@@ -364,7 +364,7 @@ export class Agent implements Component {
     return { MESOS_EXECUTOR_AUTHENTICATION_TOKEN: token };
   }
 
-  #wishOf(accepted: TaskAccepted): ContainerWish {
+  #wishOf(accepted: TaskAccepted): ContainerRequest {
     const { host, run } = this.state.tasks.get(accepted.launchId) ?? {};
     const group = host !== undefined && host !== run && { runId: host.id, sandbox: this.#ports.sandboxes.path(host.id), container: accepted.task?.executor?.container };
     const [command, own] = [commandBehind(accepted)!, containerBehind(accepted)];

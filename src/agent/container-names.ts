@@ -5,10 +5,14 @@ import { dockerNetworkingOf } from "../model/docker-networking.ts";
 import type { RunSpec } from "../ports/containers.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../ports/networks.ts";
 import type { ContainerInfo } from "../wire/gen/mesos/v1/mesos.ts";
-import type { ContainerWish } from "./provisioner.ts";
+import type { ContainerRequest } from "./provisioner.ts";
 
 /** Returns undefined for a container that has the name and the files of its host. */
-export function nameRequestOf(runId: string, { container, group }: ContainerWish, joined: JoinedNetworks | undefined): NameFilesRequest | undefined {
+export function nameRequestOf(
+  runId: string,
+  { container, group }: ContainerRequest,
+  joined: JoinedNetworks | undefined,
+): NameFilesRequest | undefined {
   const docker = container && dockerNetworkingOf(container);
   const hasOwnNetwork = container !== undefined && networksOf(container) !== undefined;
   // The id of a container is that of its run.

@@ -17,12 +17,12 @@ import { Verbosity } from "../telemetry/logs/verbosity.ts";
 import type { AgentInfo, Metric, Resource, ResourceStatistics, VersionInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { EndedTasks } from "./ended-tasks.ts";
 import { agentMetrics, type FetchReport, type HostActivity, UpdateCounts } from "./mesos-metrics.ts";
-import { PodUse } from "./pod-use.ts";
+import { PodUsage } from "./pod-use.ts";
 import { ownerBehind } from "./run-spec.ts";
 import type { SandboxNames, SandboxPaths } from "./sandbox-paths.ts";
 
 /** Information supplied by the code that starts the agent process. */
-export interface OwnFacts extends Pick<DaemonFacts, "flags" | "files"> {
+export interface AgentProcessInfo extends Pick<DaemonFacts, "flags" | "files"> {
   /** Build information, where available. */
   readonly build: Omit<VersionInfo, "version">;
   readonly logFile: string | undefined;
@@ -32,7 +32,7 @@ export interface OwnFacts extends Pick<DaemonFacts, "flags" | "files"> {
   /** Undefined if this agent does not support images. */
   readonly images?: AgentFacts["images"];
   /** Looks up the sandbox owner of a task that is no longer in the agent's state. */
-  readonly ownerOfForgotten?: ((run: string) => Promise<SandboxOwner | undefined>) | undefined;
+  readonly ownerOfRemovedRun?: ((run: string) => Promise<SandboxOwner | undefined>) | undefined;
   /** Undefined if this agent has no fetcher. */
   readonly fetches?: FetchReport | undefined;
   readonly activity?: HostActivity | undefined;
@@ -40,14 +40,21 @@ export interface OwnFacts extends Pick<DaemonFacts, "flags" | "files"> {
   readonly sandboxKeepMs: number;
 }
 
-const UNKNOWN: OwnFacts = { flags: [], files: NO_FILES, build: {}, logFile: undefined, sandboxes: { pathOf: ({ run }) => run }, sandboxKeepMs: 0 };
+const UNKNOWN: AgentProcessInfo = {
+  flags: [],
+  files: NO_FILES,
+  build: {},
+  logFile: undefined,
+  sandboxes: { pathOf: ({ run }) => run },
+  sandboxKeepMs: 0,
+};
 
 export interface AgentReportOptions {
   readonly state: Readonly<AgentState>;
   readonly containers: Containers;
   readonly clock: Clock;
   readonly telemetry: Telemetry;
-  readonly own: OwnFacts | undefined;
+  readonly own: AgentProcessInfo | undefined;
   /** Returns the host:port of the agent's current leader. By default the leader is unknown. */
   readonly leader?: () => string | undefined;
 }
@@ -59,10 +66,10 @@ export class MesosReport implements AgentFacts {
   readonly startedAtMs: number;
   readonly verbosity: Verbosity;
   readonly #options: AgentReportOptions;
-  readonly #processInfo: OwnFacts;
+  readonly #processInfo: AgentProcessInfo;
   readonly #ended = new EndedTasks();
   readonly #counts = new UpdateCounts();
-  readonly #pods = new PodUse();
+  readonly #pods = new PodUsage();
 
   constructor(options: AgentReportOptions) {
     this.#options = options;
@@ -85,11 +92,11 @@ export class MesosReport implements AgentFacts {
     return { version: MESOS_VERSION, ...this.#processInfo.build };
   }
 
-  get flags(): OwnFacts["flags"] {
+  get flags(): AgentProcessInfo["flags"] {
     return this.#processInfo.flags;
   }
 
-  get files(): OwnFacts["files"] {
+  get files(): AgentProcessInfo["files"] {
     return this.#processInfo.files;
   }
 
@@ -158,7 +165,7 @@ export class MesosReport implements AgentFacts {
   }
 
   async sandboxOwnerOf(run: string): ReturnType<AgentFacts["sandboxOwnerOf"]> {
-    return this.ownerOf(run) ?? this.#processInfo.ownerOfForgotten?.(run);
+    return this.ownerOf(run) ?? this.#processInfo.ownerOfRemovedRun?.(run);
   }
 
   /** Yields only the sandbox names of all current and ended tasks. */
@@ -201,7 +208,7 @@ export class MesosReport implements AgentFacts {
   /** The combined limits of an executor and its tasks. An infinite limit is capped at the agent's total. */
   #limitsOf({ resources, tasks }: ExecutorOnAgent): Partial<ResourceStatistics> {
     const { settings } = this.#options.state;
-    const active = tasks.filter(({ standing }) => standing === "queued" || standing === "launched");
+    const active = tasks.filter(({ category: standing }) => standing === "queued" || standing === "launched");
     const requested = (name: string): number => amountOf(resources, name);
     const excess = (name: string): number =>
       active.reduce((sum, { info }) => {

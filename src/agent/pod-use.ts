@@ -14,7 +14,7 @@ const COUNTERS = [
 /** The key that accumulates the counters of tasks that are no longer members. */
 const FORGOTTEN = "";
 
-export class PodUse {
+export class PodUsage {
   /** For each executor, the latest counters of each of its tasks. */
   readonly #lastCounters = new WeakMap<Run, Map<string, RunUsage>>();
 

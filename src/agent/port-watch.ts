@@ -1,20 +1,20 @@
 import { delay } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
 import type { Input } from "../core/agent/input.ts";
-import { portsNotHeld } from "../core/agent/ports.ts";
+import { unallocatedPorts } from "../core/agent/ports.ts";
 import type { AgentState } from "../core/agent/state.ts";
-import { aboutRun } from "./about-run.ts";
+import { runLogFields } from "./about-run.ts";
 import type { Containers } from "../ports/containers.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 
-export interface PortBounds {
+export interface PortWatchSettings {
   /** The polling interval, in milliseconds. */
   readonly intervalMs: number;
   /** If true, a task that listens on a port that it was not allocated is killed. Otherwise the violation is only logged. */
   readonly isEnforced: boolean;
 }
 
-export interface PortWatchOptions extends PortBounds {
+export interface PortWatchOptions extends PortWatchSettings {
   readonly state: Readonly<AgentState>;
   readonly containers: Containers;
   readonly deliver: (input: Input) => void;
@@ -34,11 +34,11 @@ export async function watchPorts(options: PortWatchOptions, signal: AbortSignal)
       const violations = new Map<string, string>();
       for (const [runId, listening] of (await containers.listeningPorts?.(running)) ?? []) {
         const run = state.runs.get(runId);
-        const ports = run === undefined ? [] : portsNotHeld(run, listening);
+        const ports = run === undefined ? [] : unallocatedPorts(run, listening);
         if (ports.length === 0) continue;
         violations.set(runId, ports.join());
         if (logged.get(runId) !== ports.join())
-          log.warn("a task is listening on ports that it was not allocated", { ...aboutRun(state, runId), ports });
+          log.warn("a task is listening on ports that it was not allocated", { ...runLogFields(state, runId), ports });
         if (isEnforced) deliver({ kind: "portsTaken", runId, ports });
       }
       logged = violations;

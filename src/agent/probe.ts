@@ -1,5 +1,5 @@
 /** Translates a task's check or health check into a probe that runs on this host. */
-import { hasNetworks, reachedAt } from "../core/agent/networks.ts";
+import { hasNetworks, runAddress } from "../core/agent/networks.ts";
 import type { Output } from "../core/agent/output.ts";
 import { type CheckKind, runIdOf } from "../core/agent/state.ts";
 import { hostPort } from "../model/host-port.ts";
@@ -45,7 +45,7 @@ export function probeOf(
     const { scheme = "http", port = 0, path = "" } = http ?? {};
     return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}`, ...inside };
   }
-  const { runId, user, grant, environment } = runSpecOf(task, sandbox, agentId, undefined, { MESOS_CONTAINER_IP: reachedAt(networks, hostIp) });
+  const { runId, user, grant, environment } = runSpecOf(task, sandbox, agentId, undefined, { MESOS_CONTAINER_IP: runAddress(networks, hostIp) });
   const checkVariables = command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? [];
   const inner = { runId, name: which, sandbox, command: commandOf(command), environment: { ...environment, ...Object.fromEntries(checkVariables) } };
   return { kind: "command", command: { ...inner, ...(user !== undefined && { user }), ...(grant && { grant }) } };

@@ -1,11 +1,11 @@
 /** Provisions what a run needs before it starts, apart from fetched files: image roots and networks. They outlive the agent process. */
 import { MesarchError } from "../base/errors.ts";
-import { networkInfosOf, networksOf, reachedAt } from "../core/agent/networks.ts";
+import { networkInfosOf, networksOf, runAddress } from "../core/agent/networks.ts";
 import { splitUser, type UserIds } from "../model/run-user.ts";
 import type { RunSpec } from "../ports/containers.ts";
 import type { GroupIpc } from "../ports/group-ipc.ts";
 import type { Images } from "../ports/images.ts";
-import type { NameFiles, Networks, WantedNetwork } from "../ports/networks.ts";
+import type { NameFiles, Networks, NetworkRequest } from "../ports/networks.ts";
 import type { CommandInfo, ContainerInfo, NetworkInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { nameRequestOf, withNames } from "./container-names.ts";
 import type { Preparation } from "./preparation/pipeline.ts";
@@ -24,7 +24,7 @@ export interface ProvisionerOptions {
 }
 
 /** The parts of a task or executor that determine its container. */
-export interface ContainerWish {
+export interface ContainerRequest {
   readonly command: CommandInfo;
   readonly container: ContainerInfo | undefined;
   /** Whether the run uses the IPC namespace of its group. */
@@ -40,14 +40,14 @@ export class Provisioner {
     this.#options = options;
   }
 
-  isNeededFor(containerRequest: ContainerWish): boolean {
+  isNeededFor(containerRequest: ContainerRequest): boolean {
     return isContainer(containerRequest.container, this.#options.isolation) || requestedNetworks("", containerRequest) !== undefined;
   }
 
   /** Provides the root file system and the image volumes. Rejects with the errors of `Images`, or with the signal's reason. */
   async pullImages(preparation: Preparation, signal: AbortSignal): Promise<Preparation> {
     const { images } = this.#options;
-    const { spec, wish: containerRequest } = preparation;
+    const { spec, containerRequest } = preparation;
     const image = containerRequest.container && imageOf(containerRequest.container);
     const volumes = containerRequest.container === undefined ? [] : imageVolumesOf(containerRequest.container);
     if (image === undefined && volumes.length === 0) return preparation;
@@ -65,7 +65,7 @@ export class Provisioner {
   /** Joins the run's own networks, or those of its group. Propagates the errors of `Networks`. */
   async joinNetworks(preparation: Preparation): Promise<Preparation> {
     const { networks } = this.#options;
-    const { spec, wish: containerRequest, provided } = preparation;
+    const { spec, containerRequest, provided } = preparation;
     const found = requestedNetworks(spec.runId, containerRequest);
     if (found === undefined) return preparation;
     if (networks === undefined) throw unsupported("networks for containers");
@@ -77,7 +77,7 @@ export class Provisioner {
 
   /** Propagates the errors of `GroupIpc`. */
   async joinGroupIpc(preparation: Preparation): Promise<Preparation> {
-    const { group, sharesGroupIpc = false } = preparation.wish;
+    const { group, sharesGroupIpc = false } = preparation.containerRequest;
     if (group === undefined || !sharesGroupIpc) return preparation;
     if (this.#options.groupIpc === undefined) throw unsupported("shared memory for task groups");
     const mebibytes = group.container?.linuxInfo?.shmSize;
@@ -87,7 +87,7 @@ export class Provisioner {
 
   /** Combines the task's ContainerInfo with what was provided. Throws `invalid`. */
   describeContainer(preparation: Preparation): Preparation {
-    const { spec, wish: containerRequest, provided } = preparation;
+    const { spec, containerRequest, provided } = preparation;
     const { command, container, group } = containerRequest;
     return { ...preparation, spec: asContainer(spec, command, container, { ...provided, groupSandbox: group?.sandbox }, this.#options.isolation) };
   }
@@ -95,13 +95,13 @@ export class Provisioner {
   /** Gives a described container its host name and name files. Rejects with a system error. */
   async nameContainer(preparation: Preparation): Promise<Preparation> {
     const { nameFiles } = this.#options;
-    const { spec, wish: containerRequest, provided } = preparation;
+    const { spec, containerRequest, provided } = preparation;
     const request = nameRequestOf(spec.runId, containerRequest, provided?.network);
     return request === undefined || nameFiles === undefined ? preparation : { ...preparation, spec: await withNames(spec, request, nameFiles) };
   }
 
   /** Returns the networks that a run joined before an agent restart, or undefined if it has none. Propagates the errors of `Networks`. */
-  async networksOf(runId: string, containerRequest: ContainerWish): Promise<readonly NetworkInfo[] | undefined> {
+  async networksOf(runId: string, containerRequest: ContainerRequest): Promise<readonly NetworkInfo[] | undefined> {
     const found = requestedNetworks(runId, containerRequest);
     const network = found && (await this.#options.networks?.joined(found.runId));
     return network && networkInfosOf(network, found.wanted);
@@ -144,7 +144,7 @@ export class Provisioner {
 }
 
 /** Returns the run's own networks, or else those of its group. */
-function requestedNetworks(runId: string, { container, group }: ContainerWish): { runId: string; wanted: readonly WantedNetwork[] } | undefined {
+function requestedNetworks(runId: string, { container, group }: ContainerRequest): { runId: string; wanted: readonly NetworkRequest[] } | undefined {
   const [explicit, shared] = [container, group?.container].map((info) => info && networksOf(info));
   return explicit ? { runId, wanted: explicit } : shared && { runId: group!.runId, wanted: shared };
 }
@@ -154,7 +154,7 @@ function environmentIn(infos: readonly NetworkInfo[], { environment }: RunSpec, 
   const explicit = new Set(command.environment?.variables.map(({ name }) => name));
   return {
     ...environment,
-    ...(!explicit.has("MESOS_CONTAINER_IP") && { MESOS_CONTAINER_IP: reachedAt(infos, "") }),
+    ...(!explicit.has("MESOS_CONTAINER_IP") && { MESOS_CONTAINER_IP: runAddress(infos, "") }),
     // As in Mesos, programs that use libprocess listen on all interfaces.
     ...(environment["LIBPROCESS_IP"] !== undefined && !explicit.has("LIBPROCESS_IP") && { LIBPROCESS_IP: "0.0.0.0" }),
   };

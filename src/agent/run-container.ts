@@ -6,7 +6,7 @@ import { capabilityNames, volumeSource } from "../model/container-requests.ts";
 import { effectiveUser, unknownUserRule } from "../model/run-user.ts";
 import { DOCKER_NETWORK_SYSCTLS } from "../model/sysctls.ts";
 import type { RunCommand, RunSpec } from "../ports/containers.ts";
-import type { ImageConfig, RootFileSystem, WantedImage } from "../ports/images.ts";
+import type { ImageConfig, RootFileSystem, ImageRequest } from "../ports/images.ts";
 import type { JoinedNetworks } from "../ports/networks.ts";
 import type { RunContainer, RunVolume } from "../ports/run-container.ts";
 import {
@@ -65,25 +65,27 @@ export function isContainer(container: ContainerInfo | undefined, isolation: Iso
   );
 }
 
-export function imageOf({ type, docker, mesos }: ContainerInfo): WantedImage | undefined {
+export function imageOf({ type, docker, mesos }: ContainerInfo): ImageRequest | undefined {
   if (type === ContainerType.DOCKER) return { reference: docker?.image ?? "", isCached: docker?.forcePullImage !== true };
   return mesos?.image && wantedImage(mesos.image);
 }
 
-function wantedImage({ docker, cached }: Image): WantedImage {
+function wantedImage({ docker, cached }: Image): ImageRequest {
   const secret = docker?.config?.value?.data;
   return { reference: docker?.name ?? "", isCached: cached !== false, ...(secret && { credentials: new TextDecoder().decode(secret) }) };
 }
 
 /** Returns the volumes whose source is an image, with their mount points in the container. */
-export function imageVolumesOf({ volumes }: ContainerInfo): { readonly target: string; readonly isReadOnly: boolean; readonly image: WantedImage }[] {
+export function imageVolumesOf({
+  volumes,
+}: ContainerInfo): { readonly target: string; readonly isReadOnly: boolean; readonly image: ImageRequest }[] {
   return volumes.flatMap(({ image, containerPath: target = "", mode }) =>
     image === undefined ? [] : [{ target, isReadOnly: mode === VolumeMode.RO, image: wantedImage(image) }],
   );
 }
 
 /** The resources that have been provisioned for a run. */
-export interface Provided {
+export interface ProvisionedResources {
   readonly images?: RunContainer["images"];
   readonly root?: RootFileSystem | undefined;
   readonly network?: JoinedNetworks | undefined;
@@ -97,7 +99,7 @@ export function asContainer(
   spec: RunSpec,
   command: CommandInfo,
   container: ContainerInfo | undefined,
-  provided: Provided,
+  provided: ProvisionedResources,
   isolation: Isolation,
 ): RunSpec {
   const { root, network, groupSandbox, images } = provided;

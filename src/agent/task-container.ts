@@ -1,5 +1,5 @@
 /** Describes the container of a task or an executor, for API calls that address it by container id (Mesos 13.4). */
-import { reachedAt } from "../core/agent/networks.ts";
+import { runAddress } from "../core/agent/networks.ts";
 import { type AgentState, type AgentTask, hasProcess, latestUpdate, type Run } from "../core/agent/state.ts";
 import type { RunState } from "../ports/containers.ts";
 import { TaskState } from "../wire/gen/mesos/v1/mesos.ts";
@@ -13,7 +13,7 @@ export function taskContainerOf({ runs, identity, settings }: Readonly<AgentStat
   if (run === undefined || task === undefined) return undefined;
   if (!hasProcess(run)) return { sandbox, environment: {}, isRunning: !task.ended, end: endWithoutProcess(task), members: membersOf(run) };
   if (commandBehind(task.accepted) === undefined) return undefined;
-  const address = { MESOS_CONTAINER_IP: reachedAt(run.networks, settings.ip) };
+  const address = { MESOS_CONTAINER_IP: runAddress(run.networks, settings.ip) };
   return {
     ...runSpecOf(task.accepted, sandbox, identity.agentId, undefined, address),
     isRunning: run.phase === "running",

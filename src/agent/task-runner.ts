@@ -4,15 +4,15 @@
  */
 import { anySignal, delay } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
-import { insist } from "../async/insist.ts";
-import { Places } from "../async/places.ts";
+import { retryWithBackoff } from "../async/insist.ts";
+import { Semaphore } from "../async/places.ts";
 import { toMesarchError } from "../base/errors.ts";
 import type { Random } from "../base/random.ts";
 import type { Input } from "../core/agent/input.ts";
 import type { Containers, RunLimits, RunSpec, RunState } from "../ports/containers.ts";
 import { describeError, type Preparation, type PreparationStep, runSteps } from "./preparation/pipeline.ts";
 import { preparationSteps, type StepDependencies } from "./preparation/steps.ts";
-import type { ContainerWish } from "./provisioner.ts";
+import type { ContainerRequest } from "./provisioner.ts";
 import { StartTrouble } from "./start-trouble.ts";
 
 export interface TaskRunnerOptions extends StepDependencies {
@@ -34,7 +34,7 @@ const REFUSAL_MS = 1_000;
 export class TaskRunner {
   readonly #options: TaskRunnerOptions;
   readonly #steps: readonly PreparationStep[];
-  readonly #starts = new Places(MAX_STARTS);
+  readonly #starts = new Semaphore(MAX_STARTS);
   readonly #trouble = new StartTrouble();
   /** The last thing asked for each launch that has not come to an end. */
   readonly #busy = new Map<string, Promise<void>>();
@@ -70,13 +70,13 @@ export class TaskRunner {
    *
    * @param beforeSpawn writes what the process expects in its sandbox. Never rejects.
    */
-  start(runId: string, spec: RunSpec, wish: ContainerWish, beforeSpawn?: () => Promise<void>): void {
+  start(runId: string, spec: RunSpec, wish: ContainerRequest, beforeSpawn?: () => Promise<void>): void {
     const cancellation = new AbortController();
     this.#preparations.set(runId, cancellation);
     this.#enqueue(runId, async () => {
       using either = anySignal([cancellation.signal, this.#options.signal]);
       try {
-        const result = await runSteps(this.#steps, { spec, wish }, either.signal);
+        const result = await runSteps(this.#steps, { spec, containerRequest: wish }, either.signal);
         if (result.kind === "failed") this.#options.deliver(result.failure);
         if (result.kind === "ready") await this.#spawn(result.preparation, either.signal, beforeSpawn);
       } finally {
@@ -100,7 +100,7 @@ export class TaskRunner {
       if (!signal.aborted) deliver({ kind: "startFailed", runId, reason: refusal, isInvalid: false });
       return;
     }
-    await this.#starts.take();
+    await this.#starts.acquire();
     try {
       if (!signal.aborted) await beforeSpawn?.();
       signal.throwIfAborted();
@@ -110,7 +110,7 @@ export class TaskRunner {
     } catch (error) {
       if (!signal.aborted) this.#startFailed(runId, error);
     } finally {
-      this.#starts.giveBack();
+      this.#starts.release();
     }
   }
 
@@ -185,6 +185,6 @@ export class TaskRunner {
 
   #insist<T>(runId: string, what: string, attempt: () => Promise<T>): Promise<T> {
     const { clock, random, signal, onProblem } = this.#options;
-    return insist(attempt, { clock, random, signal, onProblem: (error) => onProblem(runId, what, error) });
+    return retryWithBackoff(attempt, { clock, random, signal, onProblem: (error) => onProblem(runId, what, error) });
   }
 }

@@ -11,7 +11,7 @@ interface Sample {
 }
 
 /** `collect` returns the usage of running tasks by run id, and `now` monotonic milliseconds. Returns a function that unregisters the gauges. */
-export function observeUse(instruments: Instruments, collect: () => Promise<ReadonlyMap<string, RunUsage>>, now: () => number): () => void {
+export function observeTaskUsage(instruments: Instruments, collect: () => Promise<ReadonlyMap<string, RunUsage>>, now: () => number): () => void {
   let sampledAt = -Infinity;
   let last: Promise<Sample | undefined> = Promise.resolve(undefined);
   let before = last;

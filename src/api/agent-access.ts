@@ -4,7 +4,7 @@ import { ENDPOINTS } from "../core/authorization/acls.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import type { Caller } from "../model/caller.ts";
 import type { AgentFacts } from "./agent-operator.ts";
-import { demand, refuse } from "./permission.ts";
+import { requirePermission, throwIfDenied } from "./permission.ts";
 import { PermittedAgent } from "./permitted-agent.ts";
 
 export interface AgentAccessOptions {
@@ -25,23 +25,23 @@ export class AgentAccess {
   /** Returns the agent as this caller may see it. `path` is the requested endpoint; throws if the caller may not use that endpoint. */
   factsFor(caller: Caller, path = ""): AgentFacts | undefined {
     const { facts, policy } = this.#options;
-    if (ENDPOINTS.includes(path)) refuse(denial(policy, caller, "viewMetrics", { named: path }));
+    if (ENDPOINTS.includes(path)) throwIfDenied(denial(policy, caller, "viewMetrics", { named: path }));
     const found = facts();
     return found && new PermittedAgent(found, policy, caller);
   }
 
   /** Rejects if the caller may not read the logs of this launch, or if the agent cannot decide that yet because it is still starting. */
-  async mayReadLog(caller: Caller, launchId: string): Promise<void> {
+  async authorizeLogRead(caller: Caller, launchId: string): Promise<void> {
     const { facts, policy, runOf } = this.#options;
     const found = facts();
     const target = await found?.sandboxOwnerOf(runOf(launchId));
     const denied = denial(policy, caller, "accessSandbox", target);
     if (denied !== undefined && found === undefined) throw new MesarchError("unavailable", "this agent is still recovering its tasks; try again");
-    demand(policy, caller, "accessSandbox", target);
+    requirePermission(policy, caller, "accessSandbox", target);
   }
 
   /** Throws if the caller may not run a drill, which crashes or hangs this process. */
-  mayDrill(caller: Caller): void {
-    refuse(denial(this.#options.policy, caller, "drill"));
+  authorizeDrill(caller: Caller): void {
+    throwIfDenied(denial(this.#options.policy, caller, "drill"));
   }
 }

@@ -1,7 +1,7 @@
 /** Implements the agent's operator API, `mesos.v1.agent`, independently of the transport (Mesos 13). */
 import { errorTable, toMesarchError } from "../base/errors.ts";
-import type { ExecutorOnAgent, Standing } from "../core/agent/executors.ts";
-import type { About } from "../core/authorization/policy.ts";
+import type { ExecutorOnAgent, TaskCategory } from "../core/agent/executors.ts";
+import type { ActionTarget } from "../core/authorization/policy.ts";
 import { agentCallError } from "../core/validation/agent-call.ts";
 import { containerIdOf } from "../model/container-ids.ts";
 import type { Images } from "../ports/images.ts";
@@ -19,7 +19,7 @@ import {
 } from "../wire/gen/mesos/v1/agent/agent.ts";
 import type { AgentInfo, AgentInfo_Capability, ResourceStatistics, Task } from "../wire/gen/mesos/v1/mesos.ts";
 import type { AgentOutcome } from "./agent-outcome.ts";
-import { answerContainerCall, attachInput } from "./container-calls.ts";
+import { handleContainerCall, attachInput } from "./container-calls.ts";
 import { type DaemonFacts, daemonCalls, setVerbosity } from "./daemon-calls.ts";
 import { status } from "./status.ts";
 
@@ -43,9 +43,9 @@ export interface AgentFacts extends DaemonFacts {
   /** Returns the executors that currently have a container. */
   containers(): ExecutorOnAgent[];
   /** Returns the owner and the user of a run's container, or undefined if the run is unknown. */
-  ownerOf(run: string): About | undefined;
+  ownerOf(run: string): ActionTarget | undefined;
   /** Like `ownerOf`, for the run's sandbox, which outlives the container. */
-  sandboxOwnerOf(run: string): Promise<About | undefined>;
+  sandboxOwnerOf(run: string): Promise<ActionTarget | undefined>;
   /** Returns the path of the executor's sandbox, as shown to operators. */
   directoryOf(executor: ExecutorOnAgent): string;
   /** Containers launched by operators. Undefined if this agent does not allow them. */
@@ -87,7 +87,7 @@ export class AgentOperator {
         return status(200, "");
       }
       if (call.type === CallType.PRUNE_IMAGES) return await this.#prune(call);
-      const outcome = await answerContainerCall(this.#facts.launched, call, signal);
+      const outcome = await handleContainerCall(this.#facts.launched, call, signal);
       if (outcome !== undefined) return outcome;
       const response = (await common.get(call.type!)?.(this.#facts, call)) ?? (await this.#query(call));
       return response === undefined ? status(501, "") : { kind: "response", response };
@@ -142,7 +142,7 @@ export class AgentOperator {
 
 function tasks(executors: readonly ExecutorOnAgent[]): Tasks {
   const all = executors.flatMap((executor) => executor.tasks);
-  const inCategory = (wanted: Standing): Task[] => all.flatMap(({ standing, task }) => (standing === wanted ? [task] : []));
+  const inCategory = (wanted: TaskCategory): Task[] => all.flatMap(({ category: standing, task }) => (standing === wanted ? [task] : []));
   return {
     pendingTasks: [],
     queuedTasks: inCategory("queued"),
@@ -202,14 +202,14 @@ function groupContainers(executor: ExecutorOnAgent): ExecutorOnAgent[] {
     const { statuses, resources } = each.task;
     const containerStatus = statuses.at(-1)?.containerStatus;
     const { value, parent } = containerStatus?.containerId ?? {};
-    if (each.standing !== "launched" || value === undefined || parent === undefined) return [];
+    if (each.category !== "launched" || value === undefined || parent === undefined) return [];
     return [{ ...executor, containerId: value, containerStatus, resources, tasks: [each] }];
   });
 }
 
 /** Splits executors into active and completed ones. */
 function partitionByCompletion(executors: readonly ExecutorOnAgent[]): readonly [ExecutorOnAgent[], ExecutorOnAgent[]] {
-  return [executors.filter(({ isOver }) => !isOver), executors.filter(({ isOver }) => isOver)];
+  return [executors.filter(({ isCompleted: isOver }) => !isOver), executors.filter(({ isCompleted: isOver }) => isOver)];
 }
 
 export interface FrameworkOnAgent {

@@ -1,7 +1,7 @@
 /** Keeps answers to operators within one message: a list ends before it grows too large, and says so. */
 import type { Clock } from "../async/clock.ts";
 import { inTurns } from "../async/in-turns.ts";
-import { KeptWith } from "../base/kept-with.ts";
+import { HiddenProperty } from "../base/kept-with.ts";
 import { limits } from "../model/limits.ts";
 import { encoded, type Encoder } from "../wire/encoded.ts";
 import {
@@ -17,7 +17,7 @@ import {
 const TURN_MS = 10;
 
 /** Rows of a list as they were encoded to know their size: for who sends it, so that nobody does that again at once. */
-export const encodedRows = new KeptWith<readonly unknown[], readonly Uint8Array[]>();
+export const encodedRows = new HiddenProperty<readonly unknown[], readonly Uint8Array[]>();
 
 const asIs = (task: TaskView): TaskView => task;
 

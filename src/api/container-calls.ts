@@ -4,7 +4,7 @@ import { type Clock, systemClock } from "../async/clock.ts";
 import { type ErrorCode, errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
 import { containerCall, type ContainerCall } from "../core/validation/container-call.ts";
 import { containerName } from "../model/container-ids.ts";
-import type { ContainerInput, ContainerOrder, LaunchedContainers } from "../ports/launched-containers.ts";
+import type { ContainerInput, ContainerLaunchRequest, LaunchedContainers } from "../ports/launched-containers.ts";
 import type { RunOutput } from "../ports/open-runs.ts";
 import {
   type Call,
@@ -30,7 +30,7 @@ const attachStatuses: Partial<Record<ErrorCode, number>> = { unavailable: 500 };
 const removeStatuses: Partial<Record<ErrorCode, number>> = { conflict: 500 };
 
 /** Handles a validated call. Returns undefined if it is not a container call. `signal` aborts when the client disconnects. */
-export async function answerContainerCall(
+export async function handleContainerCall(
   containers: LaunchedContainers | undefined,
   call: Call,
   signal: AbortSignal,
@@ -144,7 +144,10 @@ async function kill(containers: LaunchedContainers, name: string, signal: number
   return existed ? status(200, "") : status(404, `Container '${name}' cannot be found (or is already killed)`);
 }
 
-function launchRequestOf(name: string, { command, container, resources = [], limits = {} }: NonNullable<ContainerCall["launch"]>): ContainerOrder {
+function launchRequestOf(
+  name: string,
+  { command, container, resources = [], limits = {} }: NonNullable<ContainerCall["launch"]>,
+): ContainerLaunchRequest {
   return { name, command: command!, container, resources, limits };
 }
 

@@ -27,7 +27,7 @@ export interface ExecutorSink {
 export interface Peer {
   readonly caller: Caller;
   /** True if the client is a process on this host. */
-  readonly isFromHere: boolean;
+  readonly isLocal: boolean;
 }
 
 /** Looks up the run of the executor that a call names. */
@@ -62,8 +62,8 @@ export class ExecutorSessions {
   }
 
   /** Checks the peer before its call is read. Returns a refusal if it cannot be any executor of this agent. */
-  admit({ caller, isFromHere }: Peer): Status | undefined {
-    if (caller.kind === "anybody") return isFromHere && this.#hasRunWithoutToken() ? undefined : { code: 401, message: NO_TOKEN };
+  admit({ caller, isLocal: isLocal }: Peer): Status | undefined {
+    if (caller.kind === "anybody") return isLocal && this.#hasRunWithoutToken() ? undefined : { code: 401, message: NO_TOKEN };
     const reason = denial({}, caller, "serveExecutor", { owner: caller.principal });
     return reason === undefined ? undefined : { code: 403, message: reason };
   }
@@ -116,11 +116,11 @@ export class ExecutorSessions {
   }
 
   /** Rejects unknown executors here: the machine does not check tokens, and may know the executor by the time it processes the call. */
-  #denial(call: Call, { caller, isFromHere }: Peer): Status | undefined {
+  #denial(call: Call, { caller, isLocal: isLocal }: Peer): Status | undefined {
     if (caller.kind === undefined) return undefined;
     const run = this.#runOf(call);
     // An executor that was given no token may call without one, from this host.
-    if (caller.kind === "anybody") return run?.hasToken === false && isFromHere ? undefined : { code: 401, message: NO_TOKEN };
+    if (caller.kind === "anybody") return run?.hasToken === false && isLocal ? undefined : { code: 401, message: NO_TOKEN };
     if (run === undefined && caller.kind === "executor") return { code: 400, message: "Executor cannot be found" };
     const reason = denial({}, caller, "serveExecutor", { owner: run?.id });
     return reason === undefined ? undefined : { code: 403, message: reason };

@@ -9,9 +9,9 @@ import { MesarchError } from "../base/errors.ts";
 import type { Token } from "../core/master/step/input.ts";
 import type { Policy } from "../core/authorization/policy.ts";
 import type { Output } from "../core/master/step/output.ts";
-import type { Question, Row } from "../core/views/mesos/questions.ts";
-import { toldTo } from "./permission.ts";
-import { sightKey } from "../core/views/sight.ts";
+import type { ClusterQuery, Row } from "../core/views/mesos/questions.ts";
+import { redactFor } from "./permission.ts";
+import { viewFilterKey } from "../core/views/sight.ts";
 import { type Caller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
@@ -43,24 +43,24 @@ interface Reader {
 interface SharedResponse {
   readonly token: Token;
   readonly key: string;
-  readonly question: Question;
+  readonly query: ClusterQuery;
   readonly caller: Caller;
   /** The response counts against the share of the caller that requested it first. */
   readonly consumer: Consumer;
   readonly readers: Set<Reader>;
   /** Called when the first part arrives. Any later event describes a change after the snapshot. */
-  readonly onMoment: Set<() => void>;
+  readonly onSnapshot: Set<() => void>;
   readonly first: Promise<Part>;
   /** The next part expected from the leader, or undefined once the response has ended. */
   awaited: PendingPart | undefined;
   /** The number of the last part requested from the leader. */
-  asked: number;
+  requested: number;
   /** True while a lagging reader blocks the others. */
-  isHeld: boolean;
+  isBlocked: boolean;
   cancelWait: () => void;
 }
 
-export class LongAnswers {
+export class SharedResponses {
   readonly #numbers: Numbers;
   readonly #clock: Clock;
   readonly #policy: Policy;
@@ -83,7 +83,7 @@ export class LongAnswers {
   }
 
   /** Fails all responses in progress, because the machine that produced them is gone. */
-  cut(): void {
+  interrupt(): void {
     this.#joinable.clear();
     for (const response of [...this.#responses.values()])
       this.#fail(response, new MesarchError("unavailable", "the leader changed during the response; try again"));
@@ -91,7 +91,7 @@ export class LongAnswers {
 
   end(): void {
     this.#leadership = undefined;
-    this.cut();
+    this.interrupt();
   }
 
   /**
@@ -99,15 +99,15 @@ export class LongAnswers {
    *
    * @param onSnapshot called when the first part arrives, before any later output of the leader is handled.
    */
-  async *ask(query: Question, caller: Caller, onSnapshot?: () => void): AsyncGenerator<readonly Row[], void> {
+  async *ask(query: ClusterQuery, caller: Caller, onSnapshot?: () => void): AsyncGenerator<readonly Row[], void> {
     const response = this.#join(query, caller);
-    if (onSnapshot !== undefined) response.onMoment.add(onSnapshot);
+    if (onSnapshot !== undefined) response.onSnapshot.add(onSnapshot);
     const reader: Reader = { part: undefined };
     response.readers.add(reader);
     try {
       reader.part = await response.first;
       for (;;) {
-        yield toldTo(this.#policy, caller, reader.part.rows);
+        yield redactFor(this.#policy, caller, reader.part.rows);
         // A dropped reader loses its reference, so that its unread parts can be garbage collected.
         if (reader.part === undefined)
           throw new MesarchError("exhausted", "the response was read too slowly and delayed other clients that share it; try again");
@@ -120,7 +120,7 @@ export class LongAnswers {
       }
     } finally {
       response.readers.delete(reader);
-      if (onSnapshot !== undefined) response.onMoment.delete(onSnapshot);
+      if (onSnapshot !== undefined) response.onSnapshot.delete(onSnapshot);
       if (response.readers.size === 0) this.#cancel(response);
       else this.#requestMore(response);
     }
@@ -132,15 +132,15 @@ export class LongAnswers {
     if (response === undefined || awaited === undefined) return;
     if (awaited.number === 0) {
       this.#joinable.delete(response.key);
-      for (const callback of response.onMoment) callback();
+      for (const callback of response.onSnapshot) callback();
     }
     response.awaited = isAll ? undefined : pendingPart(awaited.number + 1);
     awaited.resolve({ number: awaited.number, rows, next: response.awaited?.promise });
     if (isAll) this.#cleanUp(response);
   }
 
-  #join(query: Question, caller: Caller): SharedResponse {
-    const key = `${JSON.stringify(query)}${sightKey(this.#policy, caller)}`;
+  #join(query: ClusterQuery, caller: Caller): SharedResponse {
+    const key = `${JSON.stringify(query)}${viewFilterKey(this.#policy, caller)}`;
     const joinable = this.#joinable.get(key);
     if (joinable !== undefined) return joinable;
     const consumer = consumerOf(caller);
@@ -149,15 +149,15 @@ export class LongAnswers {
     const response: SharedResponse = {
       token: this.#numbers.take(),
       key,
-      question: query,
+      query,
       caller,
       consumer,
       readers: new Set(),
-      onMoment: new Set(),
+      onSnapshot: new Set(),
       first: awaited.promise,
       awaited,
-      asked: 0,
-      isHeld: false,
+      requested: 0,
+      isBlocked: false,
       cancelWait: () => {},
     };
     this.#responses.set(response.token, response);
@@ -170,7 +170,7 @@ export class LongAnswers {
 
   #begin(response: SharedResponse): void {
     response.cancelWait();
-    const { token, caller, question: query } = response;
+    const { token, caller, query } = response;
     this.#started.set(response.key, { pass: response, at: this.#clock.now() });
     if (this.#leadership?.submit({ kind: "rowsWanted", token, caller: plainCaller(caller), question: query }) === true) return;
     this.#fail(response, new MesarchError("unavailable", "the master is overloaded or handing over leadership; try again"));
@@ -181,12 +181,12 @@ export class LongAnswers {
     const positions = readerPositions(response);
     const wanted = Math.max(...positions) + 1 + limits.answerAhead;
     const upTo = Math.min(wanted, Math.min(...positions) + limits.answerLag);
-    for (; response.asked < upTo && this.#responses.has(response.token); response.asked++)
+    for (; response.requested < upTo && this.#responses.has(response.token); response.requested++)
       this.#leadership?.deliver({ kind: "rowsTaken", token: response.token, isEnough: false });
-    if (response.isHeld || response.asked >= wanted || !this.#responses.has(response.token)) return;
-    response.isHeld = true;
+    if (response.isBlocked || response.requested >= wanted || !this.#responses.has(response.token)) return;
+    response.isBlocked = true;
     response.cancelWait = this.#clock.after(limits.answerPatienceMs, () => {
-      response.isHeld = false;
+      response.isBlocked = false;
       // Compare with the readers that remain: a reader that is alone by now blocks no other.
       const minPosition = Math.max(...readerPositions(response)) - limits.answerLag / 2;
       for (const reader of response.readers) if ((reader.part?.number ?? Infinity) < minPosition) reader.part = undefined;

@@ -4,8 +4,8 @@ import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import type { Token } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
-import type { Question, Row } from "../core/views/mesos/questions.ts";
-import { sees } from "../core/views/sight.ts";
+import type { ClusterQuery, Row } from "../core/views/mesos/questions.ts";
+import { canView } from "../core/views/sight.ts";
 import { operatorCallError } from "../core/validation/operator-call.ts";
 import { type Caller, type EdgeCaller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
@@ -23,16 +23,16 @@ import type { Telemetry } from "../telemetry/telemetry.ts";
 import { beginCall, endCall, NO_ORIGIN, type Origin } from "./call-traces.ts";
 import { type DaemonFacts, daemonCalls, setVerbosity } from "./daemon-calls.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
-import { LongAnswers } from "./long-answers.ts";
-import { demand, refuse, eventFor } from "./permission.ts";
-import { type Ask, PermittedDaemon } from "./permitted-daemon.ts";
-import { type Asked, responseOf } from "./mesos-responses.ts";
+import { SharedResponses } from "./long-answers.ts";
+import { requirePermission, throwIfDenied, eventFor } from "./permission.ts";
+import { type PermissionCheck, PermittedDaemon } from "./permitted-daemon.ts";
+import { type QueryKind, responseOf } from "./mesos-responses.ts";
 import { status, type StatusOutcome } from "./status.ts";
 import { Groups } from "../base/groups.ts";
 import { type Consumer, Shares } from "../base/shares.ts";
 import { consumerOf } from "../model/consumer.ts";
 
-export type { ListOf, Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/questions.ts";
+export type { ListOf, ClusterQuery as Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/questions.ts";
 
 /** Information about the master that its process provides to the API. */
 export interface MesosFacts extends DaemonFacts {
@@ -67,11 +67,11 @@ interface Subscriber {
   /** Events buffered while the snapshot is being sent. Undefined before the snapshot starts and after it has been sent. */
   held: Event[] | undefined;
   isLive: boolean;
-  leave: () => void;
+  cancelWait: () => void;
 }
 
 const names = new Map<number | undefined, string>(Object.entries(CallType).map(([name, type]) => [type, name]));
-const queries: ReadonlyMap<number, Asked> = new Map<number, Asked>([
+const queries: ReadonlyMap<number, QueryKind> = new Map<number, QueryKind>([
   [CallType.GET_STATE, "state"],
   [CallType.GET_TASKS, "tasks"],
   [CallType.GET_EXECUTORS, "executors"],
@@ -130,7 +130,7 @@ export class MesosOperator {
   readonly #policy: Policy;
   readonly #heartbeatMs: number;
   readonly #telemetry: Telemetry;
-  readonly #responses: LongAnswers;
+  readonly #responses: SharedResponses;
   readonly #pending = new Map<Token, (outcome: OperatorOutcome) => void>();
   /** Oldest first. */
   readonly #subscribers = new Set<Subscriber>();
@@ -146,7 +146,7 @@ export class MesosOperator {
     this.#facts = facts;
     this.#heartbeatMs = heartbeatMs;
     this.#telemetry = telemetry;
-    this.#responses = new LongAnswers(numbers, clock, policy);
+    this.#responses = new SharedResponses(numbers, clock, policy);
   }
 
   begin(leadership: LeadershipAccess): void {
@@ -162,7 +162,7 @@ export class MesosOperator {
 
   /** Interrupts all calls and streams when the leadership continues with a rebuilt machine (3.5). */
   cut(): void {
-    this.#responses.cut();
+    this.#responses.interrupt();
     this.#interruptAll();
   }
 
@@ -217,21 +217,21 @@ export class MesosOperator {
   }
 
   /** Returns raw rows, for endpoints with another format. Throws if this master is not the leader, or if the response is interrupted. */
-  async rows(query: Question, caller: Caller): Promise<AsyncIterable<readonly Row[]>> {
-    refuse(denial(this.#policy, caller, "viewCluster"));
+  async rows(query: ClusterQuery, caller: Caller): Promise<AsyncIterable<readonly Row[]>> {
+    throwIfDenied(denial(this.#policy, caller, "viewCluster"));
     if (this.#leadership === undefined) throw new MesarchError("no_leader", "this master is not the leader");
     return withFirstPart(this.#responses.ask(query, caller));
   }
 
   /** Returns the information about this process, restricted to what the caller may see. */
   factsFor(caller: Caller): DaemonFacts {
-    const authorize: Ask = (action, about) => demand(this.#policy, caller, action, about);
+    const authorize: PermissionCheck = (action, about) => requirePermission(this.#policy, caller, action, about);
     return new PermittedDaemon(this.#facts, authorize, undefined, () => this.#facts.metrics(caller));
   }
 
   /** Throws if the caller may not view the cluster at all. */
   admitViewer(caller: Caller): void {
-    refuse(denial(this.#policy, caller, "viewCluster"));
+    throwIfDenied(denial(this.#policy, caller, "viewCluster"));
   }
 
   /** The information about this process, without any permission checks. */
@@ -241,7 +241,7 @@ export class MesosOperator {
 
   /** Returns a function that ends the subscription. Throws if this master is not the leader. */
   subscribe(sink: MesosEventSink, caller: Caller): () => void {
-    refuse(denial(this.#policy, caller, "viewCluster"));
+    throwIfDenied(denial(this.#policy, caller, "viewCluster"));
     if (this.#leadership === undefined) throw new MesarchError("no_leader", "this master is not the leader");
     const consumer = consumerOf(caller);
     // As in Mesos, the oldest stream is closed to make room, but only a stream of the same caller.
@@ -250,7 +250,7 @@ export class MesosOperator {
       if (oldest === undefined) throw new MesarchError("exhausted", "too many event streams are open");
       this.#close(oldest);
     }
-    const subscriber: Subscriber = { sink, caller, consumer, held: undefined, isLive: false, leave: () => {} };
+    const subscriber: Subscriber = { sink, caller, consumer, held: undefined, isLive: false, cancelWait: () => {} };
     this.#subscribers.add(subscriber);
     this.#byConsumer.add(consumer.key, subscriber);
     if (this.#subscribers.size === 1) {
@@ -275,7 +275,7 @@ export class MesosOperator {
       return resolve?.(status(output.code, output.message));
     }
     for (const subscriber of this.#subscribers) {
-      if (sees(this.#policy, subscriber.caller, output.seen)) this.#send(subscriber, eventFor(this.#policy, subscriber.caller, output.event));
+      if (canView(this.#policy, subscriber.caller, output.seen)) this.#send(subscriber, eventFor(this.#policy, subscriber.caller, output.event));
     }
   }
 
@@ -292,7 +292,7 @@ export class MesosOperator {
       if (!this.#subscribers.has(subscriber)) return;
       sink.send({ type: EventType.SUBSCRIBED, subscribed: { getState: responseOf("state", rows).getState, heartbeatIntervalSeconds } });
       await new Promise<void>((resolve) => {
-        subscriber.leave = resolve;
+        subscriber.cancelWait = resolve;
         sink.whenIdle(resolve);
       });
     }
@@ -328,7 +328,7 @@ export class MesosOperator {
     if (!this.#subscribers.delete(subscriber)) return false;
     this.#byConsumer.delete(subscriber);
     this.#streams.release(subscriber.consumer);
-    subscriber.leave();
+    subscriber.cancelWait();
     if (this.#subscribers.size > 0) return true;
     this.#cancelHeartbeat();
     this.#leadership?.deliver({ kind: "watched", on: false, mesos: true });
@@ -350,7 +350,7 @@ export class MesosOperator {
     throw new MesarchError("unavailable", "The master is overloaded or handing over leadership; try again");
   }
 
-  async *#parts(queryKind: Asked, caller: Caller): AsyncGenerator<Response, void> {
+  async *#parts(queryKind: QueryKind, caller: Caller): AsyncGenerator<Response, void> {
     for await (const rows of this.#responses.ask({ about: queryKind }, caller)) yield responseOf(queryKind, rows);
   }
 

@@ -3,12 +3,12 @@ import { memoized } from "../base/memoized.ts";
 import type { ListOf, Row } from "../core/views/mesos/questions.ts";
 import { Response_Type as ResponseType, type Response } from "../wire/gen/mesos/v1/master/master.ts";
 
-export type Asked = "state" | "tasks" | "executors" | "frameworks" | "agents" | "roles" | "weights";
+export type QueryKind = "state" | "tasks" | "executors" | "frameworks" | "agents" | "roles" | "weights";
 
 type Lists = { readonly [L in keyof ListOf]: ListOf[L][] };
 
 /** Memoized: readers that share the rows get the same message object, so it is also encoded only once. */
-export function responseOf(kind: Asked, rows: readonly Row[]): Response {
+export function responseOf(kind: QueryKind, rows: readonly Row[]): Response {
   return memoizedMessages[kind](rows);
 }
 
@@ -30,7 +30,7 @@ function listsOf(rows: readonly Row[]): Lists {
   return lists;
 }
 
-const messages: { readonly [A in Asked]: (lists: Lists) => Response } = {
+const messages: { readonly [A in QueryKind]: (lists: Lists) => Response } = {
   state: (lists) => ({
     type: ResponseType.GET_STATE,
     getState: {
@@ -65,4 +65,4 @@ function agents(lists: Lists) {
 
 const memoizedMessages = Object.fromEntries(
   Object.entries(messages).map(([kind, message]) => [kind, memoized((rows: readonly Row[]) => message(listsOf(rows)))]),
-) as { readonly [A in Asked]: (rows: readonly Row[]) => Response };
+) as { readonly [A in QueryKind]: (rows: readonly Row[]) => Response };

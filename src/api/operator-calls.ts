@@ -5,14 +5,14 @@ import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import type { Output } from "../core/master/step/output.ts";
 import type { RefusalCode, SnapshotCursor } from "../core/views/queries.ts";
-import { sees } from "../core/views/sight.ts";
+import { canView } from "../core/views/sight.ts";
 import type { Token } from "../core/master/step/input.ts";
 import { type Caller, type EdgeCaller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
 import type { DrillFaults } from "../ports/drill-faults.ts";
 import type { OperatorEvent, OperatorRequest, OperatorResponse } from "../wire/gen/mesarch/v1/operator.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
-import { refuse, eventFor, toldTo } from "./permission.ts";
+import { throwIfDenied, eventFor, redactFor } from "./permission.ts";
 import { fitted } from "./answer-pages.ts";
 import { beginCall, NO_ORIGIN } from "./call-traces.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
@@ -172,7 +172,7 @@ export class OperatorCalls {
       throw new MesarchError("no_leader", "this master is not the leader");
     }
     if ($case === "crashLeader" || $case === "hangLeader") {
-      refuse(denial(this.#policy, caller, "drill"));
+      throwIfDenied(denial(this.#policy, caller, "drill"));
       return this.#drill($case, caller);
     }
     const token = this.#numbers.take();
@@ -187,7 +187,7 @@ export class OperatorCalls {
 
   /** One list after the other: long ones that come together would not leave each other's pauses to anybody else. */
   async #fitted(request: OperatorRequest, response: OperatorResponse, caller: Caller): Promise<OperatorResponse> {
-    const tell = <T extends object>(message: T): T => toldTo(this.#policy, caller, message);
+    const tell = <T extends object>(message: T): T => redactFor(this.#policy, caller, message);
     if (!lists.has(request.call!.$case)) return tell(this.#facts.complete(response));
     const fits = this.#last.then(() => fitted(request, this.#facts.complete(response), this.#clock, tell));
     this.#last = fits.catch(() => {});
@@ -213,7 +213,7 @@ export class OperatorCalls {
 
   /** Returns what ends the subscription. Throws when this master does not lead or has too many subscribers. */
   subscribe(sink: OperatorEventSink, snapshot: boolean, caller: Caller): () => void {
-    refuse(denial(this.#policy, caller, "viewCluster"));
+    throwIfDenied(denial(this.#policy, caller, "viewCluster"));
     if (this.#leadership === undefined) throw new MesarchError("no_leader", "this master is not the leader");
     const consumer = consumerOf(caller);
     if (!this.#streams.tryAcquire(consumer)) throw new MesarchError("exhausted", "too many event streams are open for this caller");
@@ -228,7 +228,7 @@ export class OperatorCalls {
   say(output: Extract<Output, { kind: "operatorReply" | "operatorRefusal" | "notice" | "snapshot" | "handOver" }>, epoch: Epoch, revision: number): void {
     const at = { epoch: { ...epoch }, revision };
     if (output.kind === "notice") {
-      for (const { sink, live, caller } of this.#subscribers.values()) if (live && sees(this.#policy, caller, output.seen)) sink.send({ ...eventFor(this.#policy, caller, output.event), ...at });
+      for (const { sink, live, caller } of this.#subscribers.values()) if (live && canView(this.#policy, caller, output.seen)) sink.send({ ...eventFor(this.#policy, caller, output.event), ...at });
       return;
     }
     if (output.kind === "snapshot") {
@@ -236,7 +236,7 @@ export class OperatorCalls {
       const subscriber = this.#subscribers.get(token);
       if (subscriber === undefined) return;
       subscriber.live = true;
-      for (const event of events) subscriber.sink.send({ ...toldTo(this.#policy, subscriber.caller, event), ...at });
+      for (const event of events) subscriber.sink.send({ ...redactFor(this.#policy, subscriber.caller, event), ...at });
       if (next !== undefined) subscriber.sink.whenIdle(() => this.#wantPage(token, next));
       return;
     }

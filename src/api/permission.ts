@@ -1,12 +1,12 @@
 /** Permission checks in the API layer. Checks that depend on the target of a call are made where that target is known. */
 import { MesarchError } from "../base/errors.ts";
 import { memoized } from "../base/memoized.ts";
-import { type About, denial, type Policy } from "../core/authorization/policy.ts";
+import { type ActionTarget, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import { withVisibleResources } from "../core/views/visible-resources.ts";
 import { withoutSecrets } from "../core/views/without-secrets.ts";
 import type { Caller, EdgeCaller } from "../model/caller.ts";
-import { NAMELESS } from "../model/nameless.ts";
+import { AUTHENTICATION_REQUIRED } from "../model/nameless.ts";
 
 /** The caller lacks a permission. */
 export class Denied extends MesarchError {
@@ -16,20 +16,21 @@ export class Denied extends MesarchError {
 }
 
 /** Throws `Denied` if a denial reason is given. */
-export function refuse(reason: string | undefined): void {
+export function throwIfDenied(reason: string | undefined): void {
   if (reason !== undefined) throw new Denied(reason);
 }
 
 /** Throws if the caller may not open a connection for this action. A denied caller without credentials gets `unauthenticated`. */
-export function admit(policy: Policy, caller: EdgeCaller, action: Action, target?: About): void {
+export function admit(policy: Policy, caller: EdgeCaller, action: Action, target?: ActionTarget): void {
   const reason = denial(policy, caller, action, target);
-  if (reason !== undefined && caller.kind === "anybody") throw new MesarchError("unauthenticated", NAMELESS.message, { remedy: NAMELESS.remedy });
-  demand(policy, caller, action, target);
+  if (reason !== undefined && caller.kind === "anybody")
+    throw new MesarchError("unauthenticated", AUTHENTICATION_REQUIRED.message, { remedy: AUTHENTICATION_REQUIRED.remedy });
+  requirePermission(policy, caller, action, target);
 }
 
 /** Throws if the caller may not do this. Otherwise its request ends as soon as reloaded ACLs forbid it (1.7). */
-export function demand(policy: Policy, caller: EdgeCaller, action: Action, target?: About): void {
-  refuse(denial(policy, caller, action, target));
+export function requirePermission(policy: Policy, caller: EdgeCaller, action: Action, target?: ActionTarget): void {
+  throwIfDenied(denial(policy, caller, action, target));
   let { acls } = policy;
   if (acls === undefined) return;
   let message: string | undefined;
@@ -43,14 +44,14 @@ export function demand(policy: Policy, caller: EdgeCaller, action: Action, targe
 const redacted = memoized(withoutSecrets<object>);
 
 /** Removes the potentially secret parts of tasks from a message, unless the caller is an admin or authentication is disabled. */
-export function toldTo<T extends object>(policy: Policy, caller: Caller, message: T): T {
+export function redactFor<T extends object>(policy: Policy, caller: Caller, message: T): T {
   return denial(policy, caller, "dumpSecrets") === undefined ? message : (redacted(message) as T);
 }
 
 /** Redacts an event for a subscriber: secrets, and in an event about an agent the resources of roles that it may not view. */
 export function eventFor<T extends object>(policy: Policy, caller: Caller, event: T): T {
   const { agentAdded, event: own } = event as { readonly agentAdded?: unknown; readonly event?: { readonly $case: string } };
-  if (agentAdded === undefined && own?.$case !== "agent") return toldTo(policy, caller, event);
+  if (agentAdded === undefined && own?.$case !== "agent") return redactFor(policy, caller, event);
   const role = (name: string): boolean => denial(policy, caller, "viewRole", { roles: [name] }) === undefined;
   return withVisibleResources(event, { isWhole: false, role });
 }

@@ -3,27 +3,27 @@
  * principal of their framework.
  */
 import { basename } from "node:path";
-import { type About, denial, type Policy } from "../core/authorization/policy.ts";
+import { type ActionTarget, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import { withVisibleResources } from "../core/views/visible-resources.ts";
 import type { Caller } from "../model/caller.ts";
 import type { LaunchedContainers } from "../ports/launched-containers.ts";
 import type { AgentFacts, ExecutorOnAgent } from "./agent-operator.ts";
-import { demand, toldTo } from "./permission.ts";
+import { requirePermission, redactFor } from "./permission.ts";
 import { PermittedContainers } from "./permitted-containers.ts";
-import { type Ask, PermittedDaemon } from "./permitted-daemon.ts";
+import { type PermissionCheck, PermittedDaemon } from "./permitted-daemon.ts";
 
 export class PermittedAgent extends PermittedDaemon implements AgentFacts {
   readonly launched: LaunchedContainers | undefined;
   readonly images: AgentFacts["images"];
   readonly #facts: AgentFacts;
-  readonly #authorize: Ask;
+  readonly #authorize: PermissionCheck;
   readonly #policy: Policy;
   readonly #caller: Caller;
-  readonly #may: (action: Action, target: About) => boolean;
+  readonly #may: (action: Action, target: ActionTarget) => boolean;
 
   constructor(facts: AgentFacts, policy: Policy, caller: Caller) {
-    const authorize: Ask = (action, target) => demand(policy, caller, action, target);
+    const authorize: PermissionCheck = (action, target) => requirePermission(policy, caller, action, target);
     super(facts, authorize, async (path) => {
       const root = facts.files.rootOf(path);
       if (root !== undefined && root === facts.logFile) authorize("viewLog");
@@ -70,11 +70,11 @@ export class PermittedAgent extends PermittedDaemon implements AgentFacts {
     return this.#facts.logFile;
   }
 
-  ownerOf(run: string): About | undefined {
+  ownerOf(run: string): ActionTarget | undefined {
     return this.#facts.ownerOf(run);
   }
 
-  sandboxOwnerOf(run: string): Promise<About | undefined> {
+  sandboxOwnerOf(run: string): Promise<ActionTarget | undefined> {
     return this.#facts.sandboxOwnerOf(run);
   }
 
@@ -84,7 +84,7 @@ export class PermittedAgent extends PermittedDaemon implements AgentFacts {
       const target = executorTarget(executor);
       if (!this.#may("viewFramework", target) || !this.#may("viewExecutor", target)) return [];
       const tasks = executor.tasks.filter(({ task }) => this.#may("viewTask", { ...target, user: task.user || target.user }));
-      return [toldTo(this.#policy, this.#caller, tasks.length === executor.tasks.length ? executor : { ...executor, tasks })];
+      return [redactFor(this.#policy, this.#caller, tasks.length === executor.tasks.length ? executor : { ...executor, tasks })];
     });
   }
 
@@ -102,6 +102,6 @@ export class PermittedAgent extends PermittedDaemon implements AgentFacts {
   }
 }
 
-function executorTarget({ framework, info, role }: ExecutorOnAgent): About {
+function executorTarget({ framework, info, role }: ExecutorOnAgent): ActionTarget {
   return { owner: framework.principal, roles: [role], user: info.command?.user || framework.user };
 }

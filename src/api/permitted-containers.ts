@@ -1,17 +1,24 @@
 /** Restricts an agent's containers to what one caller may use. The actions correspond to those in Mesos' ACLs. */
-import { type About, denial, type Policy } from "../core/authorization/policy.ts";
+import { type ActionTarget, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import type { Caller } from "../model/caller.ts";
 import { consumerOf } from "../model/consumer.ts";
-import type { ContainerEnd, ContainerInput, ContainerOrder, ContainerSeen, LaunchedContainers, Place } from "../ports/launched-containers.ts";
+import type {
+  ContainerExit,
+  ContainerInput,
+  ContainerLaunchRequest,
+  ContainerSummary,
+  LaunchedContainers,
+  ContainerLocation,
+} from "../ports/launched-containers.ts";
 import type { RunOutput } from "../ports/open-runs.ts";
-import { demand } from "./permission.ts";
+import { requirePermission } from "./permission.ts";
 
 interface CallerContext {
   readonly policy: Policy;
   readonly caller: Caller;
   /** Returns the owner and the user of a task's run. */
-  readonly ownerOf: (run: string) => About | undefined;
+  readonly ownerOf: (run: string) => ActionTarget | undefined;
 }
 
 export class PermittedContainers implements LaunchedContainers {
@@ -23,17 +30,17 @@ export class PermittedContainers implements LaunchedContainers {
     this.#context = context;
   }
 
-  async launch(request: ContainerOrder): Promise<boolean> {
+  async launch(request: ContainerLaunchRequest): Promise<boolean> {
     this.#authorizeLaunch(request, "launchContainer", "launchContainerAs");
     return this.#containers.launch(this.#withShare(request));
   }
 
-  async session(request: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
+  async session(request: ContainerLaunchRequest, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
     this.#authorizeLaunch(request, "startSession", "startSessionAs");
     return this.#containers.session(this.#withShare(request), signal);
   }
 
-  async wait(name: string, signal: AbortSignal): Promise<ContainerEnd> {
+  async wait(name: string, signal: AbortSignal): Promise<ContainerExit> {
     this.#authorize(name, "waitContainer", "waitStandalone");
     return this.#containers.wait(name, signal);
   }
@@ -49,7 +56,7 @@ export class PermittedContainers implements LaunchedContainers {
     return this.#containers.remove(name);
   }
 
-  async list(): Promise<ContainerSeen[]> {
+  async list(): Promise<ContainerSummary[]> {
     const { policy, caller } = this.#context;
     const containers = await this.#containers.list();
     return containers.filter(
@@ -72,7 +79,7 @@ export class PermittedContainers implements LaunchedContainers {
     return this.#containers.over(name, signal);
   }
 
-  placeOf(name: string): Place {
+  placeOf(name: string): ContainerLocation {
     return this.#containers.placeOf(name);
   }
 
@@ -81,7 +88,7 @@ export class PermittedContainers implements LaunchedContainers {
   }
 
   /** All frameworks and executors of one principal have one share, outside the room that is reserved for operators and admins (13.17). */
-  #withShare(request: ContainerOrder): ContainerOrder {
+  #withShare(request: ContainerLaunchRequest): ContainerLaunchRequest {
     const { caller, ownerOf } = this.#context;
     if (caller.kind === undefined) return request;
     if (caller.kind !== "framework" && caller.kind !== "executor") return { ...request, consumer: consumerOf(caller) };
@@ -91,31 +98,31 @@ export class PermittedContainers implements LaunchedContainers {
   }
 
   /** `otherwise` is the action for a container outside any task. An unknown container is not checked: every caller gets "not found". */
-  #authorize(name: string, action: Action, otherwise?: Action): Place {
+  #authorize(name: string, action: Action, otherwise?: Action): ContainerLocation {
     const place = this.#containers.placeOf(name);
-    if (place.isKnown) demand(this.#context.policy, this.#context.caller, ...this.#permission(place, action, otherwise));
+    if (place.isKnown) requirePermission(this.#context.policy, this.#context.caller, ...this.#permission(place, action, otherwise));
     return place;
   }
 
-  #permission({ task }: Place, action: Action, otherwise = action, user?: string): [Action, About] {
+  #permission({ task }: ContainerLocation, action: Action, otherwise = action, user?: string): [Action, ActionTarget] {
     return task === undefined ? [otherwise, { user }] : [action, this.#targetOf(task)];
   }
 
   /** An executor owns everything inside its own container. */
-  #targetOf(task: string): About {
+  #targetOf(task: string): ActionTarget {
     const { caller, ownerOf } = this.#context;
     const target = ownerOf(task) ?? {};
     return caller.kind === "executor" ? { ...target, owner: task } : target;
   }
 
   /** A caller that may launch a container in a task may run it as the task's user. Any other user must be listed for that caller. */
-  #authorizeLaunch({ name, command }: ContainerOrder, action: Action, as: Action): void {
+  #authorizeLaunch({ name, command }: ContainerLaunchRequest, action: Action, as: Action): void {
     const { policy, caller } = this.#context;
     const place = this.#containers.placeOf(name);
-    demand(policy, caller, ...this.#permission(place, action, "launchStandalone", command.user));
+    requirePermission(policy, caller, ...this.#permission(place, action, "launchStandalone", command.user));
     if (place.task === undefined) return;
     // An ACL may apply to any user, so it is checked even if the command names none.
-    if (this.#hasAcls) demand(policy, caller, as, { user: command.user || undefined });
+    if (this.#hasAcls) requirePermission(policy, caller, as, { user: command.user || undefined });
     else this.#authorizeUser(place.task, as, command.user || place.user);
   }
 
@@ -133,6 +140,6 @@ export class PermittedContainers implements LaunchedContainers {
 
   #authorizeUser(task: string, as: Action, user: string | undefined): void {
     const { policy, caller } = this.#context;
-    if (user !== undefined && user !== this.#targetOf(task).user) demand(policy, caller, as, { user });
+    if (user !== undefined && user !== this.#targetOf(task).user) requirePermission(policy, caller, as, { user });
   }
 }

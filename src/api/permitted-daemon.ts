@@ -1,11 +1,11 @@
 /** Restricts the information about a daemon to one caller. Reading or changing anything without permission throws `refused`. */
-import type { About } from "../core/authorization/policy.ts";
+import type { ActionTarget } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import type { VirtualFiles } from "../ports/virtual-files.ts";
 import type { DaemonFacts } from "./daemon-calls.ts";
 
 /** Throws if the caller may not perform the action. */
-export type Ask = (action: Action, target?: About) => void;
+export type PermissionCheck = (action: Action, target?: ActionTarget) => void;
 
 /** Throws if the caller may not read the file at this path. */
 type AuthorizeFile = (path: string) => void | Promise<void>;
@@ -16,13 +16,13 @@ export class PermittedDaemon implements DaemonFacts {
   readonly files: VirtualFiles;
   readonly verbosity: DaemonFacts["verbosity"];
   readonly #facts: DaemonFacts;
-  readonly #authorize: Ask;
+  readonly #authorize: PermissionCheck;
   readonly #metrics: DaemonFacts["metrics"];
 
   /** By default, `authorizeFile` treats every file as a log. `metrics` returns the metrics that this caller may see, by default all. */
   constructor(
     facts: DaemonFacts,
-    authorize: Ask,
+    authorize: PermissionCheck,
     authorizeFile: AuthorizeFile = () => authorize("viewLog"),
     metrics: DaemonFacts["metrics"] = () => facts.metrics(),
   ) {
@@ -62,7 +62,7 @@ export class PermittedDaemon implements DaemonFacts {
   }
 }
 
-function permittedFiles(files: VirtualFiles, authorize: Ask, authorizeFile: AuthorizeFile): VirtualFiles {
+function permittedFiles(files: VirtualFiles, authorize: PermissionCheck, authorizeFile: AuthorizeFile): VirtualFiles {
   return {
     rootOf: (path) => files.rootOf(path),
     async list(path) {

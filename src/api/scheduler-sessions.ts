@@ -172,7 +172,7 @@ export class SchedulerSessions {
     };
     if (this.#throttle === undefined) return submit();
     const principal = caller.principal || (this.#subscriptions.get(subscription ?? NO_SUBSCRIPTION)?.claimed ?? "");
-    const tooMany = this.#throttle.pass(principal, bytes, submit);
+    const tooMany = this.#throttle.submit(principal, bytes, submit);
     if (tooMany !== undefined) refuse(429, tooMany);
   }
 

@@ -35,7 +35,7 @@ export class Throttle {
   }
 
   /** Calls `begin` when the rate allows, possibly immediately. If the queue is full, drops the call and returns the reason. */
-  pass(principal: string, bytes: number, begin: () => void): string | undefined {
+  submit(principal: string, bytes: number, begin: () => void): string | undefined {
     const isListed = this.#lanes.has(principal);
     const lane = isListed ? this.#lanes.get(principal) : this.#others;
     if (lane === undefined) begin();

@@ -2,7 +2,7 @@ import { delay } from "./abort.ts";
 import { backoff } from "./backoff.ts";
 import type { Clock } from "./clock.ts";
 
-export interface InsistOptions {
+export interface RetryOptions {
   readonly clock: Clock;
   readonly random: { uniform(): number };
   readonly signal: AbortSignal;
@@ -10,7 +10,7 @@ export interface InsistOptions {
 }
 
 /** Retries with exponential backoff until an attempt succeeds. Rejects only with the signal's reason. */
-export async function insist<T>(attempt: () => Promise<T>, { clock, random, signal, onProblem }: InsistOptions): Promise<T> {
+export async function retryWithBackoff<T>(attempt: () => Promise<T>, { clock, random, signal, onProblem }: RetryOptions): Promise<T> {
   for (const pause of backoff({ baseMs: 200, maxMs: 10_000, minMs: 50, random: () => random.uniform() })) {
     try {
       return await attempt();

@@ -2,7 +2,7 @@ import { onAbort } from "./abort.ts";
 import type { Clock } from "./clock.ts";
 
 /** Wakes a single waiter before its timeout. A notification that arrives while the waiter is busy ends its next wait immediately. */
-export class Nudge {
+export class Wakeup {
   readonly #clock: Clock;
   #isNotified = false;
   #wake: () => void = () => {};
@@ -11,7 +11,7 @@ export class Nudge {
     this.#clock = clock;
   }
 
-  give(): void {
+  notify(): void {
     this.#isNotified = true;
     this.#wake();
   }

@@ -2,7 +2,7 @@ import { anySignal, delay } from "./abort.ts";
 import type { Clock } from "./clock.ts";
 
 /** Runs `check` before the work and then every `everyMs`. A later check that fails aborts the work's signal with its error. */
-export async function whileHolds<T>(
+export async function runWithPeriodicCheck<T>(
   check: () => Promise<void>,
   everyMs: number,
   work: (signal: AbortSignal) => Promise<T>,

@@ -1,7 +1,7 @@
 import type { Clock } from "./clock.ts";
 
 /** Yields the items, and a heartbeat after each `everyMs` without an item. Closing this iterator also closes the source. */
-export async function* withBeats<T>(items: AsyncIterable<T>, heartbeat: T, everyMs: number, clock: Clock): AsyncGenerator<T, void> {
+export async function* withHeartbeats<T>(items: AsyncIterable<T>, heartbeat: T, everyMs: number, clock: Clock): AsyncGenerator<T, void> {
   const source = items[Symbol.asyncIterator]();
   try {
     for (let next = source.next(); ;) {

@@ -35,6 +35,6 @@ const CONNECTION_ERRORS: readonly (readonly [said: RegExp, meaning: string])[] =
 ];
 
 /** Returns a phrase to follow the peer's name, such as "refuses connections", or undefined if the error is not a connection error. */
-export function connectionTrouble(details: string): string | undefined {
+export function describeConnectionError(details: string): string | undefined {
   return CONNECTION_ERRORS.find(([pattern]) => pattern.test(details))?.[1];
 }

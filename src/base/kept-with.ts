@@ -3,7 +3,7 @@
  * whose values outlive a short-lived key for a while. With large values, such as parts of long responses, that pauses the leader
  * for tens of milliseconds at each garbage collection.
  */
-export class KeptWith<K extends object, V> {
+export class HiddenProperty<K extends object, V> {
   readonly #name = Symbol("hidden property");
 
   get(key: K): V | undefined {

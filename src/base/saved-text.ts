@@ -2,7 +2,7 @@
 import { MesarchError } from "./errors.ts";
 
 /** Detects UTF-16 or UTF-8 from the first bytes. Throws for other encodings, which cannot be identified reliably. */
-export function savedText(bytes: Uint8Array): string {
+export function decodeTextFile(bytes: Uint8Array): string {
   const [first, second] = bytes;
   const encoding =
     (first === 0xff && second === 0xfe) || second === 0 ? "utf-16le" : (first === 0xfe && second === 0xff) || first === 0 ? "utf-16be" : "utf-8";

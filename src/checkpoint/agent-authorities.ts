@@ -33,7 +33,7 @@ export class AgentAuthorities {
   }
 
   /** Writes the CA file before an executor starts, creating the sandbox if necessary. A failure does not prevent the start. */
-  async give(sandbox: string): Promise<void> {
+  async install(sandbox: string): Promise<void> {
     const authorities = await this.#current();
     if (authorities === undefined) return;
     // If the sandbox cannot be created, the executor's launch reports the error.
@@ -42,7 +42,7 @@ export class AgentAuthorities {
   }
 
   /** Keeps the CA files of running executors current, including changes made while the agent was down. Rejects when the signal fires. */
-  async keep(signal: AbortSignal): Promise<void> {
+  async keepCurrent(signal: AbortSignal): Promise<void> {
     const { sandboxes, clock } = this.#options;
     let written = new Map<string, string | typeof FAILED | undefined>();
     for (; ; await delay(POLL_MS, signal, clock)) {

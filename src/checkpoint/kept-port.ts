@@ -2,11 +2,11 @@
 import { readFile } from "node:fs/promises";
 import { replaceFile } from "../files/replace-file.ts";
 
-export async function readKeptPort(path: string): Promise<number | undefined> {
+export async function readStoredPort(path: string): Promise<number | undefined> {
   const port = Number(await readFile(path, "utf8").catch(() => ""));
   return Number.isInteger(port) && port > 0 && port < 65_536 ? port : undefined;
 }
 
-export async function keepPort(path: string, port: number): Promise<void> {
+export async function storePort(path: string, port: number): Promise<void> {
   await replaceFile(path, `${port}\n`);
 }

@@ -7,7 +7,7 @@ import { lstat, lutimes, mkdir, opendir, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
-import { NoRoomError, scarcest } from "../files/free-room.ts";
+import { NoSpaceError, freeFraction } from "../files/free-room.ts";
 import { makeDirectory } from "../files/make-directory.ts";
 import { isLaunchId } from "../model/ids.ts";
 import type { DiskLimits } from "../ports/disk-limits.ts";
@@ -90,7 +90,7 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
         return await this.#options.limits?.limit(runId, bytes);
       } catch (error) {
         const isFull = error instanceof MesarchError && error.code === "exhausted";
-        const missingBytes = error instanceof NoRoomError ? error.missingBytes : bytes;
+        const missingBytes = error instanceof NoSpaceError ? error.missingBytes : bytes;
         const evicted = isFull && round < MAX_EVICTION_ROUNDS ? await this.#oldestThatFree(missingBytes) : [];
         if (evicted.length === 0) throw error;
         for (const each of evicted) await this.#remove(each);
@@ -229,5 +229,5 @@ export class SandboxCollector implements Sandboxes, AsyncDisposable {
 
 async function freeShareOf(directory: string): Promise<number> {
   await makeDirectory(directory, 0o755);
-  return scarcest(await statfs(directory));
+  return freeFraction(await statfs(directory));
 }

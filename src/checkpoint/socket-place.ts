@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { makeDirectory } from "../files/make-directory.ts";
 
 /** Prepares `path` for a Unix socket. Removes a stale socket that a killed process left there, and leaves anything else in place. */
-export async function makeSocketPlace(path: string): Promise<void> {
+export async function prepareSocketPath(path: string): Promise<void> {
   await makeDirectory(dirname(path), 0o755);
   const found = await lstat(path).catch(() => undefined);
   if (found?.isSocket() === true && !(await isServed(path))) await unlink(path);

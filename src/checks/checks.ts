@@ -1,14 +1,14 @@
 /** Runs the checks of tasks on this host. */
 import { withDeadline } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
-import { Places } from "../async/places.ts";
+import { Semaphore } from "../async/places.ts";
 import { toMesarchError } from "../base/errors.ts";
-import type { Checks, Finding, Probe, ProbedNetwork } from "../ports/checks.ts";
+import type { Checks, ProbeResult, Probe, ProbedNetwork } from "../ports/checks.ts";
 import type { InnerCommand, InnerCommands } from "../ports/containers.ts";
 import { type Connector, connectFromHost } from "./connection.ts";
-import { findByHttp } from "./http.ts";
+import { probeHttp } from "./http.ts";
 import { connectorIn } from "./namespace-connector.ts";
-import { findByTcp } from "./tcp.ts";
+import { probeTcp } from "./tcp.ts";
 
 export interface HostChecksOptions {
   readonly commands: InnerCommands;
@@ -26,16 +26,16 @@ const START_MS = 1_000;
 
 export class HostChecks implements Checks {
   readonly #options: HostChecksOptions;
-  readonly #starting = new Places(MAX_STARTING);
+  readonly #starting = new Semaphore(MAX_STARTING);
   #isFailing = false;
 
   constructor(options: HostChecksOptions) {
     this.#options = options;
   }
 
-  async run(probe: Probe, timeoutMs: number, signal: AbortSignal): Promise<Finding> {
-    await this.#starting.take();
-    const release = once(() => this.#starting.giveBack());
+  async run(probe: Probe, timeoutMs: number, signal: AbortSignal): Promise<ProbeResult> {
+    await this.#starting.acquire();
+    const release = once(() => this.#starting.release());
     const { clock } = this.#options;
     const cancel = clock.after(START_MS, release);
     using time = withDeadline(signal, timeoutMs, clock);
@@ -62,14 +62,14 @@ export class HostChecks implements Checks {
     this.#isFailing = true;
   }
 
-  async #probe(probe: Probe, signal: AbortSignal): Promise<Finding> {
+  async #probe(probe: Probe, signal: AbortSignal): Promise<ProbeResult> {
     switch (probe.kind) {
       case "command":
         return this.#probeCommand(probe.command, signal);
       case "http":
-        return findByHttp(probe.url, this.#connector(probe.network), signal);
+        return probeHttp(probe.url, this.#connector(probe.network), signal);
       case "tcp":
-        return findByTcp(probe.host, probe.port, this.#connector(probe.network), signal);
+        return probeTcp(probe.host, probe.port, this.#connector(probe.network), signal);
     }
   }
 
@@ -77,7 +77,7 @@ export class HostChecks implements Checks {
     return network === undefined ? connectFromHost : connectorIn({ path: this.#options.namespaceOf(network.runId), addresses: network.addresses });
   }
 
-  async #probeCommand(command: InnerCommand, signal: AbortSignal): Promise<Finding> {
+  async #probeCommand(command: InnerCommand, signal: AbortSignal): Promise<ProbeResult> {
     const { status, signal: by } = await this.#options.commands.execute(command, signal);
     return status === undefined ? { kind: "failed", reason: `its command was ended by ${by}` } : { kind: "exited", status };
   }

@@ -5,9 +5,9 @@ import { isIP } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { urlToHttpOptions } from "node:url";
 import { hostPort } from "../model/host-port.ts";
-import type { Finding } from "../ports/checks.ts";
+import type { ProbeResult } from "../ports/checks.ts";
 import type { Connector } from "./connection.ts";
-import { throwOwnTrouble } from "./own-trouble.ts";
+import { rethrowHostError } from "./own-trouble.ts";
 
 const MAX_REDIRECTS = 50;
 const REDIRECTS: ReadonlySet<number | undefined> = new Set([301, 302, 303, 307, 308]);
@@ -18,7 +18,7 @@ const MAX_BODY_BYTES = 1024 * 1024;
  * Returns the status of the final response, or `failed` if the response is missing or truncated. Rejects when the signal fires or the
  * error is this host's.
  */
-export async function findByHttp(from: string, connect: Connector, signal: AbortSignal): Promise<Finding> {
+export async function probeHttp(from: string, connect: Connector, signal: AbortSignal): Promise<ProbeResult> {
   let url = from;
   try {
     for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
@@ -30,7 +30,7 @@ export async function findByHttp(from: string, connect: Connector, signal: Abort
     return { kind: "failed", reason: `${from} redirects more than ${MAX_REDIRECTS} times` };
   } catch (error) {
     signal.throwIfAborted();
-    throwOwnTrouble(error);
+    rethrowHostError(error);
     return { kind: "failed", reason: `no answer from ${url}: ${(error as Error).message}` };
   }
 }

@@ -1,16 +1,16 @@
-import type { Finding } from "../ports/checks.ts";
+import type { ProbeResult } from "../ports/checks.ts";
 import type { Connector } from "./connection.ts";
-import { throwOwnTrouble } from "./own-trouble.ts";
+import { rethrowHostError } from "./own-trouble.ts";
 
 /** Checks whether the port accepts connections. Rejects when the signal fires or the error is this host's. */
-export async function findByTcp(host: string, port: number, connect: Connector, signal: AbortSignal): Promise<Finding> {
+export async function probeTcp(host: string, port: number, connect: Connector, signal: AbortSignal): Promise<ProbeResult> {
   if (!(port > 0 && port < 65_536)) return { kind: "refused", reason: `there is no port ${port}` };
   try {
     (await connect(host, port, signal)).stream.destroy();
     return { kind: "connected" };
   } catch (error) {
     signal.throwIfAborted();
-    throwOwnTrouble(error);
+    rethrowHostError(error);
     return { kind: "refused", reason: `no connection to port ${port}: ${(error as Error).message}` };
   }
 }

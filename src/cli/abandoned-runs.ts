@@ -7,7 +7,7 @@ import { ControlGroups } from "../containers/cgroups/control-groups.ts";
 import { append, ledgerPath, parseLedger, type Ledger } from "../containers/monitor/ledger.ts";
 import { bootId, isRunning, signalGroup } from "../containers/host/process-identity.ts";
 import { TaskScope } from "../containers/systemd/task-scope.ts";
-import { endOwnContainerd } from "../images/end-own-containerd.ts";
+import { killOwnContainerd } from "../images/end-own-containerd.ts";
 import { openNetworks } from "../networks/networks.ts";
 import { DEFAULT_PLUGINS } from "../model/networks.ts";
 
@@ -63,7 +63,7 @@ export function killAbandonedRuns(workDirectories: readonly string[]): void {
 
 /** False once none is there. */
 function endImageStores(workDirectories: readonly string[]): boolean {
-  return workDirectories.filter((workDirectory) => endOwnContainerd(workPaths(workDirectory).images)).length > 0;
+  return workDirectories.filter((workDirectory) => killOwnContainerd(workPaths(workDirectory).images)).length > 0;
 }
 
 /** Namespaces stay mounted until then. Where plugins cannot do it, it is the next agent's to do. */

@@ -7,7 +7,7 @@ await import("../sdk/node-version.ts").catch((error: Error) => {
 const args = (await import("./secret-arguments.ts")).takeArguments();
 // The built command is few files, which only these tell apart. They take time to read.
 if (process.env["MESARCH_DEBUG"]) process.setSourceMapsEnabled(true);
-(await import("./user-cache.ts")).keepCompiled(process.env);
+(await import("./user-cache.ts")).useCompileCache(process.env);
 const [{ delivered, processIo }, { runCli }] = await Promise.all([import("./io.ts"), import("./program.ts")]);
 
 let readerGone = false;

@@ -15,7 +15,7 @@ export function mastersCache(env: Environment): string | undefined {
 }
 
 /** Enables Node's compile cache, because loading the same modules takes most of the startup time. */
-export function keepCompiled(env: Environment): void {
+export function useCompileCache(env: Environment): void {
   const folder = cacheFolder(env);
   // The cache contains executable code, so the directory must belong to this user.
   if (folder !== undefined && statSync(folder, { throwIfNoEntry: false })?.uid === process.getuid?.()) enableCompileCache(join(folder, "compiled"));

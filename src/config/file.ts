@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { extname } from "node:path";
 import { visibleText } from "../base/clean-text.ts";
 import { fileTrouble } from "../base/file-errors.ts";
-import { savedText } from "../base/saved-text.ts";
+import { decodeTextFile } from "../base/saved-text.ts";
 import { valueLines } from "../base/value-lines.ts";
 import { accept, type Checked, refuse } from "../model/checked.ts";
 import type { ConfigFile } from "./compile.ts";
@@ -23,7 +23,7 @@ export async function readConfigFile(path: string): Promise<ConfigFile> {
   if (bytes.length > MAX_BYTES) throw new UsageError(`${path} is too large for a configuration file (at most 1 MiB)`);
   const parse = parsers[extname(path).toLowerCase()];
   if (parse === undefined) throw new UsageError(`${path}: the extension must be .yaml, .yml, .json or .toml`);
-  const text = await Promise.try(savedText, bytes).catch(unreadable);
+  const text = await Promise.try(decodeTextFile, bytes).catch(unreadable);
   const source = text.replace(/\r\n?/g, "\n");
   const values = await parse(visibleText(source), (line, what) => {
     const hint = /[\u00a0\u202f]/.test(source) ? "; the file contains no-break spaces, perhaps copied from a web page" : "";

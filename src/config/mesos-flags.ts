@@ -3,7 +3,7 @@ import { limits } from "../model/limits.ts";
 import { type AgentConfig, agentOptions } from "./agent-options.ts";
 import { type MasterConfig, masterOptions } from "./master-options.ts";
 
-export interface NamedText {
+export interface MesosFlag {
   readonly name: string;
   readonly value: string;
 }
@@ -16,7 +16,7 @@ function authenticated(endpoints: readonly string[], { requireSecurity }: { read
 }
 
 /** Returns the master's options, plus the Mesos flags that have an equivalent here. `port` is added later, once the HTTP port is bound. */
-export function mesosFlags(config: MasterConfig): NamedText[] {
+export function mesosFlags(config: MasterConfig): MesosFlag[] {
   return sorted({
     ...ownFlags(masterOptions, config),
     ...authenticated(["agents", "frameworks", "http_frameworks", "http_readonly", "http_readwrite"], config),
@@ -34,7 +34,7 @@ export function mesosFlags(config: MasterConfig): NamedText[] {
 }
 
 /** Like `mesosFlags`, for an agent. */
-export function mesosAgentFlags(config: AgentConfig): NamedText[] {
+export function mesosAgentFlags(config: AgentConfig): MesosFlag[] {
   return sorted({
     ...ownFlags(agentOptions, config),
     ...authenticated(["http_readonly", "http_readwrite"], config),
@@ -63,7 +63,7 @@ function ownFlags<C extends object>(options: Readonly<Record<keyof C & string, F
   return Object.fromEntries(entries);
 }
 
-function sorted(flags: FlagValues): NamedText[] {
+function sorted(flags: FlagValues): MesosFlag[] {
   return Object.entries(flags)
     .flatMap(([name, value]) => (value === undefined ? [] : { name, value }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));

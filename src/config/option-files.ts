@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { cleanText } from "../base/clean-text.ts";
 import { fileTrouble } from "../base/file-errors.ts";
-import { savedText } from "../base/saved-text.ts";
+import { decodeTextFile } from "../base/saved-text.ts";
 import { valueLines } from "../base/value-lines.ts";
 import { givenValue, type Sources } from "./compile.ts";
 import { type Declarations, fromHome, type Option, type Read } from "./declare.ts";
@@ -26,7 +26,7 @@ export async function readOptionFiles(declarations: Declarations, sources: Sourc
 async function readOptionFile(option: Option<unknown>, path: string): Promise<Read<unknown>> {
   let text: string;
   try {
-    text = savedText(await readFile(path));
+    text = decodeTextFile(await readFile(path));
   } catch (error) {
     return { problem: `${path} cannot be read: ${fileTrouble(error)}` };
   }

@@ -11,9 +11,9 @@ import type { InnerCommand, InnerEnd } from "../ports/containers.ts";
 import { type Account, findRunAccount, ownLogin } from "./host/account.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import type { HostTools } from "./host/host-tools.ts";
-import { DEFAULT_PATH, joining, launcher, launchScript } from "./monitor/launch-script.ts";
+import { DEFAULT_PATH, joinGroupsPrefix, launcher, launchScript } from "./monitor/launch-script.ts";
 import { openLogPipe } from "./io/log-copier.ts";
-import { marked } from "./left-commands.ts";
+import { withAgentMarker } from "./left-commands.ts";
 import { openOutput } from "./monitor/prepare-run.ts";
 import { findRuntimeFailure } from "./oci/launch-failure.ts";
 import type { ContainerRuntime } from "./oci/runtime.ts";
@@ -42,20 +42,20 @@ export class InnerProcesses {
     const { runId, name } = inner;
     using either = anySignal([signal, this.#endOf(runId)]);
     const files = runtimeFiles(join(this.#directory, runId), `runtime-${name}`);
-    const group = this.#groups?.forVisitor(runId, name);
+    const group = this.#groups?.forExec(runId, name);
     // Whoever runs the container is told there: its image may have named somebody whom the task did not.
     const inside = await this.#runtime?.enter(runId, { ...inner, user: undefined, group, files });
     if (inside !== undefined) await Promise.all([files.pid, files.log].map((file) => rm(file, { force: true })));
     // In a container it is the runtime that changes the user.
     const account = inside === undefined ? await findRunAccount(inner, this.#tools.changeUser) : undefined;
     const environment = { ...loginEnvironment(account ?? ownLogin(), inner.sandbox), ...inner.environment };
-    const command = inside === undefined ? marked({ ...inner, environment }, this.#directory) : { command: inside, environment: {} };
+    const command = inside === undefined ? withAgentMarker({ ...inner, environment }, this.#directory) : { command: inside, environment: {} };
     const script = launchScript(command, this.#tools);
     const child = await this.#start(inner, account, inside === undefined && needsNoNewPrivileges(inner.grant), either.signal);
     // While it waits for its script it is there to be identified.
     const leader = identify(child.pid!);
     child.stdin!.on("error", () => {}).end(script);
-    const endGroup = (): void => this.#groups?.endBeside(runId, name);
+    const endGroup = (): void => this.#groups?.killCommand(runId, name);
     const stopListening = onAbort(either.signal, () => {
       if (leader !== undefined) signalTree(leader, "SIGKILL");
       endGroup();
@@ -78,7 +78,7 @@ export class InnerProcesses {
 
   /** Ends what is under way beside a run that has ended, also by an earlier process of the agent. */
   end(runId: string): void {
-    this.#groups?.endInner(runId);
+    this.#groups?.killInner(runId);
     this.#runs.get(runId)?.abort(new MesarchError("cancelled", `run ${runId} has ended`));
     this.#runs.delete(runId);
   }
@@ -92,13 +92,13 @@ export class InnerProcesses {
   ): Promise<ChildProcess> {
     const groups = (await this.#groups?.createInner(runId, name)) ?? [];
     // What an earlier process of the agent left there.
-    this.#groups?.endBeside(runId, name);
+    this.#groups?.killCommand(runId, name);
     // Whatever its task has put in the place of its log, it is checked.
     const pipe = await openLogPipe(join(this.#directory, runId), "stderr");
     await using output = pipe ?? (await openLog(sandbox, account, grant !== undefined).catch(() => undefined));
     const log = output?.fd ?? "ignore";
     signal.throwIfAborted();
-    const [program, ...words] = [...joining(groups), ...launcher(account, this.#tools, true, noNewPrivileges)];
+    const [program, ...words] = [...joinGroupsPrefix(groups), ...launcher(account, this.#tools, true, noNewPrivileges)];
     const child = spawn(program!, words, {
       cwd: sandbox,
       detached: true,

@@ -5,21 +5,21 @@
 import { readdirSync, readFileSync } from "node:fs";
 import type { InnerCommand } from "../ports/containers.ts";
 import { identify, signalProcess } from "./host/process-identity.ts";
-import { hasProcessFiles } from "./host/process-table.ts";
+import { hasProcfs } from "./host/process-table.ts";
 
 /** This variable identifies the agent by its directory of runs. All descendants of a command inherit it. */
 const MARK = "MESOS_BESIDE_RUN_IN";
 /** Each pass catches the processes forked during the previous one. The bound keeps an unkillable process from blocking the agent. */
 const PASSES = 8;
 
-export function marked(command: InnerCommand, directory: string): InnerCommand {
+export function withAgentMarker(command: InnerCommand, directory: string): InnerCommand {
   return { ...command, environment: { ...command.environment, [MARK]: directory } };
 }
 
 /** The next agent that uses this directory calls this before it starts any command. */
-export function endLeftCommands(directory: string): void {
+export function killOrphanedCommands(directory: string): void {
   // Without /proc, the environments of processes cannot be read.
-  if (!hasProcessFiles) return;
+  if (!hasProcfs) return;
   for (let pass = 0; pass < PASSES; pass += 1) {
     const orphans = readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) && isMarked(name, directory) ? (identify(Number(name)) ?? []) : []));
     if (orphans.length === 0) return;

@@ -28,7 +28,7 @@ import { withSharedLimits } from "./cgroups/shared-group.ts";
 import type { DiskLimiter } from "./disk/host-disk-limits.ts";
 import { type DiskBounds, defaultDiskBounds, DiskUse } from "./disk/disk-use.ts";
 import type { Gpus, RunDevices } from "./host/gpus.ts";
-import { gpusKept, type HostTools, limitsKept, shortcomingsOf, tryTools } from "./host/host-tools.ts";
+import { describeGpuEnforcement, type HostTools, describeLimitEnforcement, shortcomingsOf, probeTools } from "./host/host-tools.ts";
 import { InnerProcesses } from "./inner-processes.ts";
 import { inspectRun, isFinal, type Finding } from "./monitor/inspect-run.ts";
 import { KillEnforcer } from "./monitor/kill-enforcer.ts";
@@ -42,12 +42,12 @@ import { effectiveLimits } from "./oci/resource-overrides.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
 import { append, ledgerPath, readLedger } from "./monitor/ledger.ts";
 import { DEFAULT_PATH } from "./monitor/launch-script.ts";
-import { endLeftCommands } from "./left-commands.ts";
+import { killOrphanedCommands } from "./left-commands.ts";
 import { Listeners } from "./statistics/listeners.ts";
 import { defaultLogBounds, LogRotation, type LogBounds } from "./io/log-rotation.ts";
 import { makeSandbox, prepareLedger, prepareRun } from "./monitor/prepare-run.ts";
 import { bootId, isRunning } from "./host/process-identity.ts";
-import { hasProcessFiles } from "./host/process-table.ts";
+import { hasProcfs } from "./host/process-table.ts";
 import { openRunFiles } from "./io/run-files.ts";
 import { RunWatch } from "./monitor/run-watch.ts";
 import { spawnMonitor } from "./monitor/spawn-monitor.ts";
@@ -115,8 +115,12 @@ export class ProcessContainers implements Containers, InnerCommands {
 
   private constructor(options: ProcessContainersOptions, tools: HostTools, found: readonly string[]) {
     this.shortcomings = shortcomingsOf(tools, options.controlGroups !== undefined);
-    const limits = limitsKept(options.controlGroups?.enforces, tools.diskUse ? (options.disk ?? defaultDiskBounds) : undefined, options.diskLimiter);
-    const gpus = options.gpus && gpusKept(options.gpus.areThere, options.controlGroups?.enforces, options.runtime !== undefined);
+    const limits = describeLimitEnforcement(
+      options.controlGroups?.enforces,
+      tools.diskUse ? (options.disk ?? defaultDiskBounds) : undefined,
+      options.diskLimiter,
+    );
+    const gpus = options.gpus && describeGpuEnforcement(options.gpus.hasDevices, options.controlGroups?.enforces, options.runtime !== undefined);
     this.limits = `${limits}${gpus === undefined ? "" : `; gpus: ${gpus}`}; containers: ${options.runtime === undefined ? "refused, because they need root, control groups and runc" : "supported"}`;
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
@@ -126,7 +130,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.#kills = new KillEnforcer({
       clock: this.#clock,
       directoryOf: (runId) => this.#directoryOf(runId),
-      monitorsKill: hasProcessFiles,
+      monitorsKill: hasProcfs,
       signalControlGroup: (...order) => options.controlGroups?.signal(...order),
       onProblem: (runId, problem) => this.#report(`kill of run ${runId}`, problem),
     });
@@ -136,12 +140,12 @@ export class ProcessContainers implements Containers, InnerCommands {
   static async open(options: ProcessContainersOptions): Promise<ProcessContainers> {
     return translateErrors("open runs", async () => {
       await makeDirectory(options.directory, 0o700);
-      endLeftCommands(options.directory);
+      killOrphanedCommands(options.directory);
       const names = await readdir(options.directory);
       for (const name of names.filter((each) => each.startsWith(REMOVED))) await removeLeftover(options, name);
       for (const runId of names.filter(isLaunchId)) await recoverGpus(options, runId);
       for (const runId of names.filter(isLaunchId)) await adoptEarlierRun(options, runId);
-      return new ProcessContainers(options, options.tools ?? (await tryTools(DEFAULT_PATH)), names.filter(isLaunchId));
+      return new ProcessContainers(options, options.tools ?? (await probeTools(DEFAULT_PATH)), names.filter(isLaunchId));
     });
   }
 
@@ -172,7 +176,7 @@ export class ProcessContainers implements Containers, InnerCommands {
         });
       }
       // What is within another run has what that has.
-      const devices = spec.within === undefined ? await this.#options.gpus?.give(runId, runDirectory, spec.limits?.gpus ?? 0) : undefined;
+      const devices = spec.within === undefined ? await this.#options.gpus?.assign(runId, runDirectory, spec.limits?.gpus ?? 0) : undefined;
       const limits = { ...effectiveLimits(spec), devices };
       const controlGroups = spec.within === undefined ? ((await groups?.create(runId, limits, spec.container !== undefined)) ?? []) : [];
       // From here on groups cannot be made either.
@@ -198,7 +202,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     const { container, user, within } = spec;
     const { runtime, controlGroups } = this.#options;
     // A session or nested container of a task that is a container runs inside it, and sees no more of the host than the task.
-    const group = within === undefined ? undefined : controlGroups?.forVisitor(within, spec.runId);
+    const group = within === undefined ? undefined : controlGroups?.forExec(within, spec.runId);
     const visitor = { ...spec, user: spec.userInside, group, files: runtimeFiles(runDirectory) };
     const nested = within !== undefined && spec.attended !== true ? await runtime?.nest(within, runDirectory, visitor) : undefined;
     const inside = nested?.command ?? (within !== undefined && spec.attended === true ? await runtime?.enter(within, visitor) : undefined);
@@ -277,9 +281,9 @@ export class ProcessContainers implements Containers, InnerCommands {
 
   async resize(runId: string, limits: RunLimits): Promise<void> {
     await translateErrors(`resize run ${runId}`, async () => {
-      const container = await this.#options.runtime?.made(runId);
+      const container = await this.#options.runtime?.waitUntilCreated(runId);
       // A container has the devices that it began with.
-      const devices = container === undefined ? await this.#options.gpus?.give(runId, this.#directoryOf(runId), limits.gpus ?? 0) : undefined;
+      const devices = container === undefined ? await this.#options.gpus?.assign(runId, this.#directoryOf(runId), limits.gpus ?? 0) : undefined;
       await this.#options.controlGroups?.resize(runId, { ...limits, devices });
     });
   }
@@ -292,7 +296,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     for (const runId of runIds) {
       const state = await this.inspect(runId);
       if (state.kind !== "running") continue;
-      const ofSession = (): RunUsage | undefined => (hasProcessFiles ? (sessions ??= usageBySession()).get(state.pid) : {});
+      const ofSession = (): RunUsage | undefined => (hasProcfs ? (sessions ??= usageBySession()).get(state.pid) : {});
       const usage = groups?.has(runId) === true ? groups.usage(runId) : ofSession();
       const disk = this.#disk?.bytesOf(runId);
       if (usage !== undefined) found.set(runId, { ...usage, ...(disk !== undefined && { diskUsedBytes: BigInt(disk) }) });

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { systemClock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
 import { makeDirectory } from "../files/make-directory.ts";
-import { replaceFileNow } from "../files/replace-file.ts";
+import { replaceFileSync } from "../files/replace-file.ts";
 import { type AgentHost, agentHosts, LOOPBACK } from "./agent-hosts.ts";
 import { agentFlags, masterFlags } from "./daemon-flags.ts";
 import { EtcdCluster } from "./etcd-cluster.ts";
@@ -192,7 +192,7 @@ export class DevCluster {
 
   /** For scripts that kill things: `processes.json` in the data directory says what runs, by name. */
   #writeProcesses(): void {
-    replaceFileNow(join(this.directory, PROCESSES_FILE), JSON.stringify(this.processes, undefined, 2));
+    replaceFileSync(join(this.directory, PROCESSES_FILE), JSON.stringify(this.processes, undefined, 2));
   }
 
   /** etcd members are looked at, since they tell nobody when they die. */

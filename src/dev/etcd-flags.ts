@@ -1,7 +1,7 @@
 /** The base flags and environment for a member of a local etcd cluster. Callers may add their own. */
 import type { EtcdBinary } from "./etcd-binary.ts";
 
-export interface EtcdPlace {
+export interface EtcdMemberAddress {
   readonly name: string;
   /** The client and peer URLs. */
   readonly client: string;
@@ -15,8 +15,8 @@ export interface RaftTimings {
 }
 
 export function etcdFlags(
-  { name, client, peer }: EtcdPlace,
-  all: readonly EtcdPlace[],
+  { name, client, peer }: EtcdMemberAddress,
+  all: readonly EtcdMemberAddress[],
   dataDirectory: string,
   { heartbeatMs = 50, electionMs = 500 }: RaftTimings = {},
 ): string[] {

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { abortable, anySignal } from "../async/abort.ts";
 import { StoreError, StoreUnavailable } from "../ports/store-errors.ts";
 import { ANSWER_MAX_MS, Endpoint } from "./endpoint.ts";
-import { expiryDoubts, validities } from "./expiry.ts";
+import { expiryWarnings, validities } from "./expiry.ts";
 import { storeError } from "./faults.ts";
 import { doubtsOf, isAgreed, refusalOf, storeCluster } from "./membership.ts";
 import type { EtcdConfig, EtcdTls } from "./options.ts";
@@ -227,7 +227,7 @@ export class EtcdClient {
       for (const each of this.#endpoints) if (each.status?.clusterId !== cluster) each.healthy = false;
       this.#clusterKnown.resolve();
     }
-    const doubts = [...doubtsOf(this.#endpoints, cluster), ...expiryDoubts(this.#validities, Date.now())];
+    const doubts = [...doubtsOf(this.#endpoints, cluster), ...expiryWarnings(this.#validities, Date.now())];
     for (const doubt of doubts) if (!this.#doubts.includes(doubt)) this.config.onDoubt(doubt);
     this.#doubts = doubts;
   }

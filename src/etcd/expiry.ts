@@ -25,7 +25,7 @@ export function validities({ ca, certificate }: EtcdTls, prefix = "etcd"): Valid
 }
 
 /** Returns a warning for each certificate that has expired or will soon. `now` is wall-clock time in milliseconds. */
-export function expiryDoubts(all: readonly Validity[], now: number): string[] {
+export function expiryWarnings(all: readonly Validity[], now: number): string[] {
   return all.flatMap((each) => {
     const expiry = expiryOf(each, now);
     return expiry === undefined ? [] : [`the certificate of --${each.option} ${expiry}: renew the file, which needs no restart`];

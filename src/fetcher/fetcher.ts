@@ -4,24 +4,24 @@ import { join } from "node:path";
 import { delay } from "../async/abort.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
 import { RetryBudget, retryAfterMs } from "../async/retries.ts";
-import { whileHolds } from "../async/while-holds.ts";
+import { runWithPeriodicCheck } from "../async/while-holds.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { type Account, findRunAccount } from "../containers/host/account.ts";
-import { type HostTools, tryTools } from "../containers/host/host-tools.ts";
+import { type HostTools, probeTools } from "../containers/host/host-tools.ts";
 import { DEFAULT_PATH } from "../containers/monitor/launch-script.ts";
 import { append, readLedger } from "../containers/monitor/ledger.ts";
 import { makeSandbox, openOutput, prepareLedger } from "../containers/monitor/prepare-run.ts";
-import { checkRoom } from "../files/free-room.ts";
+import { checkFreeSpace } from "../files/free-room.ts";
 import { removeTree } from "../files/remove-tree.ts";
 import { uriWithoutSecrets } from "../base/uri-secrets.ts";
 import type { DiskLimits } from "../ports/disk-limits.ts";
-import type { FetchCounts, Fetcher, FetchOrder } from "../ports/fetcher.ts";
+import type { FetchCounts, Fetcher, FetchRequest } from "../ports/fetcher.ts";
 import { FetchCache, type Load } from "./cache.ts";
 import { readUri, type Source } from "./uri.ts";
-import { StandstillWatch } from "./standstill.ts";
+import { StallDetector } from "./standstill.ts";
 import { conditionOf, hasChanged, isTemporary, parseTransfer, type Transfer, type Version, versionOf } from "./transfer.ts";
-import { type Outcome, type Person, runScript, type Surroundings } from "./user-shell.ts";
+import { type ScriptResult, type ScriptUser, runScript, type ScriptIo } from "./user-shell.ts";
 
 export interface SandboxFetcherOptions {
   /** The parent of the containers' run directories. A run's ledger records that its fetch is complete. */
@@ -52,7 +52,7 @@ const MAX_LINES = 3;
 /** A server that is silent for so long during a revalidation counts as down, and the cached file is used. */
 const REVALIDATION_MS = 5_000;
 
-type Uri = FetchOrder["uris"][number];
+type Uri = FetchRequest["uris"][number];
 type Variables = Readonly<Record<string, string>>;
 
 /** The result of one run of fetch.sh. */
@@ -73,7 +73,7 @@ export class SandboxFetcher implements Fetcher {
     this.#options = options;
   }
 
-  async fetch(order: FetchOrder, signal: AbortSignal): Promise<void> {
+  async fetch(order: FetchRequest, signal: AbortSignal): Promise<void> {
     const { runs, counts = { succeeded: 0, failed: 0 } } = this.#options;
     const runDirectory = join(runs, order.runId);
     // Once the ledger has the `fetched` mark, a monitor may be starting, so the sandbox must not change. Without the mark, no monitor exists.
@@ -89,8 +89,8 @@ export class SandboxFetcher implements Fetcher {
     }
   }
 
-  async #fetchAll({ runId, sandbox, user, grant, uris, fallbackUser }: FetchOrder, signal: AbortSignal): Promise<void> {
-    const tools = this.#options.tools ?? (await (this.#tools ??= tryTools(DEFAULT_PATH)));
+  async #fetchAll({ runId, sandbox, user, grant, uris, fallbackUser }: FetchRequest, signal: AbortSignal): Promise<void> {
+    const tools = this.#options.tools ?? (await (this.#tools ??= probeTools(DEFAULT_PATH)));
     const account = await findRunAccount({ user, grant }, tools.changeUser).catch((error: unknown) => {
       if (fallbackUser === undefined || toMesarchError(error).code !== "invalid") throw error;
       return findRunAccount({ user: fallbackUser }, tools.changeUser);
@@ -105,7 +105,7 @@ export class SandboxFetcher implements Fetcher {
       const fetchUris = async (combined: AbortSignal): Promise<void> => {
         for (const uri of uris) await this.#fetchUri(uri, scriptUser, sandbox, combined);
       };
-      await whileHolds(() => checkRoom(sandbox), CHECK_INTERVAL_MS, fetchUris, signal, this.#options.clock ?? systemClock);
+      await runWithPeriodicCheck(() => checkFreeSpace(sandbox), CHECK_INTERVAL_MS, fetchUris, signal, this.#options.clock ?? systemClock);
       await checkLogs(sandbox, scriptUser.account);
     } catch (error) {
       // A partial fetch is useless to the task, and may fill the disk.
@@ -124,7 +124,7 @@ export class SandboxFetcher implements Fetcher {
     await (limits === undefined ? removeTree(sandbox) : limits.empty(runId));
   }
 
-  async #fetchUri(uri: Uri, scriptUser: Person, sandbox: string, signal: AbortSignal): Promise<void> {
+  async #fetchUri(uri: Uri, scriptUser: ScriptUser, sandbox: string, signal: AbortSignal): Promise<void> {
     const { cache, frameworksHome, stallMs } = this.#options;
     try {
       const plan = readUri({ ...uri, cache: uri.cache === true && cache.maxBytes > 0 }, frameworksHome);
@@ -146,7 +146,7 @@ export class SandboxFetcher implements Fetcher {
   }
 
   /** Loads a file into the cache. The cached version stays in use unless the source shows that it has other content. */
-  async #load(scriptUser: Person, source: Source, file: FileHandle, cached: Version | undefined, signal: AbortSignal): ReturnType<Load> {
+  async #load(scriptUser: ScriptUser, source: Source, file: FileHandle, cached: Version | undefined, signal: AbortSignal): ReturnType<Load> {
     const { stallMs } = this.#options;
     const download = async (variables: Variables): Promise<Attempt> => {
       await file.truncate(0);
@@ -174,20 +174,20 @@ export class SandboxFetcher implements Fetcher {
   }
 
   /** Runs fetch.sh once. Rejects with a system error, or the signal's reason. */
-  async #run(scriptUser: Person, variables: Variables, io: Surroundings, signal: AbortSignal): Promise<Attempt> {
+  async #run(scriptUser: ScriptUser, variables: Variables, io: ScriptIo, signal: AbortSignal): Promise<Attempt> {
     const { stallMs, clock = systemClock } = this.#options;
     let pid: number | undefined;
-    const detector = new StandstillWatch(() => pid, Math.ceil(stallMs / CHECK_INTERVAL_MS) + GRACE_CHECKS);
-    const work = (combined: AbortSignal): Promise<Outcome> => runScript(scriptUser, variables, io, combined, (started) => (pid = started));
-    let outcome: Outcome;
+    const detector = new StallDetector(() => pid, Math.ceil(stallMs / CHECK_INTERVAL_MS) + GRACE_CHECKS);
+    const work = (combined: AbortSignal): Promise<ScriptResult> => runScript(scriptUser, variables, io, combined, (started) => (pid = started));
+    let outcome: ScriptResult;
     try {
-      outcome = await whileHolds(async () => detector.look(), CHECK_INTERVAL_MS, work, signal, clock);
+      outcome = await runWithPeriodicCheck(async () => detector.check(), CHECK_INTERVAL_MS, work, signal, clock);
     } catch (error) {
       // The stall detector has aborted the script.
       if (!signal.aborted && error instanceof MesarchError) return { transfer: parseTransfer(""), error };
       throw error;
     }
-    const { status, complaint } = outcome;
+    const { status, stderr: complaint } = outcome;
     const transfer = parseTransfer(outcome.report);
     if (status === 0) return { transfer, error: undefined };
     const lines = complaint.split("\n").map((line) => printable(line).trim());

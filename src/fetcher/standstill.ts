@@ -1,11 +1,11 @@
 import { MesarchError } from "../base/errors.ts";
-import { turnsOf } from "../containers/statistics/usage.ts";
+import { schedulingFingerprint } from "../containers/statistics/usage.ts";
 
 /**
  * Detects a process tree that is blocked on an unresponsive disk or file server. It counts checks instead of measuring time,
  * because this process may itself be paused.
  */
-export class StandstillWatch {
+export class StallDetector {
   readonly #pid: () => number | undefined;
   readonly #maxIdleChecks: number;
   #lastActivity: string | undefined;
@@ -18,9 +18,9 @@ export class StandstillWatch {
   }
 
   /** Throws `unavailable` if the processes have stalled. */
-  look(): void {
+  check(): void {
     const pid = this.#pid();
-    const activity = pid === undefined ? undefined : turnsOf(pid);
+    const activity = pid === undefined ? undefined : schedulingFingerprint(pid);
     this.#idleChecks = activity !== undefined && activity === this.#lastActivity ? this.#idleChecks + 1 : 0;
     this.#lastActivity = activity;
     if (this.#idleChecks >= this.#maxIdleChecks)

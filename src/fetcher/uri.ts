@@ -10,7 +10,7 @@ export type Source =
   | { readonly kind: "local"; readonly path: string; readonly decodedPath?: string }
   | { readonly kind: "hadoop"; readonly uri: string };
 
-export interface Wanted {
+export interface FetchPlan {
   readonly source: Source;
   /** Path in the sandbox. */
   readonly name: string;
@@ -39,7 +39,7 @@ const LOGS = ["stdout", "stderr"];
 const MAX_NAME_BYTES = 255;
 
 /** `home` is the base directory of relative paths. Throws `invalid`. */
-export function readUri({ value = "", executable, extract, cache, outputFile }: CommandInfo_URI, home: string | undefined): Wanted {
+export function readUri({ value = "", executable, extract, cache, outputFile }: CommandInfo_URI, home: string | undefined): FetchPlan {
   const text = value.trim();
   if (/\p{Cc}/u.test(text)) throw new MesarchError("invalid", "it contains characters that are not allowed in a URI");
   const source = sourceOf(text, home);

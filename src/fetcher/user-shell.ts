@@ -16,22 +16,22 @@ const MAX_REPORT = 65_536;
 const KILL_TIMEOUT_MS = 2_000;
 
 /** The user that the script runs as. The script has only this user's permissions. */
-export interface Person {
+export interface ScriptUser {
   /** Undefined for the user of this process. */
   readonly account: Account | undefined;
   readonly tools: HostTools;
 }
 
-export interface Surroundings {
+export interface ScriptIo {
   readonly directory: string;
   /** Open files that become descriptor 3 and standard output. Default: none. */
   readonly input?: number | undefined;
   readonly output?: number | undefined;
 }
 
-export interface Outcome {
+export interface ScriptResult {
   readonly status: number;
-  readonly complaint: string;
+  readonly stderr: string;
   /** What the script wrote to descriptor 5. */
   readonly report: string;
 }
@@ -42,12 +42,12 @@ export interface Outcome {
  * Rejects with the signal's reason or a system error.
  */
 export async function runScript(
-  { account, tools }: Person,
+  { account, tools }: ScriptUser,
   variables: Readonly<Record<string, string>>,
-  io: Surroundings,
+  io: ScriptIo,
   signal: AbortSignal,
   onStart: (pid: number | undefined) => void = () => {},
-): Promise<Outcome> {
+): Promise<ScriptResult> {
   signal.throwIfAborted();
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED_VARIABLES.test(name));
   const lines = [
@@ -55,7 +55,7 @@ export async function runScript(
     ...Object.entries(variables).map(([name, value]) => `${name}=${quote(value)}`),
   ];
   const [program, ...args] = launcher(account, tools, true);
-  const { promise, resolve, reject } = Promise.withResolvers<Outcome>();
+  const { promise, resolve, reject } = Promise.withResolvers<ScriptResult>();
   const shell = spawn(program!, args, {
     cwd: io.directory,
     detached: true,
@@ -68,7 +68,7 @@ export async function runScript(
   let report = "";
   (shell.stdio.at(5) as Readable).setEncoding("latin1").on("data", (text: string) => (report = (report + text).slice(-MAX_REPORT)));
   shell.once("error", reject);
-  shell.once("close", (status) => resolve({ status: status ?? 128, complaint: stderr, report }));
+  shell.once("close", (status) => resolve({ status: status ?? 128, stderr, report }));
   // The write fails if the shell has already exited.
   shell.stdin!.on("error", () => {});
   shell.stdin!.write(`${lines.join("\n")}\n${SCRIPT}`);

@@ -8,7 +8,7 @@ import { basename, join } from "node:path";
 import { MesarchError } from "../base/errors.ts";
 import { fromMilliseconds } from "../model/duration.ts";
 import type { FileInfo } from "../wire/gen/mesos/v1/mesos.ts";
-import { mountOf, O_PATH, realNameOf, wayTo } from "./open-path.ts";
+import { mountOf, O_PATH, realPathOf, descriptorPath } from "./open-path.ts";
 
 /** Maximum bytes in one response. Mesos returns 16 memory pages. */
 const MAX_READ_BYTES = 64 * 1024;
@@ -60,7 +60,7 @@ export class AttachedFiles {
     const { root, parts } = this.#locate(path);
     await using directory = await openWithin(root, parts);
     if (!(await directory.stat()).isDirectory()) return [];
-    const real = wayTo(directory, join(root, ...parts));
+    const real = descriptorPath(directory, join(root, ...parts));
     const names = (await namesOf(real)).sort();
     const [users, groups] = await Promise.all([namesIn("/etc/passwd"), namesIn("/etc/group")]);
     // Normalized once, so that the cost of each entry does not depend on how the caller spelled the path.
@@ -139,7 +139,7 @@ async function openWithin(root: string, parts: readonly string[]): Promise<FileH
   if (parts.length > 0 && !(await isWithin(root, path, found, stat))) throw new MesarchError("invalid", `'${path}' is inaccessible.\n`);
   if (!stat.isFile() && !stat.isDirectory()) throw new MesarchError("invalid", `'${path}' is not a regular file.\n`);
   // Awaited here because `found` must stay open until the file is reopened.
-  return await openAs(wayTo(found, path), constants.O_RDONLY | constants.O_NONBLOCK, path);
+  return await openAs(descriptorPath(found, path), constants.O_RDONLY | constants.O_NONBLOCK, path);
 }
 
 function openAs(name: string, flags: number, path = name): Promise<FileHandle> {
@@ -155,7 +155,7 @@ function openAs(name: string, flags: number, path = name): Promise<FileHandle> {
  */
 async function isWithin(root: string, name: string, found: FileHandle, { uid, mode }: Stats): Promise<boolean> {
   await using own = await openAs(root, O_PATH);
-  const [base, path] = await Promise.all([realNameOf(own, root), realNameOf(found, name)]);
+  const [base, path] = await Promise.all([realPathOf(own, root), realPathOf(found, name)]);
   if (path !== base && !path.startsWith(`${base}/`)) return false;
   const [baseMount, mount] = await Promise.all([own, found].map(mountOf));
   const owner = (await own.stat()).uid;

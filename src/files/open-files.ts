@@ -1,5 +1,5 @@
 /** Returns this process's soft limit on open file descriptors, or Infinity if it has none. */
-export function openFilesAllowed(): number {
+export function openFileLimit(): number {
   return (allowed ??= softLimit());
 }
 

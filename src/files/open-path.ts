@@ -12,13 +12,13 @@ const hasDescriptors = existsSync(DESCRIPTORS);
 export const O_PATH = hasDescriptors ? 0o10000000 : constants.O_NONBLOCK;
 
 /** `name` is the path by which the file was opened. */
-export function wayTo({ fd }: FileHandle, name: string): string {
+export function descriptorPath({ fd }: FileHandle, name: string): string {
   return hasDescriptors ? `${DESCRIPTORS}/${fd}` : name;
 }
 
 /** Returns the file's path with symbolic links resolved. */
-export function realNameOf(file: FileHandle, name: string): Promise<string> {
-  return hasDescriptors ? readlink(wayTo(file, name)) : realpath(name);
+export function realPathOf(file: FileHandle, name: string): Promise<string> {
+  return hasDescriptors ? readlink(descriptorPath(file, name)) : realpath(name);
 }
 
 /** Returns an identifier of the mount that contains the file. */

@@ -5,7 +5,7 @@
 import { constants, type Stats } from "node:fs";
 import { chown, type FileHandle, mkdir, open, readdir } from "node:fs/promises";
 import type { UserIds } from "../model/run-user.ts";
-import { O_PATH, wayTo } from "./open-path.ts";
+import { O_PATH, descriptorPath } from "./open-path.ts";
 
 export const ACCESS = { read: 4, write: 2, search: 1 } as const;
 
@@ -42,7 +42,7 @@ async function openComponent(parent: FileHandle, name: string, options: WalkOpti
   const directory = await parent.stat();
   if (!directory.isDirectory()) throw systemError("ENOTDIR", "a component of its path is a file");
   requireAccess(directory, options.as, ACCESS.search);
-  const path = `${wayTo(parent, "")}/${name}`;
+  const path = `${descriptorPath(parent, "")}/${name}`;
   const opened = await open(path, O_PATH | constants.O_NOFOLLOW).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT" || options.createFor === undefined) throw error;
     requireAccess(directory, options.as, ACCESS.write);
@@ -66,7 +66,7 @@ async function createDirectory(path: string, { uid, gid }: UserIds): Promise<Fil
   const opened = await open(path, O_PATH | constants.O_NOFOLLOW);
   try {
     // Another directory may have been moved here since, and must not be given away.
-    const [found, pinned] = [await opened.stat(), wayTo(opened, path)];
+    const [found, pinned] = [await opened.stat(), descriptorPath(opened, path)];
     if (found.isDirectory() && found.uid === process.getuid?.() && (await readdir(pinned)).length === 0) await chown(pinned, uid, gid);
     return opened;
   } catch (error) {

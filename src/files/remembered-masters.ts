@@ -3,7 +3,7 @@
  * what cannot be read was never there, and what cannot be written is learned again.
  */
 import { readFileSync, statSync } from "node:fs";
-import { replaceFileNow } from "./replace-file.ts";
+import { replaceFileSync } from "./replace-file.ts";
 
 export interface RememberedMasters {
   readonly clusterId: string;
@@ -30,7 +30,7 @@ export function remember(path: string, told: string, { clusterId, masters }: Rem
   const text = `${JSON.stringify(entries, undefined, 1)}\n`;
   if (text.length > BYTES_MAX || !isReplaceable(path)) return;
   // No home, one that is read-only, or a full disk: nobody misses it.
-  attempt(() => replaceFileNow(path, text));
+  attempt(() => replaceFileSync(path, text));
 }
 
 /** Not a device, a pipe or a directory: renaming would put a file in its place. */

@@ -3,7 +3,7 @@ import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
-export interface Replacing {
+export interface ReplaceOptions {
   /** The file's permission bits. By default the umask decides. */
   readonly mode?: number;
   /** Whether the new content must survive a power loss. Default false. */
@@ -16,7 +16,7 @@ const ABANDONED_AFTER_MS = 3_600_000;
 let temporaryCount = 0;
 
 /** Rejects with a system error. The file is then unchanged, unless only the final directory sync failed. */
-export async function replaceFile(path: string, content: string | Uint8Array, { mode, isDurable = false }: Replacing = {}): Promise<void> {
+export async function replaceFile(path: string, content: string | Uint8Array, { mode, isDurable = false }: ReplaceOptions = {}): Promise<void> {
   const temporary = temporaryPath(path);
   try {
     await writeFile(temporary, content, { mode, flush: isDurable });
@@ -42,7 +42,7 @@ async function removeAbandoned(path: string): Promise<void> {
 }
 
 /** A synchronous `replaceFile`. Throws a system error. */
-export function replaceFileNow(path: string, content: string): void {
+export function replaceFileSync(path: string, content: string): void {
   const temporary = temporaryPath(path);
   try {
     writeFileSync(temporary, content);

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { MesarchError } from "../base/errors.ts";
 import { withoutSettings } from "../base/without-settings.ts";
 
-export interface Surroundings {
+export interface ExclusiveRunOptions {
   /** The file that is locked while the program runs. Other users of the lock wait, including later processes of this daemon. */
   readonly lock: string;
   /** The program is killed after this time, even if this process has died. */
@@ -11,10 +11,10 @@ export interface Surroundings {
   readonly input?: string;
 }
 
-export interface Outcome {
+export interface CommandResult {
   readonly status: number;
-  readonly output: string;
-  readonly complaint: string;
+  readonly stdout: string;
+  readonly stderr: string;
 }
 
 const MAX_STDOUT = 1024 * 1024;
@@ -28,8 +28,11 @@ const TIMEOUT_STATUS = 128 + 9;
  * Runs a program under an exclusive file lock, with a timeout that also covers its children. A program that a killed process left
  * running therefore finishes first. Rejects with a `TimeoutError`, or with `refused` if flock(1) cannot be run.
  */
-export async function runAlone({ lock, limitMs, environment = {}, input = "" }: Surroundings, ...argv: readonly string[]): Promise<Outcome> {
-  const { promise, resolve, reject } = Promise.withResolvers<Outcome>();
+export async function runExclusively(
+  { lock, limitMs, environment = {}, input = "" }: ExclusiveRunOptions,
+  ...argv: readonly string[]
+): Promise<CommandResult> {
+  const { promise, resolve, reject } = Promise.withResolvers<CommandResult>();
   const seconds = String(limitMs / 1000);
   const lockArgs = ["--close", `--timeout=${seconds}`, `--conflict-exit-code=${TIMEOUT_STATUS}`, lock];
   const program = spawn("flock", [...lockArgs, "timeout", "--signal=KILL", seconds, ...argv], {
@@ -45,7 +48,7 @@ export async function runAlone({ lock, limitMs, environment = {}, input = "" }: 
   program.once("error", (cause) =>
     reject(new MesarchError("refused", `this host cannot run flock: ${cause.message}`, { remedy: "Install util-linux.", cause })),
   );
-  program.once("close", (status) => resolve({ status: status ?? TIMEOUT_STATUS, output: captured.stdout, complaint: captured.stderr }));
+  program.once("close", (status) => resolve({ status: status ?? TIMEOUT_STATUS, stdout: captured.stdout, stderr: captured.stderr }));
   // The program may exit without reading its input.
   program.stdin.on("error", () => {});
   program.stdin.end(input);

@@ -11,7 +11,7 @@ const ATTEMPTS = 6;
 const CONNECTION = /: \w+:(\w{4}) (\w+):(\w{4}) 01 \w+:\w+ 01:\w+ (\w+)/;
 
 /** Returns the dead peers of connections to this local port, in the format of `peerName`. */
-export async function silentPeers(port: number, tables: readonly string[] = ["/proc/net/tcp", "/proc/net/tcp6"]): Promise<Set<string>> {
+export async function deadPeers(port: number, tables: readonly string[] = ["/proc/net/tcp", "/proc/net/tcp6"]): Promise<Set<string>> {
   const found = new Set<string>();
   for (const table of tables) {
     try {

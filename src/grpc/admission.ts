@@ -5,7 +5,7 @@ import { type Consumer, POOL_FACTOR, Shares } from "../base/shares.ts";
 import { consumerOf } from "../model/consumer.ts";
 import { limits } from "../model/limits.ts";
 import { pools } from "../model/pools.ts";
-import { anybodyOf, callerOf } from "./authentication.ts";
+import { callerOrUnauthenticated, requireCaller } from "./authentication.ts";
 import { methodLimits } from "./limits.ts";
 import { toStatus } from "./status.ts";
 import { type Http2Session, type ServerHttp2Stream, transportCallOf } from "./transport-call.ts";
@@ -33,7 +33,7 @@ export function admission(maxConnections: number): ServerInterceptor {
     const listener = new ServerListenerBuilder().withOnReceiveMetadata((metadata, next) => {
       if (stream.destroyed) return;
       try {
-        const consumer = consumerOf((methodLimits(path).isPublic ? anybodyOf : callerOf)({ metadata }));
+        const consumer = consumerOf((methodLimits(path).isPublic ? callerOrUnauthenticated : requireCaller)({ metadata }));
         countConnection(stream.session, consumer);
         if (!calls.tryAcquire(consumer)) throw shareExceeded("concurrent calls");
         stream.once("close", () => calls.release(consumer));

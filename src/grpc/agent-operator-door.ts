@@ -4,7 +4,7 @@ import type { AgentAccess } from "../api/agent-access.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
 import { hostPort } from "../model/host-port.ts";
-import type { DoorSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/door-security.ts";
 import type { DrillFaults } from "../ports/drill-faults.ts";
 import type { TaskLogs } from "../ports/task-logs.ts";
 import {
@@ -13,7 +13,7 @@ import {
   type LogChunk,
   type ReadLogRequest,
 } from "../wire/gen/mesarch/v1/agent_operator.ts";
-import { callerOf, endOnLostAccess } from "./authentication.ts";
+import { requireCaller, endOnLostAccess } from "./authentication.ts";
 import { endWithError } from "./end-stream.ts";
 import { openServer } from "./listen.ts";
 import { LogReaders } from "./log-readers.ts";
@@ -27,11 +27,11 @@ export interface AgentDoorOptions {
   readonly port: number;
   readonly logs: TaskLogs;
   /** Absent: everybody may do everything. */
-  readonly access?: Pick<AgentAccess, "mayReadLog" | "mayDrill"> | undefined;
+  readonly access?: Pick<AgentAccess, "authorizeLogRead" | "authorizeDrill"> | undefined;
   /** Undefined: nobody may end this agent. */
   readonly drills: DrillFaults | undefined;
   /** Absent: nobody is asked who it is, and connections are plain. */
-  readonly security?: DoorSecurity | undefined;
+  readonly security?: ServerSecurity | undefined;
   readonly clock?: Clock;
 }
 
@@ -48,10 +48,10 @@ export async function openAgentDoor(options: AgentDoorOptions): Promise<AgentDoo
     readLog: (call) => void serve(call, options, readers, clock),
     crash: (call, answer) => {
       try {
-        options.access?.mayDrill(callerOf(call));
+        options.access?.authorizeDrill(requireCaller(call));
         if (options.drills === undefined) throw drillsRefused();
         // Nobody can tell it afterwards.
-        callerOf(call).audit?.("crash", undefined, 200);
+        requireCaller(call).audit?.("crash", undefined, 200);
         options.drills.crash();
       } catch (error) {
         answer(toStatus(error));
@@ -78,12 +78,12 @@ async function serve(
   clock: Clock,
 ): Promise<void> {
   try {
-    await access?.mayReadLog(callerOf(call), call.request.launchId);
+    await access?.authorizeLogRead(requireCaller(call), call.request.launchId);
   } catch (error) {
     return void call.emit("error", toStatus(error));
   }
   if (call.cancelled) return;
-  using reader = readers.admit(consumerOf(callerOf(call)));
+  using reader = readers.admit(consumerOf(requireCaller(call)));
   let gone = false;
   const leave = (): void => {
     gone = true;

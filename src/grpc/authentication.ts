@@ -11,9 +11,9 @@ import {
 import { accessWatch, forRequest } from "../api/access-watch.ts";
 import { assert } from "../base/assert.ts";
 import { errorTable, MesarchError } from "../base/errors.ts";
-import { NAMELESS } from "../model/nameless.ts";
+import { AUTHENTICATION_REQUIRED } from "../model/nameless.ts";
 import { type Audit, type EdgeCaller, STRANGER } from "../model/caller.ts";
-import type { DoorSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/door-security.ts";
 import type { AccessError } from "../model/access.ts";
 import { handshakeOf } from "../wire/handshake.ts";
 import type { SecurePort } from "../wire/secure-port.ts";
@@ -27,14 +27,15 @@ const callers = new WeakMap<Metadata, EdgeCaller>();
 type WithMetadata = { readonly metadata: Metadata };
 
 /** Returns the caller that `authenticationInterceptor` identified. Throws `unauthenticated` if required credentials are missing. */
-export function callerOf(call: WithMetadata): EdgeCaller {
-  const caller = anybodyOf(call);
-  if (caller.kind === "anybody") throw new MesarchError("unauthenticated", NAMELESS.message, { remedy: NAMELESS.remedy });
+export function requireCaller(call: WithMetadata): EdgeCaller {
+  const caller = callerOrUnauthenticated(call);
+  if (caller.kind === "anybody")
+    throw new MesarchError("unauthenticated", AUTHENTICATION_REQUIRED.message, { remedy: AUTHENTICATION_REQUIRED.remedy });
   return caller;
 }
 
 /** Like `requireCaller`, for calls that unauthenticated callers may be allowed to make. */
-export function anybodyOf({ metadata }: WithMetadata): EdgeCaller {
+export function callerOrUnauthenticated({ metadata }: WithMetadata): EdgeCaller {
   const caller = callers.get(metadata);
   assert(caller !== undefined, "the call has not been authenticated");
   return caller;
@@ -44,13 +45,13 @@ type OpenStream = WithMetadata & EndingStream & { once(event: "cancelled", liste
 
 /** Ends the stream with the reason once its caller has lost access (1.7). */
 export function endOnLostAccess(stream: OpenStream): void {
-  const stop = accessWatch.watch(anybodyOf(stream).recheck!, (error) => endForLostAccess(stream, error));
+  const stop = accessWatch.watch(callerOrUnauthenticated(stream).recheck!, (error) => endForLostAccess(stream, error));
   for (const event of ["close", "cancelled"] as const) stream.once(event as "close", stop);
 }
 
 /** For each message of a stream that carries calls: returns false, and ends the stream, if its caller has lost access. */
 export function stillHasAccess(stream: OpenStream): boolean {
-  const error = anybodyOf(stream).recheck!();
+  const error = callerOrUnauthenticated(stream).recheck!();
   if (error !== undefined) endForLostAccess(stream, error);
   return error === undefined;
 }
@@ -60,7 +61,7 @@ const ended = new WeakSet<OpenStream>();
 function endForLostAccess(stream: OpenStream, { code, message }: AccessError): void {
   if (ended.has(stream)) return;
   ended.add(stream);
-  const { audit, credential } = anybodyOf(stream);
+  const { audit, credential } = callerOrUnauthenticated(stream);
   audit?.(stream.getPath(), undefined, errorTable[code].http, message);
   endWithError(stream, new MesarchError(code, message));
   if (credential?.type === "certificate" && code !== "refused") retireConnection(stream);
@@ -74,8 +75,8 @@ function retireConnection(stream: object): void {
 }
 
 /** `port` returns the TLS port that accepted the connection, or undefined if the server does not use TLS. */
-export const authenticating =
-  ({ callerOf: find, audit }: Pick<DoorSecurity, "callerOf" | "audit">, port: () => SecurePort | undefined): ServerInterceptor =>
+export const authenticationInterceptor =
+  ({ callerOf: find, audit }: Pick<ServerSecurity, "callerOf" | "audit">, port: () => SecurePort | undefined): ServerInterceptor =>
   ({ path }, call) => {
     let isCancelled = false;
     /** Audits a denial, unless the handler has already written an audit entry for the call. */

@@ -4,7 +4,7 @@ import { limits } from "../model/limits.ts";
 import { CountingReader, TooManyWords } from "../wire/counting-reader.ts";
 import { NumberedCall } from "../wire/gen/mesarch/v1/scheduler.ts";
 import { Call } from "../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { AT_ONCE_BYTES, decodeInSteps, SteppedReader } from "../wire/protobuf-steps.ts";
+import { SINGLE_STEP_BYTES, decodeInSteps, SteppedReader } from "../wire/protobuf-steps.ts";
 import type { DecodingSteps } from "../async/decode-turns.ts";
 
 export interface ReceivedCalls {
@@ -60,7 +60,7 @@ export function* decodeCalls(input: Buffer): DecodingSteps<ReceivedCalls> {
 /** Undefined when it has more elements than the reader has left. */
 function* decodeCall(reader: SteppedReader, bytes: Uint8Array): DecodingSteps<NumberedCall | undefined> {
   try {
-    return bytes.length <= AT_ONCE_BYTES ? NumberedCall.decode(reader, bytes.length) : yield* longCall(reader, bytes);
+    return bytes.length <= SINGLE_STEP_BYTES ? NumberedCall.decode(reader, bytes.length) : yield* longCall(reader, bytes);
   } catch (error) {
     if (error instanceof TooManyWords) return undefined;
     throw error;

@@ -10,7 +10,7 @@ import {
   IdentityServiceService,
   type IdentityServiceServer,
 } from "../wire/gen/mesarch/v1/identity.ts";
-import { callerOf } from "./authentication.ts";
+import { requireCaller } from "./authentication.ts";
 import { boundedDecode } from "./bounded-decode.ts";
 import { toStatus } from "./status.ts";
 
@@ -37,7 +37,7 @@ export function serveIdentities(server: Server, identities: Identities | undefin
         .replace(/:\d+$/, "")
         .replace(/^::ffff:/, "");
       respondWith(async () => {
-        const caller = callerOf(call);
+        const caller = requireCaller(call);
         const response = await requireIdentities().enroll(caller, call.request.request, host);
         caller.audit?.("enroll", undefined, 200);
         return response;
@@ -45,7 +45,7 @@ export function serveIdentities(server: Server, identities: Identities | undefin
     },
     createToken: (call, callback) => {
       respondWith(async () => {
-        const caller = callerOf(call);
+        const caller = requireCaller(call);
         const token = await requireIdentities().createToken(caller, call.request.grant, call.request.lifeMs);
         caller.audit?.("create token", call.request, 200);
         return { token };
@@ -53,7 +53,7 @@ export function serveIdentities(server: Server, identities: Identities | undefin
     },
     changeAuthority: (call, callback) => {
       respondWith(async () => {
-        const caller = callerOf(call);
+        const caller = requireCaller(call);
         await requireIdentities().change(caller, call.request.change);
         caller.audit?.("change authority", { change: changes.get(call.request.change) }, 200);
         return {};

@@ -1,13 +1,13 @@
 /** Binds a gRPC server to an address, with an error a person can act on. */
 import { Server, ServerCredentials, type ServerInterceptor } from "@grpc/grpc-js";
 import { MesarchError } from "../base/errors.ts";
-import { openFilesAllowed } from "../files/open-files.ts";
+import { openFileLimit } from "../files/open-files.ts";
 import { ANONYMOUS } from "../model/caller.ts";
 import { splitListenAddress } from "../model/host-port.ts";
-import type { DoorSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/door-security.ts";
 import { openSecurePort, type SecurePort } from "../wire/secure-port.ts";
 import { limits } from "../model/limits.ts";
-import { authenticating } from "./authentication.ts";
+import { authenticationInterceptor } from "./authentication.ts";
 import { serverOptions } from "./limits.ts";
 import { systemClock } from "../async/clock.ts";
 import { DecodeTurns } from "../async/decode-turns.ts";
@@ -25,12 +25,12 @@ export interface BoundServer {
 /** All servers of a process share its decoding time. */
 const turns = new DecodeTurns(systemClock);
 
-const OPEN: DoorSecurity = { callerOf: () => ANONYMOUS };
+const OPEN: ServerSecurity = { callerOf: () => ANONYMOUS };
 
 /** A server of these services, which are told who calls (`callerOf`). */
-export async function openServer(listen: string, security: DoorSecurity = OPEN, addServices: (server: Server) => void): Promise<BoundServer> {
+export async function openServer(listen: string, security: ServerSecurity = OPEN, addServices: (server: Server) => void): Promise<BoundServer> {
   let port: SecurePort | undefined;
-  const identify = authenticating(security, () => port);
+  const identify = authenticationInterceptor(security, () => port);
   const server = new Server({
     ...serverOptions,
     interceptors: [identityOnly as ServerInterceptor, identify, admission(mostConnections()), flowControl(turns)],
@@ -87,5 +87,5 @@ function boundConnections(server: Server): void {
 }
 
 function mostConnections(): number {
-  return Math.min(limits.connections, Math.floor(openFilesAllowed() * limits.connectionsShare));
+  return Math.min(limits.connections, Math.floor(openFileLimit() * limits.connectionsShare));
 }

@@ -8,7 +8,7 @@ import type { OperatorCalls } from "../api/operator-calls.ts";
 import type { SchedulerSessions } from "../api/scheduler-sessions.ts";
 import { MesarchError } from "../base/errors.ts";
 import type { Identities } from "../ports/identities.ts";
-import type { DoorSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/door-security.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { encoded } from "../wire/encoded.ts";
 import { AgentMessage, AgentServiceService, MasterBatch, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
@@ -22,7 +22,7 @@ import { inTurns } from "../async/decode-turns.ts";
 import { encodeAnswer } from "./encoded-answer.ts";
 import { asIs, encodedOutbox, encodeRepeated } from "./encoded-stream.ts";
 import { endWithError } from "./end-stream.ts";
-import { anybodyOf, callerOf, endOnLostAccess, stillHasAccess } from "./authentication.ts";
+import { callerOrUnauthenticated, requireCaller, endOnLostAccess, stillHasAccess } from "./authentication.ts";
 import { type BoundServer, openServer } from "./listen.ts";
 import { mesosOperatorCall, type MesosOperatorStream, serveMesosCall } from "./mesos-operator-door.ts";
 import { newestOnly } from "./newest-only.ts";
@@ -45,7 +45,7 @@ export interface MasterDoorOptions {
   readonly peers: GrpcPeerLinks;
   readonly log: Logger;
   /** Absent: nobody is asked who it is, and connections are plain. */
-  readonly security?: DoorSecurity | undefined;
+  readonly security?: ServerSecurity | undefined;
   readonly identities?: Identities | undefined;
   /** Present once the master exists; calls before that get UNAVAILABLE. */
   readonly doors: () => MasterDoors | undefined;
@@ -83,7 +83,7 @@ function addServices(server: Server, options: MasterDoorOptions): void {
     { call: operatorCall, events: operatorEvents },
     {
       call: ((call, callback) => {
-        void (async () => need().operators.call(call.request, callerOf(call), originOf((name) => call.metadata.get(name)[0]?.toString())))().then(
+        void (async () => need().operators.call(call.request, requireCaller(call), originOf((name) => call.metadata.get(name)[0]?.toString())))().then(
           (response) => callback(null, response),
           (error: unknown) => callback(toStatus(error, options.doors()?.operators.leaderAddress), null),
         ).finally(retainMessage(call));
@@ -105,7 +105,7 @@ function addServices(server: Server, options: MasterDoorOptions): void {
     watch: (stream) =>
       guarded(stream, () => {
         const { views } = need();
-        views.admit(anybodyOf(stream));
+        views.admit(callerOrUnauthenticated(stream));
         const end = views.watch({ send: newestOnly(stream) });
         onEnd(stream, end);
       }),
@@ -159,7 +159,7 @@ function schedulerStream(stream: ServerDuplexStream<ReceivedCalls, Buffer>, door
         stream.end();
       },
     },
-    callerOf(stream),
+    requireCaller(stream),
   );
   stream.on("data", ({ calls, bytes }: ReceivedCalls) => stillHasAccess(stream) && readAfter(session.calls(calls, bytes, () => retainMessage(stream)), stream));
   onEnd(stream, (ours) => {
@@ -187,7 +187,7 @@ function agentStream(stream: ServerDuplexStream<SizedItems<AgentMessage>, Buffer
       outbox.flush();
       stream.end();
     },
-  }, callerOf(stream));
+  }, requireCaller(stream));
   stream.on("data", ({ items, size }: SizedItems<AgentMessage>) => readAfter(session.messages(items, size), stream));
   onEnd(stream, () => {
     session.closed();
@@ -226,7 +226,7 @@ function eventStream(stream: ServerWritableStream<EventsRequest, Buffer>, doors:
       },
     },
     stream.request.snapshot,
-    callerOf(stream),
+    requireCaller(stream),
   );
   onEnd(stream, () => {
     end();

@@ -8,14 +8,14 @@ import { memoized } from "../base/memoized.ts";
 import { limits } from "../model/limits.ts";
 import { MesosOperatorItem, MesosOperatorServiceService } from "../wire/gen/mesarch/v1/mesos_operator.ts";
 import { Call, Call_Type as CallType, type Event } from "../wire/gen/mesos/v1/master/master.ts";
-import { decodeGently, SteppedReader } from "../wire/protobuf-steps.ts";
-import { callerOf, endOnLostAccess } from "./authentication.ts";
+import { decodeAdaptively, SteppedReader } from "../wire/protobuf-steps.ts";
+import { requireCaller, endOnLostAccess } from "./authentication.ts";
 import { asIs, encodedOutbox } from "./encoded-stream.ts";
 import { endWithError } from "./end-stream.ts";
 
 export const mesosOperatorCall = {
   ...MesosOperatorServiceService.call,
-  requestDeserialize: inTurns((input) => decodeGently(Call, new SteppedReader(input, limits.callWords))),
+  requestDeserialize: inTurns((input) => decodeAdaptively(Call, new SteppedReader(input, limits.callWords))),
   responseSerialize: asIs,
 };
 
@@ -29,7 +29,7 @@ export async function serveMesosCall(stream: MesosOperatorStream, operator: Meso
   if (stream.request.type === CallType.SUBSCRIBE) return subscribe(stream, operator);
   const outcome = await operator.call(
     stream.request,
-    callerOf(stream),
+    requireCaller(stream),
     originOf((name) => stream.metadata.get(name)[0]?.toString()),
   );
   if (outcome.kind === "notLeading") throw new MesarchError("no_leader", "this master is not the leader");
@@ -67,7 +67,7 @@ function subscribe(stream: MesosOperatorStream, operator: MesosOperator): void {
       // A gRPC client subscribes again after any end of the stream.
       abort: close,
     },
-    callerOf(stream),
+    requireCaller(stream),
   );
   outbox.push({ bytes: encoded(OK_STATUS) });
   const end = (): void => {

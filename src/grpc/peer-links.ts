@@ -8,7 +8,7 @@ import type { PeerLinks, PeerListener } from "../ports/peers.ts";
 import { openClient, probe } from "../wire/channel.ts";
 import { PeerHeartbeat, PeerServiceService } from "../wire/gen/mesarch/v1/peers.ts";
 import { type PeerStreamOptions, PeerStream, unreached } from "../wire/peer-stream.ts";
-import { callerOf, endOnLostAccess } from "./authentication.ts";
+import { requireCaller, endOnLostAccess } from "./authentication.ts";
 import { boundedDecode } from "./bounded-decode.ts";
 import { toStatus } from "./status.ts";
 
@@ -61,7 +61,7 @@ export class GrpcPeerLinks implements PeerLinks {
         stream.on("error", () => {});
         try {
           // Which master it is the secret shows.
-          admit({}, callerOf(stream), "joinMasters");
+          admit({}, requireCaller(stream), "joinMasters");
         } catch (error) {
           return void stream.emit("error", toStatus(error));
         }

@@ -11,7 +11,7 @@ import { consumerOf } from "../model/consumer.ts";
 import { limits } from "../model/limits.ts";
 import { pools } from "../model/pools.ts";
 import { TooManyWords } from "../wire/counting-reader.ts";
-import { anybodyOf } from "./authentication.ts";
+import { callerOrUnauthenticated } from "./authentication.ts";
 import { methodLimits } from "./limits.ts";
 import { MessageFrames } from "./message-frames.ts";
 import { toStatus } from "./status.ts";
@@ -115,7 +115,7 @@ export function flowControl(turns: DecodeTurns): ServerInterceptor {
     const listener = new ServerListenerBuilder()
       .withOnReceiveMetadata((given, next) => {
         metadata = given;
-        consumer = consumerOf(anybodyOf({ metadata }));
+        consumer = consumerOf(callerOrUnauthenticated({ metadata }));
         if (consumer.tier === "open" && openTier !== undefined) consumer = { key: `${openTier} ${consumer.key}`, tier: openTier, isGroup: true };
         next(given);
       })

@@ -2,7 +2,7 @@
 import { type AgentFacts, AgentOperator } from "../api/agent-operator.ts";
 import type { Caller } from "../model/caller.ts";
 import type { HostPort } from "../model/host-port.ts";
-import type { DoorSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/door-security.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { agentCall } from "./endpoints/agent-api.ts";
 import type { ExecutorSessions } from "../api/executor-sessions.ts";
@@ -10,8 +10,8 @@ import { daemonRoutes, healthRoute } from "./endpoints/daemon-routes.ts";
 import type { Exchange } from "./exchange.ts";
 import { agentState, containers, statistics } from "./legacy/agent-state.ts";
 import { executorCall } from "./endpoints/executor-api.ts";
-import { answerJson } from "./legacy/json.ts";
-import { Refusal } from "./refusal.ts";
+import { sendJson } from "./legacy/json.ts";
+import { HttpError } from "./refusal.ts";
 import { type HttpServer, openHttpServer, type Route } from "./server.ts";
 
 /** The agent's name as an optional path prefix. */
@@ -26,7 +26,7 @@ interface AgentRoute {
 const routes: readonly AgentRoute[] = [
   { path: "/api/v1", answer: call },
   // The list is always empty: slow operations are reported as task states.
-  { path: "/containerizer/debug", answer: (exchange) => answerJson(exchange, '{"pending":[]}') },
+  { path: "/containerizer/debug", answer: (exchange) => sendJson(exchange, '{"pending":[]}') },
   { path: "/containers", answer: containers },
   { path: "/monitor/statistics", answer: statistics },
   { path: "/state", answer: agentState },
@@ -39,7 +39,7 @@ export interface AgentHttpOptions {
   /** The advertised host name. */
   readonly hostname: string;
   readonly log: Logger;
-  readonly security?: DoorSecurity | undefined;
+  readonly security?: ServerSecurity | undefined;
   /** Returns undefined until the agent has finished recovery. Requests are rejected until then. */
   readonly facts: (caller: Caller, path: string) => AgentFacts | undefined;
   readonly executors: () => ExecutorSessions | undefined;
@@ -66,11 +66,11 @@ function executorRoute({ executors, log }: Pick<AgentHttpOptions, "log" | "execu
 }
 
 function recovered<T>(part: T | undefined): T {
-  if (part === undefined) throw new Refusal(503, "Agent has not finished recovery");
+  if (part === undefined) throw new HttpError(503, "Agent has not finished recovery");
   return part;
 }
 
 async function call(exchange: Exchange, facts: AgentFacts): Promise<void> {
-  if (exchange.method !== "POST") throw new Refusal(405, "Only POST is allowed", { Allow: "POST" });
+  if (exchange.method !== "POST") throw new HttpError(405, "Only POST is allowed", { Allow: "POST" });
   await agentCall(exchange, new AgentOperator(facts));
 }

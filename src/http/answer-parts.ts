@@ -2,18 +2,18 @@
 import { memoized } from "../base/memoized.ts";
 import { encoded } from "../wire/encoded.ts";
 import { encodeJson } from "../wire/json/index.ts";
-import { JsonParts, type ListIn } from "./json-parts.ts";
-import { JSON_TYPE, type MessageForm } from "./media-types.ts";
+import { JsonParts, type ListField } from "./json-parts.ts";
+import { JSON_TYPE, type MessageFormat } from "./media-types.ts";
 import type { Codec } from "./messages.ts";
 
 /** Encodes the parts of one response. */
-export type WriteParts<R> = (form: MessageForm, parts: AsyncIterable<R>) => AsyncIterable<string | Uint8Array>;
+export type WriteParts<R> = (form: MessageFormat, parts: AsyncIterable<R>) => AsyncIterable<string | Uint8Array>;
 
 /** @param lists The list fields of each response type that has any. */
 export function partsWriter<R extends { readonly type?: number | undefined }>(
   codec: Codec<R>,
   types: Readonly<Record<string, number>>,
-  lists: ReadonlyMap<number | undefined, readonly ListIn<R>[]>,
+  lists: ReadonlyMap<number | undefined, readonly ListField<R>[]>,
 ): WriteParts<R> {
   const names = new Map<number | undefined, string>(Object.entries(types).map(([name, type]) => [type, name]));
   const bytesOf = memoized((part: R) => encoded(codec, part));

@@ -6,7 +6,7 @@ import { type Clock, systemClock } from "../async/clock.ts";
 import type { MemoryLease } from "../async/memory-pool.ts";
 import { limits } from "../model/limits.ts";
 import { headerValue } from "./headers.ts";
-import { Refusal, shareExceeded } from "./refusal.ts";
+import { HttpError, shareExceeded } from "./refusal.ts";
 
 const ENCODINGS: readonly string[] = ["identity", "gzip", "x-gzip"];
 /** The number of bytes that can be copied in a millisecond or two. */
@@ -30,7 +30,7 @@ export interface BodyOptions {
 /** Returns the whole body, decompressed. Throws an `HttpError` if it is too long or too slow, or exceeds the caller's share. */
 export async function readBody(request: IncomingMessage, { lease, maxBytes, onAccepted, clock = systemClock }: BodyOptions): Promise<Buffer> {
   const encoding = headerValue(request, "content-encoding")?.toLowerCase() ?? "identity";
-  if (!ENCODINGS.includes(encoding)) throw new Refusal(415, `Content-Encoding '${encoding}' is not supported: use gzip, or none`);
+  if (!ENCODINGS.includes(encoding)) throw new HttpError(415, `Content-Encoding '${encoding}' is not supported: use gzip, or none`);
   const received = new Blocks(lease, maxBytes, Number(request.headers["content-length"] ?? 0));
   onAccepted();
   await receive(request, received, clock);
@@ -53,11 +53,11 @@ function receive(request: IncomingMessage, body: Blocks, clock: Clock): Promise<
       reject(error);
     }
   };
-  const closed = (): void => void (request.complete || reject(new Refusal(400, "The connection closed before the end of the body", CLOSE)));
-  const cancel = clock.after(limits.requestBodyMs, () => reject(new Refusal(408, "Timed out reading the request body", CLOSE)));
+  const closed = (): void => void (request.complete || reject(new HttpError(400, "The connection closed before the end of the body", CLOSE)));
+  const cancel = clock.after(limits.requestBodyMs, () => reject(new HttpError(408, "Timed out reading the request body", CLOSE)));
   request.on("data", onData).once("end", resolve).once("close", closed);
   // The connection may have ended while the request waited for its turn.
-  if (request.destroyed) reject(new Refusal(400, "The connection ended before the body was read", CLOSE));
+  if (request.destroyed) reject(new HttpError(400, "The connection ended before the body was read", CLOSE));
   return promise.finally(() => {
     cancel();
     request.off("data", onData).off("end", resolve).off("close", closed);
@@ -70,7 +70,7 @@ async function gunzip(compressed: Buffer, lease: MemoryLease, maxBytes: number):
   try {
     for await (const chunk of createGunzip().end(compressed)) body.append(chunk as Buffer);
   } catch (error) {
-    throw error instanceof Refusal ? error : new Refusal(400, `The body is not valid gzip: ${(error as Error).message}`);
+    throw error instanceof HttpError ? error : new HttpError(400, `The body is not valid gzip: ${(error as Error).message}`);
   }
   return body.joined();
 }
@@ -126,6 +126,6 @@ class Blocks {
   }
 }
 
-function tooLong(maxBytes: number): Refusal {
-  return new Refusal(413, `The body is larger than ${maxBytes} bytes: split the request`, CLOSE);
+function tooLong(maxBytes: number): HttpError {
+  return new HttpError(413, `The body is larger than ${maxBytes} bytes: split the request`, CLOSE);
 }

@@ -33,12 +33,12 @@ export class Connections {
   }
 
   /** Whether any connection is waiting for a response or receiving a stream. */
-  get areBusy(): boolean {
+  get hasOpenRequests(): boolean {
     return this.#busy.size > 0;
   }
 
   /** Closes the busy connections of dead peers. */
-  endThose(peers: ReadonlySet<string>): void {
+  closePeers(peers: ReadonlySet<string>): void {
     if (peers.size === 0) return;
     for (const socket of [...this.#busy.keys()]) if (peers.has(peerName(socket.remoteAddress ?? "", socket.remotePort ?? 0))) socket.destroy();
   }
@@ -55,7 +55,7 @@ export class Connections {
     if (requests.size > limits.requestsPerConnection) socket.destroy();
   }
 
-  answered(socket: Socket, end: () => void): void {
+  requestFinished(socket: Socket, end: () => void): void {
     const requests = this.#busy.get(socket);
     if (requests?.delete(end) !== true || requests.size > 0) return;
     this.#busy.delete(socket);

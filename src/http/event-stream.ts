@@ -4,7 +4,7 @@ import { Fifo } from "../async/fifo.ts";
 import { encoded } from "../wire/encoded.ts";
 import { encodeJsonInParts } from "../wire/json/index.ts";
 import { encodeRecord } from "../wire/recordio.ts";
-import { JSON_TYPE, type MessageForm } from "./media-types.ts";
+import { JSON_TYPE, type MessageFormat } from "./media-types.ts";
 import type { Codec } from "./messages.ts";
 import type { RecordStream } from "./record-stream.ts";
 
@@ -14,7 +14,7 @@ const SHORT_BYTES = 512 * 1024;
 export class EventStream<T> {
   readonly #records: Pick<RecordStream, "send" | "close" | "abort">;
   readonly #type: Codec<T>;
-  readonly #form: MessageForm;
+  readonly #form: MessageFormat;
   readonly #clock: Clock;
   /** The remaining parts of the event that is being written. */
   #parts: Iterator<Uint8Array> | undefined;
@@ -22,7 +22,7 @@ export class EventStream<T> {
   /** How the stream ends once all events are written. */
   #ending: "close" | "abort" | undefined;
 
-  constructor(records: Pick<RecordStream, "send" | "close" | "abort">, type: Codec<T>, form: MessageForm, clock: Clock = systemClock) {
+  constructor(records: Pick<RecordStream, "send" | "close" | "abort">, type: Codec<T>, form: MessageFormat, clock: Clock = systemClock) {
     this.#records = records;
     this.#type = type;
     this.#form = form;

@@ -9,18 +9,18 @@ import { assert } from "../base/assert.ts";
 import { errorTable, MesarchError } from "../base/errors.ts";
 import { memoized } from "../base/memoized.ts";
 import { type Audit, type EdgeCaller, STRANGER } from "../model/caller.ts";
-import type { DoorSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/door-security.ts";
 import type { AccessError } from "../model/access.ts";
 import { handshakeOf } from "../wire/handshake.ts";
-import { isFromHere, peerOf } from "../wire/secure-port.ts";
+import { isLocalPeer, peerOf } from "../wire/secure-port.ts";
 import { limits } from "../model/limits.ts";
 import { charge, readBody } from "./body.ts";
 import type { Connections } from "./connections.ts";
 import { headerValue } from "./headers.ts";
 import { RecordStream } from "./record-stream.ts";
-import { Refusal, shareExceeded } from "./refusal.ts";
+import { HttpError, shareExceeded } from "./refusal.ts";
 import { readTarget, type Target } from "./target.ts";
-import { Turn } from "./turn.ts";
+import { RequestTurn } from "./turn.ts";
 import type { MemoryLease, MemoryPool } from "../async/memory-pool.ts";
 import type { Consumer, Shares } from "../base/shares.ts";
 import { consumerOf, withAddress } from "../model/consumer.ts";
@@ -32,7 +32,7 @@ type Headers = Readonly<Record<string, string>>;
 export const CALLER_HEADER = "mesarch-caller";
 
 /** The resources that all requests of a server share. */
-export interface Shared {
+export interface ServerResources {
   readonly connections: Connections;
   readonly memory: MemoryPool;
   /** Streaming responses. */
@@ -54,7 +54,7 @@ export class Exchange {
   #fallbackAudit: Audit | undefined;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
-  readonly #shared: Shared;
+  readonly #shared: ServerResources;
   /** Sends `100 Continue` if the client is waiting for it. */
   readonly #sendContinue: () => void;
   #body: Promise<Buffer> | undefined;
@@ -65,7 +65,7 @@ export class Exchange {
   #records: RecordStream | undefined;
   readonly #onEnd: ((byServer: boolean) => void)[] = [];
 
-  constructor(request: IncomingMessage, response: ServerResponse, shared: Shared, sendContinue: () => void = () => {}) {
+  constructor(request: IncomingMessage, response: ServerResponse, shared: ServerResources, sendContinue: () => void = () => {}) {
     this.#request = request;
     this.#response = response;
     this.#shared = shared;
@@ -76,7 +76,7 @@ export class Exchange {
     const end = (): void => this.#end();
     shared.connections.begun(socket, end);
     response.once("close", () => {
-      shared.connections.answered(socket, end);
+      shared.connections.requestFinished(socket, end);
       end();
     });
     // The close handler above also runs after an error.
@@ -85,9 +85,9 @@ export class Exchange {
   }
 
   /** Authenticates the caller. Returns a promise only if that is asynchronous. Throws or rejects if authentication fails. */
-  identify({ callerOf, audit, isNeighbour }: DoorSecurity, distrust: (peer: string) => string | undefined): Promise<void> | undefined {
+  identify({ callerOf, audit, isNeighbour }: ServerSecurity, distrust: (peer: string) => string | undefined): Promise<void> | undefined {
     const { socket } = this.#request;
-    this.#isLocalPeer = this.#shared.isUnix || isFromHere(socket, isNeighbour);
+    this.#isLocalPeer = this.#shared.isUnix || isLocalPeer(socket, isNeighbour);
     const certificate = socket instanceof TLSSocket && socket.authorized ? certificateOf(socket) : undefined;
     const use = (identified: EdgeCaller): void => {
       const caller = withAddress(identified, this.peer);
@@ -120,7 +120,7 @@ export class Exchange {
   }
 
   /** Whether the client is a process on this host. */
-  get isFromHere(): boolean {
+  get isLocal(): boolean {
     return this.#isLocalPeer;
   }
 
@@ -157,8 +157,8 @@ export class Exchange {
   }
 
   /** Reserves this request's position on its connection. Call it before the first `await`; dispose to release. */
-  takeTurn(): Turn {
-    return new Turn(this.#request.socket);
+  takeTurn(): RequestTurn {
+    return new RequestTurn(this.#request.socket);
   }
 
   /** Returns undefined if the header is absent. `name` must be in lower case. */
@@ -197,19 +197,19 @@ export class Exchange {
       // Keep the connection open if the handler stops reading, because it still has to respond.
       yield* this.#request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;
     } catch {
-      throw new Refusal(400, "The connection closed before the end of the body");
+      throw new HttpError(400, "The connection closed before the end of the body");
     }
   }
 
   /** Sends a complete response. The content type is plain text unless `headers` overrides it. */
   answer(status: number, body: string | Uint8Array = "", headers: Headers = {}): void {
-    if (this.isAnswered) return;
+    if (this.hasResponded) return;
     if (status === 401 || status === 403) this.#fallbackAudit?.(`${this.method} ${this.target.path}`, undefined, status, String(body));
     const type = body.length > 0 ? { "Content-Type": "text/plain; charset=utf-8" } : {};
     this.#response.writeHead(status, { ...type, "Content-Length": Buffer.byteLength(body), ...headers }).end(body);
   }
 
-  refuse({ status, message, headers }: Refusal): void {
+  refuse({ status, message, headers }: HttpError): void {
     this.answer(status, message, headers);
   }
 
@@ -226,7 +226,7 @@ export class Exchange {
   }
 
   /** Streams a response until `parts` ends, with backpressure and without a write timeout. */
-  async flow(headers: Headers, parts: AsyncIterable<Uint8Array>): Promise<void> {
+  async respondWithStream(headers: Headers, parts: AsyncIterable<Uint8Array>): Promise<void> {
     const response = this.#response;
     response.writeHead(200, { "Transfer-Encoding": "chunked", ...headers }).flushHeaders();
     for await (const part of parts) {
@@ -238,7 +238,7 @@ export class Exchange {
 
   #drained(timeoutMs: number = limits.streamPatienceMs): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const cancel = systemClock.after(timeoutMs, () => this.breakOff());
+    const cancel = systemClock.after(timeoutMs, () => this.abort());
     for (const event of ["drain", "close"]) this.#response.once(event, resolve);
     return promise.finally(() => {
       cancel();
@@ -267,7 +267,7 @@ export class Exchange {
     // The leader checks a relayed request. If the standby ended it, the leader would blame the framework and might remove it (10.5).
     if (this.#isTakenOver) return;
     this.caller.audit?.(`${this.method} ${this.target.path}`, undefined, errorTable[code].http, message);
-    if (this.#records === undefined) return this.breakOff();
+    if (this.#records === undefined) return this.abort();
     this.#isAborted = true;
     this.#records.abort();
     this.#end();
@@ -278,30 +278,30 @@ export class Exchange {
     this.#response.writeHead(200, { "Transfer-Encoding": "chunked", ...headers }).flushHeaders();
     this.#records = new RecordStream(this.#response, (waiting) => {
       onSlowReader(waiting);
-      this.breakOff();
+      this.abort();
     });
     return this.#records;
   }
 
   /** Whether the connection is closed. No response can be sent then, and the client can no longer be identified. */
-  get isCutOff(): boolean {
+  get isDisconnected(): boolean {
     return this.#request.socket.destroyed;
   }
 
-  get isAnswered(): boolean {
+  get hasResponded(): boolean {
     return this.#isTakenOver || this.#hasEnded || this.#response.headersSent;
   }
 
   /** Hijacks the connection for a raw response that ends with it. Throws an `HttpError` while earlier responses are pending. */
   takeOver(): Socket {
     const { socket } = this.#response;
-    if (socket === null) throw new Refusal(503, "An earlier request on this connection is still pending");
+    if (socket === null) throw new HttpError(503, "An earlier request on this connection is still pending");
     this.#isTakenOver = true;
     return socket;
   }
 
   /** Closes the connection immediately, without completing the response. */
-  breakOff(): void {
+  abort(): void {
     this.#isAborted = true;
     this.#response.destroy();
   }

@@ -2,7 +2,7 @@
  * Incrementally writes the JSON of a message that arrives as partial messages. The writer keeps the current list open and appends
  * to it. Lists are written in the order of their table, including empty ones, as in Mesos.
  */
-import { KeptWith } from "../base/kept-with.ts";
+import { HiddenProperty } from "../base/kept-with.ts";
 import { encodeJson, type MessageType } from "../wire/json/index.ts";
 import {
   Response_GetAgents_Agent as Agent,
@@ -24,18 +24,18 @@ interface WriterPosition {
 }
 
 /** One list within a message. */
-export interface ListIn<M> {
+export interface ListField<M> {
   /** The field names that lead to the list. */
   readonly path: readonly string[];
   /** Returns the elements as comma-separated JSON, or "" if there are none. */
   readonly text: (message: M) => string;
 }
 
-export function list<M, T>(path: string, type: MessageType<T>, rows: (message: M) => readonly T[] | undefined): ListIn<M> {
+export function list<M, T>(path: string, type: MessageType<T>, rows: (message: M) => readonly T[] | undefined): ListField<M> {
   return { path: path.split("."), text: (message) => (rows(message) ?? []).map((row) => encodeJson(type, row)).join(",") };
 }
 
-export function within<M, I>(path: string, inner: (message: M) => I | undefined, lists: readonly ListIn<I>[]): ListIn<M>[] {
+export function within<M, I>(path: string, inner: (message: M) => I | undefined, lists: readonly ListField<I>[]): ListField<M>[] {
   return lists.map(({ path: rest, text }) => ({
     path: [...path.split("."), ...rest],
     text: (message) => {
@@ -45,21 +45,21 @@ export function within<M, I>(path: string, inner: (message: M) => I | undefined,
   }));
 }
 
-const tasks: readonly ListIn<Response_GetTasks>[] = [
+const tasks: readonly ListField<Response_GetTasks>[] = [
   list("tasks", Task, (each) => each.tasks),
   list("unreachable_tasks", Task, (each) => each.unreachableTasks),
   list("completed_tasks", Task, (each) => each.completedTasks),
 ];
-const frameworks: readonly ListIn<Response_GetFrameworks>[] = [
+const frameworks: readonly ListField<Response_GetFrameworks>[] = [
   list("frameworks", Framework, (each) => each.frameworks),
   list("completed_frameworks", Framework, (each) => each.completedFrameworks),
 ];
-const agents: readonly ListIn<Response_GetAgents>[] = [
+const agents: readonly ListField<Response_GetAgents>[] = [
   list("agents", Agent, (each) => each.agents),
   list("recovered_agents", AgentInfo, (each) => each.recoveredAgents),
 ];
 
-export const stateLists: readonly ListIn<Response_GetState>[] = [
+export const stateLists: readonly ListField<Response_GetState>[] = [
   ...within("get_tasks", (each: Response_GetState) => each.getTasks, tasks),
   list("get_executors.executors", Executor, (each) => each.getExecutors?.executors),
   ...within("get_frameworks", (each: Response_GetState) => each.getFrameworks, frameworks),
@@ -67,7 +67,7 @@ export const stateLists: readonly ListIn<Response_GetState>[] = [
 ];
 
 /** The list fields of each response type that has any. */
-export const responseLists: ReadonlyMap<number | undefined, readonly ListIn<Response>[]> = new Map<number, readonly ListIn<Response>[]>([
+export const responseLists: ReadonlyMap<number | undefined, readonly ListField<Response>[]> = new Map<number, readonly ListField<Response>[]>([
   [ResponseType.GET_STATE, within("get_state", (each: Response) => each.getState, stateLists)],
   [ResponseType.GET_TASKS, within("get_tasks", (each: Response) => each.getTasks, tasks)],
   [ResponseType.GET_FRAMEWORKS, within("get_frameworks", (each: Response) => each.getFrameworks, frameworks)],
@@ -79,14 +79,14 @@ export const responseLists: ReadonlyMap<number | undefined, readonly ListIn<Resp
 ]);
 
 /** Caches the encoding of each part. Clients that share a response receive the same parts in the same order, so the bytes are the same. */
-const written = new KeptWith<object, { readonly bytes: Uint8Array; readonly place: WriterPosition }>();
+const written = new HiddenProperty<object, { readonly bytes: Uint8Array; readonly place: WriterPosition }>();
 
 /** Writes the members of one JSON object. The caller writes the text before and after them. */
 export class JsonParts<M extends object> {
-  readonly #lists: readonly ListIn<M>[];
+  readonly #lists: readonly ListField<M>[];
   #place: WriterPosition = { at: -1, isEmpty: true };
 
-  constructor(lists: readonly ListIn<M>[]) {
+  constructor(lists: readonly ListField<M>[]) {
     this.#lists = lists;
   }
 

@@ -6,14 +6,14 @@ import { httpText } from "../model/host-port.ts";
 import { limits } from "../model/limits.ts";
 import type { LeaderView } from "../wire/gen/mesarch/v1/cluster.ts";
 import type { Exchange } from "./exchange.ts";
-import { Refusal } from "./refusal.ts";
+import { HttpError } from "./refusal.ts";
 import type { Relay } from "./relay.ts";
 import { type Consumer, Shares } from "../base/shares.ts";
 
 /** Responses relayed from a former leader are closed this long after the next leader is elected. */
 const RELAY_GRACE_MS = 2_000;
 
-export class ForLeader {
+export class LeaderGate {
   readonly #relay: Relay | undefined;
   readonly #clock: Clock;
   /** Requests that wait for a leader. */
@@ -26,7 +26,7 @@ export class ForLeader {
   }
 
   /** Returns whether this master is the leader. If no leader is known, it first waits a limited time for one. */
-  async isHere(views: LeaderViews, consumer: Consumer): Promise<boolean> {
+  async isLeading(views: LeaderViews, consumer: Consumer): Promise<boolean> {
     if (views.leader === undefined && this.#waiting.tryAcquire(consumer)) {
       await this.#waitForLeader(views);
       this.#waiting.release(consumer);
@@ -36,10 +36,10 @@ export class ForLeader {
 
   /** Handles a request that this master cannot serve, or can no longer serve. */
   async answer(exchange: Exchange, views: LeaderViews): Promise<void> {
-    if (views.view.leading) throw new Refusal(503, "The master cannot handle this request now; try again");
+    if (views.view.leading) throw new HttpError(503, "The master cannot handle this request now; try again");
     const { leader } = views;
-    if (leader?.http === undefined || this.#relay?.takes(exchange) !== true) throw redirect(views, exchange.target.text);
-    const end = await this.#relay.pass(exchange, leader.http);
+    if (leader?.http === undefined || this.#relay?.tryReserve(exchange) !== true) throw redirect(views, exchange.target.text);
+    const end = await this.#relay.forward(exchange, leader.http);
     // A hung leader never closes its responses. The grace period lets a healthy one send its remaining data.
     const isSuperseded = ({ epoch }: LeaderView): boolean => compareEpochs(epoch ?? NO_EPOCH, leader.epoch) > 0;
     exchange.onEnd(views.watch({ send: (view) => isSuperseded(view) && this.#clock.after(RELAY_GRACE_MS, end) }));
@@ -54,8 +54,8 @@ export class ForLeader {
 }
 
 /** `target` is the path and query. Clients follow a location that has a host and a port but no scheme. */
-export function redirect({ leader }: LeaderViews, target: string): Refusal {
-  if (leader === undefined) return new Refusal(503, "No leader elected");
-  if (leader.http === undefined) return new Refusal(503, `The leader, master ${leader.master}, does not serve HTTP: start it with --http-port`);
-  return new Refusal(307, "", { Location: `//${httpText(leader.http)}${target}` });
+export function redirect({ leader }: LeaderViews, target: string): HttpError {
+  if (leader === undefined) return new HttpError(503, "No leader elected");
+  if (leader.http === undefined) return new HttpError(503, `The leader, master ${leader.master}, does not serve HTTP: start it with --http-port`);
+  return new HttpError(307, "", { Location: `//${httpText(leader.http)}${target}` });
 }

@@ -4,15 +4,15 @@ import type { MesosOperator } from "../api/mesos-operator.ts";
 import type { SchedulerSessions } from "../api/scheduler-sessions.ts";
 import type { HostPort } from "../model/host-port.ts";
 import { LEADER_PATH } from "../model/sdk-http.ts";
-import type { DoorSecurity, ToMaster } from "../ports/door-security.ts";
+import type { ServerSecurity, MasterTlsProvider } from "../ports/door-security.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { daemonRoutes, healthRoute } from "./endpoints/daemon-routes.ts";
 import type { Exchange } from "./exchange.ts";
-import { ForLeader, redirect } from "./leader.ts";
+import { LeaderGate, redirect } from "./leader.ts";
 import { watchLeader } from "./endpoints/leader-watch.ts";
 import { legacyRoutes } from "./legacy/master-routes.ts";
 import { operatorCall } from "./endpoints/operator-api.ts";
-import { NotLeading, Refusal } from "./refusal.ts";
+import { NotLeading, HttpError } from "./refusal.ts";
 import { Relay } from "./relay.ts";
 import { schedulerCall } from "./endpoints/scheduler-api.ts";
 import { type HttpServer, openHttpServer } from "./server.ts";
@@ -50,7 +50,7 @@ const routes: readonly MasterRoute[] = [
   })),
 ];
 
-export interface MasterDoorOptions {
+export interface MasterHttpOptions {
   /** Port 0 selects a free port. */
   readonly listen: HostPort;
   /** The advertised host name. */
@@ -58,21 +58,21 @@ export interface MasterDoorOptions {
   /** Whether a standby relays requests to the leader instead of redirecting them. */
   readonly relay: boolean;
   readonly log: Logger;
-  readonly security?: DoorSecurity | undefined;
+  readonly security?: ServerSecurity | undefined;
   /** Provides the TLS options for connections to other masters. */
-  readonly toMaster?: ToMaster | undefined;
+  readonly toMaster?: MasterTlsProvider | undefined;
   /** Returns undefined until the master has started. Requests are rejected until then. */
   readonly services: () => Omit<MasterServices, "log"> | undefined;
 }
 
-export function openMasterHttp({ listen, hostname, relay, log, security, toMaster, services }: MasterDoorOptions): Promise<HttpServer> {
-  const leaderGate = new ForLeader(relay ? new Relay({ toMaster, isPlainEnough: security?.tls?.isOptional }) : undefined);
+export function openMasterHttp({ listen, hostname, relay, log, security, toMaster, services }: MasterHttpOptions): Promise<HttpServer> {
+  const leaderGate = new LeaderGate(relay ? new Relay({ toMaster, allowsPlaintext: security?.tls?.isOptional }) : undefined);
   const bound = routes.map((route) => ({
     path: route.path,
     isPublic: route.isPublic,
     handle: async (exchange: Exchange) => {
       const present = services();
-      if (present === undefined) throw new Refusal(503, "This master is still starting");
+      if (present === undefined) throw new HttpError(503, "This master is still starting");
       await answer(route, exchange, { ...present, log }, leaderGate);
     },
   }));
@@ -80,9 +80,9 @@ export function openMasterHttp({ listen, hostname, relay, log, security, toMaste
 }
 
 /** Checks leadership before it validates the request (Mesos 1.6). */
-async function answer(route: MasterRoute, exchange: Exchange, services: MasterServices, leaderGate: ForLeader): Promise<void> {
+async function answer(route: MasterRoute, exchange: Exchange, services: MasterServices, leaderGate: LeaderGate): Promise<void> {
   try {
-    if (route.by === "leader" && !(await leaderGate.isHere(services.views, exchange.consumer))) throw new NotLeading();
+    if (route.by === "leader" && !(await leaderGate.isLeading(services.views, exchange.consumer))) throw new NotLeading();
     if (route.methods?.includes(exchange.method) === false) throw notAllowed(route.methods.join(", "));
     await route.answer(exchange, services);
   } catch (error) {
@@ -91,11 +91,11 @@ async function answer(route: MasterRoute, exchange: Exchange, services: MasterSe
   }
 }
 
-function notAllowed(allow: string): Refusal {
-  return new Refusal(405, `Only ${allow} is allowed`, { Allow: allow });
+function notAllowed(allow: string): HttpError {
+  return new HttpError(405, `Only ${allow} is allowed`, { Allow: allow });
 }
 
 /** Serves `/redirect`, for clients that look up the leader before their first request. */
 function toLeader({ rest }: Exchange, { views }: MasterServices): void {
-  throw rest === "" ? redirect(views, "") : new Refusal(404, "Not found: /redirect has no subpaths");
+  throw rest === "" ? redirect(views, "") : new HttpError(404, "Not found: /redirect has no subpaths");
 }

@@ -1,5 +1,5 @@
 /** Content negotiation, with the same rules as in Mesos (Mesos 1.3). */
-import { Refusal } from "./refusal.ts";
+import { HttpError } from "./refusal.ts";
 
 export const JSON_TYPE = "application/json";
 export const PROTOBUF_TYPE = "application/x-protobuf";
@@ -7,48 +7,48 @@ export const RECORDS_TYPE = "application/recordio";
 
 const EITHER = `${JSON_TYPE} or ${PROTOBUF_TYPE}`;
 
-export type MessageForm = typeof JSON_TYPE | typeof PROTOBUF_TYPE;
+export type MessageFormat = typeof JSON_TYPE | typeof PROTOBUF_TYPE;
 
 /** Returns the format of a body from its `Content-Type`. Throws if it is neither JSON nor protobuf. */
-export function formOfBody(contentType: string | undefined): MessageForm {
-  if (contentType === undefined) throw new Refusal(400, `The request has no Content-Type: use ${EITHER}`);
+export function bodyFormat(contentType: string | undefined): MessageFormat {
+  if (contentType === undefined) throw new HttpError(400, `The request has no Content-Type: use ${EITHER}`);
   const type = contentType.split(";")[0]!.trim().toLowerCase();
   if (type === JSON_TYPE || type === PROTOBUF_TYPE) return type;
-  throw new Refusal(415, `This Content-Type is not supported: use ${EITHER}`);
+  throw new HttpError(415, `This Content-Type is not supported: use ${EITHER}`);
 }
 
 /** Chooses the response format from `Accept`, and prefers JSON. Throws if neither format is acceptable. */
-export function formOfAnswer(accept: string | undefined): MessageForm {
+export function acceptedFormat(accept: string | undefined): MessageFormat {
   const ranges = rangesOf(accept ?? "*/*");
   const form = ([JSON_TYPE, PROTOBUF_TYPE] as const).find((type) => allows(ranges, type));
-  if (form === undefined) throw new Refusal(406, `'Accept' must allow ${EITHER}`);
+  if (form === undefined) throw new HttpError(406, `'Accept' must allow ${EITHER}`);
   return form;
 }
 
 /** A message format, and whether the body is a RecordIO stream. A stream names its message format in a separate header. */
-export interface Streamed {
-  readonly form: MessageForm;
+export interface StreamFormat {
+  readonly form: MessageFormat;
   readonly isStream: boolean;
 }
 
 /** Returns the format of a request body. For a RecordIO stream it comes from `Message-Content-Type` (Mesos 13.1). */
-export function formOfRequest(contentType: string | undefined, messageType: string | undefined): Streamed {
+export function requestStreamFormat(contentType: string | undefined, messageType: string | undefined): StreamFormat {
   if (contentType?.trim().toLowerCase() !== RECORDS_TYPE) {
-    const form = formOfBody(contentType);
+    const form = bodyFormat(contentType);
     if (messageType === undefined) return { form, isStream: false };
-    throw new Refusal(415, `'Message-Content-Type' is for bodies of type ${RECORDS_TYPE}`);
+    throw new HttpError(415, `'Message-Content-Type' is for bodies of type ${RECORDS_TYPE}`);
   }
-  if (messageType === undefined) throw new Refusal(400, `The request has no Message-Content-Type: use ${EITHER}`);
-  return { form: formOfBody(messageType), isStream: true };
+  if (messageType === undefined) throw new HttpError(400, `The request has no Message-Content-Type: use ${EITHER}`);
+  return { form: bodyFormat(messageType), isStream: true };
 }
 
 /** Chooses the format of a response. For a RecordIO stream it comes from `Message-Accept`. */
-export function formOfResponse(accept: string | undefined, messageAccept: string | undefined): Streamed {
+export function responseStreamFormat(accept: string | undefined, messageAccept: string | undefined): StreamFormat {
   const ranges = rangesOf(accept ?? "*/*");
   const isStream = !allows(ranges, JSON_TYPE) && !allows(ranges, PROTOBUF_TYPE) && allows(ranges, RECORDS_TYPE);
-  if (isStream) return { form: formOfAnswer(messageAccept), isStream };
-  if (messageAccept !== undefined) throw new Refusal(406, `'Message-Accept' is valid only if 'Accept' selects ${RECORDS_TYPE}`);
-  return { form: formOfAnswer(accept), isStream };
+  if (isStream) return { form: acceptedFormat(messageAccept), isStream };
+  if (messageAccept !== undefined) throw new HttpError(406, `'Message-Accept' is valid only if 'Accept' selects ${RECORDS_TYPE}`);
+  return { form: acceptedFormat(accept), isStream };
 }
 
 interface Range {

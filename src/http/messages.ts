@@ -5,10 +5,10 @@ import { type DecodingSteps, DecodeTurns, Undecoded } from "../async/decode-turn
 import { limits } from "../model/limits.ts";
 import { encoded, type Encoder } from "../wire/encoded.ts";
 import { decodeJsonInSteps, encodeJson, type MessageType } from "../wire/json/index.ts";
-import { decodeGently, SteppedReader } from "../wire/protobuf-steps.ts";
+import { decodeAdaptively, SteppedReader } from "../wire/protobuf-steps.ts";
 import { encodeRecord } from "../wire/recordio.ts";
-import { JSON_TYPE, type MessageForm } from "./media-types.ts";
-import { Refusal } from "./refusal.ts";
+import { JSON_TYPE, type MessageFormat } from "./media-types.ts";
+import { HttpError } from "./refusal.ts";
 import { charge } from "./body.ts";
 import type { Exchange } from "./exchange.ts";
 
@@ -23,7 +23,7 @@ const turns = new DecodeTurns(systemClock);
 export function decodeMessage<T>(
   exchange: Exchange,
   type: Codec<T>,
-  form: MessageForm,
+  form: MessageFormat,
   body: Uint8Array,
   maxElements: number = limits.callWords,
 ): Promise<T> {
@@ -40,7 +40,7 @@ export function decodeMessage<T>(
 
 function* decoding<T>(
   type: Codec<T>,
-  form: MessageForm,
+  form: MessageFormat,
   body: Uint8Array,
   maxElements: number,
   onRead: (maxElements: number) => void,
@@ -48,15 +48,15 @@ function* decoding<T>(
   try {
     if (form === JSON_TYPE) return yield* decodeJsonInSteps(type, body, maxElements, onRead);
     const reader = new SteppedReader(body, maxElements);
-    const message = yield* decodeGently(type, reader);
+    const message = yield* decodeAdaptively(type, reader);
     onRead(maxElements - reader.left);
     return message;
   } catch (error) {
-    throw new Refusal(400, `The body cannot be read as ${form === JSON_TYPE ? "JSON" : "protobuf"}: ${(error as Error).message}`);
+    throw new HttpError(400, `The body cannot be read as ${form === JSON_TYPE ? "JSON" : "protobuf"}: ${(error as Error).message}`);
   }
 }
 
 /** Encodes a message as a RecordIO record. */
-export function encodeRecordOf<T>(type: Codec<T>, form: MessageForm, message: T): Uint8Array {
+export function encodeRecordOf<T>(type: Codec<T>, form: MessageFormat, message: T): Uint8Array {
   return encodeRecord(form === JSON_TYPE ? encodeJson(type, message) : encoded(type, message));
 }

@@ -2,17 +2,17 @@ import type { HttpServer } from "./server.ts";
 import type { HostPort } from "../model/host-port.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 
-export interface WantedPort {
+export interface PortRequest {
   readonly listen: HostPort;
   /** Whether only this port is acceptable, with no fallback. */
   readonly isPortFixed: boolean;
   /** The previously used port, where clients may still look for the server. It is tried first unless the port is fixed. */
-  readonly before?: number | undefined;
+  readonly previousPort?: number | undefined;
 }
 
 /** Opens the server and, unless the port is fixed, falls back to a free port, so that several daemons can share a host by default. */
 export async function openOnPort(
-  { listen, isPortFixed, before = listen.port }: WantedPort,
+  { listen, isPortFixed, previousPort: before = listen.port }: PortRequest,
   open: (listen: HostPort) => Promise<HttpServer>,
   log: Logger,
 ): Promise<HttpServer> {

@@ -7,32 +7,32 @@
  */
 import { isIp } from "../model/host-port.ts";
 import type { Exchange } from "./exchange.ts";
-import { Refusal } from "./refusal.ts";
+import { HttpError } from "./refusal.ts";
 
 /** Requests that change nothing. */
 const SAFE_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 
 /** Throws an `HttpError` for a forbidden cross-site request. `hostname` is the advertised name; `isLocal` means listening on loopback only. */
-export function refuseForeignPages(exchange: Exchange, { hostname, isLocal }: { readonly hostname: string; readonly isLocal: boolean }): void {
+export function rejectCrossSiteRequests(exchange: Exchange, { hostname, isLocal }: { readonly hostname: string; readonly isLocal: boolean }): void {
   const host = exchange.header("host")?.toLowerCase();
   if (isLocal && host !== undefined && !isOwnName(nameOf(host), hostname)) {
-    throw new Refusal(403, `This loopback address does not serve the host name ${nameOf(host)}: use localhost, or set --advertise-host`);
+    throw new HttpError(403, `This loopback address does not serve the host name ${nameOf(host)}: use localhost, or set --advertise-host`);
   }
-  if (isLocal && isCrossSiteScript(exchange)) throw new Refusal(403, "Cross-site script requests are not allowed on a loopback address");
+  if (isLocal && isCrossSiteScript(exchange)) throw new HttpError(403, "Cross-site script requests are not allowed on a loopback address");
   const origin = exchange.header("origin");
   if (origin === undefined || SAFE_METHODS.has(exchange.method)) return;
   if (!URL.canParse(origin) || new URL(origin).host !== host?.replace(/:(80|443)$/, "")) {
-    throw new Refusal(403, `Cross-origin requests from ${origin} may not change anything`);
+    throw new HttpError(403, `Cross-origin requests from ${origin} may not change anything`);
   }
 }
 
 /** Rejects cross-origin script requests that carry credentials. Call it after authentication. */
-export function refuseForeignScripts(exchange: Exchange): void {
+export function rejectCrossOriginScripts(exchange: Exchange): void {
   if (exchange.caller.principal === "") return;
   // Another port or subdomain is the same site, and a task can serve a page there.
   const isOtherOrigin = ["cross-site", "same-site"].includes(exchange.header("sec-fetch-site") ?? "");
   if (isOtherOrigin && (exchange.header("sec-fetch-dest") === "script" || exchange.target.query.has("jsonp")))
-    throw new Refusal(403, "Cross-origin script requests are not allowed with credentials");
+    throw new HttpError(403, "Cross-origin script requests are not allowed with credentials");
 }
 
 function isCrossSiteScript(exchange: Exchange): boolean {

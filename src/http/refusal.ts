@@ -1,11 +1,11 @@
 /** An error response with a status, a human-readable message and headers. Handlers throw it, and the server sends it. */
-export class Refusal extends Error {
+export class HttpError extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
 
   constructor(status: number, message: string, headers: Readonly<Record<string, string>> = {}) {
     super(message);
-    this.name = "Refusal";
+    this.name = "HttpError";
     this.status = status;
     this.headers = headers;
   }
@@ -20,8 +20,8 @@ export class NotLeading extends Error {
 }
 
 /** The caller holds its whole share of a pool (13.17). The request had no effect, and clients retry after a 503. */
-export function shareExceeded(what: string, headers: Readonly<Record<string, string>> = {}): Refusal {
-  return new Refusal(503, `This caller has used up its share of ${what}: try again when its other requests have ended`, {
+export function shareExceeded(what: string, headers: Readonly<Record<string, string>> = {}): HttpError {
+  return new HttpError(503, `This caller has used up its share of ${what}: try again when its other requests have ended`, {
     "Retry-After": "1",
     ...headers,
   });

@@ -8,11 +8,11 @@ import { type ConnectionOptions, connect as connectSecurely } from "node:tls";
 import { systemClock } from "../async/clock.ts";
 import { type Caller, grantText, KINDS } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
-import type { ToMaster } from "../ports/door-security.ts";
+import type { MasterTlsProvider } from "../ports/door-security.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 import { CALLER_HEADER, type Exchange } from "./exchange.ts";
-import { Refusal } from "./refusal.ts";
-import { wholeStream } from "./whole-stream.ts";
+import { HttpError } from "./refusal.ts";
+import { withLastChunk } from "./whole-stream.ts";
 import { Shares } from "../base/shares.ts";
 
 /** Marks a relayed request in the `Via` header, so that it is not relayed again. */
@@ -33,9 +33,9 @@ const CONNECT_TIMEOUT_MS = 5_000;
 
 export interface RelayOptions {
   /** Absent if the masters use plain HTTP. */
-  readonly toMaster?: ToMaster | undefined;
+  readonly toMaster?: MasterTlsProvider | undefined;
   /** Allows a fallback to plain HTTP if the leader does not support TLS. */
-  readonly isPlainEnough?: boolean | undefined;
+  readonly allowsPlaintext?: boolean | undefined;
 }
 
 export class Relay {
@@ -47,7 +47,7 @@ export class Relay {
   }
 
   /** Reserves a relay slot until the exchange ends. Returns false if the client must be redirected instead. */
-  takes(exchange: Exchange): boolean {
+  tryReserve(exchange: Exchange): boolean {
     const { consumer } = exchange;
     if (exchange.header("via")?.includes(VIA) === true || !this.#open.tryAcquire(consumer)) return false;
     exchange.onEnd(() => this.#open.release(consumer));
@@ -55,7 +55,7 @@ export class Relay {
   }
 
   /** Starts relaying, and resolves to a function that ends the response. Rejects with an `HttpError` if the leader is unreachable. */
-  async pass(exchange: Exchange, { hostname, ip, port }: Address): Promise<() => void> {
+  async forward(exchange: Exchange, { hostname, ip, port }: Address): Promise<() => void> {
     const body = await exchange.body();
     const grant = exchange.caller.relayText?.() ?? grantOf(exchange.caller);
     const leader = await this.#connectToLeader(hostname || ip || "", port ?? 0, grant !== undefined);
@@ -65,23 +65,23 @@ export class Relay {
     leader.write(headOf(exchange, grant, body.length), "latin1");
     leader.write(body, exchange.bodyMemory.retain());
     // Do not pipe `leader` directly: an error on it would close the client's connection before the remaining data is sent.
-    pipeline(wholeStream(leader), client, end);
+    pipeline(withLastChunk(leader), client, end);
     return end;
   }
 
   /** `withCertificate` presents this master's certificate, which makes the leader trust the caller header. */
   async #connectToLeader(host: string, port: number, withCertificate: boolean): Promise<Socket> {
-    const { toMaster, isPlainEnough = true } = this.#options;
+    const { toMaster, allowsPlaintext: isPlainEnough = true } = this.#options;
     const tls = toMaster?.(withCertificate);
     if (tls === undefined) {
-      if (!isPlainEnough) throw new Refusal(503, "This master has no certificate yet; try again");
+      if (!isPlainEnough) throw new HttpError(503, "This master has no certificate yet; try again");
       return openSocket(host, port);
     }
     try {
       return await openSocket(host, port, tls);
     } catch (error) {
       // Fall back only if the leader responded with something other than TLS.
-      if (!isPlainEnough || !/^(EPROTO|ERR_SSL_)/.test(String((error as Refusal).cause))) throw error;
+      if (!isPlainEnough || !/^(EPROTO|ERR_SSL_)/.test(String((error as HttpError).cause))) throw error;
       return openSocket(host, port);
     }
   }
@@ -112,7 +112,7 @@ function openSocket(host: string, port: number, tls?: ConnectionOptions): Promis
     socket.once(tls === undefined ? "connect" : "secureConnect", () => (cancel(), resolve(socket)));
     socket.on("error", ({ message, code }: NodeJS.ErrnoException) => {
       cancel();
-      reject(Object.assign(new Refusal(503, `The leader cannot be reached from here: ${message}`), { cause: code }));
+      reject(Object.assign(new HttpError(503, `The leader cannot be reached from here: ${message}`), { cause: code }));
     });
   });
 }

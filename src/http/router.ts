@@ -1,6 +1,6 @@
 /** Routes a path by its longest matching prefix, as Mesos does. The path may start with the daemon's name. */
 
-export interface Found<R> {
+export interface RouteMatch<R> {
   readonly route: R;
   /** The part of the path after the route: "ads" in `/weights/ads`. */
   readonly rest: string;
@@ -19,7 +19,7 @@ export class Router<R extends { readonly path: string }> {
     this.#maxDepth = Math.max(0, ...routes.map(({ path }) => path.split("/").length - 1));
   }
 
-  find(path: string): Found<R> | undefined {
+  find(path: string): RouteMatch<R> | undefined {
     const parts = partsOf(path);
     if (parts === undefined) return undefined;
     const segments = parts[0] === this.#daemon ? parts.slice(1) : parts;

@@ -2,20 +2,20 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
-import { openFilesAllowed } from "../files/open-files.ts";
-import { silentPeers } from "../files/silent-peers.ts";
+import { openFileLimit } from "../files/open-files.ts";
+import { deadPeers } from "../files/silent-peers.ts";
 import { type HostPort, hostPort, isLoopback } from "../model/host-port.ts";
-import { NAMELESS } from "../model/nameless.ts";
+import { AUTHENTICATION_REQUIRED } from "../model/nameless.ts";
 import { limits } from "../model/limits.ts";
 import { HTTPS_ONLY } from "../model/sdk-http.ts";
 import { ANONYMOUS } from "../model/caller.ts";
-import type { DoorSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/door-security.ts";
 import { openSecurePort, type SecurePort } from "../wire/secure-port.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Connections } from "./connections.ts";
 import { Exchange } from "./exchange.ts";
-import { refuseForeignPages, refuseForeignScripts } from "./pages.ts";
-import { Refusal } from "./refusal.ts";
+import { rejectCrossSiteRequests, rejectCrossOriginScripts } from "./pages.ts";
+import { HttpError } from "./refusal.ts";
 import { Router } from "./router.ts";
 import { MemoryPool } from "../async/memory-pool.ts";
 import { Shares } from "../base/shares.ts";
@@ -48,12 +48,12 @@ export interface HttpServerOptions {
   readonly routes: readonly Route[];
   readonly log: Logger;
   /** If absent, the server uses neither authentication nor TLS. */
-  readonly security?: DoorSecurity | undefined;
+  readonly security?: ServerSecurity | undefined;
   /** The timeout for receiving the headers of a request. */
   readonly headersMs?: number;
 }
 
-const OPEN: DoorSecurity = { callerOf: () => ANONYMOUS };
+const OPEN: ServerSecurity = { callerOf: () => ANONYMOUS };
 
 export interface HttpServer {
   /** 0 for a Unix domain socket. */
@@ -67,7 +67,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
   let secured: SecurePort | undefined;
   const distrust: SecurePort["distrust"] = (peer) => secured?.distrust(peer);
   const router = new Router(daemon, routes);
-  const connectionLimit = Math.min(limits.connections, Math.floor(openFilesAllowed() * limits.httpConnectionsShare));
+  const connectionLimit = Math.min(limits.connections, Math.floor(openFileLimit() * limits.httpConnectionsShare));
   // Evict idle connections before the hard limit, at which every new connection is dropped.
   const connections = new Connections(Math.floor(connectionLimit * 0.9));
   const isUnix = "path" in listen;
@@ -75,14 +75,14 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
   const shared = { connections, memory: new MemoryPool(pools.requestMemory), streams, files: new Shares(Math.ceil(connectionLimit / 3)), isUnix };
   const addressing = { hostname, isLocal: !isUnix && isLoopback(listen.host) };
   const serve = async (exchange: Exchange): Promise<void> => {
-    if (exchange.isCutOff) return;
+    if (exchange.isDisconnected) return;
     try {
-      refuseForeignPages(exchange, addressing);
+      rejectCrossSiteRequests(exchange, addressing);
       const found = exchange.identify(security, distrust);
       if (found !== undefined) await found;
       exchange.admit();
       if (exchange.caller.kind !== "anybody") secured?.identified(exchange.peer);
-      refuseForeignScripts(exchange);
+      rejectCrossOriginScripts(exchange);
       await dispatch(exchange, router);
     } catch (thrown) {
       sendError(exchange, thrown, log);
@@ -97,7 +97,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
     headersTimeout: headersMs,
     connectionsCheckingInterval: headersMs / 2,
     maxHeaderSize: limits.requestHeadersBytes,
-    // TCP keepalive detects a dead peer only on an idle connection. `silentPeers` covers the others.
+    // TCP keepalive detects a dead peer only on an idle connection. `deadPeers` covers the others.
     keepAlive: true,
     keepAliveInitialDelay: 20_000,
     noDelay: true,
@@ -134,7 +134,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
   }
   const { port } = isUnix ? { port: 0 } : (secured ?? (server.address() as { readonly port: number }));
   const deadPeerTimer = setInterval(
-    () => void (!isUnix && connections.areBusy && silentPeers(port).then((peers) => connections.endThose(peers))),
+    () => void (!isUnix && connections.hasOpenRequests && deadPeers(port).then((peers) => connections.closePeers(peers))),
     limits.silentPeersMs,
   );
   deadPeerTimer.unref();
@@ -174,21 +174,21 @@ function onPlainRefused(socket: Socket): void {
 
 async function dispatch(exchange: Exchange, router: Router<Route>): Promise<void> {
   const found = router.find(exchange.target.path);
-  if (found === undefined) throw new Refusal(404, `Not found: ${exchange.target.path}`);
-  if (exchange.caller.kind === "anybody" && found.route.isPublic !== true) throw new Refusal(401, NAMELESS.message, CHALLENGE);
+  if (found === undefined) throw new HttpError(404, `Not found: ${exchange.target.path}`);
+  if (exchange.caller.kind === "anybody" && found.route.isPublic !== true) throw new HttpError(401, AUTHENTICATION_REQUIRED.message, CHALLENGE);
   exchange.rest = found.rest;
   await found.route.handle(exchange);
 }
 
 function sendError(exchange: Exchange, thrown: unknown, log: Logger): void {
-  if (thrown instanceof Refusal) return exchange.refuse(thrown);
+  if (thrown instanceof HttpError) return exchange.refuse(thrown);
   const error = toMesarchError(thrown);
   const isBug = error.code === "internal";
   if (isBug) log.error("an HTTP request failed", { path: exchange.target.path, error });
-  if (exchange.isAnswered) {
+  if (exchange.hasResponded) {
     // The response has started, so the client only sees the connection close.
     if (!isBug) log.warn("an HTTP response was cut short", { path: exchange.target.path, error });
-    return exchange.breakOff();
+    return exchange.abort();
   }
   exchange.answer(
     errorTable[error.code].http,

@@ -4,20 +4,20 @@ import type { Socket } from "node:net";
 /** For each connection, a promise that resolves when its last turn ends. */
 const lastTurns = new WeakMap<Socket, Promise<void>>();
 
-export class Turn implements Disposable {
+export class RequestTurn implements Disposable {
   /** Resolves when all earlier turns have ended. */
-  readonly comes: Promise<void>;
+  readonly ready: Promise<void>;
   readonly #end: () => void;
 
   constructor(socket: Socket) {
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.comes = lastTurns.get(socket) ?? Promise.resolve();
+    this.ready = lastTurns.get(socket) ?? Promise.resolve();
     this.#end = resolve;
     lastTurns.set(socket, promise);
   }
 
   [Symbol.dispose](): void {
     // Releasing a turn early must not let later requests overtake earlier ones.
-    void this.comes.then(this.#end);
+    void this.ready.then(this.#end);
   }
 }

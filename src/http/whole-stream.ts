@@ -4,7 +4,7 @@
  */
 
 /** `response` is the raw bytes, including the headers. It passes through unchanged if it is not a subscription or stops inside a record. */
-export async function* wholeStream(response: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+export async function* withLastChunk(response: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let head = "";
   let chunks: ChunkTracker | undefined;
   try {

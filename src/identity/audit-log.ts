@@ -1,6 +1,6 @@
 /** Audits changes and denied requests, as JSON lines in a dedicated file. Denials also go to the daemon's log. */
 import { ANONYMOUS } from "../model/caller.ts";
-import type { DoorSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/door-security.ts";
 import { LogFile } from "../telemetry/logs/log-file.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Repeats } from "../telemetry/logs/repeats.ts";
@@ -9,7 +9,11 @@ import { Repeats } from "../telemetry/logs/repeats.ts";
 const MAX_FIELD_LENGTH = 2_000;
 
 /** Auditing never blocks a call: lines that cannot be written are dropped, and their count is logged. Throws if the file cannot be opened. */
-export function openAuditLog(path: string, log: Pick<Logger, "warn">, onRotation: (reopen: () => void) => void): NonNullable<DoorSecurity["audit"]> {
+export function openAuditLog(
+  path: string,
+  log: Pick<Logger, "warn">,
+  onRotation: (reopen: () => void) => void,
+): NonNullable<ServerSecurity["audit"]> {
   const onDropped = (lines: number): void => log.warn("audit log lines were dropped: they could not be written", { lines });
   const file = new LogFile({ target: path, onDropped });
   onRotation(() => {
@@ -33,7 +37,7 @@ export function openAuditLog(path: string, log: Pick<Logger, "warn">, onRotation
 }
 
 /** Wraps `audit` to also log denials. A repeated denial is logged once a minute, with the number of repeats. */
-export function tellRefusals(log: Pick<Logger, "info">, audit: DoorSecurity["audit"]): NonNullable<DoorSecurity["audit"]> {
+export function logDenials(log: Pick<Logger, "info">, audit: ServerSecurity["audit"]): NonNullable<ServerSecurity["audit"]> {
   const repeats = new Repeats();
   return (caller, from) => {
     const record = audit?.(caller, from);
@@ -51,7 +55,7 @@ export function tellRefusals(log: Pick<Logger, "info">, audit: DoorSecurity["aud
 }
 
 /** Adds auditing to a server's security settings, even if the server does not authenticate callers. */
-export function audited(security: DoorSecurity | undefined, audit: DoorSecurity["audit"]): DoorSecurity | undefined {
+export function audited(security: ServerSecurity | undefined, audit: ServerSecurity["audit"]): ServerSecurity | undefined {
   return audit === undefined ? security : { callerOf: () => ANONYMOUS, ...security, audit };
 }
 

@@ -3,7 +3,7 @@ import { type Clock, systemClock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
 import { ANONYMOUS, type EdgeCaller, STRANGER } from "../model/caller.ts";
 import { type Revocations, revokedReason } from "../model/revocations.ts";
-import type { DoorSecurity, Presented } from "../ports/door-security.ts";
+import type { ServerSecurity, PresentedCredentials } from "../ports/door-security.ts";
 import { CertificateCallers, type CertificateChecks } from "./certificate-callers.ts";
 import { type Credential, passwordCaller } from "./password-callers.ts";
 import { type ReadToken, TokenCallers } from "./token-callers.ts";
@@ -22,7 +22,7 @@ export interface AuthenticationOptions {
   readonly clock?: Clock;
 }
 
-export function authentication(options: AuthenticationOptions): DoorSecurity["callerOf"] {
+export function authentication(options: AuthenticationOptions): ServerSecurity["callerOf"] {
   const { isRequired, credentials = () => new Map(), tokens = [], material, revocations, clock = systemClock } = options;
   const revoked: CertificateChecks["revoked"] = (grant, credential) => {
     const known = revocations?.();
@@ -31,7 +31,7 @@ export function authentication(options: AuthenticationOptions): DoorSecurity["ca
   };
   const byToken = new TokenCallers(tokens, revoked, clock);
   const byCertificate = new CertificateCallers({ material, revoked, now: () => clock.wall() });
-  return ({ certificate, handshake, distrust, authorization, onBehalfOf, peer }: Presented) => {
+  return ({ certificate, handshake, distrust, authorization, onBehalfOf, peer }: PresentedCredentials) => {
     const [, scheme = "", rest = ""] = /^(\w+) +(.*)$/s.exec(authorization?.trim() ?? "") ?? [];
     if (/^basic$/i.test(scheme)) return passwordCaller(credentials, rest);
     if (/^bearer$/i.test(scheme)) return byToken.callerOf(rest.trim(), peer).then(checked);

@@ -67,7 +67,7 @@ function authorityExtensions(): Extension[] {
   return [new BasicConstraintsExtension(true, undefined, true), new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true)];
 }
 
-export interface Issued {
+export interface CertificateSpec {
   readonly grant: Grant;
   /** The subject's host names and addresses, for clients that verify the host name. */
   readonly hosts: readonly string[];
@@ -77,7 +77,7 @@ export interface Issued {
 }
 
 /** Issues a certificate in PEM for a signing request. Rejects if the request is not signed with its own key. */
-export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts, days, uris = [] }: Issued, now: number): Promise<string> {
+export async function issue(issuer: Issuer, request: Uint8Array, { grant, hosts, days, uris = [] }: CertificateSpec, now: number): Promise<string> {
   const parsed = parseRequest(request);
   if (!(await parsed.verify())) throw new Error("the certificate request is not signed with its own key");
   const names = hosts.map((host) => (isIp(host) ? ({ type: "ip", value: host } as const) : ({ type: "dns", value: host } as const)));

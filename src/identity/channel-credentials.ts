@@ -6,7 +6,7 @@ import { certificateError } from "../base/connection-trouble.ts";
 import { memoized } from "../base/memoized.ts";
 import type { Kind } from "../model/caller.ts";
 import { isIp } from "../model/host-port.ts";
-import type { TlsMaterial, ToMaster } from "../ports/door-security.ts";
+import type { TlsMaterial, MasterTlsProvider } from "../ports/door-security.ts";
 import { expectServer } from "./certificate-grants.ts";
 
 export interface IdentityCredentials {
@@ -72,7 +72,7 @@ export function identityCredentials({ material, server, isOptional = () => false
 }
 
 /** The equivalent of `identityCredentials` for TLS connections that are not gRPC channels. */
-export function toMaster(material: IdentityCredentials["material"]): ToMaster {
+export function masterTlsOptions(material: IdentityCredentials["material"]): MasterTlsProvider {
   const checkServerIdentity = expectServer("master");
   return (withClientCertificate) => {
     const now = material();

@@ -84,7 +84,7 @@ export class ClusterAuthority implements Identities, Disposable {
   }
 
   /** Reloads the CA and renews this master's certificate if needed. Call it when the stored CA may have changed, or on becoming leader. */
-  look(): void {
+  check(): void {
     this.#scheduleCheck(CHECK_INTERVAL_MS);
     this.#enqueue(() => this.#refresh()).then(
       () => (this.#lastWarning = ""),
@@ -99,7 +99,7 @@ export class ClusterAuthority implements Identities, Disposable {
 
   #scheduleCheck(ms: number): void {
     this.#cancelCheck();
-    this.#cancelCheck = this.#options.clock.after(ms, () => this.look());
+    this.#cancelCheck = this.#options.clock.after(ms, () => this.check());
   }
 
   /** Resolves when this master has its first certificate. */

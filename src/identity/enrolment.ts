@@ -130,7 +130,7 @@ function fetchPinnedCa(address: string, wanted: readonly string[]): Promise<stri
 }
 
 /** Whether the token is unexpired and names only CAs that the identity does not trust. */
-export function isOfOther(token: string, { authorities }: Identity, now: number): boolean {
+export function isForOtherCa(token: string, { authorities }: Identity, now: number): boolean {
   const claims = claimsOf(token.trim());
   return claims !== undefined && claims.until > now && !certificatesOf(authorities).some(({ raw }) => claims.ca.includes(fingerprint(raw)));
 }

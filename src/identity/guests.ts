@@ -2,35 +2,35 @@
 import { valueLines } from "../base/value-lines.ts";
 import { type Checked, refuse } from "../model/checked.ts";
 import type { Grant, Kind } from "../model/caller.ts";
-import { readWritten, type Written } from "../model/written.ts";
+import { readConfigTree, type ConfigNode } from "../model/written.ts";
 import type { Credential } from "./authentication.ts";
 
 /** Agents and masters cannot be guests: they authenticate with certificates. */
 const KINDS: readonly Kind[] = ["framework", "viewer", "operator", "admin"];
 export const GUEST_MEMBERS = ["kind", "roles", "users"] as const;
-type GuestFields = { readonly [M in (typeof GUEST_MEMBERS)[number]]?: Written };
+type GuestFields = { readonly [M in (typeof GUEST_MEMBERS)[number]]?: ConfigNode };
 
 /** Builds a guest's grant. The kind defaults to `framework`. */
 export function guest(principal: string, { kind, roles, users }: GuestFields): Grant {
   const kindName = kind?.text() ?? "framework";
-  const known = KINDS.find((each) => each === kindName) ?? kind!.wrong(`must be one of ${KINDS.join(", ")}`);
+  const known = KINDS.find((each) => each === kindName) ?? kind!.fail(`must be one of ${KINDS.join(", ")}`);
   const [inRoles, asUsers] = [roles, users].map((list) => list?.items().map((each) => each.text()));
   return { principal, kind: known, isGuest: true, ...(inRoles && { roles: inRoles }), ...(asUsers && { users: asUsers }) };
 }
 
 /** Parses the Mesos format, `{"credentials": [{"principal": …, "secret": …}]}`, extended with `kind`, `roles` and `users`. */
 export function readCredentials(value: unknown): Checked<ReadonlyMap<string, Credential>> {
-  return readWritten(value, (whole) => {
+  return readConfigTree(value, (whole) => {
     const { credentials } = whole.members(["credentials"]);
-    const entries = (credentials ?? whole.wrong("credentials is missing")).items().map((entry) => {
+    const entries = (credentials ?? whole.fail("credentials is missing")).items().map((entry) => {
       const { principal, secret, ...fields } = entry.members(["principal", "secret", ...GUEST_MEMBERS]);
       const [name, password] = [principal?.text(), secret?.text()];
-      if (!name) return entry.wrong("principal is missing");
-      return { entry, name, secret: password || entry.wrong("secret is missing"), grant: guest(name, fields) };
+      if (!name) return entry.fail("principal is missing");
+      return { entry, name, secret: password || entry.fail("secret is missing"), grant: guest(name, fields) };
     });
     const known = new Map<string, Credential>();
     for (const { entry, name, ...credential } of entries) {
-      if (known.has(name)) entry.wrong("an earlier entry has the same principal");
+      if (known.has(name)) entry.fail("an earlier entry has the same principal");
       known.set(name, credential);
     }
     return known;

@@ -3,7 +3,7 @@ import { printable } from "../base/printable.ts";
 import type { Grant } from "../model/caller.ts";
 import { accept, type Checked, refuse } from "../model/checked.ts";
 import { newNameError } from "../model/ids.ts";
-import { readWritten, type Written } from "../model/written.ts";
+import { readConfigTree, type ConfigNode } from "../model/written.ts";
 import { guest, GUEST_MEMBERS } from "./guests.ts";
 
 export type Claims = Readonly<Record<string, unknown>>;
@@ -56,7 +56,7 @@ function principalName(claims: Claims, claim: string): Checked<string> {
 }
 
 function grantFromOwnClaim(principal: string, { mesarch = {} }: Claims): Checked<Grant> {
-  const grant = readWritten(mesarch, (whole) => guest(principal, whole.members(GUEST_MEMBERS)));
+  const grant = readConfigTree(mesarch, (whole) => guest(principal, whole.members(GUEST_MEMBERS)));
   return grant.ok ? grant : refuse(`its claim mesarch is not valid: ${grant.error}`);
 }
 
@@ -108,11 +108,11 @@ export function matchesWildcard(pattern: string, text: string): boolean {
 
 /** Reads `{"rules": [{"claim": "groups", "value": "ads", "kind": "framework", "roles": […], "users": […]}]}`. */
 export function readClaimRules(value: unknown): Checked<readonly ClaimRule[]> {
-  return readWritten(value, (whole) => (whole.members(["rules"]).rules ?? whole.wrong("rules is missing")).items().map(readClaimRule));
+  return readConfigTree(value, (whole) => (whole.members(["rules"]).rules ?? whole.fail("rules is missing")).items().map(readClaimRule));
 }
 
-function readClaimRule(rule: Written): ClaimRule {
+function readClaimRule(rule: ConfigNode): ClaimRule {
   const { claim, value, ...granted } = rule.members(["claim", "value", ...GUEST_MEMBERS]);
   const { kind, roles, users } = guest("", granted);
-  return { claim: claim?.text() || rule.wrong("claim is missing"), value: value?.text() || rule.wrong("value is missing"), kind, roles, users };
+  return { claim: claim?.text() || rule.fail("claim is missing"), value: value?.text() || rule.fail("value is missing"), kind, roles, users };
 }

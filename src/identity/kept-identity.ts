@@ -10,7 +10,7 @@ import { loadIdentity, saveIdentity } from "./identity-file.ts";
 import { hasKeyIdentifiers } from "./key-identifiers.ts";
 import { type Identity, identityText, isDue } from "./own-identity.ts";
 
-export interface KeptIdentityOptions {
+export interface StoredIdentityOptions {
   readonly path: string;
   /** Returns the current addresses of the masters that can renew the certificate. Default: none. */
   readonly masters?: () => readonly string[];
@@ -25,8 +25,8 @@ export interface KeptIdentityOptions {
 const CHECK_INTERVAL_MS = 60 * 60_000;
 const RETRY_MS = 5_000;
 
-export class KeptIdentity {
-  readonly #options: KeptIdentityOptions;
+export class StoredIdentity {
+  readonly #options: StoredIdentityOptions;
   readonly #clock: Clock;
   #identity: Identity | undefined;
   #material: TlsMaterial | undefined;
@@ -39,7 +39,7 @@ export class KeptIdentity {
   #isRevocationChecked = false;
 
   /** Throws `invalid` if the file is invalid, or is missing and there is no token. Renewal continues until this object is garbage-collected. */
-  constructor(options: KeptIdentityOptions) {
+  constructor(options: StoredIdentityOptions) {
     this.#options = options;
     this.#clock = options.clock ?? backgroundClock;
     this.#read();
@@ -86,11 +86,11 @@ export class KeptIdentity {
   }
 
   #check(): void {
-    this.#checking = this.#renewIfNeeded().then((next) => KeptIdentity.#scheduleCheck(new WeakRef(this), this.#clock, next));
+    this.#checking = this.#renewIfNeeded().then((next) => StoredIdentity.#scheduleCheck(new WeakRef(this), this.#clock, next));
   }
 
   /** This is static so that the timer's closure does not capture `this`, which would prevent garbage collection. */
-  static #scheduleCheck(reference: WeakRef<KeptIdentity>, clock: Clock, ms: number): void {
+  static #scheduleCheck(reference: WeakRef<StoredIdentity>, clock: Clock, ms: number): void {
     clock.after(ms, () => {
       const instance = reference.deref();
       if (instance !== undefined) instance.#check();
@@ -136,7 +136,7 @@ export class KeptIdentity {
       present !== undefined && !isDue(present, now) && (this.#options.needsKeyIdentifiers !== true || hasKeyIdentifiers(present.chain));
     if (token === undefined && isCurrent) return undefined;
     // Loaded lazily, because most processes never need it.
-    const { enrolByToken, isOfOther, renew } = await loadEnrolment();
+    const { enrolByToken, isForOtherCa: isOfOther, renew } = await loadEnrolment();
     // The cluster's CA was reset, so the masters no longer accept the current certificate.
     if (present !== undefined && token !== undefined && isOfOther(token, present, now)) return enrolByToken(masters(), token, present.key);
     if (present !== undefined && token !== undefined && !this.#isRevocationChecked && now < present.until) {

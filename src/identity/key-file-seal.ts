@@ -4,8 +4,8 @@ import type { TaskSeal } from "../ports/task-seal.ts";
 import { type TaskRecord, TaskSecrets } from "../wire/gen/mesarch/v1/registry.ts";
 import { Credential, type Secret, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { hasSecrets } from "../model/secrets.ts";
-import { withFields } from "../model/with-fields.ts";
-import { decrypted, encrypted, keyOf } from "./sealed.ts";
+import { mapFields } from "../model/with-fields.ts";
+import { decrypted, encrypted, deriveKey } from "./sealed.ts";
 
 /** The salt is fixed, not per cluster, because all masters need the same key before they have read the registry. */
 const SALT = Buffer.from("secrets of tasks");
@@ -29,7 +29,7 @@ export class KeyFileSeal implements TaskSeal {
 
   /** `keyFile` is the contents of the key file. */
   static async of(keyFile: string): Promise<KeyFileSeal> {
-    return new KeyFileSeal(await keyOf(keyFile, SALT));
+    return new KeyFileSeal(await deriveKey(keyFile, SALT));
   }
 
   sealed(record: TaskRecord): TaskRecord {
@@ -64,12 +64,12 @@ export class KeyFileSeal implements TaskSeal {
 
 /** Maps the secrets in environment variables, volumes and image credentials. */
 function withSecrets(info: TaskInfo, change: Change): TaskInfo {
-  return withFields(info, (name, value) => (name === "secret" || name === "config" ? change(value as Secret) : value));
+  return mapFields(info, (name, value) => (name === "secret" || name === "config" ? change(value as Secret) : value));
 }
 
 /** Maps the legacy Mesos image credentials, which are not `Secret`s. They are stored last, because older rows were sealed without them. */
 function withCredentials(info: TaskInfo, change: Change): TaskInfo {
   const changed = (credential: Credential): Credential =>
     Credential.decode(change({ value: { data: Credential.encode(credential).finish() } }).value?.data ?? new Uint8Array());
-  return withFields(info, (name, value) => (name === "credential" ? changed(value as Credential) : value));
+  return mapFields(info, (name, value) => (name === "credential" ? changed(value as Credential) : value));
 }

@@ -6,7 +6,7 @@ import { expectServer } from "./certificate-grants.ts";
 const TIMEOUT_MS = 5_000;
 
 /** `at` is the address that executors connect to, and `ca` has the CA certificates that they receive, in PEM. */
-export function isKnownAsAgent(at: HostPort, ca: string): Promise<boolean> {
+export function isTrustedAsAgent(at: HostPort, ca: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ ...at, ca, checkServerIdentity: expectServer("agent"), timeout: TIMEOUT_MS });
     const settle = (isAccepted: boolean): void => {

@@ -13,7 +13,7 @@ const derive = promisify<string, Buffer, number, typeof COST, Buffer>(scrypt);
 let last: { readonly from: string; readonly key: Buffer } | undefined;
 
 /** `keyFile` is the contents of the key file. */
-export async function keyOf(keyFile: string, salt: Buffer): Promise<Buffer> {
+export async function deriveKey(keyFile: string, salt: Buffer): Promise<Buffer> {
   const from = `${salt.toString("hex")} ${keyFile.trim()}`;
   if (last?.from !== from) last = { from, key: await derive(keyFile.trim(), salt, 32, COST) };
   return last.key;
@@ -21,13 +21,13 @@ export async function keyOf(keyFile: string, salt: Buffer): Promise<Buffer> {
 
 export async function seal(secret: Uint8Array, keyFile: string): Promise<Uint8Array> {
   const salt = randomBytes(SALT);
-  return Buffer.concat([salt, encrypted(secret, await keyOf(keyFile, salt))]);
+  return Buffer.concat([salt, encrypted(secret, await deriveKey(keyFile, salt))]);
 }
 
 /** Returns undefined if the secret was sealed with a different key file. */
 export async function unseal(sealed: Uint8Array, keyFile: string): Promise<Uint8Array | undefined> {
   const bytes = Buffer.from(sealed);
-  return decrypted(bytes.subarray(SALT), await keyOf(keyFile, bytes.subarray(0, SALT)));
+  return decrypted(bytes.subarray(SALT), await deriveKey(keyFile, bytes.subarray(0, SALT)));
 }
 
 export function encrypted(secret: Uint8Array, key: Buffer): Buffer {

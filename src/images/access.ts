@@ -2,7 +2,7 @@
  * Records how a cached image was obtained, so that a restricted run gets it only with the same right (6.10). A proof is the digest of the
  * registry credentials that pulled the image, or of the identity of the archive that it was read from.
  */
-import type { WantedImage } from "../ports/images.ts";
+import type { ImageRequest } from "../ports/images.ts";
 import { openArchiveFile } from "./archive-file.ts";
 import { digestOf } from "./manifest.ts";
 import type { Reference } from "./reference.ts";
@@ -16,7 +16,7 @@ const MAX_PROOFS = 32;
 const UNRESTRICTED = digestOf(Buffer.alloc(0));
 
 /** Returns undefined if a pull would prove nothing. Rejects if the run's user cannot read the archive. */
-export async function accessProof(reference: Reference, { credentials = "", user }: WantedImage): Promise<string | undefined> {
+export async function accessProof(reference: Reference, { credentials = "", user }: ImageRequest): Promise<string | undefined> {
   if (reference.kind === "registry") return digestOf(Buffer.from(credentials));
   if (user === undefined) return undefined;
   await using file = await openArchiveFile(reference, user);
@@ -25,7 +25,7 @@ export async function accessProof(reference: Reference, { credentials = "", user
 }
 
 /** Names the repository or archive of an image that not every task can obtain. Returns undefined for any other image. */
-export async function privateScope(reference: Reference, { credentials }: WantedImage): Promise<string | undefined> {
+export async function privateScope(reference: Reference, { credentials }: ImageRequest): Promise<string | undefined> {
   if (reference.kind === "registry") return credentials === undefined ? undefined : `${reference.registry}/${reference.repository}`;
   return openArchiveFile(reference, ANY_USER).then(
     (file) => file.close().then(() => undefined),

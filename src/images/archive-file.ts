@@ -3,7 +3,7 @@ import { constants } from "node:fs";
 import { type FileHandle, open, realpath, stat } from "node:fs/promises";
 import { MesarchError } from "../base/errors.ts";
 import { fileTrouble } from "../base/file-errors.ts";
-import { wayTo } from "../files/open-path.ts";
+import { descriptorPath } from "../files/open-path.ts";
 import { ACCESS, requireAccess, walkPath } from "../files/path-walk.ts";
 import { pathComponents } from "../model/privileges.ts";
 import type { UserIds } from "../model/run-user.ts";
@@ -38,5 +38,5 @@ async function openAs(path: string, user: UserIds): Promise<FileHandle> {
   requireAccess(stats, user, ACCESS.read);
   // Opening a device can have side effects.
   if (!stats.isFile()) throw new Error("not a regular file");
-  return await open(wayTo(found, path), READ);
+  return await open(descriptorPath(found, path), READ);
 }

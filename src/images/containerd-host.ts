@@ -16,7 +16,7 @@ import { MesarchError } from "../base/errors.ts";
 import { withoutSettings } from "../base/without-settings.ts";
 import { printable } from "../base/printable.ts";
 import { makeDirectory } from "../files/make-directory.ts";
-import { Containerd, isGone } from "./containerd.ts";
+import { Containerd, isContainerdDisconnect } from "./containerd.ts";
 
 export interface ContainerdHostOptions {
   /** An absolute path. The directory is created on first use. */
@@ -72,7 +72,7 @@ export class ContainerdHost implements AsyncDisposable {
   }
 
   /** Returns the shared client, and starts containerd if necessary. Rejects with `refused` or `unavailable`, or the signal's reason. */
-  reach(signal: AbortSignal): Promise<Containerd> {
+  getClient(signal: AbortSignal): Promise<Containerd> {
     if (this.#current === undefined) {
       const current = this.#find().then((found) => this.#clients.use(found));
       this.#current = current;
@@ -82,7 +82,7 @@ export class ContainerdHost implements AsyncDisposable {
   }
 
   /** Discards a client that stopped responding, so that the next caller reconnects. Several callers may report the same client. */
-  async lost(containerd: Containerd): Promise<void> {
+  async reportLost(containerd: Containerd): Promise<void> {
     if ((await this.#current?.catch(() => undefined)) === containerd) this.#current = undefined;
   }
 
@@ -149,7 +149,7 @@ export class ContainerdHost implements AsyncDisposable {
       } catch (cause) {
         this.#end.signal.throwIfAborted();
         // containerd was killed, before or after it began to listen.
-        if ((attempt.wasKilled || isGone(cause)) && !deadline.signal.aborted) continue;
+        if ((attempt.wasKilled || isContainerdDisconnect(cause)) && !deadline.signal.aborted) continue;
         const remedy = "Install containerd (Debian package containerd), or specify its socket with --containerd.";
         if (attempt.isMissing)
           throw new MesarchError("refused", "container images require containerd, which is not installed on this host", { remedy, cause });

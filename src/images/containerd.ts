@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { type Client, type ClientReadableStream, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { onAbort } from "../async/abort.ts";
 import { systemClock } from "../async/clock.ts";
-import { whileHolds } from "../async/while-holds.ts";
+import { runWithPeriodicCheck } from "../async/while-holds.ts";
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { connected, openClient } from "../wire/channel.ts";
@@ -12,7 +12,7 @@ import { IntrospectionService } from "../wire/gen/containerd/introspection.ts";
 import { LeasesService } from "../wire/gen/containerd/leases.ts";
 import type { Descriptor } from "./manifest.ts";
 import { rejectsOverlay } from "./overlay-probe.ts";
-import { inPieces } from "./source.ts";
+import { mergeChunks } from "./source.ts";
 
 /** The containerd namespace that separates our objects from those of other clients. */
 const NAMESPACE = "mesarch";
@@ -58,7 +58,7 @@ export class Containerd implements Disposable {
     const containerd = new Containerd(socket, timeoutMs);
     try {
       await connected(containerd.#client, signal);
-      const { plugins } = await containerd.ask(IntrospectionService.plugins, { filters: ["type==io.containerd.snapshotter.v1"] }, { signal });
+      const { plugins } = await containerd.call(IntrospectionService.plugins, { filters: ["type==io.containerd.snapshotter.v1"] }, { signal });
       const usable = SNAPSHOTTERS.flatMap((name) => plugins.filter(({ id, initErr }) => id === name && initErr === undefined));
       const overlayRoot = usable[0]?.id === "overlayfs" ? usable[0].exports["root"] : undefined;
       if (overlayRoot !== undefined && existsSync(overlayRoot) && (await rejectsOverlay(overlayRoot, signal))) usable.shift();
@@ -88,19 +88,19 @@ export class Containerd implements Disposable {
   }
 
   /** Makes a unary call. Rejects with a gRPC status, or the signal's reason. */
-  ask<Q, A>(method: Method<Q, A>, request: Q, { signal, lease }: ContainerdCallOptions = {}): Promise<A> {
+  call<Q, A>(method: Method<Q, A>, request: Q, { signal, lease }: ContainerdCallOptions = {}): Promise<A> {
     return this.#call(method, request, this.#timeoutMs, signal, lease);
   }
 
   /** Like `call`, for operations that may take long. */
-  askAtLeisure<Q, A>(method: Method<Q, A>, request: Q, { signal, lease }: ContainerdCallOptions = {}): Promise<A> {
+  callLongRunning<Q, A>(method: Method<Q, A>, request: Q, { signal, lease }: ContainerdCallOptions = {}): Promise<A> {
     return this.#withHealthCheck((combined) => this.#call(method, request, LONG_CALL_TIMEOUT_MS, combined, lease), signal);
   }
 
   /** Aborts the work when a health check fails. This is needed because a hung containerd keeps its connections open. */
   #withHealthCheck<T>(work: (signal: AbortSignal) => Promise<T>, signal = new AbortController().signal): Promise<T> {
-    const check = async (): Promise<void> => void (await this.ask(IntrospectionService.plugins, { filters: [`id==${this.#snapshotter}`] }));
-    return whileHolds(check, this.#timeoutMs / 4, work, signal, systemClock);
+    const check = async (): Promise<void> => void (await this.call(IntrospectionService.plugins, { filters: [`id==${this.#snapshotter}`] }));
+    return runWithPeriodicCheck(check, this.#timeoutMs / 4, work, signal, systemClock);
   }
 
   #call<Q, A>(method: Method<Q, A>, request: Q, timeoutMs: number, signal: AbortSignal | undefined, lease: string | undefined): Promise<A> {
@@ -118,7 +118,7 @@ export class Containerd implements Disposable {
   }
 
   /** Makes a server-streaming call, and returns all responses. */
-  async askAll<Q, A>({ path, requestSerialize, responseDeserialize }: Method<Q, A>, request: Q): Promise<A[]> {
+  async callStreaming<Q, A>({ path, requestSerialize, responseDeserialize }: Method<Q, A>, request: Q): Promise<A[]> {
     const options = { deadline: Date.now() + this.#timeoutMs };
     const responses: ClientReadableStream<A> = this.#client.makeServerStreamRequest(
       path,
@@ -132,7 +132,7 @@ export class Containerd implements Disposable {
   }
 
   async read(digest: string): Promise<Uint8Array> {
-    const parts = await this.askAll(ContentService.read, { digest });
+    const parts = await this.callStreaming(ContentService.read, { digest });
     return Buffer.concat(parts.map(({ data }) => data));
   }
 
@@ -170,14 +170,14 @@ export class Containerd implements Disposable {
     };
     try {
       let offset = await send(WriteAction.STAT, 0);
-      for await (const data of inPieces(source(offset), CHUNK_BYTES)) offset = await send(WriteAction.WRITE, offset, data);
+      for await (const data of mergeChunks(source(offset), CHUNK_BYTES)) offset = await send(WriteAction.WRITE, offset, data);
       await send(WriteAction.COMMIT, offset);
     } catch (error) {
       signal.throwIfAborted();
       if (hasStatus(error, status.ALREADY_EXISTS)) return;
       if (!hasStatus(error, status.FAILED_PRECONDITION)) throw error;
       call.cancel();
-      await this.ask(ContentService.abort, { ref }).catch(() => {});
+      await this.call(ContentService.abort, { ref }).catch(() => {});
       throw new MesarchError("invalid", `the data received for ${blob.digest} does not match its digest or size`, { cause: error });
     } finally {
       stopListening();
@@ -188,12 +188,12 @@ export class Containerd implements Disposable {
   /** Objects created under a lease are not garbage-collected until the lease ends. */
   async beginLease(id: string): Promise<void> {
     const expire = new Date(Date.now() + LEASE_MS).toISOString().replace(/\.\d+/, "");
-    await this.ask(LeasesService.create, { id, labels: { "containerd.io/gc.expire": expire } });
+    await this.call(LeasesService.create, { id, labels: { "containerd.io/gc.expire": expire } });
   }
 
   /** Resolves after garbage collection has freed the space of all unreferenced objects. */
   async endLease(id: string): Promise<void> {
-    await this.askAtLeisure(LeasesService.delete, { id, sync: true });
+    await this.callLongRunning(LeasesService.delete, { id, sync: true });
   }
 
   /** Forces a garbage collection, which containerd would otherwise run at a time of its choosing. */
@@ -220,7 +220,7 @@ export function hasStatus(error: unknown, ...codes: readonly status[]): boolean 
 }
 
 /** Whether the connection to containerd was lost during a call of any kind. */
-export function isGone(error: unknown): boolean {
+export function isContainerdDisconnect(error: unknown): boolean {
   return (
     hasStatus(error, status.UNAVAILABLE, status.CANCELLED) ||
     (hasStatus(error, status.INTERNAL) && /RST_STREAM/.test((error as ServiceError).details))
@@ -231,12 +231,12 @@ export function isGone(error: unknown): boolean {
  * Whether a call failed because a killed containerd left a directory at the path of the next snapshot. The failing call removes that
  * directory, so it can be retried.
  */
-export function wasInTheWay(error: unknown): boolean {
+export function isSnapshotConflict(error: unknown): boolean {
   return isStatus(error) && /failed to rename: .*: (?:file exists|directory not empty)/.test(error.details);
 }
 
 /** Converts a gRPC status to a `MesarchError`. Returns other errors unchanged. */
-export function inWords(error: unknown): unknown {
+export function translateContainerdError(error: unknown): unknown {
   if (!isStatus(error)) return error;
   const details = printable(error.details || error.message).slice(0, 500);
   if (/no space left on device|quota exceeded/i.test(details)) {
@@ -245,7 +245,8 @@ export function inWords(error: unknown): unknown {
       cause: error,
     });
   }
-  const message = isGone(error) || error.code === status.DEADLINE_EXCEEDED ? "containerd does not answer" : `containerd reported: ${details}`;
+  const message =
+    isContainerdDisconnect(error) || error.code === status.DEADLINE_EXCEEDED ? "containerd does not answer" : `containerd reported: ${details}`;
   return new MesarchError("unavailable", message, { cause: error });
 }
 

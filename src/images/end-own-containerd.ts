@@ -13,7 +13,7 @@ export function findOwnContainerd(directory: string): number | undefined {
 }
 
 /** Sends SIGKILL to the agent's own containerd, which otherwise outlives the agent. Returns false if it is not running. */
-export function endOwnContainerd(directory: string): boolean {
+export function killOwnContainerd(directory: string): boolean {
   const pid = findOwnContainerd(directory);
   try {
     return pid !== undefined && process.kill(pid, "SIGKILL");

@@ -3,7 +3,7 @@ import { pipeline, type Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { onAbort } from "../async/abort.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
-import { certificateError, connectionTrouble } from "../base/connection-trouble.ts";
+import { certificateError, describeConnectionError } from "../base/connection-trouble.ts";
 import { errorChain, MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { type IncomingResponse, type OutgoingRequest, ProxyError, sendRequest } from "../egress/send-request.ts";
@@ -60,7 +60,7 @@ export class Exchange implements Disposable {
     return this.#response.headers[name]?.toString();
   }
 
-  async *pieces(): AsyncGenerator<Uint8Array, void> {
+  async *chunks(): AsyncGenerator<Uint8Array, void> {
     // Some object stores and proxies compress regardless of Accept-Encoding.
     const body: Readable = this.header("content-encoding") === "gzip" ? pipeline(this.#response, createGunzip(), () => {}) : this.#response;
     const chunks = body[Symbol.asyncIterator]() as AsyncIterator<Uint8Array, void>;
@@ -72,10 +72,10 @@ export class Exchange implements Disposable {
   }
 
   /** Returns the body. A body longer than `maxBytes` is cut off shortly after that size. */
-  async whole(maxBytes: number): Promise<Uint8Array> {
+  async readBody(maxBytes: number): Promise<Uint8Array> {
     const pieces: Uint8Array[] = [];
     let length = 0;
-    for await (const piece of this.pieces()) {
+    for await (const piece of this.chunks()) {
       pieces.push(piece);
       length += piece.length;
       if (length > maxBytes) break;
@@ -145,5 +145,5 @@ export function connectionError(host: string, cause: unknown): MesarchError {
   if (/wrong version number|packet length too long/i.test(details))
     return new NoTlsError("unavailable", `${host} does not speak TLS`, { remedy: "To use it without TLS, list it in --plain-registries.", cause });
   const remedy = certificateError(details) === undefined ? undefined : CERTIFICATE_REMEDY;
-  return new Failure("unavailable", `${host} ${connectionTrouble(details) ?? `cannot be read from: ${printable(details)}`}`, { remedy, cause });
+  return new Failure("unavailable", `${host} ${describeConnectionError(details) ?? `cannot be read from: ${printable(details)}`}`, { remedy, cause });
 }

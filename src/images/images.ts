@@ -2,17 +2,17 @@
 import { chmod, statfs } from "node:fs/promises";
 import { status } from "@grpc/grpc-js";
 import { type Clock, systemClock } from "../async/clock.ts";
-import { whileHolds } from "../async/while-holds.ts";
+import { runWithPeriodicCheck } from "../async/while-holds.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { trustHostAuthorities } from "../egress/host-trust.ts";
-import { checkRoom, scarcest } from "../files/free-room.ts";
-import type { Images, RootFileSystem, WantedImage } from "../ports/images.ts";
+import { checkFreeSpace, freeFraction } from "../files/free-room.ts";
+import type { Images, RootFileSystem, ImageRequest } from "../ports/images.ts";
 import { ImagesService } from "../wire/gen/containerd/images.ts";
 import { type Info, SnapshotsService } from "../wire/gen/containerd/snapshots.ts";
 import type { Mount } from "../wire/gen/containerd/types.ts";
 import { accessProof, privateScope, provesAccess } from "./access.ts";
-import { type Containerd, hasStatus, inWords, isGone, wasInTheWay } from "./containerd.ts";
+import { type Containerd, hasStatus, translateContainerdError, isContainerdDisconnect, isSnapshotConflict } from "./containerd.ts";
 import { ContainerdHost } from "./containerd-host.ts";
 import { readConfigFile } from "./manifest.ts";
 import { hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions } from "./pull.ts";
@@ -34,7 +34,7 @@ export interface ImagesOptions extends SourcesOptions {
   /** Called after each successful pull. */
   readonly onPulled?: (durationMs: number) => void;
   /** Called when unused images could not be removed. */
-  readonly onProblem: (error: unknown) => void;
+  readonly onPruneError: (error: unknown) => void;
   /** Overrides the socket of the host's containerd, for tests. */
   readonly hostSocket?: string;
 }
@@ -87,7 +87,7 @@ class ContainerdImages implements Images {
     this.#schedule();
   }
 
-  async rootFor(runId: string, request: WantedImage, signal: AbortSignal): Promise<RootFileSystem> {
+  async rootFor(runId: string, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem> {
     const reference = this.#sources.parse(request.reference);
     this.#runs.add(runOf(runId));
     const { sandbox, user } = request;
@@ -123,10 +123,10 @@ class ContainerdImages implements Images {
     const kept = new Set([...this.#kept, ...excluded.map((reference) => nameOf(this.#sources.parse(reference)))]);
     if (!(await this.#host.isUsed())) return;
     await this.#withContainerd(async (containerd) => {
-      const { images } = await containerd.ask(ImagesService.list, {});
+      const { images } = await containerd.call(ImagesService.list, {});
       const used = new Set((await this.#roots(containerd, `labels."${RUN}"`)).map(({ parent }) => parent));
       const unused = images.filter(({ name, labels }) => !kept.has(name) && !used.has(knownImage(containerd.snapshotter, labels)?.chainId ?? ""));
-      for (const { name } of unused) await containerd.ask(ImagesService.delete, { name }).catch(ignoreNotFound);
+      for (const { name } of unused) await containerd.call(ImagesService.delete, { name }).catch(ignoreNotFound);
       await containerd.collectGarbage();
     });
   }
@@ -140,24 +140,24 @@ class ContainerdImages implements Images {
   /** Retries the work if containerd dies during it. containerd keeps the data that it has received, and every step is idempotent. */
   async #withContainerd<T>(work: (containerd: Containerd) => Promise<T>, signal: AbortSignal = this.#end.signal): Promise<T> {
     for (let attempt = 1; ; attempt += 1) {
-      const containerd = await this.#host.reach(signal);
+      const containerd = await this.#host.getClient(signal);
       try {
         return await work(containerd);
       } catch (error) {
-        if (isGone(error)) await this.#host.lost(containerd);
-        else if (!wasInTheWay(error)) throw inWords(error);
-        if (attempt === MAX_ATTEMPTS) throw inWords(error);
+        if (isContainerdDisconnect(error)) await this.#host.reportLost(containerd);
+        else if (!isSnapshotConflict(error)) throw translateContainerdError(error);
+        if (attempt === MAX_ATTEMPTS) throw translateContainerdError(error);
       }
     }
   }
 
-  async #rootFor(containerd: Containerd, runId: string, reference: Reference, request: WantedImage, signal: AbortSignal): Promise<RootFileSystem> {
+  async #rootFor(containerd: Containerd, runId: string, reference: Reference, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem> {
     const { snapshotter } = containerd;
     const key = `run-${runId}`;
-    const existing = await containerd.ask(SnapshotsService.stat, { snapshotter, key }, { signal }).catch(ignoreNotFound);
+    const existing = await containerd.call(SnapshotsService.stat, { snapshotter, key }, { signal }).catch(ignoreNotFound);
     const existingImage = existing?.info && knownImage(snapshotter, existing.info.labels);
     if (existingImage !== undefined) {
-      const { mounts } = await containerd.ask(SnapshotsService.mounts, { snapshotter, key }, { signal });
+      const { mounts } = await containerd.call(SnapshotsService.mounts, { snapshotter, key }, { signal });
       return this.#describe(containerd, existingImage, mounts);
     }
     const name = nameOf(reference);
@@ -169,11 +169,11 @@ class ContainerdImages implements Images {
     const pullKey = JSON.stringify([name, credentials, proof, revision]);
     const pullImage = (): Promise<KnownImage> =>
       this.#pulls.join(pullKey, (shared) => this.#pull(containerd, reference, request, labelled, shared), signal);
-    const found = (await containerd.ask(ImagesService.get, { name }, { signal }).catch(ignoreNotFound))?.image;
+    const found = (await containerd.call(ImagesService.get, { name }, { signal }).catch(ignoreNotFound))?.image;
     const prepare = async (known?: KnownImage): Promise<RootFileSystem> => {
       const image = known ?? (await pullImage());
       const labels = { ...imageLabels(snapshotter, image), [ROOT]: "mesarch", [RUN]: runOf(runId), [AGENT]: this.#options.directory };
-      const { mounts } = await containerd.ask(SnapshotsService.prepare, { snapshotter, key, parent: image.chainId ?? "", labels }, { signal });
+      const { mounts } = await containerd.call(SnapshotsService.prepare, { snapshotter, key, parent: image.chainId ?? "", labels }, { signal });
       // A containerd that this agent did not start may have a umask that keeps all users but root out of the root directory.
       if (containerd.directory !== undefined) await chmod(layersOf(mounts)[0]!, 0o755).catch(() => {});
       return this.#describe(containerd, image, mounts);
@@ -204,12 +204,12 @@ class ContainerdImages implements Images {
   async #pull(
     containerd: Containerd,
     reference: Reference,
-    request: WantedImage,
+    request: ImageRequest,
     labels: Pick<PullOptions, "proof" | "revision">,
     signal: AbortSignal,
   ): Promise<KnownImage> {
     const { directory } = containerd;
-    const checkDisk = async (): Promise<void> => (directory === undefined ? undefined : checkRoom(directory));
+    const checkDisk = async (): Promise<void> => (directory === undefined ? undefined : checkFreeSpace(directory));
     const name = nameOf(reference);
     const reportProgress = (line: string): void => this.#options.onProgress?.(name, line);
     const startedAt = this.#clock.now();
@@ -227,13 +227,13 @@ class ContainerdImages implements Images {
             scope,
             agent: this.#options.directory,
             parts: this.#parts,
-            tell: reportProgress,
+            reportProgress,
             clock: this.#clock,
           },
           combined,
         ),
       );
-    const image = await whileHolds(checkDisk, DISK_CHECK_INTERVAL_MS, pullImage, signal, this.#clock);
+    const image = await runWithPeriodicCheck(checkDisk, DISK_CHECK_INTERVAL_MS, pullImage, signal, this.#clock);
     this.#options.onPulled?.(this.#clock.now() - startedAt);
     return image;
   }
@@ -262,7 +262,7 @@ class ContainerdImages implements Images {
       const roots = (await this.#roots(containerd, filter)).map(({ name, labels }) => ({ name, run: labels[RUN] ?? "" }));
       const [released, others] = [roots.filter(({ run }) => shouldRelease(run)), roots.filter(({ run }) => !shouldRelease(run))];
       for (const { name } of released)
-        await containerd.ask(SnapshotsService.remove, { snapshotter: containerd.snapshotter, key: name }).catch(ignoreNotFound);
+        await containerd.call(SnapshotsService.remove, { snapshotter: containerd.snapshotter, key: name }).catch(ignoreNotFound);
       // The termination of a task need not wait for garbage collection.
       if (released.length > 0) containerd.collectGarbage().catch(() => {});
       return others.map(({ run }) => run);
@@ -270,22 +270,22 @@ class ContainerdImages implements Images {
   }
 
   async #roots(containerd: Containerd, filter: string): Promise<Info[]> {
-    const responses = await containerd.askAll(SnapshotsService.list, { snapshotter: containerd.snapshotter, filters: [filter] });
+    const responses = await containerd.callStreaming(SnapshotsService.list, { snapshotter: containerd.snapshotter, filters: [filter] });
     return responses.flatMap(({ info }) => info);
   }
 
   #schedule(): void {
     this.#cancel = this.#clock.after(COLLECT_MS, () => {
       void this.#collect()
-        .catch((error: unknown) => this.#end.signal.aborted || this.#options.onProblem(error))
+        .catch((error: unknown) => this.#end.signal.aborted || this.#options.onPruneError(error))
         .then(() => this.#end.signal.aborted || this.#schedule());
     });
   }
 
   async #collect(): Promise<void> {
     if (!(await this.#host.isUsed())) return;
-    const { directory } = await this.#host.reach(this.#end.signal);
-    if (directory !== undefined && scarcest(await statfs(directory)) < this.#options.freeShare) await this.prune([]);
+    const { directory } = await this.#host.getClient(this.#end.signal);
+    if (directory !== undefined && freeFraction(await statfs(directory)) < this.#options.freeShare) await this.prune([]);
   }
 }
 

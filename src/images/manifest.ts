@@ -35,7 +35,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "3
 const MAX_PATH_LENGTH = 4_096;
 const LAYER = /^application\/vnd\.(?:oci\.image\.layer|docker\.image\.rootfs)\.[\w.]+(?:\+(?:gzip|zstd))?$/;
 
-export function ownPlatform(architecture: string = process.arch): Platform {
+export function hostPlatform(architecture: string = process.arch): Platform {
   return { architecture: ARCHITECTURES[architecture] ?? architecture };
 }
 
@@ -91,7 +91,7 @@ export function readConfigFile(bytes: Uint8Array): ConfigFile {
 }
 
 /** Returns the manifest for this platform, in its most basic variant. Throws `invalid` with a list of the available platforms. */
-export function choose({ entries }: Extract<Document, { kind: "index" }>, { architecture }: Platform): Descriptor {
+export function chooseManifest({ entries }: Extract<Document, { kind: "index" }>, { architecture }: Platform): Descriptor {
   const matching = entries.filter(({ platform }) => platform === undefined || (platform.os === "linux" && platform.architecture === architecture));
   // Higher variants require newer processors. ARM is the exception: current hosts are 64-bit or v7.
   const best = matching.toSorted((a, b) => rank(a.platform) - rank(b.platform))[0];

@@ -2,16 +2,16 @@
 import { status } from "@grpc/grpc-js";
 import { anySignal } from "../async/abort.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
-import { Places } from "../async/places.ts";
+import { Semaphore } from "../async/places.ts";
 import { MesarchError } from "../base/errors.ts";
 import { DiffService } from "../wire/gen/containerd/diff.ts";
 import { type Image, ImagesService } from "../wire/gen/containerd/images.ts";
 import { SnapshotsService } from "../wire/gen/containerd/snapshots.ts";
 import { accessLabels } from "./access.ts";
 import { type Containerd, hasStatus } from "./containerd.ts";
-import { chainIds, choose, type Descriptor, digestOf, type Document, ownPlatform, readConfigFile, readDocument } from "./manifest.ts";
+import { chainIds, chooseManifest, type Descriptor, digestOf, type Document, hostPlatform, readConfigFile, readDocument } from "./manifest.ts";
 import type { SharedWork } from "./shared-work.ts";
-import { readWhole, type Source } from "./source.ts";
+import { readSmallBlob, type Source } from "./source.ts";
 
 export interface PullOptions {
   readonly containerd: Containerd;
@@ -31,7 +31,7 @@ export interface PullOptions {
   /** Deduplicates the downloading and unpacking of layers that concurrent pulls share. */
   readonly parts: SharedWork<void>;
   /** Called periodically during a slow pull, and for warnings. */
-  readonly tell: (line: string) => void;
+  readonly reportProgress: (line: string) => void;
   readonly clock?: Clock;
 }
 
@@ -74,13 +74,13 @@ export function hasRevision({ labels, target }: Image, revision: string): boolea
 }
 
 export async function pull(options: PullOptions, signal: AbortSignal): Promise<KnownImage> {
-  const { containerd, source, name, tell: reportProgress } = options;
+  const { containerd, source, name, reportProgress } = options;
   const { bytes, manifest, rootDigest } = await findManifest(source, signal);
   const configBytes = await readConfiguration(source, manifest.config, signal);
   const { architecture, diffIds } = readConfigFile(configBytes);
   if (diffIds.length !== manifest.layers.length)
     throw new MesarchError("invalid", "invalid image metadata: the manifest and the configuration list different numbers of layers");
-  const own = ownPlatform().architecture;
+  const own = hostPlatform().architecture;
   if (architecture !== "" && architecture !== own) reportProgress(`is built for ${architecture}, but this host is ${own}`);
   await pullLayers(options, manifest.layers, diffIds, signal);
 
@@ -96,17 +96,17 @@ export async function pull(options: PullOptions, signal: AbortSignal): Promise<K
   const known = { config: manifest.config.digest, chainId: scopedChain(options, diffIds).at(-1) };
   const labels = { ...imageLabels(containerd.snapshotter, known), [REVISION]: options.revision ?? rootDigest };
   const image = { name, target, labels: { ...labels, ...accessLabels(options.proof) } };
-  await containerd.ask(ImagesService.create, { image }, { signal }).catch(async (error: unknown) => {
+  await containerd.call(ImagesService.create, { image }, { signal }).catch(async (error: unknown) => {
     if (!hasStatus(error, status.ALREADY_EXISTS)) throw error;
-    const earlier = (await containerd.ask(ImagesService.get, { name }, { signal })).image?.labels;
+    const earlier = (await containerd.call(ImagesService.get, { name }, { signal })).image?.labels;
     const access = accessLabels(options.proof, earlier?.[CONFIG] === known.config ? earlier : {});
-    return containerd.ask(ImagesService.update, { image: { ...image, labels: { ...labels, ...access } } }, { signal });
+    return containerd.call(ImagesService.update, { image: { ...image, labels: { ...labels, ...access } } }, { signal });
   });
   return known;
 }
 
 async function readConfiguration(source: Source, blob: Descriptor, signal: AbortSignal, isRetry = false): Promise<Uint8Array> {
-  const bytes = await readWhole(source, blob, signal);
+  const bytes = await readSmallBlob(source, blob, signal);
   if (digestOf(bytes, blob.digest) === blob.digest) return bytes;
   if (isRetry || source.reportCorrupt === undefined)
     throw new MesarchError("unavailable", `${source.name} sent an image configuration that does not match ${blob.digest}`);
@@ -133,13 +133,13 @@ async function findManifest(
     const document = readDocument(bytes);
     rootDigest ??= digestOf(bytes);
     if (document.kind === "manifest") return { bytes, manifest: document, rootDigest };
-    digest = choose(document, ownPlatform()).digest;
+    digest = chooseManifest(document, hostPlatform()).digest;
   }
   throw new MesarchError("invalid", "invalid image metadata: its indexes are nested too deeply");
 }
 
 async function pullLayers(options: PullOptions, layers: readonly Descriptor[], diffIds: readonly string[], signal: AbortSignal): Promise<void> {
-  const { containerd, parts, clock = systemClock, tell: reportProgress } = options;
+  const { containerd, parts, clock = systemClock, reportProgress } = options;
   const chain = scopedChain(options, diffIds);
   const present = await countPresent(containerd, chain, signal);
   const missing = layers.slice(present);
@@ -149,18 +149,18 @@ async function pullLayers(options: PullOptions, layers: readonly Descriptor[], d
     reportProgress,
     clock,
   );
-  const semaphore = new Places(MAX_CONCURRENT_DOWNLOADS);
+  const semaphore = new Semaphore(MAX_CONCURRENT_DOWNLOADS);
   const failed = new AbortController();
   using combined = anySignal([signal, failed.signal]);
   const downloads = missing.map(async (layer) => {
-    await semaphore.take();
+    await semaphore.acquire();
     try {
       await download(options, layer, progress, combined.signal);
     } catch (error) {
       failed.abort(error);
       throw error;
     } finally {
-      semaphore.giveBack();
+      semaphore.release();
     }
   });
   const allSettled = Promise.allSettled(downloads);
@@ -185,7 +185,7 @@ async function countPresent(containerd: Containerd, chain: readonly string[], si
 
 async function hasSnapshot(containerd: Containerd, key: string, signal: AbortSignal): Promise<boolean> {
   try {
-    await containerd.ask(SnapshotsService.stat, { snapshotter: containerd.snapshotter, key }, { signal });
+    await containerd.call(SnapshotsService.stat, { snapshotter: containerd.snapshotter, key }, { signal });
     return true;
   } catch (error) {
     if (hasStatus(error, status.NOT_FOUND)) return false;
@@ -238,13 +238,13 @@ async function unpack({ containerd, lease }: PullOptions, { layer, id, parent, d
   if (await hasSnapshot(containerd, id, signal)) return;
   const { snapshotter } = containerd;
   const key = `unpacking-${crypto.randomUUID()}`;
-  const { mounts } = await containerd.ask(SnapshotsService.prepare, { snapshotter, key, parent, labels: {} }, { signal, lease });
+  const { mounts } = await containerd.call(SnapshotsService.prepare, { snapshotter, key, parent, labels: {} }, { signal, lease });
   try {
-    const { applied } = await containerd.askAtLeisure(DiffService.apply, { diff: { ...layer, mediaType: LAYER }, mounts }, { signal, lease });
+    const { applied } = await containerd.callLongRunning(DiffService.apply, { diff: { ...layer, mediaType: LAYER }, mounts }, { signal, lease });
     if (applied?.digest !== diffId) throw new MesarchError("invalid", `invalid image metadata: layer ${layer.digest} does not match ${diffId}`);
-    await containerd.ask(SnapshotsService.commit, { snapshotter, key, name: id }, { signal, lease });
+    await containerd.call(SnapshotsService.commit, { snapshotter, key, name: id }, { signal, lease });
   } catch (error) {
-    await containerd.ask(SnapshotsService.remove, { snapshotter, key }).catch(() => {});
+    await containerd.call(SnapshotsService.remove, { snapshotter, key }).catch(() => {});
     if (!hasStatus(error, status.ALREADY_EXISTS)) throw error;
   }
 }
@@ -252,12 +252,12 @@ async function unpack({ containerd, lease }: PullOptions, { layer, id, parent, d
 /** Periodically reports the progress of a pull. */
 class Progress {
   readonly #total: number;
-  readonly #report: PullOptions["tell"];
+  readonly #report: PullOptions["reportProgress"];
   readonly #clock: Clock;
   #downloaded = 0;
   #cancel = (): void => {};
 
-  constructor(total: number, reportProgress: PullOptions["tell"], clock: Clock) {
+  constructor(total: number, reportProgress: PullOptions["reportProgress"], clock: Clock) {
     this.#total = total;
     this.#report = reportProgress;
     this.#clock = clock;

@@ -193,7 +193,7 @@ export class RegistryClient {
     // OAuth rejects a refresh token with 400.
     if (isDenial(response) || response.status === 400) return { denial: await errorDetail(response) };
     if (response.status !== 200) throw await this.#errorOf(response);
-    const { token, access_token: accessToken } = parseObject(await response.whole(MAX_JSON_BYTES));
+    const { token, access_token: accessToken } = parseObject(await response.readBody(MAX_JSON_BYTES));
     const granted = token || accessToken;
     if (typeof granted === "string" && /^[\x21-\x7e]+$/.test(granted)) return { authorization: `Bearer ${granted}` };
     throw new MesarchError("unavailable", `${this.#nameOf(challenge.url)} sent no valid token in its authentication response`);
@@ -263,7 +263,7 @@ function bearerParameters(header: string): Readonly<Record<string, string>> | un
 
 /** Returns the registry's own message in parentheses, or an empty string. */
 async function errorDetail(response: Exchange): Promise<string> {
-  const { errors, details } = parseObject(await response.whole(MAX_JSON_BYTES).catch(() => new Uint8Array()));
+  const { errors, details } = parseObject(await response.readBody(MAX_JSON_BYTES).catch(() => new Uint8Array()));
   const message = (Array.isArray(errors) && (errors[0] as { message?: unknown } | null)?.message) || details;
   return typeof message === "string" && message !== "" ? ` (${printable(message).slice(0, 200)})` : "";
 }

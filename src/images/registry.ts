@@ -52,7 +52,7 @@ export class RegistrySource implements Source {
     const version = digest ?? this.#options.reference.version;
     return this.#retrying(version, signal, async (client) => {
       using response = await client.request({ method: "GET", path: `manifests/${version}`, headers: DOCUMENT_HEADERS }, signal);
-      const bytes = await response.whole(MAX_DOCUMENT_BYTES);
+      const bytes = await response.readBody(MAX_DOCUMENT_BYTES);
       if (bytes.length > MAX_DOCUMENT_BYTES) throw invalidResponse(client, "a manifest larger than 4 MiB");
       if (isDigest(version) && digestOf(bytes, version) !== version) throw invalidResponse(client, `a manifest that does not match ${version}`);
       // A mirror with a wrong path may serve a web page, and must then be skipped.
@@ -162,7 +162,7 @@ async function* download(client: RegistryClient, digest: string, offset: number,
   );
   // A server that ignores Range sends the blob from its start.
   let position = response.status === 206 ? offset : 0;
-  for await (const piece of response.pieces()) {
+  for await (const piece of response.chunks()) {
     const fresh = piece.subarray(Math.max(0, offset - position));
     position += piece.length;
     if (position > size) throw invalidResponse(client, `more than the ${size} bytes of ${digest}`);

@@ -1,7 +1,7 @@
 /** Reads the registry credentials that a task fetched into its sandbox, as `docker pull` does under Mesos. */
 import { open, stat } from "node:fs/promises";
 import { MesarchError } from "../base/errors.ts";
-import { wayTo } from "../files/open-path.ts";
+import { descriptorPath } from "../files/open-path.ts";
 import { ACCESS, requireAccess, walkPath } from "../files/path-walk.ts";
 import type { UserIds } from "../model/run-user.ts";
 import { usableEntries } from "./docker-config.ts";
@@ -40,7 +40,7 @@ async function readAs(sandbox: string, name: string, user: UserIds | undefined):
   requireAccess(stats, reader, ACCESS.read);
   // Opening a pipe would block, and opening a device can have side effects.
   if (!stats.isFile()) throw new MesarchError("invalid", "it is not a regular file");
-  await using file = await open(wayTo(found, `${sandbox}/${name}`));
+  await using file = await open(descriptorPath(found, `${sandbox}/${name}`));
   const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_BYTES + 1), 0, MAX_BYTES + 1, 0);
   if (bytesRead > MAX_BYTES) throw new MesarchError("invalid", "it is larger than 256 KiB");
   return buffer.toString("utf8", 0, bytesRead);

@@ -17,7 +17,7 @@ export interface Source {
 }
 
 /** Reads a whole blob into memory. Rejects with `invalid` if its declared size exceeds `MAX_DOCUMENT_BYTES`. */
-export async function readWhole(source: Source, blob: Descriptor, signal: AbortSignal): Promise<Uint8Array> {
+export async function readSmallBlob(source: Source, blob: Descriptor, signal: AbortSignal): Promise<Uint8Array> {
   if (blob.size > MAX_DOCUMENT_BYTES) throw new MesarchError("invalid", "invalid image metadata: it is larger than 4 MiB");
   const chunks: Uint8Array[] = [];
   for await (const chunk of source.read(blob, 0, signal)) chunks.push(chunk);
@@ -25,7 +25,7 @@ export async function readWhole(source: Source, blob: Descriptor, signal: AbortS
 }
 
 /** Merges a stream into chunks of at least `length` bytes, except for the last, because each chunk costs a round trip. */
-export async function* inPieces(bytes: AsyncIterable<Uint8Array>, length: number): AsyncGenerator<Uint8Array, void> {
+export async function* mergeChunks(bytes: AsyncIterable<Uint8Array>, length: number): AsyncGenerator<Uint8Array, void> {
   let buffered: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of bytes) {

@@ -1,5 +1,5 @@
 /** Opens the source of an image: an archive, or a registry with its mirrors and credentials. */
-import { Places } from "../async/places.ts";
+import { Semaphore } from "../async/places.ts";
 import type { Checked } from "../model/checked.ts";
 import type { UserIds } from "../model/run-user.ts";
 import { ArchiveSource } from "./archive.ts";
@@ -30,7 +30,7 @@ export class Sources {
   readonly #home: string;
   readonly #homeScheme: string | undefined;
   readonly #helperCalls = new SharedWork<Checked<Credentials | undefined>>();
-  readonly #helperSlots = new Places(MAX_HELPER_PROCESSES);
+  readonly #helperSlots = new Semaphore(MAX_HELPER_PROCESSES);
 
   constructor(options: SourcesOptions) {
     const { registry = DOCKER_HUB } = options;
@@ -45,7 +45,7 @@ export class Sources {
     return parseReference(reference, this.#home);
   }
 
-  /** `taskConfig` is the task's `config.json`. For `user`, see `WantedImage`. */
+  /** `taskConfig` is the task's `config.json`. For `user`, see `ImageRequest`. */
   open(reference: Reference, taskConfig: string | undefined, user?: UserIds): Promise<Source & AsyncDisposable> {
     return reference.kind === "archive" ? ArchiveSource.open(reference, user) : this.#openRegistry(reference, taskConfig);
   }
@@ -92,12 +92,12 @@ export class Sources {
 
   #callHelper(call: HelperCall, signal: AbortSignal): Promise<Checked<Credentials | undefined>> {
     const run = async (shared: AbortSignal): Promise<Checked<Credentials | undefined>> => {
-      await this.#helperSlots.take();
+      await this.#helperSlots.acquire();
       try {
         shared.throwIfAborted();
         return await runCredentialHelper(call, shared);
       } finally {
-        this.#helperSlots.giveBack();
+        this.#helperSlots.release();
       }
     };
     return this.#helperCalls.join(`${call.name} ${call.server}`, run, signal);

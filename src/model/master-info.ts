@@ -5,7 +5,7 @@ import { parseHostPort } from "./host-port.ts";
 /** The version of the Mesos API that is implemented. Clients parse it, so it must be three plain integers. */
 export const MESOS_VERSION = "1.11.0";
 
-export interface MasterPlace {
+export interface MasterEndpoints {
   /** The `host:port` of the gRPC server. */
   readonly address: string;
   /** The address of the HTTP API. If the master has none, the gRPC address is reported instead. */
@@ -14,7 +14,7 @@ export interface MasterPlace {
 }
 
 /** Clients expect a new master to have a new `id`. */
-export function masterInfo(id: string, { address, http, domain }: MasterPlace): MasterInfo {
+export function masterInfo(id: string, { address, http, domain }: MasterEndpoints): MasterInfo {
   const { hostname, ip, port } = http ?? grpcAddress(address);
   return {
     id,

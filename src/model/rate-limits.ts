@@ -1,6 +1,6 @@
 /** Limits on framework calls per second, by principal, in the format of Mesos. */
 import type { Checked } from "./checked.ts";
-import { readWritten, type Written } from "./written.ts";
+import { readConfigTree, type ConfigNode } from "./written.ts";
 
 export interface Rate {
   readonly perSecond: number;
@@ -16,7 +16,7 @@ export interface RateLimits {
 }
 
 export function readRateLimits(value: unknown): Checked<RateLimits> {
-  return readWritten(value, (root) => {
+  return readConfigTree(value, (root) => {
     const {
       limits,
       aggregate_default_qps: qps,
@@ -25,15 +25,15 @@ export function readRateLimits(value: unknown): Checked<RateLimits> {
     const byPrincipal = new Map<string, Rate | undefined>();
     for (const entry of limits?.items() ?? []) {
       const given = entry.members(["principal", "qps", "capacity"]);
-      const principal = given.principal?.text() || entry.wrong("principal is missing");
-      if (byPrincipal.has(principal)) entry.wrong("an earlier entry has the same principal");
+      const principal = given.principal?.text() || entry.fail("principal is missing");
+      if (byPrincipal.has(principal)) entry.fail("an earlier entry has the same principal");
       byPrincipal.set(principal, rateOf(given.qps, given.capacity));
     }
     return { byPrincipal, others: rateOf(qps, capacity) };
   });
 }
 
-function rateOf(qps: Written | undefined, capacity: Written | undefined): Rate | undefined {
+function rateOf(qps: ConfigNode | undefined, capacity: ConfigNode | undefined): Rate | undefined {
   const most = capacity?.amount() ?? Infinity;
   return qps && { perSecond: qps.amount(), capacity: most };
 }

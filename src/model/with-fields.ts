@@ -4,7 +4,7 @@
 const PLAIN: ReadonlySet<string> = new Set(["resources", "labels", "limits", "status", "statuses", "discovery", "arguments"]);
 
 /** Replaces each object field with the result of the callback, in order of field name. Copies only the objects that change. */
-export function withFields<T>(message: T, transform: (name: string, value: unknown) => unknown): T {
+export function mapFields<T>(message: T, transform: (name: string, value: unknown) => unknown): T {
   if (typeof message !== "object" || message === null || message instanceof Uint8Array) return message;
   const fields = message as Record<string, unknown>;
   const names = Object.keys(fields);
@@ -13,7 +13,7 @@ export function withFields<T>(message: T, transform: (name: string, value: unkno
     const value = fields[name];
     if (typeof value !== "object" || PLAIN.has(name)) continue;
     const transformed = transform(name, value);
-    const changed = transformed === value ? withFields(value, transform) : transformed;
+    const changed = transformed === value ? mapFields(value, transform) : transformed;
     if (changed !== value) (copy ??= copyOf(fields))[name] = changed;
   }
   return (copy as T | undefined) ?? message;

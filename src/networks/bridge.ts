@@ -5,7 +5,7 @@ import { MesarchError } from "../base/errors.ts";
 import { BRIDGE } from "../model/networks.ts";
 import type { NetworkConfiguration } from "./configurations.ts";
 import type { Attachment } from "./plugins.ts";
-import { runAlone, type Surroundings } from "../files/run-alone.ts";
+import { runExclusively, type ExclusiveRunOptions } from "../files/run-alone.ts";
 
 const DEVICE = "mesarch0";
 /** The candidate subnets, in order of preference. Each has 65,534 addresses. */
@@ -32,10 +32,10 @@ export async function bridgeNetwork(): Promise<NetworkConfiguration> {
  * Allows inbound connections to mapped ports. On a host that drops forwarded packets by default, such as one with Docker, the `firewall`
  * plugin allows only replies. If the CNI-ADMIN chain does not exist, the rule is not needed.
  */
-export async function admitRequests(attachments: readonly Attachment[], runOptions: Surroundings): Promise<void> {
+export async function allowPublishedPorts(attachments: readonly Attachment[], runOptions: ExclusiveRunOptions): Promise<void> {
   if (!attachments.some(publishesOnBridge)) return;
   const rule = `CNI-ADMIN -o ${DEVICE} -m conntrack --ctstate DNAT -j ACCEPT`;
-  await runAlone(runOptions, "sh", "-c", `iptables -w -C ${rule} || iptables -w -A ${rule}`);
+  await runExclusively(runOptions, "sh", "-c", `iptables -w -C ${rule} || iptables -w -A ${rule}`);
 }
 
 export function publishesOnBridge({ network, wanted }: Attachment): boolean {

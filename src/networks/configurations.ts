@@ -2,9 +2,9 @@
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join } from "node:path";
 import { fileTrouble } from "../base/file-errors.ts";
-import { savedText } from "../base/saved-text.ts";
+import { decodeTextFile } from "../base/saved-text.ts";
 import { type Checked, accept, refuse } from "../model/checked.ts";
-import type { WantedNetwork } from "../ports/networks.ts";
+import type { NetworkRequest } from "../ports/networks.ts";
 
 export interface PluginConfiguration {
   /** The name of the plugin's executable. */
@@ -27,31 +27,31 @@ export interface NetworkConfiguration {
 export interface Configurations {
   readonly networks: ReadonlyMap<string, NetworkConfiguration>;
   /** One message for each file or directory that cannot be used. */
-  readonly troubles: readonly string[];
+  readonly errors: readonly string[];
 }
 
 const EXTENSIONS = [".conf", ".conflist", ".json"];
 
 /** Reads the directory on every call, because files may change while the agent runs. Returns no networks if `directory` is undefined. */
 export async function readConfigurations(directory: string | undefined): Promise<Configurations> {
-  if (directory === undefined) return { networks: new Map(), troubles: [] };
+  if (directory === undefined) return { networks: new Map(), errors: [] };
   let files: string[];
   try {
     files = (await readdir(directory)).filter((file) => EXTENSIONS.includes(extname(file))).sort();
   } catch (error) {
-    return { networks: new Map(), troubles: [`${directory} cannot be read: ${fileTrouble(error)}`] };
+    return { networks: new Map(), errors: [`${directory} cannot be read: ${fileTrouble(error)}`] };
   }
   const networks = new Map<string, NetworkConfiguration>();
   const errors: string[] = [];
   for (const file of files) {
     const path = join(directory, file);
     const read = await readFile(path)
-      .then(savedText)
+      .then(decodeTextFile)
       .then(parseConfiguration, (error: unknown) => refuse(fileTrouble(error)));
     if (!read.ok) errors.push(`${path} cannot be used: ${read.error}`);
     else if (!networks.has(read.value.name)) networks.set(read.value.name, read.value);
   }
-  return { networks, troubles: errors };
+  return { networks, errors };
 }
 
 export function parseConfiguration(text: string): Checked<NetworkConfiguration> {
@@ -71,7 +71,7 @@ export function parseConfiguration(text: string): Checked<NetworkConfiguration> 
 }
 
 /** Adds the `portmap` plugin if ports are requested and no plugin of the network maps them. */
-export function withPorts({ plugins, ...network }: NetworkConfiguration, ports: WantedNetwork["ports"]): NetworkConfiguration {
+export function withPorts({ plugins, ...network }: NetworkConfiguration, ports: NetworkRequest["ports"]): NetworkConfiguration {
   const isMapped = ports.length === 0 || plugins.some(({ capabilities }) => capabilities?.["portMappings"] === true);
   return { ...network, plugins: isMapped ? plugins : [...plugins, PORT_MAPPER] };
 }

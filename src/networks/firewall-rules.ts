@@ -9,8 +9,8 @@ import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { publishesOnBridge } from "./bridge.ts";
 import type { PluginConfiguration } from "./configurations.ts";
-import { type Attachment, factsOf } from "./plugins.ts";
-import { PATH, runAlone, type Surroundings } from "../files/run-alone.ts";
+import { type Attachment, interfaceInfoOf } from "./plugins.ts";
+import { PATH, runExclusively, type ExclusiveRunOptions } from "../files/run-alone.ts";
 
 const MAX_CHAIN_NAME = 28;
 const LIST_TIMEOUT_MS = 30_000;
@@ -23,7 +23,7 @@ export function expectedRules(runId: string, attachment: Attachment): string[] {
   const plugin = (name: string): PluginConfiguration | undefined =>
     network.plugins.find(({ type, backend }) => type === name && (backend || "iptables") === "iptables");
   const [masquerade, dnat] = [chainName("CNI-", runId, attachment), chainName("CNI-DN-", runId, attachment)];
-  return factsOf(attachment).addresses.flatMap((address) => {
+  return interfaceInfoOf(attachment).addresses.flatMap((address) => {
     const rules: string[] = [];
     if (isMasqueraded(attachment)) rules.push(`nat POSTROUTING ${masquerade}`, `nat ${masquerade} MASQUERADE`);
     if (plugin("portmap") && wanted.ports.some(({ hostIp = address }) => programFor(hostIp) === programFor(address))) {
@@ -73,14 +73,14 @@ const MASQUERADE = `
  * The plugins that masquerade also create the interface, so they cannot be run again. This adds their rules under the names that
  * they use, so that they remove the rules when the run leaves. Rejects with `unavailable`, or as `runExclusively` does.
  */
-export async function restoreMasquerading(runId: string, attachment: Attachment, runOptions: Surroundings): Promise<void> {
+export async function restoreMasquerading(runId: string, attachment: Attachment, runOptions: ExclusiveRunOptions): Promise<void> {
   if (!isMasqueraded(attachment)) return;
-  const { prefixes, addresses } = factsOf(attachment);
+  const { prefixes, addresses } = interfaceInfoOf(attachment);
   const [chain, comment] = [chainName("CNI-", runId, attachment), `name: "${attachment.network.name}" id: "${runId}"`];
   for (const [at, address] of addresses.entries()) {
     const multicast = address.includes(":") ? "ff00::/8" : "224.0.0.0/4";
     const args = [programFor(address), chain, prefixes[at]!, address, multicast, comment];
-    const { status, complaint } = await runAlone(runOptions, "sh", "-c", MASQUERADE, "sh", ...args);
+    const { status, stderr: complaint } = await runExclusively(runOptions, "sh", "-c", MASQUERADE, "sh", ...args);
     if (status !== 0) throw new MesarchError("unavailable", `cannot masquerade ${address}: ${printable(complaint.trim())}`);
   }
 }

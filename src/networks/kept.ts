@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { replaceFile } from "../files/replace-file.ts";
 import type { Attachment } from "./plugins.ts";
 
-export interface Kept {
+export interface NetworkState {
   /** The attachments that have been started, whether or not they are complete. */
   readonly attachments: readonly Attachment[];
   /** Whether all requested networks are attached. */
@@ -14,14 +14,14 @@ export interface Kept {
 const NAME = "attachments";
 
 /** Only the owner can read the file, because configurations may hold passwords. Rejects with a system error. */
-export async function keep(directory: string, state: Kept): Promise<void> {
+export async function writeNetworkState(directory: string, state: NetworkState): Promise<void> {
   await replaceFile(join(directory, NAME), JSON.stringify(state), { mode: 0o600 });
 }
 
 /** Returns an empty state if the file is missing, or was left incomplete by a power failure. */
-export async function readKept(directory: string): Promise<Kept> {
+export async function readNetworkState(directory: string): Promise<NetworkState> {
   try {
-    return JSON.parse(await readFile(join(directory, NAME), "utf8")) as Kept;
+    return JSON.parse(await readFile(join(directory, NAME), "utf8")) as NetworkState;
   } catch (error) {
     if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === "ENOENT") return { attachments: [], isJoined: false };
     throw error;

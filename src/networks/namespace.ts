@@ -2,7 +2,7 @@
 import { statfs, writeFile } from "node:fs/promises";
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
-import { runAlone, type Surroundings } from "../files/run-alone.ts";
+import { runExclusively, type ExclusiveRunOptions } from "../files/run-alone.ts";
 
 /** The statfs(2) type of the namespace file system. */
 const NSFS = 0x6e736673;
@@ -14,12 +14,12 @@ const PREPARE = `
   exit 0`;
 
 /** Rejects with `refused` if the agent is not root, with `unavailable` if creation fails, or as `runExclusively` does. */
-export async function makeNamespace(path: string, runOptions: Surroundings): Promise<void> {
+export async function makeNamespace(path: string, runOptions: ExclusiveRunOptions): Promise<void> {
   if (process.getuid?.() !== 0) {
     throw new MesarchError("refused", "container networks require the agent to run as root", { remedy: "Use the host's network." });
   }
   await writeFile(path, "");
-  const { status, complaint } = await runAlone(runOptions, "unshare", `--net=${path}`, "sh", "-c", PREPARE);
+  const { status, stderr: complaint } = await runExclusively(runOptions, "unshare", `--net=${path}`, "sh", "-c", PREPARE);
   if (status === 0) return;
   throw new MesarchError("unavailable", `a network namespace cannot be created: ${printable(complaint.trim())}`, {
     remedy:
@@ -32,8 +32,8 @@ export async function isNamespace(path: string): Promise<boolean> {
 }
 
 /** Unmounts the namespace. It continues to exist until its last process exits. */
-export async function releaseNamespace(path: string, runOptions: Surroundings): Promise<void> {
-  const { complaint } = await runAlone(runOptions, "umount", "--lazy", path);
+export async function releaseNamespace(path: string, runOptions: ExclusiveRunOptions): Promise<void> {
+  const { stderr: complaint } = await runExclusively(runOptions, "umount", "--lazy", path);
   if (!(await isNamespace(path))) return;
   throw new MesarchError("unavailable", `the network namespace ${path} cannot be unmounted: ${printable(complaint.trim())}`);
 }

@@ -1,11 +1,11 @@
 import { readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { Places } from "../async/places.ts";
+import { Semaphore } from "../async/places.ts";
 import { MesarchError } from "../base/errors.ts";
 import { fileTrouble } from "../base/file-errors.ts";
 import { printable } from "../base/printable.ts";
 import { BRIDGE } from "../model/networks.ts";
-import type { JoinedNetworks, Networks, WantedNetwork } from "../ports/networks.ts";
+import type { JoinedNetworks, Networks, NetworkRequest } from "../ports/networks.ts";
 import { bridgeNetwork } from "./bridge.ts";
 import { type Configurations, type NetworkConfiguration, readConfigurations, withMacAddress, withPorts } from "./configurations.ts";
 import { type FirewallEvents, FirewallRepair } from "./firewall-repair.ts";
@@ -41,7 +41,7 @@ export class HostNetworks implements Networks {
   readonly #versions: PluginVersions;
   readonly #firewall = new FirewallRepair((runId) => this.#enqueue(runId, (run) => run.restoreFirewall()));
   #hasAdopted = false;
-  readonly #semaphore = new Places(MAX_CONCURRENT_RUNS);
+  readonly #semaphore = new Semaphore(MAX_CONCURRENT_RUNS);
   /** The last queued operation of each run that has one in progress. */
   readonly #lastOperations = new Map<string, Promise<unknown>>();
 
@@ -59,7 +59,7 @@ export class HostNetworks implements Networks {
     this.#versions = new PluginVersions(this.#plugins);
   }
 
-  async join(runId: string, wanted: readonly WantedNetwork[]): Promise<JoinedNetworks> {
+  async join(runId: string, wanted: readonly NetworkRequest[]): Promise<JoinedNetworks> {
     return this.#enqueue(runId, async (run) => {
       const joined = await run.joined();
       if (joined !== undefined && (await run.hasNamespace())) return joined;
@@ -113,7 +113,7 @@ export class HostNetworks implements Networks {
   }
 
   /** Returns the interfaces to create. Rejects with `invalid` for an unknown network, or `refused` if this host cannot provide one. */
-  async #plan(wanted: readonly WantedNetwork[]): Promise<Attachment[]> {
+  async #plan(wanted: readonly NetworkRequest[]): Promise<Attachment[]> {
     const names = new Set<string>();
     for (const { name } of wanted) {
       if (names.has(name)) throw new MesarchError("invalid", `a task cannot join the network ${quoted(name)} twice`);
@@ -129,7 +129,7 @@ export class HostNetworks implements Networks {
     return planned;
   }
 
-  async #find(name: string, { networks, troubles }: Configurations): Promise<NetworkConfiguration> {
+  async #find(name: string, { networks, errors: troubles }: Configurations): Promise<NetworkConfiguration> {
     const network = networks.get(name);
     if (network !== undefined) return network;
     if (name === BRIDGE) return bridgeNetwork();
@@ -153,13 +153,13 @@ export class HostNetworks implements Networks {
   }
 
   async #withPermit<T>(work: () => Promise<T>): Promise<T> {
-    await this.#semaphore.take();
+    await this.#semaphore.acquire();
     try {
       return await work();
     } catch (error) {
       throw toNetworkError(error);
     } finally {
-      this.#semaphore.giveBack();
+      this.#semaphore.release();
     }
   }
 }

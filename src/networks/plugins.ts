@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import type { DnsSettings } from "../model/container-dns.ts";
-import type { WantedNetwork } from "../ports/networks.ts";
+import type { NetworkRequest } from "../ports/networks.ts";
 import type { NetworkConfiguration, PluginConfiguration } from "./configurations.ts";
-import { isThere } from "./is-there.ts";
-import { runAlone } from "../files/run-alone.ts";
+import { isAccessible } from "./is-there.ts";
+import { runExclusively } from "../files/run-alone.ts";
 
 /** The stored record of a run's interface. It has everything that a later agent process needs to remove the interface. */
 export interface Attachment {
@@ -15,7 +15,7 @@ export interface Attachment {
   readonly interface: string;
   /** The configuration at the time that the run joined. */
   readonly network: NetworkConfiguration;
-  readonly wanted: WantedNetwork;
+  readonly wanted: NetworkRequest;
   /** The result of the last plugin that succeeded. */
   readonly result?: PluginResult;
   /** The first plugin failed, so the run never had this interface. */
@@ -31,7 +31,7 @@ interface PluginResult {
 }
 
 /** Identifies the run and the namespace that plugins act on. */
-export interface Place {
+export interface PluginTarget {
   readonly runId: string;
   /** The path of the namespace, or an empty string if it no longer exists. */
   readonly namespace: string;
@@ -58,9 +58,9 @@ export async function checkPlugins({ plugins, name }: NetworkConfiguration, path
 }
 
 /** Runs ADD for each plugin of the network, and calls `onStep` after each. Rejects with a `MesarchError` that quotes the plugin's error. */
-export async function add(
+export async function addAttachment(
   attachment: Attachment,
-  target: Place,
+  target: PluginTarget,
   options: PluginsOptions,
   onStep: (current: Attachment) => Promise<void>,
 ): Promise<Attachment> {
@@ -77,7 +77,7 @@ export async function add(
 }
 
 /** Runs DEL for all plugins in reverse order, and continues after a failure. Rejects with the first error. */
-export async function remove(attachments: readonly Attachment[], target: Place, options: PluginsOptions): Promise<void> {
+export async function removeAttachments(attachments: readonly Attachment[], target: PluginTarget, options: PluginsOptions): Promise<void> {
   const failures: unknown[] = [];
   for (const attachment of attachments.toReversed()) {
     for (const plugin of attachment.network.plugins.toReversed()) {
@@ -90,7 +90,7 @@ export async function remove(attachments: readonly Attachment[], target: Place, 
   if (failures.length > 0) throw failures[0];
 }
 
-export interface InterfaceFacts {
+export interface InterfaceInfo {
   /** The addresses with their prefix length. */
   readonly prefixes: readonly string[];
   readonly addresses: readonly string[];
@@ -99,7 +99,7 @@ export interface InterfaceFacts {
 }
 
 /** Extracts the addresses and DNS settings from an attachment's result. Throws if the result is malformed. */
-export function factsOf({ result = {} }: Attachment): InterfaceFacts {
+export function interfaceInfoOf({ result = {} }: Attachment): InterfaceInfo {
   const { ips = [], ip4, ip6, dns } = result;
   const all = [...ips, ...[ip4, ip6].flatMap((old) => (old ? [{ ...old, address: old.ip }] : []))];
   return {
@@ -111,12 +111,12 @@ export function factsOf({ result = {} }: Attachment): InterfaceFacts {
 }
 
 /** Reruns the plugins that only add firewall rules; they skip existing rules. Rejects as `addAttachment` does. */
-export async function addRulesAgain(attachment: Attachment, target: Place, options: PluginsOptions): Promise<void> {
+export async function addRulesAgain(attachment: Attachment, target: PluginTarget, options: PluginsOptions): Promise<void> {
   const plugins = attachment.network.plugins.filter(({ type }) => SHARED_CHAINS.plugins.includes(type));
   for (const plugin of plugins) await executeAdd(plugin, attachment, target, options);
 }
 
-async function executeAdd(plugin: PluginConfiguration, attachment: Attachment, target: Place, options: PluginsOptions): Promise<string> {
+async function executeAdd(plugin: PluginConfiguration, attachment: Attachment, target: PluginTarget, options: PluginsOptions): Promise<string> {
   for (let left = SHARED_CHAINS.plugins.includes(plugin.type) ? SHARED_CHAINS.retries : 0; ; left -= 1) {
     try {
       return await execute("ADD", plugin, attachment, target, options);
@@ -130,7 +130,7 @@ async function execute(
   command: "ADD" | "DEL",
   plugin: PluginConfiguration,
   attachment: Attachment,
-  target: Place,
+  target: PluginTarget,
   options: PluginsOptions,
 ): Promise<string> {
   const program = await find(plugin.type, attachment.network.name, options.path);
@@ -142,11 +142,11 @@ async function execute(
     CNI_PATH: options.path,
   };
   const input = JSON.stringify(inputOf(plugin, attachment));
-  const outcome = await runAlone({ lock: target.lock, limitMs: options.limitMs, environment, input }, program).catch((cause: unknown) => {
+  const outcome = await runExclusively({ lock: target.lock, limitMs: options.limitMs, environment, input }, program).catch((cause: unknown) => {
     throw cause instanceof MesarchError ? cause : failure(plugin, attachment, toMesarchError(cause).message, { cause });
   });
-  if (outcome.status === 0) return outcome.output;
-  throw failure(plugin, attachment, parseErrorResult(outcome.output) ?? `${outcome.complaint || outcome.output} (status ${outcome.status})`);
+  if (outcome.status === 0) return outcome.stdout;
+  throw failure(plugin, attachment, parseErrorResult(outcome.stdout) ?? `${outcome.stderr || outcome.stdout} (status ${outcome.status})`);
 }
 
 /** Returns a plugin's standard input: its configuration and the runtime arguments of this run. */
@@ -184,7 +184,7 @@ function readResult(output: string, plugin: PluginConfiguration, attachment: Att
   try {
     const result = JSON.parse(output) as PluginResult;
     if (typeof result !== "object") throw new TypeError("no object");
-    factsOf({ ...attachment, result });
+    interfaceInfoOf({ ...attachment, result });
     return result;
   } catch (cause) {
     throw failure(plugin, attachment, output === "" ? "it returned no output" : `it returned an invalid result: ${output}`, { cause });
@@ -204,7 +204,7 @@ function parseErrorResult(output: string): string | undefined {
 export async function findPlugin(type: string, path: string): Promise<string | undefined> {
   for (const directory of path.split(":").filter(Boolean)) {
     const program = join(directory, type);
-    if (await isThere(program, constants.X_OK)) return program;
+    if (await isAccessible(program, constants.X_OK)) return program;
   }
   return undefined;
 }

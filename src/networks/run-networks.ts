@@ -2,13 +2,21 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDirectory } from "../files/make-directory.ts";
 import type { JoinedNetworks } from "../ports/networks.ts";
-import { admitRequests } from "./bridge.ts";
+import { allowPublishedPorts } from "./bridge.ts";
 import { restoreMasquerading } from "./firewall-rules.ts";
-import { isThere } from "./is-there.ts";
-import { keep, readKept } from "./kept.ts";
+import { isAccessible } from "./is-there.ts";
+import { writeNetworkState, readNetworkState } from "./kept.ts";
 import { isNamespace, makeNamespace, releaseNamespace } from "./namespace.ts";
-import { add, addRulesAgain, type Attachment, factsOf, type Place, type PluginsOptions, remove } from "./plugins.ts";
-import type { Surroundings } from "../files/run-alone.ts";
+import {
+  addAttachment,
+  addRulesAgain,
+  type Attachment,
+  interfaceInfoOf,
+  type PluginTarget,
+  type PluginsOptions,
+  removeAttachments,
+} from "./plugins.ts";
+import type { ExclusiveRunOptions } from "../files/run-alone.ts";
 import type { PluginVersions } from "./versions.ts";
 
 export function namespaceIn(directory: string): string {
@@ -31,7 +39,7 @@ export class RunNetworks {
   readonly #namespace: string;
   readonly #plugins: PluginsOptions;
   readonly #versions: PluginVersions;
-  readonly #runOptions: Surroundings;
+  readonly #runOptions: ExclusiveRunOptions;
 
   constructor(runId: string, directory: string, plugins: PluginsOptions, versions: PluginVersions) {
     this.#runId = runId;
@@ -44,7 +52,7 @@ export class RunNetworks {
 
   /** Returns undefined unless the run has finished joining its networks. */
   async joined(): Promise<JoinedNetworks | undefined> {
-    const { attachments, isJoined } = await readKept(this.#directory);
+    const { attachments, isJoined } = await readNetworkState(this.#directory);
     return isJoined ? this.#describe(attachments) : undefined;
   }
 
@@ -59,25 +67,26 @@ export class RunNetworks {
     await makeNamespace(this.#namespace, this.#runOptions);
     const attachments: Attachment[] = [];
     for (const next of planned) {
-      const record = (current: Attachment): Promise<void> => keep(this.#directory, { attachments: [...attachments, current], isJoined: false });
+      const record = (current: Attachment): Promise<void> =>
+        writeNetworkState(this.#directory, { attachments: [...attachments, current], isJoined: false });
       await record(next);
-      attachments.push(await add(next, this.#target(this.#namespace), this.#plugins, record));
+      attachments.push(await addAttachment(next, this.#target(this.#namespace), this.#plugins, record));
     }
-    await admitRequests(attachments, this.#runOptions);
-    await keep(this.#directory, { attachments, isJoined: true });
+    await allowPublishedPorts(attachments, this.#runOptions);
+    await writeNetworkState(this.#directory, { attachments, isJoined: true });
     return this.#describe(attachments);
   }
 
   /** Rejects with the first error of a plugin. The namespace is released even then, and the call can be repeated. */
   async leave(): Promise<void> {
-    if (!(await isThere(this.#directory))) return;
-    const { attachments } = await readKept(this.#directory);
+    if (!(await isAccessible(this.#directory))) return;
+    const { attachments } = await readNetworkState(this.#directory);
     const target = this.#target((await this.hasNamespace()) ? this.#namespace : "");
     // An earlier release may have recorded a version that the plugins reject. A result would be in the recorded version.
     const negotiated = async (each: Attachment): Promise<Attachment> =>
       each.result === undefined ? { ...each, network: await this.#versions.negotiate(each.network) } : each;
     try {
-      await remove(await Promise.all(attachments.map(negotiated)), target, this.#plugins);
+      await removeAttachments(await Promise.all(attachments.map(negotiated)), target, this.#plugins);
     } finally {
       await releaseNamespace(this.#namespace, this.#runOptions);
     }
@@ -86,7 +95,7 @@ export class RunNetworks {
 
   /** Returns the interfaces of a run that has joined its networks and has not begun to leave them. */
   async activeAttachments(): Promise<readonly Attachment[]> {
-    const { attachments, isJoined } = await readKept(this.#directory);
+    const { attachments, isJoined } = await readNetworkState(this.#directory);
     return isJoined && (await this.hasNamespace()) ? attachments : [];
   }
 
@@ -97,17 +106,17 @@ export class RunNetworks {
       await restoreMasquerading(this.#runId, attachment, this.#runOptions);
       await addRulesAgain(attachment, this.#target(this.#namespace), this.#plugins);
     }
-    await admitRequests(attachments, this.#runOptions);
+    await allowPublishedPorts(attachments, this.#runOptions);
   }
 
-  #target(namespace: string): Place {
+  #target(namespace: string): PluginTarget {
     return { runId: this.#runId, namespace, lock: this.#runOptions.lock };
   }
 
   #describe(attachments: readonly Attachment[]): JoinedNetworks {
-    const [hostAddress] = attachments.filter(isRoutedByHost).flatMap((attachment) => factsOf(attachment).gateways);
+    const [hostAddress] = attachments.filter(isRoutedByHost).flatMap((attachment) => interfaceInfoOf(attachment).gateways);
     const networks = attachments.map((attachment) => {
-      const { addresses, dns } = factsOf(attachment);
+      const { addresses, dns } = interfaceInfoOf(attachment);
       return { name: attachment.network.name, addresses, ...(dns.nameservers!.length > 0 && { dns }) };
     });
     return { namespace: this.#namespace, networks, ...(hostAddress !== undefined && { hostAddress }) };

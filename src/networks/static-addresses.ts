@@ -1,11 +1,11 @@
 /** The IPAM plugin `static` needs a prefix length with each address, and Mesos frameworks request addresses without one. */
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
-import type { WantedNetwork } from "../ports/networks.ts";
+import type { NetworkRequest } from "../ports/networks.ts";
 import { ipamOf, type NetworkConfiguration } from "./configurations.ts";
 
 /** Takes the length from a configured address of the same family. Throws `invalid` if no such address is configured. */
-export function withPrefixLengths(wanted: WantedNetwork, network: NetworkConfiguration): WantedNetwork {
+export function withPrefixLengths(wanted: NetworkRequest, network: NetworkConfiguration): NetworkRequest {
   const ipam = network.plugins.map(ipamOf).find((each) => each?.type === "static");
   if (ipam === undefined || wanted.addresses === undefined) return wanted;
   const configured = [ipam["addresses"]].flat().map((entry) => String((entry as { readonly address?: unknown } | undefined)?.address ?? ""));

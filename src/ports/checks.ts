@@ -15,7 +15,7 @@ export type Probe =
   | { readonly kind: "http"; readonly url: string; readonly network?: ProbedNetwork }
   | { readonly kind: "tcp"; readonly host: string; readonly port: number; readonly network?: ProbedNetwork };
 
-export type Finding =
+export type ProbeResult =
   | { readonly kind: "exited"; readonly status: number }
   /** The status code of the final HTTP response, after redirects. */
   | { readonly kind: "answered"; readonly code: number }
@@ -28,5 +28,5 @@ export type Finding =
 
 export interface Checks {
   /** `timeoutMs` counts from the start of the probe and may be Infinity. Never rejects: failures are returned as results. */
-  run(probe: Probe, timeoutMs: number, signal: AbortSignal): Promise<Finding>;
+  run(probe: Probe, timeoutMs: number, signal: AbortSignal): Promise<ProbeResult>;
 }

@@ -43,7 +43,7 @@ export interface RunSpec {
   readonly userInside?: string;
   /** What it has apart from its host; absent: nothing, so it is a plain process. Its environment and user are then the container's. */
   readonly container?: RunContainer;
-  /** Kept with the run for who started it: see `OpenRuns`. */
+  /** Kept with the run for who started it: see `InteractiveRuns`. */
   readonly note?: string;
 }
 

@@ -31,7 +31,7 @@ export interface Handshake {
 }
 
 /** The credentials that a caller presents. */
-export interface Presented {
+export interface PresentedCredentials {
   /** The client certificate, if a CA of the cluster issued it. */
   readonly certificate: PeerCertificate | undefined;
   readonly handshake?: Handshake | undefined;
@@ -46,7 +46,7 @@ export interface Presented {
 }
 
 /** Returns TLS options for connecting to another master, with or without this master's certificate. Returns undefined until it has one. */
-export type ToMaster = (withCertificate: boolean) =>
+export type MasterTlsProvider = (withCertificate: boolean) =>
   | {
       /** A Node `tls.SecureContext`, shared by all connections. */
       readonly secureContext: { readonly context: unknown };
@@ -55,7 +55,7 @@ export type ToMaster = (withCertificate: boolean) =>
     }
   | undefined;
 
-export interface DoorSecurity {
+export interface ServerSecurity {
   /** If undefined, the server does not use TLS. */
   readonly tls?:
     | {
@@ -72,5 +72,5 @@ export interface DoorSecurity {
   /** Returns the audit function for a caller at this address. If absent, nothing is audited. */
   readonly audit?: ((caller: Caller, from: string) => Audit) | undefined;
   /** Throws or rejects with `unauthenticated`. */
-  callerOf(presented: Presented): EdgeCaller | Promise<EdgeCaller>;
+  callerOf(presented: PresentedCredentials): EdgeCaller | Promise<EdgeCaller>;
 }

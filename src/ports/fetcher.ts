@@ -2,7 +2,7 @@
 import type { CommandInfo_URI } from "../wire/gen/mesos/v1/mesos.ts";
 import type { RunSpec } from "./containers.ts";
 
-export interface FetchOrder extends Pick<RunSpec, "runId" | "sandbox" | "user" | "grant"> {
+export interface FetchRequest extends Pick<RunSpec, "runId" | "sandbox" | "user" | "grant"> {
   readonly uris: readonly CommandInfo_URI[];
   /** Fetches the URIs if the host has no account for `user`. */
   readonly fallbackUser?: string;
@@ -20,5 +20,5 @@ export interface Fetcher {
    * Empties the sandbox and fetches all URIs into it. Resolves immediately if an earlier agent process completed the fetch.
    * Rejects with a `MesarchError` that names the failed URI, or with the signal's reason. The sandbox is then emptied again.
    */
-  fetch(request: FetchOrder, signal: AbortSignal): Promise<void>;
+  fetch(request: FetchRequest, signal: AbortSignal): Promise<void>;
 }

@@ -1,7 +1,7 @@
 /** Root file systems from container images. An image is pulled and unpacked once, and each run gets its own root on top of it. */
 import type { UserIds } from "../model/run-user.ts";
 
-export interface WantedImage {
+export interface ImageRequest {
   /** For example `nginx`, `user/app:1.2`, `registry:5000/app@sha256:…`, or `file:` with the path of an archive. */
   readonly reference: string;
   /** The contents of a Docker `config.json`. They take precedence over the agent's credentials. */
@@ -48,7 +48,7 @@ export interface Images extends AsyncDisposable {
    * Returns the run's root file system, and pulls the image if needed. Repeated calls return the same root.
    * For additional images of a run, pass `<run id>/<name>` as the id. May also reject with the signal's reason.
    */
-  rootFor(runId: string, request: WantedImage, signal: AbortSignal): Promise<RootFileSystem>;
+  rootFor(runId: string, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem>;
   /** Releases all root file systems of the run. Does nothing for an unknown run. */
   release(runId: string): Promise<void>;
   /** Called when the agent starts. Releases all runs of earlier processes except `runIds`. */

@@ -5,7 +5,7 @@ import type { CommandInfo, ContainerInfo, Resource, ResourceStatistics, Value_Sc
 import type { WindowSize } from "./containers.ts";
 import type { RunOutput } from "./open-runs.ts";
 
-export interface ContainerOrder {
+export interface ContainerLaunchRequest {
   /** See `containerName`. */
   readonly name: string;
   readonly command: CommandInfo;
@@ -18,7 +18,7 @@ export interface ContainerOrder {
   readonly consumer?: Consumer;
 }
 
-export interface ContainerSeen {
+export interface ContainerSummary {
   readonly name: string;
   readonly isStandalone: boolean;
   readonly pid: number | undefined;
@@ -26,10 +26,10 @@ export interface ContainerSeen {
 }
 
 /** `exitStatus` is a wait(2) status. The other fields are set only if the container exceeded a limit. Empty if the outcome is unknown. */
-export type ContainerEnd = Response_WaitContainer;
+export type ContainerExit = Response_WaitContainer;
 
 /** The position of a container in the nesting hierarchy, whether or not it has been launched. */
-export interface Place {
+export interface ContainerLocation {
   readonly isKnown: boolean;
   /** The run id of the task that owns or encloses the container, or undefined if there is no such task. */
   readonly task: string | undefined;
@@ -51,24 +51,24 @@ export interface ContainerInput extends Disposable {
 /** Methods reject with a `MesarchError`, whose code is `not_found` for an unknown or removed container. */
 export interface LaunchedContainers {
   /** Returns false if a container of that name is still running. Rejects if the request is invalid or the host cannot run it. */
-  launch(request: ContainerOrder): Promise<boolean>;
+  launch(request: ContainerLaunchRequest): Promise<boolean>;
   /** Like `launch`, for a container that ends when its output is no longer read. */
-  session(request: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined>;
+  session(request: ContainerLaunchRequest, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined>;
   /** Resolves when the container has ended, or with an empty result when the signal aborts. */
-  wait(name: string, signal: AbortSignal): Promise<ContainerEnd>;
+  wait(name: string, signal: AbortSignal): Promise<ContainerExit>;
   /** Returns false if the container has already ended. */
   kill(name: string, signal: number): Promise<boolean>;
   /** Removes the container and its files. Succeeds for a nested container that is already gone. Rejects with `conflict` while it runs. */
   remove(name: string): Promise<void>;
   /** Lists the running containers, except those of tasks. */
-  list(): Promise<ContainerSeen[]>;
+  list(): Promise<ContainerSummary[]>;
   /** Rejects with `conflict` while another client is attached, and with `unavailable` if the container accepts no input. */
   input(name: string): Promise<ContainerInput>;
   /** Streams the output from now on. Rejects with `unavailable` if the output cannot be attached to. */
   output(name: string, signal: AbortSignal): Promise<AsyncIterable<RunOutput>>;
   /** Resolves when the container has ended and all requested output has been sent, or when the signal aborts. */
   over(name: string, signal: AbortSignal): Promise<void>;
-  placeOf(name: string): Place;
+  placeOf(name: string): ContainerLocation;
   /** Returns the run id of the task that encloses the launched container with this run id, or undefined if there is none or it is unknown. */
   taskOf(runId: string): string | undefined;
 }

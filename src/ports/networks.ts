@@ -2,7 +2,7 @@
 import type { DnsSettings } from "../model/container-dns.ts";
 import type { NameSettings } from "../model/docker-networking.ts";
 
-export interface WantedPort {
+export interface PortMappingRequest {
   readonly host: number;
   readonly container: number;
   readonly protocol: "tcp" | "udp";
@@ -10,10 +10,10 @@ export interface WantedPort {
   readonly hostIp?: string;
 }
 
-export interface WantedNetwork {
+export interface NetworkRequest {
   readonly name: string;
   /** Host ports that are forwarded to ports of the run. */
-  readonly ports: readonly WantedPort[];
+  readonly ports: readonly PortMappingRequest[];
   /** The requested IP addresses, if the network lets runs choose. Default: any. */
   readonly addresses?: readonly string[];
   readonly mac?: string;
@@ -57,7 +57,7 @@ export interface Networks {
    * restarts. Rejects with a `MesarchError`: `invalid` for a permanent error such as an unconfigured network, and `unavailable` for an
    * error that may be transient. After a failure, `leave` removes any remaining state.
    */
-  join(runId: string, requests: readonly WantedNetwork[]): Promise<JoinedNetworks>;
+  join(runId: string, requests: readonly NetworkRequest[]): Promise<JoinedNetworks>;
   /** Returns the networks that the run joined, also under an earlier process, or undefined if no join completed. Read-only. */
   joined(runId: string): Promise<JoinedNetworks | undefined>;
   /** Removes the run's network namespace. Does nothing for an unknown run. */

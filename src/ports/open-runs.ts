@@ -13,7 +13,7 @@ export interface RunInput extends Disposable {
 }
 
 /** Access to runs that have a terminal or an attached client. Other runs have no input, and write their output to their sandbox. */
-export interface OpenRuns {
+export interface InteractiveRuns {
   /** Returns undefined if the run does not read input, or no longer does. */
   input(runId: string): Promise<RunInput | undefined>;
   /** Streams the output from now until the run ends. A run with an attached client blocks until its output is read. */

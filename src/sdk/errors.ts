@@ -1,6 +1,6 @@
 /** The errors of this SDK: every rejection is a `MesarchError` or the reason of the caller's own signal. */
 import { status, type ServiceError } from "@grpc/grpc-js";
-import { connectionTrouble } from "../base/connection-trouble.ts";
+import { describeConnectionError } from "../base/connection-trouble.ts";
 import { MesarchError, type ErrorCode } from "../base/errors.ts";
 import { fromHeaderText } from "../base/header-text.ts";
 import { REMEDY_KEY } from "../model/metadata-keys.ts";
@@ -52,7 +52,7 @@ const codes: { readonly [status: number]: ErrorCode } = {
 /** A gRPC failure of `what` ("task list at 10.0.0.1:6050") as a `MesarchError`. */
 export function grpcError(error: ServiceError, what: string): MesarchError {
   const [remedy] = error.metadata?.get(REMEDY_KEY) ?? [];
-  const trouble = codes[error.code] === "unavailable" ? connectionTrouble(error.details) : undefined;
+  const trouble = codes[error.code] === "unavailable" ? describeConnectionError(error.details) : undefined;
   return new MesarchError(codes[error.code] ?? "internal", `${what}: ${trouble === undefined ? error.details || error.message : `it ${trouble}`}`, {
     remedy: remedy === undefined ? undefined : fromHeaderText(String(remedy)),
     cause: error,

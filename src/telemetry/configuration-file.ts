@@ -36,7 +36,7 @@ interface Prometheus {
 /** Maps severities to log levels, after any numeric suffix is removed. */
 const logLevels: Readonly<Record<string, string>> = { trace: "verbose", fatal: "error" };
 
-export interface Translated {
+export interface TranslatedConfiguration {
   /** The variables that are equivalent to the file. */
   readonly variables: Environment;
   /** The paths of the settings in the file that are not supported. */
@@ -44,13 +44,13 @@ export interface Translated {
 }
 
 /** Throws when the file cannot be read, or is not valid. */
-export function readConfigurationFile(path: string): Translated {
+export function readConfigurationFile(path: string): TranslatedConfiguration {
   const translation = new Translation();
   translation.all(parseConfigFile(path));
   return translation;
 }
 
-class Translation implements Translated {
+class Translation implements TranslatedConfiguration {
   readonly variables: Record<string, string> = {};
   readonly ignored: string[] = [];
 

@@ -1,6 +1,6 @@
 /** The resource attributes that identify a process in its metrics, spans and logs. */
 
-export interface Facts {
+export interface ProcessAttributes {
   /** Default of `service.name`, one per role. */
   readonly service: string;
   /** `service.version`. */
@@ -12,11 +12,11 @@ export interface Facts {
 }
 
 export class Identity {
-  readonly #facts: Facts;
+  readonly #facts: ProcessAttributes;
   readonly #known = Promise.withResolvers<void>();
   #cluster: string | undefined;
 
-  constructor(facts: Facts) {
+  constructor(facts: ProcessAttributes) {
     this.#facts = facts;
   }
 
@@ -32,7 +32,7 @@ export class Identity {
     };
   }
 
-  clusterIs(id: string): void {
+  setCluster(id: string): void {
     this.#cluster = id;
     this.#known.resolve();
   }

@@ -3,7 +3,7 @@ import { cleanText } from "../base/clean-text.ts";
 import { errorChain } from "../base/errors.ts";
 import { trustHostAuthorities } from "../egress/host-trust.ts";
 import { type Exporter, isForeign, readConfiguration } from "./configuration.ts";
-import { type Facts, Identity } from "./identity.ts";
+import { type ProcessAttributes, Identity } from "./identity.ts";
 import { agentMetrics, daemonMetrics, masterMetrics } from "./metrics/instruments.ts";
 import type { Logger } from "./logs/logger.ts";
 import { Metrics } from "./metrics/metrics.ts";
@@ -13,7 +13,7 @@ import { observeRuntime } from "./metrics/runtime.ts";
 import type { SdkOptions } from "./sdk.ts";
 import type { Telemetry } from "./telemetry.ts";
 
-export interface TelemetryOptions extends Omit<Facts, "service"> {
+export interface TelemetryOptions extends Omit<ProcessAttributes, "service"> {
   readonly role: keyof typeof metricsOf;
   readonly log: Logger;
 }
@@ -30,7 +30,7 @@ export async function startTelemetry({ role, log, ...facts }: TelemetryOptions):
   observeRuntime(metrics.instruments);
   const measured: Measured = {
     instruments: metrics.instruments,
-    clusterIs: (id) => identity.clusterIs(id),
+    clusterIs: (id) => identity.setCluster(id),
     metricsPage: () => prometheusPage(metrics.all, identity.attributes),
   };
   tidy(process.env);
@@ -68,7 +68,7 @@ async function startExporters(options: SdkOptions): Promise<Telemetry> {
   const { configuration, measured, log } = options;
   const { traces, metrics, logs } = configuration;
   if (metrics.includes("prometheus")) {
-    const { servePage } = await import("./metrics/prometheus-server.ts");
+    const { serveMetrics: servePage } = await import("./metrics/prometheus-server.ts");
     servePage(configuration.prometheus, measured.metricsPage, log);
   }
   if (![...traces, ...metrics, ...logs].some((exporter) => exporter !== "prometheus")) return telemetryOff(log, measured);

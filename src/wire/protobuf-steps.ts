@@ -10,7 +10,7 @@ type Message = Record<string, unknown>;
 type Scalar = "string" | "bytes" | "double" | "bool" | "int32" | "uint32" | "int64" | "uint64";
 
 /** A message of up to this size is decoded in one step, which takes a few milliseconds. */
-export const AT_ONCE_BYTES = 16 * 1024;
+export const SINGLE_STEP_BYTES = 16 * 1024;
 /** The budget of one step. */
 const STEP_ELEMENTS = 4_096;
 const STEP_BYTES = 256 * 1024;
@@ -51,12 +51,12 @@ export class SteppedReader extends CountingReader {
 }
 
 /** Uses the faster generated code for short messages, and steps for long ones. `length` counts from the reader's position; default: all. */
-export function* decodeGently<T>(
+export function* decodeAdaptively<T>(
   type: MessageType<T> & { decode(input: BinaryReader, length?: number): T },
   reader: SteppedReader,
   length = reader.len,
 ): Steps<T> {
-  return length <= AT_ONCE_BYTES ? type.decode(reader, length) : yield* decodeInSteps(type, reader, length);
+  return length <= SINGLE_STEP_BYTES ? type.decode(reader, length) : yield* decodeInSteps(type, reader, length);
 }
 
 export function* decodeInSteps<T>(type: MessageType<T>, reader: SteppedReader, length = reader.len): Steps<T> {

@@ -7,7 +7,7 @@ import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import { PacedQueue } from "../base/paced-queue.ts";
 import { Groups } from "../base/groups.ts";
 import type { HostPort } from "../model/host-port.ts";
-import type { DoorSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/door-security.ts";
 import { recordHandshake } from "./handshake.ts";
 
 const HANDSHAKE = 0x16;
@@ -17,11 +17,11 @@ const HANDSHAKES_PER_TURN = 4;
 
 export interface SecurePortOptions {
   readonly listen: HostPort;
-  readonly tls: NonNullable<DoorSecurity["tls"]>;
+  readonly tls: NonNullable<ServerSecurity["tls"]>;
   readonly protocol: "h2" | "http/1.1";
   readonly maxConnections: number;
   readonly onSocket: (socket: Socket) => void;
-  readonly isNeighbour?: DoorSecurity["isNeighbour"];
+  readonly isNeighbour?: ServerSecurity["isNeighbour"];
   /** Receives a rejected plaintext connection, so that the server can report the error in its own protocol. */
   readonly onPlainRefused: (socket: Socket) => void;
 }
@@ -64,7 +64,7 @@ export async function openSecurePort(options: SecurePortOptions): Promise<Secure
       if (material !== used) secure.setSecureContext((used = material) as typeof material);
       note(trustedAtAccept, socket, material.ca);
       secure.emit("connection", socket);
-    } else if (tls.isOptional || (tls.isPlainFromHere === true && isFromHere(socket, options.isNeighbour))) {
+    } else if (tls.isOptional || (tls.isPlainFromHere === true && isLocalPeer(socket, options.isNeighbour))) {
       onSocket(socket);
       setImmediate(() => socket.resume());
     } else {
@@ -181,9 +181,9 @@ function untrustedReason(socket: TLSSocket): string | undefined {
 }
 
 /** Whether the peer is a process on this host. */
-export function isFromHere(
+export function isLocalPeer(
   { remoteAddress, localAddress }: Pick<Socket, "remoteAddress" | "localAddress">,
-  isNeighbour?: DoorSecurity["isNeighbour"],
+  isNeighbour?: ServerSecurity["isNeighbour"],
 ): boolean {
   if (remoteAddress === undefined) return false;
   // A dual-stack listener reports IPv4 peers as IPv4-mapped IPv6 addresses.

@@ -7,14 +7,14 @@ import type { ClientTls } from "../model/client-tls.ts";
 import { parseHostPort } from "../model/host-port.ts";
 import { framed, Frames, type JuteReader, Malformed } from "./jute.ts";
 import {
-  type Answer,
+  type ZooKeeperReply,
   authenticate,
   type Call,
   closeSession,
-  hello,
+  connectRequest,
   ping,
-  readAnswer,
-  readWelcome,
+  readReply,
+  readConnectResponse,
   request,
   type Session,
   ZooKeeperRefusal,
@@ -43,7 +43,7 @@ const CLOSE_TIMEOUT_MS = 200;
 
 interface PendingRequest {
   readonly number: number;
-  readonly answer: (code: number, body: JuteReader) => void;
+  readonly reply: (code: number, body: JuteReader) => void;
   readonly fail: (error: Error) => void;
 }
 
@@ -68,7 +68,7 @@ export class Connection implements Disposable {
     this.#socket.on("data", (chunk: Buffer) => this.#onData(chunk));
     this.#socket.on("error", (error) => this.#fail(error));
     this.#socket.on("close", () => this.#fail(new Error("the server closed the connection")));
-    this.#send(hello(earlier, options.timeoutMs));
+    this.#send(connectRequest(earlier, options.timeoutMs));
     if (options.credentials !== undefined) this.#send(authenticate(options.credentials));
   }
 
@@ -95,7 +95,7 @@ export class Connection implements Disposable {
   }
 
   /** Aborts when the connection closes, with the cause as its reason. */
-  get over(): AbortSignal {
+  get closed(): AbortSignal {
     return this.#closed.signal;
   }
 
@@ -107,7 +107,7 @@ export class Connection implements Disposable {
       const number = this.#next++;
       const reply = (code: number, body: JuteReader): void =>
         code === 0 ? resolve(call.read(body)) : reject(new ZooKeeperRefusal(code, "a request was refused"));
-      this.#pending.push({ number, answer: reply, fail: reject });
+      this.#pending.push({ number, reply, fail: reject });
       this.#send(request(call, number));
     }
     return promise;
@@ -136,8 +136,8 @@ export class Connection implements Disposable {
     try {
       for (const frame of this.#frames.push(chunk)) {
         if (this.#closed.signal.aborted) return;
-        if (this.#session === undefined) this.#onHandshake(readWelcome(frame));
-        else this.#onReply(readAnswer(frame));
+        if (this.#session === undefined) this.#onHandshake(readConnectResponse(frame));
+        else this.#onReply(readReply(frame));
       }
     } catch (error) {
       this.#fail(error as Error);
@@ -160,14 +160,14 @@ export class Connection implements Disposable {
     next();
   }
 
-  #onReply(reply: Answer): void {
+  #onReply(reply: ZooKeeperReply): void {
     if (reply.kind === "event") return this.onEvent();
     if (reply.kind === "auth" && reply.code !== 0) throw new ZooKeeperRefusal(reply.code, "the credentials were refused");
     if (reply.kind !== "answer") return;
     const pending = this.#pending.shift();
     if (pending?.number !== reply.number) throw new Malformed(`got a reply to request ${reply.number}, but expected ${pending?.number ?? "none"}`);
     try {
-      pending.answer(reply.code, reply.body);
+      pending.reply(reply.code, reply.body);
     } catch (error) {
       pending.fail(error as Error);
       // An error code inside a reply fails only that request, not the connection.

@@ -60,7 +60,7 @@ export class JuteReader {
   }
 
   /** The number of unread bytes. */
-  get left(): number {
+  get remaining(): number {
     return this.#bytes.length - this.#offset;
   }
 
@@ -89,14 +89,14 @@ export class JuteReader {
     const items: T[] = [];
     for (let count = this.int(); count > 0; count -= 1) {
       // Without this check, zero-length items would let a short message produce a huge list.
-      if (this.left === 0) throw new Malformed("a list has fewer items than its declared length");
+      if (this.remaining === 0) throw new Malformed("a list has fewer items than its declared length");
       items.push(read());
     }
     return items;
   }
 
   #take(length: number): Buffer {
-    if (length > this.left) throw new Malformed(`a message ends ${length - this.left} bytes too early`);
+    if (length > this.remaining) throw new Malformed(`a message ends ${length - this.remaining} bytes too early`);
     this.#offset += length;
     return this.#bytes.subarray(this.#offset - length, this.#offset);
   }

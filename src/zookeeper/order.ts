@@ -21,7 +21,7 @@ export interface Leader {
 }
 
 /** The next action. "wait" means that the order is wrong, but another master may correct it first. */
-export type Finding = "right" | "wait" | { readonly add: "leader" | "candidate" } | { readonly remove: readonly string[] };
+export type CorrectiveAction = "right" | "wait" | { readonly add: "leader" | "candidate" } | { readonly remove: readonly string[] };
 
 /**
  * The leader corrects its position immediately. A standby adds its candidate node only behind a leader. Only after it `hasWaited` does
@@ -29,7 +29,7 @@ export type Finding = "right" | "wait" | { readonly add: "leader" | "candidate" 
  *
  * @param members sorted by sequence number.
  */
-export function review(members: readonly Member[], leader: Leader | undefined, hasWaited: boolean): Finding {
+export function nextAction(members: readonly Member[], leader: Leader | undefined, hasWaited: boolean): CorrectiveAction {
   const ours = members.filter((member): member is Member & { epoch: Epoch } => member.epoch !== undefined);
   const own = ours.filter(({ isOwn }) => isOwn);
   // A node has a newer epoch than this master knows of. The master of that epoch is responsible for the order.

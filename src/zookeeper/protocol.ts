@@ -60,7 +60,7 @@ const errorMessages: Readonly<Record<number, string>> = {
 };
 
 /** The first message of a connection. The server resumes the session, or creates one with approximately this timeout. */
-export function hello(session: Session | undefined, timeoutMs: number): Buffer {
+export function connectRequest(session: Session | undefined, timeoutMs: number): Buffer {
   const writer = new JuteWriter().int(0);
   // The last zxid seen is always 0, because a server whose data was wiped would reject a client that has seen a later one.
   writer.long(0n);
@@ -69,7 +69,7 @@ export function hello(session: Session | undefined, timeoutMs: number): Buffer {
 }
 
 /** Returns undefined if the session to resume has expired. */
-export function readWelcome(message: Buffer): Session | undefined {
+export function readConnectResponse(message: Buffer): Session | undefined {
   const reader = new JuteReader(message);
   reader.int();
   const timeoutMs = reader.int();
@@ -158,14 +158,14 @@ const ALL = 0x1f;
 const READ = 1;
 
 /** A message from the server after the handshake. */
-export type Answer =
+export type ZooKeeperReply =
   | { readonly kind: "answer"; readonly number: number; readonly code: number; readonly body: JuteReader }
   /** A watch has fired. */
   | { readonly kind: "event" }
   | { readonly kind: "ping" }
   | { readonly kind: "auth"; readonly code: number };
 
-export function readAnswer(message: Buffer): Answer {
+export function readReply(message: Buffer): ZooKeeperReply {
   const body = new JuteReader(message);
   const number = body.int();
   body.long();

@@ -5,7 +5,7 @@
 import { abortable, anySignal, delay, withDeadline } from "../async/abort.ts";
 import { backoff } from "../async/backoff.ts";
 import type { Clock } from "../async/clock.ts";
-import { Nudge } from "../async/nudge.ts";
+import { Wakeup } from "../async/nudge.ts";
 import { NO_EPOCH } from "../base/epoch.ts";
 import type { Random } from "../base/random.ts";
 import { masterInfo } from "../model/master-info.ts";
@@ -15,9 +15,9 @@ import { type Address, MasterInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { encodeJson } from "../wire/json/index.ts";
 import { Connection, SessionExpired } from "./connection.ts";
 import { Folder } from "./folder.ts";
-import { type Leader, memberId, review } from "./order.ts";
+import { type Leader, memberId, nextAction } from "./order.ts";
 import type { Session } from "./protocol.ts";
-import { Troubles } from "./troubles.ts";
+import { PublishErrorLog } from "./troubles.ts";
 
 export interface PublisherOptions {
   readonly url: ZooKeeperAccess;
@@ -29,7 +29,7 @@ export interface PublisherOptions {
 }
 
 /** This master's view of its cluster. */
-export interface Standing {
+export interface PublisherView {
   /** Empty until the id is known. */
   readonly clusterId: string;
   /** Undefined if there is no leader, or if the leader has no HTTP API. */
@@ -51,22 +51,22 @@ const RETRY_DELAY_MS = 5_000;
 
 export class Publisher {
   readonly #options: PublisherOptions;
-  readonly #wakeup: Nudge;
-  #view: Standing = { clusterId: "" };
-  readonly #errors: Troubles;
+  readonly #wakeup: Wakeup;
+  #view: PublisherView = { clusterId: "" };
+  readonly #errors: PublishErrorLog;
   /** The backoff delays between connection attempts. Reset after each success. */
   #backoff: Iterator<number, never>;
 
   constructor(options: PublisherOptions) {
     this.#options = options;
-    this.#errors = new Troubles(options);
-    this.#wakeup = new Nudge(options.clock);
+    this.#errors = new PublishErrorLog(options);
+    this.#wakeup = new Wakeup(options.clock);
     this.#backoff = this.#newBackoff();
   }
 
-  know(view: Standing): void {
+  update(view: PublisherView): void {
     this.#view = view;
-    this.#wakeup.give();
+    this.#wakeup.notify();
   }
 
   /** Publishes until the signal aborts, and then removes this master from ZooKeeper. Never rejects. */
@@ -99,8 +99,8 @@ export class Publisher {
     const { clock, url } = this.#options;
     // With credentials, everyone may still read the nodes, but only masters may change them.
     const folder = new Folder(connection, url.path, url.credentials === undefined ? "open" : "creators");
-    connection.onEvent = () => this.#wakeup.give();
-    using either = anySignal([signal, connection.over]);
+    connection.onEvent = () => this.#wakeup.notify();
+    using either = anySignal([signal, connection.closed]);
     let wrongSince = Infinity;
     while (!either.signal.aborted) {
       let pause = RETRY_DELAY_MS;
@@ -108,7 +108,7 @@ export class Publisher {
         const state = await abortable(this.#reconcile(folder, clock.now() - wrongSince >= LEADER_GRACE_MS), either.signal);
         wrongSince = state === "right" ? Infinity : Math.min(wrongSince, clock.now());
         pause = wrongSince + LEADER_GRACE_MS - clock.now();
-        this.#errors.areOver();
+        this.#errors.recovered();
         this.#backoff = this.#newBackoff();
       } catch (error) {
         if (either.signal.aborted) break;
@@ -117,7 +117,7 @@ export class Publisher {
       await delay(MIN_CHECK_INTERVAL_MS, either.signal, clock).catch(() => {});
       await this.#wakeup.wait(pause, either.signal);
     }
-    if (!signal.aborted) throw connection.over.reason;
+    if (!signal.aborted) throw connection.closed.reason;
     await this.#waitForSuccessor(folder).catch(() => {});
     await connection.endSession();
   }
@@ -139,8 +139,8 @@ export class Publisher {
       const members = await folder.members(view.clusterId);
       if (members === undefined) continue;
       const [first] = members;
-      if (view.clusterId !== "" && first !== undefined && first.epoch === undefined) this.#errors.strangerLeads(first.name);
-      const action = review(members, view.leader, hasWaited);
+      if (view.clusterId !== "" && first !== undefined && first.epoch === undefined) this.#errors.foreignNodeIsFirst(first.name);
+      const action = nextAction(members, view.leader, hasWaited);
       if (typeof action === "string") return action;
       if ("remove" in action) await folder.remove(action.remove);
       else await folder.add(this.#describe(action.add, view));
@@ -152,7 +152,7 @@ export class Publisher {
     return backoff({ baseMs: 100, maxMs: 2_000, random: () => this.#options.random.uniform() });
   }
 
-  #describe(kind: "leader" | "candidate", { clusterId, leader }: Standing): string {
+  #describe(kind: "leader" | "candidate", { clusterId, leader }: PublisherView): string {
     const [epoch, http] = kind === "leader" ? [leader!.epoch, leader!.http] : [NO_EPOCH, this.#options.self];
     const info = masterInfo(memberId(clusterId, epoch), { address: "", http });
     if (kind === "leader") this.#options.log.info("publishing the leader in ZooKeeper", { leader: info.pid });

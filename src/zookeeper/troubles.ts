@@ -1,6 +1,6 @@
 /** Logs the errors that prevent publishing. An error is logged once, and further attempts are only counted until publishing recovers. */
 import type { Clock } from "../async/clock.ts";
-import { connectionTrouble } from "../base/connection-trouble.ts";
+import { describeConnectionError } from "../base/connection-trouble.ts";
 import { errorChain, MesarchError } from "../base/errors.ts";
 import type { ZooKeeperAccess } from "../model/zookeeper-url.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
@@ -8,7 +8,7 @@ import type { Logger } from "../telemetry/logs/logger.ts";
 /** A persistent error is logged again after this interval. An error with a different code is logged immediately. */
 const REMIND_MS = 10 * 60_000;
 
-export class Troubles {
+export class PublishErrorLog {
   readonly #url: ZooKeeperAccess;
   readonly #log: Logger;
   readonly #clock: Clock;
@@ -26,7 +26,7 @@ export class Troubles {
   /** Logs only when all servers have failed, because another one may still work. */
   serverFailed(server: string, error: unknown): void {
     const [cause] = errorChain(error).slice(-1);
-    this.#servers.set(server, connectionTrouble(cause!) ?? `cannot be used (${cause})`);
+    this.#servers.set(server, describeConnectionError(cause!) ?? `cannot be used (${cause})`);
     if (this.#servers.size < this.#url.servers.length) return;
     // Use the order of the URL, so that the same failures always give the same message.
     const all = this.#url.servers.map((each) => `${each} ${this.#servers.get(each)}`).join("; ");
@@ -38,14 +38,14 @@ export class Troubles {
   }
 
   /** Warns that the first node was not written by a master of this cluster. */
-  strangerLeads(name: string): void {
+  foreignNodeIsFirst(name: string): void {
     const error = new MesarchError("conflict", `${this.#url.path}/${name} was not written by a master of this cluster`, {
       remedy: "If it does not disappear within a minute, delete it, or choose another path in --zk.",
     });
     this.#log.warn("clients that look in ZooKeeper are sent to a master of another cluster", { error });
   }
 
-  areOver(): void {
+  recovered(): void {
     this.#servers.clear();
     if (this.#attempts > 0) this.#log.info("this master is published in ZooKeeper again", { attempts: this.#attempts });
     this.#attempts = 0;

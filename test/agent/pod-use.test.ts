@@ -1,11 +1,11 @@
 import test from "ava";
-import { PodUse } from "../../src/agent/pod-use.ts";
+import { PodUsage } from "../../src/agent/pod-use.ts";
 
 const podOf = (...runs) => ({ members: new Map(runs.map((id) => [`task-${id}`, { run: { id } }])) });
 const use = (cpusUserTimeSecs, memRssBytes) => ({ cpusUserTimeSecs, memRssBytes });
 
 test("a pod's counters do not decrease when one of its tasks ends or is removed", (t) => {
-  const pods = new PodUse();
+  const pods = new PodUsage();
   const pod = podOf("a", "b");
   t.deepEqual(pods.of(pod, new Map(Object.entries({ a: use(5, 10n), b: use(1, 1n), other: use(9, 9n) }))), use(6, 11n));
   t.deepEqual(pods.of(pod, new Map([["b", use(2, 1n)]])), use(7, 1n));

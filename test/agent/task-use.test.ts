@@ -1,5 +1,5 @@
 import test from "ava";
-import { observeUse } from "../../src/agent/task-use.ts";
+import { observeTaskUsage } from "../../src/agent/task-use.ts";
 import type { RunUsage } from "../../src/ports/containers.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 
@@ -18,7 +18,7 @@ test("task usage is reported as totals, and CPU usage from the second collection
     ["a", use(1)],
     ["b", use(5)],
   ]);
-  const end = observeUse(
+  const end = observeTaskUsage(
     telemetry.instruments,
     async () => ((collections += 1), new Map(runs)),
     () => now,
@@ -43,7 +43,7 @@ test("task usage is reported as totals, and CPU usage from the second collection
 
 test("no gauge is reported if the usage cannot be collected", async (t) => {
   const telemetry = new TelemetryRecorder();
-  observeUse(
+  observeTaskUsage(
     telemetry.instruments,
     () => Promise.reject(new Error("no")),
     () => 0,

@@ -14,7 +14,7 @@ import { openAgentDoor } from "../../src/grpc/agent-operator-door.ts";
 import { openAgentHttp } from "../../src/http/agent-door.ts";
 import { readGrant, STRANGER } from "../../src/model/caller.ts";
 import type { Containers } from "../../src/ports/containers.ts";
-import type { DoorSecurity } from "../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../src/ports/door-security.ts";
 import type { LaunchedContainers } from "../../src/ports/launched-containers.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { AgentOperatorServiceClient } from "../../src/wire/gen/mesarch/v1/agent_operator.ts";
@@ -22,7 +22,7 @@ import { encodeRecord } from "../../src/wire/recordio.ts";
 import { AgentWorld, launchId, RUNNING } from "../core/agent/agent-world.ts";
 
 /** The caller states its own grant in the Authorization header. */
-const security: DoorSecurity = { callerOf: ({ authorization }) => readGrant(`mesarch:${authorization}`) ?? STRANGER };
+const security: ServerSecurity = { callerOf: ({ authorization }) => readGrant(`mesarch:${authorization}`) ?? STRANGER };
 const [ADS, WEB, VIEWER, OPERATOR, ADMIN] = ["framework/ads", "framework/web", "viewer/v?role=ads", "operator/o", "admin/a"];
 const AGENT = "agent/x";
 const EXECUTOR = `executor/${launchId(1)}`;

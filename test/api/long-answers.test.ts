@@ -1,5 +1,5 @@
 import test from "ava";
-import { LongAnswers } from "../../src/api/long-answers.ts";
+import { SharedResponses } from "../../src/api/long-answers.ts";
 import { Numbers } from "../../src/api/leadership.ts";
 import { ManualClock } from "../../src/async/manual-clock.ts";
 import type { Input, Token } from "../../src/core/master/step/input.ts";
@@ -12,7 +12,7 @@ const query = { about: "tasks" } as const;
 /** A fake leader that produces a part only when the test calls for it. */
 class World {
   readonly clock = new ManualClock();
-  readonly answers = new LongAnswers(new Numbers(), this.clock);
+  readonly answers = new SharedResponses(new Numbers(), this.clock);
   readonly inputs: Input[] = [];
 
   constructor() {
@@ -23,20 +23,20 @@ class World {
     this.answers.begin({ epoch: { generation: 1, revision: 1 }, clusterId: "c", submit: take, deliver: take, room: () => undefined });
   }
 
-  ask(onSnapshot?: () => void): AsyncGenerator<readonly Row[], void> {
+  query(onSnapshot?: () => void): AsyncGenerator<readonly Row[], void> {
     return this.answers.ask(query, ANONYMOUS, onSnapshot);
   }
 
-  get begun(): Token[] {
+  get started(): Token[] {
     return this.inputs.flatMap((input) => (input.kind === "rowsWanted" ? input.token : []));
   }
 
   /** Returns how many further parts of this response have been requested. */
-  wanted(token: Token): number {
+  requestedParts(token: Token): number {
     return this.inputs.filter((input) => input.kind === "rowsTaken" && input.token === token && !input.isEnough).length;
   }
 
-  say(token: Token, isAll: boolean): readonly Row[] {
+  producePart(token: Token, isAll: boolean): readonly Row[] {
     const rows: readonly Row[] = [{ list: "weights", value: { role: String(this.inputs.length), weight: 1 } }];
     this.answers.say({ kind: "rows", token, rows, isAll });
     return rows;
@@ -45,85 +45,85 @@ class World {
 
 test("13.9 identical queries that arrive before the first part share one response", async (t) => {
   const world = new World();
-  const readers = Array.from({ length: 5 }, () => world.ask());
+  const readers = Array.from({ length: 5 }, () => world.query());
   const firsts = readers.map((reader) => reader.next());
-  t.is(world.begun.length, 1);
-  const rows = world.say(world.begun[0]!, false);
+  t.is(world.started.length, 1);
+  const rows = world.producePart(world.started[0]!, false);
   for (const first of firsts) t.is((await first).value, rows);
   const seconds = readers.map((reader) => reader.next());
   await new Promise(setImmediate);
-  t.is(world.wanted(world.begun[0]!), 1 + limits.answerAhead);
-  const rest = world.say(world.begun[0]!, true);
+  t.is(world.requestedParts(world.started[0]!), 1 + limits.answerAhead);
+  const rest = world.producePart(world.started[0]!, true);
   for (const second of seconds) t.is((await second).value, rest);
   for (const reader of readers) t.true((await reader.next()).done);
 });
 
 test("13.9 some parts are produced ahead of the reader, and available parts are delivered with a pause between them", async (t) => {
   const world = new World();
-  const reader = world.ask();
+  const reader = world.query();
   const first = reader.next();
-  const token = world.begun[0]!;
-  world.say(token, false);
+  const token = world.started[0]!;
+  world.producePart(token, false);
   await first;
-  t.is(world.wanted(token), 0, "a reader that takes only the first part requests no more");
+  t.is(world.requestedParts(token), 0, "a reader that takes only the first part requests no more");
   const second = reader.next();
   await new Promise(setImmediate);
-  t.is(world.wanted(token), 1 + limits.answerAhead);
-  const rows = [world.say(token, false), world.say(token, false)];
+  t.is(world.requestedParts(token), 1 + limits.answerAhead);
+  const rows = [world.producePart(token, false), world.producePart(token, false)];
   t.is((await second).value, rows[0]);
   let isTaken = false;
   const third = reader.next().finally(() => (isTaken = true));
   await new Promise(setImmediate);
   t.false(isTaken);
-  t.is(world.wanted(token), 2 + limits.answerAhead);
+  t.is(world.requestedParts(token), 2 + limits.answerAhead);
   world.clock.advance(limits.answerPauseMs);
   t.is((await third).value, rows[1]);
 });
 
 test("13.9 a later query gets its own response, when the previous one ends or a second after it started", async (t) => {
   const world = new World();
-  const early = world.ask();
+  const early = world.query();
   const first = early.next();
-  world.say(world.begun[0]!, false);
+  world.producePart(world.started[0]!, false);
   await first;
-  const late = world.ask().next();
-  t.is(world.begun.length, 1);
+  const late = world.query().next();
+  t.is(world.started.length, 1);
   world.clock.advance(limits.sameAnswerMs);
-  t.is(world.begun.length, 2);
-  const later = world.ask();
+  t.is(world.started.length, 2);
+  const later = world.query();
   const laterFirst = later.next();
-  t.is(world.begun.length, 2, "the query joins the response that has no first part yet");
-  const rows = world.say(world.begun[1]!, false);
+  t.is(world.started.length, 2, "the query joins the response that has no first part yet");
+  const rows = world.producePart(world.started[1]!, false);
   t.deepEqual([(await late).value, (await laterFirst).value], [rows, rows]);
-  const last = world.ask().next();
-  t.is(world.begun.length, 2);
+  const last = world.query().next();
+  t.is(world.started.length, 2);
   void later.next();
   await new Promise(setImmediate);
-  world.say(world.begun[1]!, true);
-  t.is(world.begun.length, 3);
-  world.say(world.begun[2]!, true);
+  world.producePart(world.started[1]!, true);
+  t.is(world.started.length, 3);
+  world.producePart(world.started[2]!, true);
   t.false((await last).done);
 });
 
 test("13.9 a response without readers is cancelled, and an interrupted response throws", async (t) => {
   const world = new World();
-  const left = world.ask();
+  const left = world.query();
   const first = left.next();
-  world.say(world.begun[0]!, false);
+  world.producePart(world.started[0]!, false);
   await first;
   await left.return();
-  t.deepEqual(world.inputs.at(-1), { kind: "rowsTaken", token: world.begun[0]!, isEnough: true });
-  const cut = world.ask().next();
+  t.deepEqual(world.inputs.at(-1), { kind: "rowsTaken", token: world.started[0]!, isEnough: true });
+  const cut = world.query().next();
   world.answers.end();
   await t.throwsAsync(cut, { message: /the leader changed/ });
 });
 
 test("13.9 a reader that lags far behind blocks the others until a timeout, and is then dropped", async (t) => {
   const world = new World();
-  const readers = { quick: world.ask(), busy: world.ask(), slow: world.ask() };
+  const readers = { quick: world.query(), busy: world.query(), slow: world.query() };
   const firsts = Object.values(readers).map((reader) => reader.next());
-  const token = world.begun[0]!;
-  world.say(token, false);
+  const token = world.started[0]!;
+  world.producePart(token, false);
   await Promise.all(firsts);
   const take = async (reader: AsyncGenerator<readonly Row[], void>): Promise<void> => {
     const next = reader.next();
@@ -134,7 +134,7 @@ test("13.9 a reader that lags far behind blocks the others until a timeout, and 
   // However much the fast reader takes, the leader stays within the lag limit of the slowest.
   let produced = 0;
   const produceAll = (): void => {
-    for (; produced < world.wanted(token); produced++) world.say(token, false);
+    for (; produced < world.requestedParts(token); produced++) world.producePart(token, false);
   };
   for (let part = 0; part < limits.answerLag; part++) {
     const next = take(readers.quick);
@@ -155,15 +155,15 @@ test("13.9 a reader that lags far behind blocks the others until a timeout, and 
 
 test("13.9 a lagging reader is not dropped if no other reader remains", async (t) => {
   const world = new World();
-  const [quick, slow] = [world.ask(), world.ask()];
+  const [quick, slow] = [world.query(), world.query()];
   const firsts = [quick.next(), slow.next()];
-  const token = world.begun[0]!;
-  world.say(token, false);
+  const token = world.started[0]!;
+  world.producePart(token, false);
   await Promise.all(firsts);
   for (let part = 0; part < limits.answerLag; part++) {
     const next = quick.next();
     await new Promise(setImmediate);
-    if (part < world.wanted(token)) world.say(token, false);
+    if (part < world.requestedParts(token)) world.producePart(token, false);
     world.clock.advance(limits.answerPauseMs);
     t.false((await next).done);
   }
@@ -178,8 +178,8 @@ test("13.9 a lagging reader is not dropped if no other reader remains", async (t
 test("the snapshot callback runs when the first part arrives", (t) => {
   const world = new World();
   let snapshots = 0;
-  void world.ask(() => (snapshots += 1)).next();
+  void world.query(() => (snapshots += 1)).next();
   t.is(snapshots, 0);
-  world.say(world.begun[0]!, false);
+  world.producePart(world.started[0]!, false);
   t.is(snapshots, 1);
 });

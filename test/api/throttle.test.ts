@@ -31,7 +31,7 @@ test("Mesos 20.3: calls start at their principal's rate, calls beyond its capaci
   const clock = new ManualClock();
   const throttle = new Throttle(read(), clock);
   const started: string[] = [];
-  const pass = (principal: string, bytes = 1) => throttle.pass(principal, bytes, () => void started.push(principal));
+  const pass = (principal: string, bytes = 1) => throttle.submit(principal, bytes, () => void started.push(principal));
   const passAll = (...principals: string[]) => principals.map((each) => pass(each) === undefined);
   t.deepEqual(passAll("foo", "foo", "foo", "foo", "foo"), [true, true, true, true, false]);
   t.is(pass("foo"), "principal 'foo' may make 10 calls per second (--rate-limits), and too many are already queued (3); call less often");
@@ -54,7 +54,7 @@ test("new rates apply immediately, and calls queued under the old rates start", 
   const clock = new ManualClock();
   const throttle = new Throttle(read(), clock);
   const started: number[] = [];
-  const pass = (call: number) => throttle.pass("foo", 1, () => void started.push(call)) === undefined;
+  const pass = (call: number) => throttle.submit("foo", 1, () => void started.push(call)) === undefined;
   t.deepEqual([1, 2, 3].map(pass), [true, true, true]);
   throttle.change({ byPrincipal: new Map([["foo", { perSecond: 1, capacity: 1 }]]), others: undefined });
   t.deepEqual(started.splice(0), [1, 2, 3]);
@@ -67,7 +67,7 @@ test("new rates apply immediately, and calls queued under the old rates start", 
 
 test("13.4 the queued bytes are bounded even if no capacity is configured", (t) => {
   const throttle = new Throttle(read(), new ManualClock());
-  const pass = (bytes: number) => throttle.pass("bar", bytes, () => {}) === undefined;
+  const pass = (bytes: number) => throttle.submit("bar", bytes, () => {}) === undefined;
   t.true(pass(limits.throttledBytes * 2), "a call that is not queued does not count");
   t.deepEqual([pass(limits.throttledBytes - 10), pass(11), pass(10), pass(1)], [true, false, true, false]);
   throttle.clear();
@@ -130,9 +130,9 @@ test("13.17 a principal that fills the common lane neither locks out nor delays 
   const clock = new ManualClock();
   const throttle = new Throttle({ byPrincipal: new Map(), others: { perSecond: 1, capacity: 100 } }, clock);
   const started: string[] = [];
-  while (throttle.pass("greedy", 1, () => started.push("greedy")) === undefined);
+  while (throttle.submit("greedy", 1, () => started.push("greedy")) === undefined);
   t.is(
-    throttle.pass("modest", 1, () => started.push("modest")),
+    throttle.submit("modest", 1, () => started.push("modest")),
     undefined,
   );
   clock.advance(2_000);

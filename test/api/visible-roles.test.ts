@@ -4,12 +4,12 @@ import { MesosOperatorServiceService } from "../../src/wire/gen/mesarch/v1/mesos
 import { OperatorServiceService } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { Call, Call_Type as CallType } from "../../src/wire/gen/mesos/v1/master/master.ts";
 import { RawAgent, until } from "../hostile/rig.ts";
-import { type Heard, type Person, Secured } from "../support/secured.ts";
+import { type ApiResult, type TestCaller, SecuredCluster } from "../support/secured.ts";
 
 const [OWN, FOREIGN] = ["framework/reserved", "other/reserved"];
 
-let cluster: Secured;
-test.before(async () => void (cluster = await Secured.start()));
+let cluster: SecuredCluster;
+test.before(async () => void (cluster = await SecuredCluster.start()));
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
 
 /** Registers an agent with a reservation for each of the two roles. */
@@ -24,7 +24,7 @@ async function addAgent(name: string): Promise<void> {
 const rolesIn = (text: string): string[] => [OWN, FOREIGN].filter((role) => text.includes(role));
 
 /** Subscribes to both event streams, and collects the raw bytes of each. */
-function subscribe(person: Person): { text: string }[] {
+function subscribe(person: TestCaller): { text: string }[] {
   const { events } = OperatorServiceService;
   const requests = [
     [events.path, events.requestSerialize({ snapshot: true })],
@@ -40,7 +40,7 @@ function subscribe(person: Person): { text: string }[] {
 }
 
 test.serial("events about a new agent", async (t) => {
-  const streams = [...subscribe(cluster.person("framework")), ...subscribe(cluster.person("viewer"))];
+  const streams = [...subscribe(cluster.caller("framework")), ...subscribe(cluster.caller("viewer"))];
   await until(() => streams.every(({ text }) => text.includes("t-framework")), "the snapshots");
   await addAgent("first-host");
   await until(() => streams.every(({ text }) => text.includes("first-host")), "the events");
@@ -53,8 +53,8 @@ test.serial("events about a new agent", async (t) => {
 test.serial("the state and the lists of agents", async (t) => {
   await addAgent("second-host");
   const { leader } = cluster;
-  const views: Record<string, (by: Person) => Promise<Heard>> = {
-    listAgents: (by) => by.order(leader, { $case: "listAgents", value: {} }),
+  const views: Record<string, (by: TestCaller) => Promise<ApiResult>> = {
+    listAgents: (by) => by.operatorCall(leader, { $case: "listAgents", value: {} }),
   };
   for (const path of ["/slaves", "/state", "/state-summary", "/roles"]) views[path] = (by) => by.http(leader, "GET", path);
   for (const name of ["GET_STATE", "GET_AGENTS"] as const) {
@@ -62,9 +62,9 @@ test.serial("the state and the lists of agents", async (t) => {
     views[`${name} over HTTP`] = (by) => by.mesosHttp(leader, { type: CallType[name] });
   }
   for (const [name, view] of Object.entries(views)) {
-    const { text } = await view(cluster.person("framework"));
+    const { text } = await view(cluster.caller("framework"));
     t.deepEqual(rolesIn(text), [OWN], name);
     t.notRegex(text, /"role":"other"/, `${name}: the role of allocated resources`);
-    t.deepEqual(rolesIn((await view(cluster.person("viewer"))).text), [OWN, FOREIGN], name);
+    t.deepEqual(rolesIn((await view(cluster.caller("viewer"))).text), [OWN, FOREIGN], name);
   }
 });

@@ -4,7 +4,7 @@ import { anySignal, delay, onAbort, withDeadline } from "../../src/async/abort.t
 import { backoff } from "../../src/async/backoff.ts";
 import { systemClock } from "../../src/async/clock.ts";
 import { ManualClock } from "../../src/async/manual-clock.ts";
-import { Nudge } from "../../src/async/nudge.ts";
+import { Wakeup } from "../../src/async/nudge.ts";
 import { Timer } from "../../src/async/timer.ts";
 
 /** How many listeners a signal holds, counted at its own methods. */
@@ -182,14 +182,14 @@ test("any of several signals, with the first reason", (t) => {
 
 test("a nudge ends a wait, or the next one if nobody waits; so do time and the signal", async (t) => {
   const clock = new ManualClock();
-  const nudge = new Nudge(clock);
+  const nudge = new Wakeup(clock);
   const stopping = new AbortController();
   const wait = () => nudge.wait(100, stopping.signal).then(() => clock.now());
   const first = wait();
-  nudge.give();
+  nudge.notify();
   t.is(await first, 0);
-  nudge.give();
-  nudge.give();
+  nudge.notify();
+  nudge.notify();
   t.is(await wait(), 0, "one that came before");
   const third = wait();
   clock.advance(150);

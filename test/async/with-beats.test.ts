@@ -1,12 +1,12 @@
 import test from "ava";
 import { ManualClock } from "../../src/async/manual-clock.ts";
-import { withBeats } from "../../src/async/with-beats.ts";
+import { withHeartbeats } from "../../src/async/with-beats.ts";
 
 test("heartbeats are sent while the source is idle, and the next item is not lost", async (t) => {
   const clock = new ManualClock();
   const later = Promise.withResolvers<string>();
   let isClosed = false;
-  const items = withBeats(
+  const items = withHeartbeats(
     (async function* () {
       try {
         yield "first";

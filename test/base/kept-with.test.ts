@@ -1,8 +1,8 @@
 import test from "ava";
-import { KeptWith } from "../../src/base/kept-with.ts";
+import { HiddenProperty } from "../../src/base/kept-with.ts";
 
 test("a hidden property is not enumerated, serialized or copied", (t) => {
-  const [first, second] = [new KeptWith<object, string>(), new KeptWith<object, string>()];
+  const [first, second] = [new HiddenProperty<object, string>(), new HiddenProperty<object, string>()];
   const object = { a: 1 };
   first.set(object, "x");
   t.deepEqual([first.get(object), second.get(object), first.get({ ...object })], ["x", undefined, undefined]);

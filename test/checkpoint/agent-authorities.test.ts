@@ -25,7 +25,7 @@ test("the CA file is readable by the sandbox's user, who cannot redirect the wri
   await mkdir(sandbox);
   await symlink(other, join(sandbox, AUTHORITIES_FILE));
   const authorities = new AgentAuthorities({ ...known, sandboxes: () => [], clock: new ManualClock(), onProblem: () => {} });
-  await authorities.give(sandbox);
+  await authorities.install(sandbox);
   t.is(await readFile(other, "utf8"), "others'");
   t.is(await readFile(join(sandbox, AUTHORITIES_FILE), "utf8"), "pem");
   t.is((await stat(join(sandbox, AUTHORITIES_FILE))).mode & 0o777, 0o644);
@@ -42,11 +42,11 @@ test("the parent of the first sandbox is accessible to all users, and a failed w
     onProblem: (sandbox) => void problems.push(sandbox),
   });
   const sandbox = join(directory, "sandboxes", "first");
-  await authorities.give(sandbox);
+  await authorities.install(sandbox);
   t.is((await stat(join(directory, "sandboxes"))).mode & 0o777, 0o755);
   await rm(join(sandbox, AUTHORITIES_FILE));
   await mkdir(join(sandbox, AUTHORITIES_FILE));
-  await authorities.give(sandbox);
+  await authorities.install(sandbox);
   t.deepEqual(problems, [sandbox]);
   t.deepEqual(await readdir(sandbox), [AUTHORITIES_FILE]);
 });
@@ -66,7 +66,7 @@ test("a failed write to one sandbox is reported once, is retried, and does not a
     onProblem: (sandbox) => void problems.push(sandbox),
   });
   const ending = new AbortController();
-  const stopped = t.throwsAsync(authorities.keep(ending.signal), { name: "AbortError" });
+  const stopped = t.throwsAsync(authorities.keepCurrent(ending.signal), { name: "AbortError" });
   const polled = (): Promise<unknown> => eventually("the poll has finished", () => clock.nextDue() !== undefined);
   await polled();
   t.is(await readFile(join(second, AUTHORITIES_FILE), "utf8"), "pem");

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import test from "ava";
 import { ManualClock } from "../../src/async/manual-clock.ts";
 import { type DiskLimiter, HostDiskLimits } from "../../src/containers/disk/host-disk-limits.ts";
-import { checkRoom, NoRoomError } from "../../src/files/free-room.ts";
+import { checkFreeSpace, NoSpaceError } from "../../src/files/free-room.ts";
 import { SandboxCollector } from "../../src/checkpoint/sandbox-collector.ts";
 import { SandboxOwners } from "../../src/checkpoint/sandbox-owners.ts";
 import { SmallDisk } from "../support/small-disk.ts";
@@ -177,7 +177,7 @@ test("a task that needs room at once gets that of the oldest sandboxes that nobo
   let needed = 2;
   const limits = {
     limit: async (): Promise<void> => {
-      if (gone.length < needed) throw new NoRoomError("full", 100 * (needed - gone.length));
+      if (gone.length < needed) throw new NoSpaceError("full", 100 * (needed - gone.length));
     },
     usedBytes: async (): Promise<number> => 100,
     remove: async (runId: string): Promise<void> => {
@@ -209,7 +209,7 @@ test.runIf(SmallDisk.possible)("sandboxes are removed only for a disk request th
   await using disk = await SmallDisk.mount(8);
   const { directory } = disk;
   const sandbox = (runId: string): string => join(directory, runId);
-  const limiter = { has: (_: string): boolean => false, limit: (_: string, bytes: number) => checkRoom(directory, bytes) } as DiskLimiter;
+  const limiter = { has: (_: string): boolean => false, limit: (_: string, bytes: number) => checkFreeSpace(directory, bytes) } as DiskLimiter;
   const limits = new HostDiskLimits({ sandbox, limiters: [], chosen: limiter, spareBytes: 0 });
   const clock = new ManualClock();
   const onProblem = (runId: string): void => t.fail(runId);

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { systemClock } from "../../src/async/clock.ts";
 import { MesarchError } from "../../src/base/errors.ts";
 import { HostChecks } from "../../src/checks/checks.ts";
-import type { Finding } from "../../src/ports/checks.ts";
+import type { ProbeResult } from "../../src/ports/checks.ts";
 import type { InnerCommand, InnerEnd } from "../../src/ports/containers.ts";
 import { selfSigned } from "../support/self-signed.ts";
 
@@ -31,7 +31,7 @@ async function listening(t: ExecutionContext, server: Server): Promise<number> {
 }
 
 const serving = (t: ExecutionContext, handler: RequestListener): Promise<number> => listening(t, createServer(handler));
-const probe = (url: string, timeoutMs = 20_000): Promise<Finding> => checks().run({ kind: "http", url }, timeoutMs, neverAborted);
+const probe = (url: string, timeoutMs = 20_000): Promise<ProbeResult> => checks().run({ kind: "http", url }, timeoutMs, neverAborted);
 
 test("Mesos 8.6: an HTTP check follows redirects and reports the status of the final response", async (t) => {
   const port = await serving(t, ({ url }, response) => {
@@ -81,7 +81,7 @@ test("Mesos 8.6: an HTTPS check accepts any certificate", async (t) => {
 test("Mesos 8.6: a TCP check reports whether the port accepts connections", async (t) => {
   const server = createTcpServer((socket) => socket.destroy());
   const port = await listening(t, server);
-  const connect = (): Promise<Finding> => checks().run({ kind: "tcp", host: "127.0.0.1", port }, 20_000, neverAborted);
+  const connect = (): Promise<ProbeResult> => checks().run({ kind: "tcp", host: "127.0.0.1", port }, 20_000, neverAborted);
   t.deepEqual(await connect(), { kind: "connected" });
   server.close();
   await once(server, "close");
@@ -93,7 +93,7 @@ test("Mesos 8.6: a TCP check reports whether the port accepts connections", asyn
 });
 
 test("Mesos 8.6: a command check reports its exit status; a launch error fails the check only if it is permanent", async (t) => {
-  const run = (execute: () => Promise<InnerEnd>): Promise<Finding> => checks(execute).run(command, 20_000, neverAborted);
+  const run = (execute: () => Promise<InnerEnd>): Promise<ProbeResult> => checks(execute).run(command, 20_000, neverAborted);
   t.deepEqual(await run(async () => ({ status: 3, signal: undefined })), { kind: "exited", status: 3 });
   t.deepEqual(await run(async () => ({ status: undefined, signal: "SIGSEGV" })), { kind: "failed", reason: "its command was ended by SIGSEGV" });
   t.like(await run(() => Promise.reject(new MesarchError("invalid", "a NUL byte"))), { kind: "failed" });

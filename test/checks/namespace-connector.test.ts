@@ -7,9 +7,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findByHttp } from "../../src/checks/http.ts";
+import { probeHttp } from "../../src/checks/http.ts";
 import { connectorIn, RELAYS } from "../../src/checks/namespace-connector.ts";
-import { findByTcp } from "../../src/checks/tcp.ts";
+import { probeTcp } from "../../src/checks/tcp.ts";
 import { env } from "../networks/own-host.ts";
 import { eventually } from "../support/eventually.ts";
 import { selfSigned } from "../support/self-signed.ts";
@@ -82,22 +82,22 @@ for (const [name, relay] of Object.entries(RELAYS)) {
       "http://127.0.0.1/unframed": 201,
       "http://127.0.0.1/large": 200,
     };
-    for (const [url, code] of Object.entries(codes)) t.deepEqual(await findByHttp(url, connector(), forEver), { kind: "answered", code }, url);
-    t.like(await findByHttp("https://127.0.0.1:80/", connector(), forEver), { kind: "failed" });
+    for (const [url, code] of Object.entries(codes)) t.deepEqual(await probeHttp(url, connector(), forEver), { kind: "answered", code }, url);
+    t.like(await probeHttp("https://127.0.0.1:80/", connector(), forEver), { kind: "failed" });
     await eventually("the end of all relays", () => relaysLeft().length === 0);
   });
 
   inNamespace(`${name}: a TCP check uses only the addresses of its protocol`, async (t) => {
-    t.deepEqual(await findByTcp("127.0.0.1", 80, connector(), forEver), { kind: "connected" });
-    t.deepEqual(await findByTcp("::1", 83, connector(), forEver), { kind: "connected" });
-    const finding = await findByTcp("::1", 81, connector(), forEver);
+    t.deepEqual(await probeTcp("127.0.0.1", 80, connector(), forEver), { kind: "connected" });
+    t.deepEqual(await probeTcp("::1", 83, connector(), forEver), { kind: "connected" });
+    const finding = await probeTcp("::1", 81, connector(), forEver);
     t.regex(finding.kind === "refused" ? finding.reason : "", /^no connection to port 81: .*refused/i);
     await eventually("the end of all relays", () => relaysLeft().length === 0);
   });
 
   inNamespace(`${name}: a check that is cancelled leaves no process`, async (t) => {
     const stop = new AbortController();
-    const finding = findByHttp("http://127.0.0.1/hang", connector(), stop.signal);
+    const finding = probeHttp("http://127.0.0.1/hang", connector(), stop.signal);
     await once(holder.stdout!, "data");
     t.not(relaysLeft().length, 0);
     stop.abort(new Error("timed out"));
@@ -111,7 +111,7 @@ test("if the namespace cannot be entered, a check connects from the host, and wi
   t.teardown(() => void server.close());
   await once(server, "listening");
   const check = (addresses: string[]) =>
-    findByTcp("127.0.0.1", (server.address() as AddressInfo).port, connectorIn({ path: "/dev/null", addresses }), forEver);
+    probeTcp("127.0.0.1", (server.address() as AddressInfo).port, connectorIn({ path: "/dev/null", addresses }), forEver);
   t.deepEqual(await check(["127.0.0.1"]), { kind: "connected" });
   await t.throwsAsync(check([]), { code: "unavailable", message: /cannot enter the task's network/ });
 });

@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from "ava";
 import { givenDockerConfig } from "../../src/cli/daemons/given-docker-config.ts";
 import { runCli } from "../../src/cli/program.ts";
 import { openAuditLog } from "../../src/identity/audit-log.ts";
-import { givenPolicy } from "../../src/cli/security/given-policy.ts";
+import { loadPolicy } from "../../src/cli/security/given-policy.ts";
 import { readCredentialLines } from "../../src/identity/guests.ts";
 import { Collector } from "../support/collector.ts";
 import { memoryIo } from "../support/memory-io.ts";
@@ -23,10 +23,10 @@ test("an empty or truncated ACL file is refused at the start, and keeps the prev
   const warnings = new Collector<string>();
   let reload = (): void => {};
   const log = { info: () => {}, warn: warnings.add };
-  const policy = await givenPolicy({ acls: path }, { log, onHangup: (act) => (reload = act) });
+  const policy = await loadPolicy({ acls: path }, { log, onHangup: (act) => (reload = act) });
   for (const text of [...Array.from(rules, (_, length) => rules.slice(0, length)), "null", "// soon\n", "# soon", "permissive:", "\ufeff \r\n"]) {
     writeFileSync(path, text);
-    await t.throwsAsync(givenPolicy({ acls: path }, { log, onHangup: () => {} }), { code: "invalid" }, text);
+    await t.throwsAsync(loadPolicy({ acls: path }, { log, onHangup: () => {} }), { code: "invalid" }, text);
   }
   reload();
   await warnings.until("a warning", ({ length }) => length === 1);

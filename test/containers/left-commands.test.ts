@@ -2,7 +2,7 @@
 import test from "ava";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { endLeftCommands, marked } from "../../src/containers/left-commands.ts";
+import { killOrphanedCommands, withAgentMarker } from "../../src/containers/left-commands.ts";
 import type { InnerCommand } from "../../src/ports/containers.ts";
 
 test("7.7 the next agent kills the previous agent's checks and their children, and no other processes", async (t) => {
@@ -15,13 +15,13 @@ test("7.7 the next agent kills the previous agent's checks and their children, a
     await once(child.stdout!, "data");
     return child;
   };
-  const { environment } = marked(command, directory);
+  const { environment } = withAgentMarker(command, directory);
   t.is(environment["OWN"], "1");
   const orphan = await start(environment);
-  const others = [await start(marked(command, `${directory}0`).environment), await start({})];
+  const others = [await start(withAgentMarker(command, `${directory}0`).environment), await start({})];
   // "close" fires only when the shell's child has also closed stdout.
   const closed = once(orphan, "close");
-  endLeftCommands(directory);
+  killOrphanedCommands(directory);
   t.deepEqual(await closed, [null, "SIGKILL"]);
   for (const other of others) t.deepEqual([other.exitCode, other.signalCode], [null, null]);
 });

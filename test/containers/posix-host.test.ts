@@ -2,7 +2,7 @@
 import "../support/without-proc.ts";
 import test from "ava";
 import { existsSync } from "node:fs";
-import { type HostTools, limitsKept, shortcomingsOf } from "../../src/containers/host/host-tools.ts";
+import { type HostTools, describeLimitEnforcement, shortcomingsOf } from "../../src/containers/host/host-tools.ts";
 import { bootId, childrenOf, identify, signalRemains, startedAt } from "../../src/containers/host/process-identity.ts";
 import { containersContract } from "./contract.ts";
 import { eventually, ObservedRuns } from "./observed-runs.ts";
@@ -72,5 +72,5 @@ test("without /proc, the missing features are reported", (t) => {
   const shortcomings = shortcomingsOf(tools, false);
   t.regex(shortcomings.join(), /because there is no \/proc.*only the first process.*SIGINT and SIGQUIT ignored/);
   t.is(shortcomingsOf({ ...tools, jobGroups: true }, false).length, shortcomings.length - 2);
-  t.regex(limitsKept(undefined, undefined), /memory, processes: not counted/);
+  t.regex(describeLimitEnforcement(undefined, undefined), /memory, processes: not counted/);
 });

@@ -3,7 +3,7 @@ import { appendFile, mkdir, mkdtemp, readFile, rename, rm, writeFile } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isFinal } from "../../src/containers/monitor/inspect-run.ts";
-import { type HostTools, tryTools } from "../../src/containers/host/host-tools.ts";
+import { type HostTools, probeTools } from "../../src/containers/host/host-tools.ts";
 import { DEFAULT_PATH } from "../../src/containers/monitor/launch-script.ts";
 import { ledgerPath, parseLedger, type Ledger } from "../../src/containers/monitor/ledger.ts";
 import { ProcessContainers, type ProcessContainersOptions } from "../../src/containers/process-containers.ts";
@@ -33,7 +33,7 @@ export class ProcessHost implements ContractHost {
   }
 
   async open(): Promise<ProcessContainers> {
-    return ProcessContainers.open({ directory: this.runs, tools: await (tools ??= tryTools(DEFAULT_PATH)), ...this.#options });
+    return ProcessContainers.open({ directory: this.runs, tools: await (tools ??= probeTools(DEFAULT_PATH)), ...this.#options });
   }
 
   spec(changes: Partial<RunSpec> = {}): RunSpec {

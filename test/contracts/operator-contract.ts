@@ -8,12 +8,12 @@ import { Call_Type as Type, type Event, Event_Type, Response_Type } from "../../
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { accept, pair, RawAgent, RawScheduler, Rig, task, until } from "../hostile/rig.ts";
 import { MesosSubscriber } from "../support/mesos-subscriber.ts";
-import type { Answered, EventStream, OperatorWay } from "./operator-ways.ts";
+import type { OperatorResult, EventStream, OperatorTransport } from "./operator-ways.ts";
 
-const statusLine = ({ code, message }: Answered): string => `${code} ${message}`.trim();
+const statusLine = ({ code, message }: OperatorResult): string => `${code} ${message}`.trim();
 
 /** Sends a call that has no arguments, and returns its response. */
-const query = async (transport: OperatorWay, type: Type) => (await transport.call({ type })).response!;
+const query = async (transport: OperatorTransport, type: Type) => (await transport.call({ type })).response!;
 
 async function launch({ scheduler, agent }: { scheduler: RawScheduler; agent: RawAgent }, taskId: string): Promise<void> {
   const offer = scheduler.offers.findLast(({ agentId }) => agentId!.value === agent.agentId)!;
@@ -28,8 +28,8 @@ async function next({ events }: EventStream, type: Event_Type, wanted: (event: E
 }
 
 /** `name` distinguishes the transports that are tested in one file. */
-export function operatorContract(test: TestFn, name: string, open: (rig: Rig) => OperatorWay): void {
-  const suite = (title: string, run: (t: ExecutionContext, transport: OperatorWay, rig: Rig) => Promise<void>): void => {
+export function operatorContract(test: TestFn, name: string, open: (rig: Rig) => OperatorTransport): void {
+  const suite = (title: string, run: (t: ExecutionContext, transport: OperatorTransport, rig: Rig) => Promise<void>): void => {
     test(`${name}: ${title}`, async (t) => {
       await using rig = await Rig.start({ rehearsals: 0 });
       await run(t, open(rig), rig);
@@ -205,7 +205,7 @@ export function operatorContract(test: TestFn, name: string, open: (rig: Rig) =>
     await next(stream, Event_Type.FRAMEWORK_REMOVED);
 
     const [fromEvents, fromSnapshot] = [new MesosSubscriber(), new MesosSubscriber()];
-    for (const event of stream.events.items) fromEvents.hear(event);
+    for (const event of stream.events.items) fromEvents.receive(event);
     fromSnapshot.snapshot((await query(transport, Type.GET_STATE)).getState!);
     t.deepEqual(fromEvents.known, fromSnapshot.known);
     stream.leave();

@@ -10,7 +10,7 @@ import type { Rig } from "../hostile/rig.ts";
 import { Collector } from "../support/collector.ts";
 import { merged } from "../support/merged.ts";
 
-export interface Answered {
+export interface OperatorResult {
   readonly code: number;
   readonly message: string;
   readonly response?: Response;
@@ -23,7 +23,7 @@ export class EventStream {
   leave: () => void = () => {};
   #snapshot: Event[] = [];
 
-  readonly hear = (event: Event): void => {
+  readonly receive = (event: Event): void => {
     if (event.type === Event_Type.SUBSCRIBED) return void this.#snapshot.push(event);
     if (this.#snapshot.length > 0) this.events.add(merged(this.#snapshot));
     this.#snapshot = [];
@@ -36,19 +36,19 @@ export class EventStream {
   };
 }
 
-export interface OperatorWay {
-  call(call: Partial<Call>): Promise<Answered>;
+export interface OperatorTransport {
+  call(call: Partial<Call>): Promise<OperatorResult>;
   subscribe(): EventStream;
 }
 
-export const operatorWays: Readonly<Record<string, (rig: Rig) => OperatorWay>> = {
+export const operatorTransports: Readonly<Record<string, (rig: Rig) => OperatorTransport>> = {
   "in process": inProcess,
   gRPC: overGrpc,
   "HTTP and JSON": (rig) => overHttp(rig, "application/json"),
   "HTTP and protobuf": (rig) => overHttp(rig, "application/x-protobuf"),
 };
 
-function inProcess({ master: { mesosOperator } }: Rig): OperatorWay {
+function inProcess({ master: { mesosOperator } }: Rig): OperatorTransport {
   return {
     call: async (call) => {
       const outcome = await mesosOperator.call(Call.fromPartial(call as never), ANONYMOUS);
@@ -61,7 +61,7 @@ function inProcess({ master: { mesosOperator } }: Rig): OperatorWay {
     subscribe: () => {
       const stream = new EventStream();
       stream.leave = mesosOperator.subscribe(
-        { send: stream.hear, whenIdle: (callback) => void setImmediate(callback), close: stream.end, abort: stream.end },
+        { send: stream.receive, whenIdle: (callback) => void setImmediate(callback), close: stream.end, abort: stream.end },
         ANONYMOUS,
       );
       return stream;
@@ -69,7 +69,7 @@ function inProcess({ master: { mesosOperator } }: Rig): OperatorWay {
   };
 }
 
-function overGrpc(rig: Rig): OperatorWay {
+function overGrpc(rig: Rig): OperatorTransport {
   const open = (call: Partial<Call>) =>
     rig
       .client()
@@ -92,7 +92,7 @@ function overGrpc(rig: Rig): OperatorWay {
     subscribe: () => {
       const stream = new EventStream();
       const sent = open({ type: Call_Type.SUBSCRIBE });
-      sent.on("data", ({ item }: MesosOperatorItem) => item?.$case === "event" && stream.hear(item.value));
+      sent.on("data", ({ item }: MesosOperatorItem) => item?.$case === "event" && stream.receive(item.value));
       sent.on("error", () => {});
       sent.on("status", stream.end);
       stream.leave = () => sent.cancel();
@@ -101,7 +101,7 @@ function overGrpc(rig: Rig): OperatorWay {
   };
 }
 
-function overHttp({ http: port }: Rig, type: "application/json" | "application/x-protobuf"): OperatorWay {
+function overHttp({ http: port }: Rig, type: "application/json" | "application/x-protobuf"): OperatorTransport {
   const isJson = type === "application/json";
   const open = (call: Partial<Call>, onResponse: (incoming: IncomingMessage) => void) => {
     const fullCall = Call.fromPartial(call as never);
@@ -122,7 +122,7 @@ function overHttp({ http: port }: Rig, type: "application/json" | "application/x
         const records = new RecordDecoder(2 ** 24);
         incoming.on("error", () => {}).on("close", stream.end);
         incoming.on("data", (chunk: Buffer) => {
-          for (const record of records.push(chunk)) stream.hear(isJson ? decodeJson(Event, record) : Event.decode(record));
+          for (const record of records.push(chunk)) stream.receive(isJson ? decodeJson(Event, record) : Event.decode(record));
         });
       });
       stream.leave = () => sent.destroy();

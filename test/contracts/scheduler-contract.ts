@@ -4,11 +4,11 @@ import { type FrameworkInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos
 import { Call, Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { RawAgent, Rig, task, until } from "../hostile/rig.ts";
 import { ended, next, subscribe, subscription } from "../support/api-framework.ts";
-import type { Way } from "../support/scheduler-ways.ts";
+import type { SchedulerTransport } from "../support/scheduler-ways.ts";
 
 /** `name` distinguishes the transports that are tested in one file. */
-export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) => Way | Promise<Way>): void {
-  const suite = (title: string, run: (t: ExecutionContext, transport: Way, rig: Rig) => Promise<void>): void => {
+export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) => SchedulerTransport | Promise<SchedulerTransport>): void {
+  const suite = (title: string, run: (t: ExecutionContext, transport: SchedulerTransport, rig: Rig) => Promise<void>): void => {
     test(`${name}: ${title}`, async (t) => {
       await using rig = await Rig.start({ rehearsals: 0 });
       using transport = await open(rig);

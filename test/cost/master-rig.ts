@@ -1,6 +1,6 @@
 /** A leader with one agent and one framework. It processes each input as a master process does: decode, decide, encode. */
 import type { Input } from "../../src/core/master/step/input.ts";
-import { answerTo } from "../../src/core/views/mesos/questions.ts";
+import { runQuery } from "../../src/core/views/mesos/questions.ts";
 import { withoutSecrets } from "../../src/core/views/without-secrets.ts";
 import { encoded } from "../../src/wire/encoded.ts";
 import { MasterMessage } from "../../src/wire/gen/mesarch/v1/agents.ts";
@@ -51,7 +51,7 @@ export class MasterRig {
   /** Renders the cluster for an operator who may not see secrets. */
   view(): void {
     const { tables, state } = this.scenario;
-    for (const about of ["state", "roles"] as const) for (const row of answerTo(tables, state, { about })) withoutSecrets(row?.value);
+    for (const about of ["state", "roles"] as const) for (const row of runQuery(tables, state, { about })) withoutSecrets(row?.value);
   }
 
   #step(input: Input): Input | undefined {

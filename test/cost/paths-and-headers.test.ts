@@ -3,7 +3,7 @@ import test from "ava";
 import { SandboxPaths } from "../../src/agent/sandbox-paths.ts";
 import { acceptOrigin, originOf } from "../../src/api/call-traces.ts";
 import { AttachedFiles } from "../../src/files/attached-files.ts";
-import { formOfRequest, formOfResponse } from "../../src/http/media-types.ts";
+import { requestStreamFormat, responseStreamFormat } from "../../src/http/media-types.ts";
 import { Router } from "../../src/http/router.ts";
 import { readTarget } from "../../src/http/target.ts";
 import { authentication } from "../../src/identity/authentication.ts";
@@ -23,8 +23,8 @@ const readers: Readonly<Record<string, (text: string) => unknown>> = {
   "the query": (text) => [...readTarget(`/state?${text}`).query],
   "the path of a file": (text) => files.rootOf(text),
   "the path of a sandbox": (text) => sandboxes.get(`${text}/`),
-  Accept: (text) => formOfResponse(text, text),
-  "Content-Type": (text) => formOfRequest(text, undefined),
+  Accept: (text) => responseStreamFormat(text, text),
+  "Content-Type": (text) => requestStreamFormat(text, undefined),
   "a Basic credential": (text) => callerOf({ authorization: `Basic ${text}\u2028.` }),
   "a forwarded caller": (text) => readGrant(`mesarch:framework/f?${text}`),
   "trace headers": (text) => acceptOrigin(originOf(() => text)),

@@ -10,7 +10,7 @@ import { masterFlags } from "../../src/dev/daemon-flags.ts";
 import { findEtcd } from "../../src/dev/etcd-binary.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { loadIdentity } from "../../src/identity/identity-file.ts";
-import { commandHere } from "../support/command-here.ts";
+import { runCliInProcess } from "../support/command-here.ts";
 import { eventually } from "../support/eventually.ts";
 import { MesarchProcess, thriftyMaster } from "../support/mesarch-process.ts";
 
@@ -45,7 +45,7 @@ test("the etcd of the production guide serves a master, and rejects clients with
 
   const masters = [`127.0.0.1:${masterPort}`];
   const run = async (...args: string[]): Promise<string> => {
-    const { code, out, err } = await commandHere(masters, ...args);
+    const { code, out, err } = await runCliInProcess(masters, ...args);
     if (code !== 0) throw new Error(err);
     return out.trim();
   };
@@ -65,7 +65,7 @@ test("the etcd of the production guide serves a master, and rejects clients with
   const etcdFlags = [...config.matchAll(/^(etcd-\w+): \[?([^\]\n]+)/gm)].map(([, name, value]) => `--${name}=${value}`);
   const login = async (kind: string, name: string): Promise<{ key: string; cert: string }> => {
     const token = await run("token", "create", kind, name, authorityKey, ...etcdFlags);
-    await eventually("a login", async () => (await commandHere(masters, "login", `--identity=${file(name)}`, token)).code === 0);
+    await eventually("a login", async () => (await runCliInProcess(masters, "login", `--identity=${file(name)}`, token)).code === 0);
     const { key, chain } = loadIdentity(file(name))!;
     return { key, cert: chain };
   };

@@ -13,14 +13,14 @@ import {
   type TaskInfo,
   type TaskStatus,
 } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { buildImage, lacking, makeLayer, TestRegistry } from "../images/image-world.ts";
-import { OwnHost } from "../networks/own-host.ts";
+import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../images/image-world.ts";
+import { IsolatedHost } from "../networks/own-host.ts";
 import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import type { TestScheduler } from "../support/test-scheduler.ts";
 
-const Host = { runsImages: Runc.possible && lacking === undefined && OwnHost.possible };
+const Host = { runsImages: Runc.possible && missingPrerequisite === undefined && IsolatedHost.possible };
 const onHost = test.serial.runIf(Host.runsImages);
 
 /** As in many images, resolv.conf is a symbolic link without a target. */

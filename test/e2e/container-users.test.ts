@@ -6,13 +6,13 @@ import { join } from "node:path";
 import test from "ava";
 import { commandTask, isTerminal, taskGroup, taskStateName } from "../../src/sdk/index.ts";
 import { ContainerInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { buildImage, lacking, makeLayer, TestRegistry } from "../images/image-world.ts";
+import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../images/image-world.ts";
 import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { unmountBelow } from "../support/unmount-below.ts";
 
-const Host = { runsImages: Runc.possible && lacking === undefined };
+const Host = { runsImages: Runc.possible && missingPrerequisite === undefined };
 const onHost = test.serial.runIf(Host.runsImages);
 const ROOT = `chmod 755 .; mkdir bin etc; cp $BUSYBOX bin/busybox
   for name in sh id cat touch sleep stat ls df awk hostname readlink; do ln -s busybox bin/$name; done

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { type DevProcess, PROCESSES_FILE } from "../../src/dev/dev-cluster.ts";
 import { freeBasePort } from "../../src/dev/free-ports.ts";
-import { commandHere } from "../support/command-here.ts";
+import { runCliInProcess } from "../support/command-here.ts";
 import { eventually } from "../support/eventually.ts";
 import { MesarchProcess, thriftyMasters } from "../support/mesarch-process.ts";
 
@@ -77,14 +77,14 @@ class Playground {
 
   /** What a command that has to succeed prints. */
   async said(...args: string[]): Promise<string> {
-    const { code, out, err } = await commandHere(this.#masters, ...args);
+    const { code, out, err } = await runCliInProcess(this.#masters, ...args);
     if (code !== 0) throw new Error(`${args.join(" ")} ended with ${code}: ${err}`);
     return out;
   }
 
   async leader(): Promise<string> {
     // Its exit code may say that there are warnings, as there should be for a while after some deaths.
-    const { out } = await commandHere(this.#masters, "status", "-o", "json");
+    const { out } = await runCliInProcess(this.#masters, "status", "-o", "json");
     return (JSON.parse(out) as { status: { leader: string } }).status.leader;
   }
 

@@ -6,13 +6,13 @@ import { join } from "node:path";
 import test from "ava";
 import { commandTask, isTerminal, taskStateName } from "../../src/sdk/index.ts";
 import { ContainerInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { buildImage, lacking, makeLayer } from "../images/image-world.ts";
+import { buildImage, missingPrerequisite, makeLayer } from "../images/image-world.ts";
 import { SmallRegistry } from "../images/small-registry.ts";
 import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 
-const Host = { runsImages: Runc.possible && lacking === undefined };
+const Host = { runsImages: Runc.possible && missingPrerequisite === undefined };
 const onHost = test.serial.runIf(Host.runsImages);
 const isUnified = existsSync("/sys/fs/cgroup/cgroup.controllers");
 const NO_NETWORK = { network: 3 };

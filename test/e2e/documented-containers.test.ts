@@ -2,11 +2,11 @@
 import test from "ava";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { lacking } from "../images/image-world.ts";
-import { env, OwnHost, PLUGINS } from "../networks/own-host.ts";
+import { missingPrerequisite } from "../images/image-world.ts";
+import { env, IsolatedHost, PLUGINS } from "../networks/own-host.ts";
 import { Runc } from "../support/host-programs.ts";
 
-const Containers = { possible: OwnHost.possible && lacking === undefined && Runc.possible };
+const Containers = { possible: IsolatedHost.possible && missingPrerequisite === undefined && Runc.possible };
 
 test.runIf(Containers.possible)("the documented commands run a service from an image, with a port, a volume and a limit", (t) => {
   const program = [process.execPath, join(import.meta.dirname, "containers-page.ts"), PLUGINS];

@@ -2,22 +2,22 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import test from "ava";
-import { buildImage, lacking, makeLayer, run, shellLayer } from "../images/image-world.ts";
+import { buildImage, missingPrerequisite, makeLayer, run, shellLayer } from "../images/image-world.ts";
 import { dockerConfig, requiringToken, respond } from "../images/registry-fixtures.ts";
 import { SmallRegistry } from "../images/small-registry.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { TestAuthority } from "../support/test-authority.ts";
 
-const Containers = { possible: lacking === undefined && Runc.possible };
+const Containers = { possible: missingPrerequisite === undefined && Runc.possible };
 const version = async (name: string) => buildImage([await shellLayer(), await makeLayer(`echo ${name} > version`)]);
 
 test.runIf(Containers.possible)("a private image comes from a mirror with its own CA, by credentials among the task's URIs", async (t) => {
   await using ca = await TestAuthority.create();
   await using mirror = await SmallRegistry.serve(await version("old"), await ca.issue("localhost"));
   await using registry = await SmallRegistry.serve(await version("unused"));
-  mirror.answer = requiringToken(`https://${mirror.address}`, "ann:secret");
-  registry.answer = (_, response) => respond(response, 404);
+  mirror.intercept = requiringToken(`https://${mirror.address}`, "ann:secret");
+  registry.intercept = (_, response) => respond(response, 404);
   for (const directory of [mirror.address, ".docker"]) await mkdir(join(ca.directory, directory));
   await writeFile(join(ca.directory, mirror.address, "ca.crt"), ca.pem);
   await writeFile(join(ca.directory, ".docker/config.json"), dockerConfig({ [`${mirror.address}/team`]: "ann:secret" }));

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { exitStatus } from "../../src/sdk/index.ts";
 import { eventually } from "../support/eventually.ts";
-import { BusyBox, Container, type OtherHost, placed, Posix, ServiceUser } from "../support/other-hosts.ts";
+import { BusyBox, Container, type OtherHost, hostEnvironment, Posix, ServiceUser } from "../support/other-hosts.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { SmallDisk } from "../support/small-disk.ts";
 import type { TestScheduler } from "../support/test-scheduler.ts";
@@ -32,7 +32,7 @@ async function start(): Promise<void> {
   if (disk !== undefined) await symlink(disk.directory, join(workDirectory, nameOf(FullBtrfs)));
 
   // Each master also runs on a different kind of host.
-  const env = placed({ m1: Container, m2: ServiceUser, ...Object.fromEntries(hosts.map((host) => [nameOf(host), host])) });
+  const env = hostEnvironment({ m1: Container, m2: ServiceUser, ...Object.fromEntries(hosts.map((host) => [nameOf(host), host])) });
   cluster = resources.use(await ProcessCluster.start({ masters: 2, agents: hosts.length, etcd: { members: 1 }, workDirectory, env }));
   await chmod(cluster.directory, 0o755);
   await chmod(join(cluster.directory, "evidence"), 0o777);

@@ -20,12 +20,12 @@ import test from "ava";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { commandTask, isTerminal, taskStateName } from "../../src/sdk/index.ts";
 import { CapabilityInfo_Capability as Capability, ContainerInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { buildImage, lacking, makeLayer, TestRegistry } from "../images/image-world.ts";
+import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../images/image-world.ts";
 import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 
-const Host = { runsImages: Runc.possible && lacking === undefined };
+const Host = { runsImages: Runc.possible && missingPrerequisite === undefined };
 const onHost = test.serial.runIf(Host.runsImages);
 const NOBODY = Number(execFileSync("id", ["-u", "nobody"]));
 const [RW, RO] = [1, 2];

@@ -14,7 +14,7 @@ const shared = sharedCluster({ masters: 2, agents: 1, etcd: { members: 1 }, http
 async function open(path: string, call: object): Promise<RawClient> {
   const client = new RawClient(httpPorts[shared().masters.indexOf(await shared().leader())]!);
   const body = JSON.stringify({ type: "SUBSCRIBE", ...call });
-  client.say(`POST ${path} HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  client.send(`POST ${path} HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
   await client.until("HEARTBEAT");
   return client;
 }

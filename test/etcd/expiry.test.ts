@@ -1,6 +1,6 @@
 import test from "ava";
 import { execFileSync } from "node:child_process";
-import { expiryDoubts, validities } from "../../src/etcd/expiry.ts";
+import { expiryWarnings, validities } from "../../src/etcd/expiry.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
@@ -33,17 +33,17 @@ test("a certificate causes a warning when a fifth of its lifetime is left, but a
     day.map(({ option }) => option),
     ["etcd-ca", "etcd-cert"],
   );
-  t.deepEqual(expiryDoubts(day, now + 0.75 * DAY_MS), []);
-  const [warning = "", ...others] = expiryDoubts(day, now + 0.85 * DAY_MS);
+  t.deepEqual(expiryWarnings(day, now + 0.75 * DAY_MS), []);
+  const [warning = "", ...others] = expiryWarnings(day, now + 0.85 * DAY_MS);
   t.regex(warning, /^the certificate of --etcd-cert expires at \d{4}-\d\d-\d\d \d\d:\d\d UTC: renew the file/);
   t.deepEqual(others, []);
-  t.regex(expiryDoubts(day, now + 2 * DAY_MS)[0]!, /expired at/);
-  t.is(expiryDoubts(day, now + 3_615 * DAY_MS).length, 1);
-  t.is(expiryDoubts(day, now + 3_625 * DAY_MS).length, 2);
+  t.regex(expiryWarnings(day, now + 2 * DAY_MS)[0]!, /expired at/);
+  t.is(expiryWarnings(day, now + 3_615 * DAY_MS).length, 1);
+  t.is(expiryWarnings(day, now + 3_625 * DAY_MS).length, 2);
 });
 
 test("a file of authorities is valid until the last of them expires", (t) => {
   const both = Buffer.concat([certificate(1), certificate(3_650)]);
-  t.deepEqual(expiryDoubts(validities({ ca: both }), Date.now() + 2 * DAY_MS), []);
+  t.deepEqual(expiryWarnings(validities({ ca: both }), Date.now() + 2 * DAY_MS), []);
   t.deepEqual(validities({ ca: Buffer.from("no certificate") }), []);
 });

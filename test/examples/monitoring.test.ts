@@ -12,7 +12,7 @@ import { freePorts } from "../../src/dev/free-ports.ts";
 import { declarations } from "../../src/telemetry/metrics/instruments.ts";
 import { Metrics } from "../../src/telemetry/metrics/metrics.ts";
 import { prometheusName, prometheusPage } from "../../src/telemetry/metrics/prometheus.ts";
-import { servePage } from "../../src/telemetry/metrics/prometheus-server.ts";
+import { serveMetrics } from "../../src/telemetry/metrics/prometheus-server.ts";
 import { LogRecorder } from "../../src/telemetry/recorder.ts";
 import { observeRuntime } from "../../src/telemetry/metrics/runtime.ts";
 import { eventually } from "../support/eventually.ts";
@@ -94,7 +94,7 @@ test.runIf(Prometheus.isHere)("the metrics page passes promtool's checks", async
 test.runIf(Prometheus.isHere)("Prometheus scrapes the page and evaluates the rules", async (t) => {
   const [page] = (await freePorts(1)) as [number];
   const { all } = metrics();
-  servePage({ host: "127.0.0.1", port: page }, () => prometheusPage(all, {}), new LogRecorder());
+  serveMetrics({ host: "127.0.0.1", port: page }, () => prometheusPage(all, {}), new LogRecorder());
   const directory = mkdtempSync(join(tmpdir(), "mesarch-prometheus-"));
   const configuration = read("prometheus.yml")
     .replace(/targets: .*/, `targets: ["127.0.0.1:${page}"]`)

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { type Clock, systemClock } from "../../src/async/clock.ts";
 import { FetchCache } from "../../src/fetcher/cache.ts";
 import { SandboxFetcher } from "../../src/fetcher/fetcher.ts";
-import type { FetchOrder } from "../../src/ports/fetcher.ts";
+import type { FetchRequest } from "../../src/ports/fetcher.ts";
 import { Arrivals } from "../support/arrivals.ts";
 
 const run = promisify(execFile);
@@ -53,13 +53,13 @@ export class FetchWorld implements AsyncDisposable {
     return new SandboxFetcher({ runs: join(directory, "runs"), cache, stallMs, clock, hadoopHome });
   }
 
-  order(uris: FetchOrder["uris"], user?: string): FetchOrder {
+  order(uris: FetchRequest["uris"], user?: string): FetchRequest {
     const runId = randomBytes(16).toString("hex");
     return { runId, sandbox: join(this.directory, "sandboxes", runId), uris, ...(user !== undefined && { user }) };
   }
 
   /** Fetches the URIs into a new sandbox, and returns its content. */
-  async fetch(uris: FetchOrder["uris"], user?: string): Promise<Record<string, string>> {
+  async fetch(uris: FetchRequest["uris"], user?: string): Promise<Record<string, string>> {
     const order = this.order(uris, user);
     await this.fetcher.fetch(order, new AbortController().signal);
     return contentOf(order.sandbox);
@@ -114,7 +114,7 @@ export function endOf(connection: Socket): Promise<void> {
  */
 export class BareServer implements AsyncDisposable {
   /** The requested paths. */
-  readonly asked: string[] = [];
+  readonly requestLog: string[] = [];
   readonly slow = new Arrivals<Socket>();
   readonly #server: Server;
   readonly #directory: string;
@@ -143,7 +143,7 @@ export class BareServer implements AsyncDisposable {
   }
 
   async #respond(socket: Socket, path: string): Promise<void> {
-    this.asked.push(path);
+    this.requestLog.push(path);
     const file = await readFile(join(this.#directory, path.replace(/\?.*/, ""))).catch(() => undefined);
     if (path.startsWith("slow")) {
       socket.write("HTTP/1.0 200 OK\r\n\r\nfirst");

@@ -225,7 +225,7 @@ test("a killed agent's partial fetch is discarded, and a complete fetch is not r
   const next = await FetchWorld.open(w.directory);
   await next.fetch(order, never);
   t.deepEqual(await contentOf(order.sandbox), { file: "text, changed by its task" });
-  t.deepEqual(w.server.asked, ["file"]);
+  t.deepEqual(w.server.requestLog, ["file"]);
 });
 
 test("a cached URI is downloaded once for concurrent fetches, and only the content of an archive is copied", async (t) => {
@@ -237,7 +237,7 @@ test("a cached URI is downloaded once for concurrent fetches, and only the conte
     [...sandboxes, await w.fetch(uris)],
     Array.from({ length: 4 }, () => ({ file: "text\n" })),
   );
-  t.deepEqual(w.server.asked, ["some.tar"]);
+  t.deepEqual(w.server.requestLog, ["some.tar"]);
 });
 
 test("the cache evicts the least recently used file, and does not keep a file that exceeds its size", async (t) => {
@@ -248,7 +248,7 @@ test("the cache evicts the least recently used file, and does not keep a file th
     t.is(sandbox[name], await readFile(w.file(name), "utf8"));
   };
   for (const name of ["a", "b", "a", "c", "large", "a", "c", "b", "large"]) await fetch(name);
-  t.deepEqual(w.server.asked, ["a", "b", "c", "large", "b", "large"]);
+  t.deepEqual(w.server.requestLog, ["a", "b", "c", "large", "b", "large"]);
   t.is((await readdir(join(w.directory, "fetched"))).length, 2);
 });
 
@@ -264,7 +264,7 @@ test("a shared download continues after its first caller aborts, and a failed do
   connection.end(" and last");
   await waiting[1];
   await closed;
-  t.is(w.server.asked.length, 1);
+  t.is(w.server.requestLog.length, 1);
   await t.throwsAsync(w.fetch([{ value: w.server.url("late"), cache: true }]), { message: /404/ });
   await w.put("late", "text");
   t.deepEqual(await w.fetch([{ value: w.server.url("late"), cache: true }]), { late: "text" });
@@ -274,5 +274,5 @@ test("with the cache disabled, a cacheable URI is downloaded each time", async (
   await using w = await FetchWorld.make({ cacheBytes: 0 });
   await w.put("file", "text");
   for (let i = 0; i < 2; i++) t.deepEqual(await w.fetch([{ value: w.server.url("file"), cache: true }]), { file: "text" });
-  t.is(w.server.asked.length, 2);
+  t.is(w.server.requestLog.length, 2);
 });

@@ -1,10 +1,10 @@
 import test from "ava";
-import { readUri, type Wanted } from "../../src/fetcher/uri.ts";
+import { readUri, type FetchPlan } from "../../src/fetcher/uri.ts";
 import type { CommandInfo_URI } from "../../src/wire/gen/mesos/v1/mesos.ts";
 
-const source = (value: string, home?: string): Wanted["source"] => readUri({ value }, home).source;
+const source = (value: string, home?: string): FetchPlan["source"] => readUri({ value }, home).source;
 const name = (value: string, outputFile?: string): string => readUri({ value, outputFile }, undefined).name;
-const archive = (uri: CommandInfo_URI): Wanted["archive"] => readUri(uri, undefined).archive;
+const archive = (uri: CommandInfo_URI): FetchPlan["archive"] => readUri(uri, undefined).archive;
 
 test("a URI is classified as local, remote or Hadoop in all its spellings", (t) => {
   for (const value of ["/a/b c", "file:///a/b c", "file://localhost/a/b c", "file:/a/b c", " /a/b c "])

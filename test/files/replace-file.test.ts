@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, ut
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { replaceFile, replaceFileNow } from "../../src/files/replace-file.ts";
+import { replaceFile, replaceFileSync } from "../../src/files/replace-file.ts";
 
 function folder(t: ExecutionContext): string {
   const path = mkdtempSync(join(tmpdir(), "mesarch-replace-"));
@@ -17,7 +17,7 @@ test("concurrent writers leave one complete version and no temporary files", asy
   await Promise.all(texts.map((text) => replaceFile(path, text, { mode: 0o600, isDurable: true })));
   t.true(texts.includes(readFileSync(path, "utf8")));
   t.is(statSync(path).mode & 0o777, 0o600);
-  replaceFileNow(path, "now");
+  replaceFileSync(path, "now");
   t.is(readFileSync(path, "utf8"), "now");
   t.deepEqual(readdirSync(root), ["file"]);
 });
@@ -27,7 +27,7 @@ test("a failed replacement changes nothing", async (t) => {
   mkdirSync(join(root, "directory"));
   writeFileSync(join(root, "directory", "file"), "");
   await t.throwsAsync(replaceFile(join(root, "directory"), "text"), { code: "EISDIR" });
-  t.throws(() => replaceFileNow(join(root, "directory"), "text"));
+  t.throws(() => replaceFileSync(join(root, "directory"), "text"));
   t.deepEqual(readdirSync(root), ["directory"]);
 });
 

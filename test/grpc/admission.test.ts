@@ -6,14 +6,14 @@ import test, { type ExecutionContext } from "ava";
 import { openServer } from "../../src/grpc/listen.ts";
 import { STRANGER } from "../../src/model/caller.ts";
 import { limits } from "../../src/model/limits.ts";
-import type { DoorSecurity } from "../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../src/ports/door-security.ts";
 import { OperatorServiceService } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { SchedulerServiceService } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Arrivals } from "../support/arrivals.ts";
 
 const { call } = OperatorServiceService;
 const session = { ...SchedulerServiceService.session, requestDeserialize: (bytes: Buffer) => ({ length: bytes.length }) };
-const security: DoorSecurity = { callerOf: ({ authorization }) => (authorization ? { kind: "framework", principal: authorization } : STRANGER) };
+const security: ServerSecurity = { callerOf: ({ authorization }) => (authorization ? { kind: "framework", principal: authorization } : STRANGER) };
 
 async function serve(t: ExecutionContext) {
   const received = new Arrivals<number>();

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { ask } from "../http/raw-client.ts";
+import { rawRequest } from "../http/raw-client.ts";
 import { eventually } from "../support/eventually.ts";
 
 /** The port of a server that may open 200 files. */
@@ -33,5 +33,5 @@ test("13.12 over HTTP, connections on which nothing is asked keep out nobody", a
     t.teardown(() => void socket.destroy());
     await once(socket, "connect");
   }
-  t.regex(await ask(port, "GET /hello"), /^HTTP\/1.1 200 /);
+  t.regex(await rawRequest(port, "GET /hello"), /^HTTP\/1.1 200 /);
 });

@@ -14,7 +14,7 @@ import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { AgentBatch, AgentMessage, AgentServiceClient, AgentServiceService } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { Arrivals } from "../support/arrivals.ts";
 import { eventually } from "../support/eventually.ts";
-import { authenticating } from "../../src/grpc/authentication.ts";
+import { authenticationInterceptor } from "../../src/grpc/authentication.ts";
 import { ANONYMOUS } from "../../src/model/caller.ts";
 
 const STREAMS = 10;
@@ -114,7 +114,7 @@ test("13.8 a long message is decoded a few items in a turn, and short ones do no
 async function world(t: ExecutionContext) {
   const clock = new Turns();
   const turns = new DecodeTurns(clock);
-  const server = new Server({ interceptors: [authenticating({ callerOf: () => ANONYMOUS }, () => undefined), flowControl(turns)] });
+  const server = new Server({ interceptors: [authenticationInterceptor({ callerOf: () => ANONYMOUS }, () => undefined), flowControl(turns)] });
   const heard = new Arrivals<number>();
   const session = { ...AgentServiceService.session, requestDeserialize: inTurns((input) => decodeItems(AgentMessage, input)) };
   server.addService({ session }, {

@@ -1,20 +1,20 @@
 /** Open gRPC streams and connections of callers that lose access (1.7). */
 import { type ChannelCredentials, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import test, { type ExecutionContext } from "ava";
-import { demand } from "../../src/api/permission.ts";
+import { requirePermission } from "../../src/api/permission.ts";
 import { systemClock } from "../../src/async/clock.ts";
 import { MesarchError } from "../../src/base/errors.ts";
 import { readAcls } from "../../src/core/authorization/read-acls.ts";
-import { callerOf, endOnLostAccess } from "../../src/grpc/authentication.ts";
+import { requireCaller, endOnLostAccess } from "../../src/grpc/authentication.ts";
 import { openServer } from "../../src/grpc/listen.ts";
 import { authentication } from "../../src/identity/authentication.ts";
 import { identityCredentials } from "../../src/identity/channel-credentials.ts";
 import { readCredentials } from "../../src/identity/guests.ts";
 import type { Checked } from "../../src/model/checked.ts";
-import type { DoorSecurity } from "../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../src/ports/door-security.ts";
 import { ClusterServiceClient, ClusterServiceService, LeaderView } from "../../src/wire/gen/mesarch/v1/cluster.ts";
 import { eventually } from "../support/eventually.ts";
-import { issued, newAuthority } from "../support/issued.ts";
+import { issueCertificate, newAuthority } from "../support/issued.ts";
 
 function valueOf<T>(checked: Checked<T>): T {
   if (!checked.ok) throw new Error(checked.error);
@@ -24,11 +24,11 @@ function valueOf<T>(checked: Checked<T>): T {
 const basic = (login: string): string => `Basic ${Buffer.from(login).toString("base64")}`;
 
 /** Starts a server whose streams stay open. Returns a function that makes a client of it. */
-async function serve(t: ExecutionContext, security: DoorSecurity, policy = {}) {
+async function serve(t: ExecutionContext, security: ServerSecurity, policy = {}) {
   const watch = (stream): void => {
     stream.on("error", () => {});
-    demand(policy, callerOf(stream), "viewLog");
-    stream.write(LeaderView.fromPartial({ master: callerOf(stream).principal }));
+    requirePermission(policy, requireCaller(stream), "viewLog");
+    stream.write(LeaderView.fromPartial({ master: requireCaller(stream).principal }));
     endOnLostAccess(stream);
   };
   const server = await openServer("127.0.0.1:0", security, (grpc) => grpc.addService(ClusterServiceService, { watch }));
@@ -74,7 +74,7 @@ test("1.7: a stream ends when its token is no longer accepted, and the audit log
     return { kind: "admin", principal } as const;
   };
   const audited: unknown[] = [];
-  const audit: DoorSecurity["audit"] =
+  const audit: ServerSecurity["audit"] =
     ({ principal }) =>
     (_what, _on, code) =>
       void audited.push([principal, code]);
@@ -99,16 +99,16 @@ test("1.7: reloaded ACLs end the streams that they forbid, and no others", async
 
 test("1.7: removing a CA ends the connections that depend on it, and the client continues with its new certificate", async (t) => {
   const other = await newAuthority();
-  const own = await issued({ kind: "master", principal: "m" });
+  const own = await issueCertificate({ kind: "master", principal: "m" });
   let material = { ...own, ca: own.ca + other.trusted };
   const tls = { material: () => material, isOptional: false };
   const connect = await serve(t, { tls, callerOf: authentication({ isRequired: true, material: () => material }) });
-  const bobs = await issued({ kind: "admin", principal: "bob" });
-  let anns = { ...(await issued({ kind: "admin", principal: "ann" }, Date.now(), other)), ca: own.ca };
+  const bobs = await issueCertificate({ kind: "admin", principal: "bob" });
+  let anns = { ...(await issueCertificate({ kind: "admin", principal: "ann" }, Date.now(), other)), ca: own.ca };
   const asAnn = connect(identityCredentials({ material: () => anns, server: "master" }));
   const [bob, ann] = [await connect(identityCredentials({ material: () => bobs, server: "master" }))(), await asAnn()];
   t.is(ann.principal, "ann");
-  anns = await issued({ kind: "admin", principal: "ann again" });
+  anns = await issueCertificate({ kind: "admin", principal: "ann again" });
   material = own;
   t.like(await ann.ended, {
     code: status.UNAVAILABLE,
@@ -119,7 +119,7 @@ test("1.7: removing a CA ends the connections that depend on it, and the client 
 });
 
 test("1.7: a certificate that expires on an open connection is no longer accepted", async (t) => {
-  const [own, anns] = [await issued({ kind: "master", principal: "m" }), await issued({ kind: "admin", principal: "ann" })];
+  const [own, anns] = [await issueCertificate({ kind: "master", principal: "m" }), await issueCertificate({ kind: "admin", principal: "ann" })];
   let aheadMs = 0;
   const clock = { ...systemClock, wall: () => Date.now() + aheadMs };
   const connect = await serve(t, { tls: { material: () => own, isOptional: false }, callerOf: authentication({ isRequired: true, clock }) });

@@ -6,7 +6,7 @@ import { Refusal_Kind as Kind } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { PeerHeartbeat, PeerServiceService } from "../../src/wire/gen/mesarch/v1/peers.ts";
 import { CandidateRecord, TaskRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { garbledReports, greetings } from "./programs.ts";
+import { garbledReports, greetingFlood } from "./programs.ts";
 import { accept, pair, RawAgent, RawScheduler, Rig, task, until } from "./rig.ts";
 
 const { TASK_RUNNING: RUNNING, TASK_FINISHED: FINISHED } = TaskState;
@@ -226,7 +226,7 @@ test("a report of thousands of tasks nobody knows does not stop the others", asy
 
 test("13.4 an agent that greets without end is cut off, not queued without end", async (t) => {
   await using rig = await Rig.start();
-  await greetings(rig);
+  await greetingFlood(rig);
   t.is(await rig.trouble(), undefined);
 });
 

@@ -6,7 +6,7 @@ import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { FrameworkRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { encodeJson } from "../../src/wire/json/index.ts";
-import { ask, RawClient } from "../http/raw-client.ts";
+import { rawRequest, RawClient } from "../http/raw-client.ts";
 import { subscribe, subscription } from "../support/api-framework.ts";
 import { overHttp } from "../support/scheduler-ways.ts";
 import { runs } from "../support/property-runs.ts";
@@ -15,7 +15,12 @@ import { Rig, until } from "./rig.ts";
 const FORMS = ["application/json", "application/x-protobuf"] as const;
 
 const send = async (rig: Rig, type: string, body: string | Buffer): Promise<number> => {
-  const response = await ask(rig.http, "POST /api/v1/scheduler", `Content-Type: ${type}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`, body);
+  const response = await rawRequest(
+    rig.http,
+    "POST /api/v1/scheduler",
+    `Content-Type: ${type}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`,
+    body,
+  );
   return Number(response.split(" ")[1]);
 };
 
@@ -91,7 +96,7 @@ test("10.5 a framework that does not read its stream is disconnected but not rem
   const healthy = await subscribe(way);
   using stalled = new RawClient(rig.http);
   const body = encodeJson(Call, subscription({ id: { value: "deaf" }, failoverTimeout: 0 }));
-  stalled.say(`POST /api/v1/scheduler HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  stalled.send(`POST /api/v1/scheduler HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
   const [, stream] = /Mesos-Stream-Id: (\S+)/.exec(await stalled.until("HEARTBEAT"))!;
   stalled.pause();
   // The resulting updates far exceed the queue limit of one stream.

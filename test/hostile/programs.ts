@@ -126,7 +126,7 @@ async function drainReports(agent: RawAgent): Promise<void> {
   await until(() => agent.ended, "the end of a stream");
 }
 
-export async function greetings(way: Way): Promise<void> {
+export async function greetingFlood(way: Way): Promise<void> {
   const hostile = new RawAgent(way, "greeter");
   hostile.automatic = false;
   const greeting = AgentBatch.encode(

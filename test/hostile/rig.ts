@@ -8,7 +8,7 @@ import { GrpcPeerLinks } from "../../src/grpc/peer-links.ts";
 import { openMasterHttp } from "../../src/http/master-door.ts";
 import { Master } from "../../src/master/master.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";
-import type { DoorSecurity, ToMaster } from "../../src/ports/door-security.ts";
+import type { ServerSecurity, MasterTlsProvider } from "../../src/ports/door-security.ts";
 import type { DrillFaults } from "../../src/ports/drill-faults.ts";
 import type { Identities } from "../../src/ports/identities.ts";
 import type { RowWrite } from "../../src/ports/registry.ts";
@@ -24,12 +24,12 @@ import { eventually } from "../support/eventually.ts";
 
 export interface RigDoors {
   /** Default: connections are plain, and nobody is asked who it is. */
-  readonly security?: DoorSecurity;
+  readonly security?: ServerSecurity;
   readonly identities?: Identities;
   /** By which it shows other masters who it is. */
   readonly credentials?: ChannelCredentials;
   /** How it passes requests over HTTP on to the leader. Default: it says where that is. */
-  readonly toMaster?: ToMaster;
+  readonly toMaster?: MasterTlsProvider;
   /** Of another master, which leads. */
   readonly server?: MemoryStoreServer;
   /** Default: drills are not allowed. */

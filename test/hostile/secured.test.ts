@@ -3,16 +3,16 @@ import test from "ava";
 import { status as Status } from "@grpc/grpc-js";
 import { Authority } from "../../src/identity/authority.ts";
 import type { Grant } from "../../src/model/caller.ts";
-import { Secured } from "../support/secured.ts";
-import { emptyCalls, garbledCalls, garbledReports, greetings, nestedGroups } from "./programs.ts";
+import { SecuredCluster } from "../support/secured.ts";
+import { emptyCalls, garbledCalls, garbledReports, greetingFlood, nestedGroups } from "./programs.ts";
 import { RawAgent, RawScheduler, until, type Way } from "./rig.ts";
 
 const YEAR_MS = 365 * 24 * 3_600_000;
 const admin: Grant = { kind: "admin", principal: "admin" };
 
-let cluster: Secured;
+let cluster: SecuredCluster;
 test.before(async () => {
-  cluster = await Secured.start();
+  cluster = await SecuredCluster.start();
   // A new leader writes its leadership record shortly after it is elected.
   await until(() => [...cluster.leader.rows().keys()].some((key) => key.startsWith("l/")), "the record of the leadership");
 });
@@ -23,7 +23,7 @@ const plaintext = (): Way => {
   const client = cluster.leader.client();
   return { client: () => client };
 };
-const as = (kind: "anybody" | "agent" | "framework") => (): Way => cluster.person(kind).at(cluster.leader);
+const as = (kind: "anybody" | "agent" | "framework") => (): Way => cluster.caller(kind).at(cluster.leader);
 
 /** `own` is the key prefix that the caller may add to the registry. */
 for (const { who, open, own } of [
@@ -37,13 +37,13 @@ for (const { who, open, own } of [
     const before = leader.rows();
     const way = open();
     let isDone = false;
-    const programs = [garbledCalls, nestedGroups, emptyCalls, garbledReports, greetings].map((program) => program(way));
+    const programs = [garbledCalls, nestedGroups, emptyCalls, garbledReports, greetingFlood].map((program) => program(way));
     void Promise.allSettled(programs).then(() => (isDone = true));
     let responses = 0;
     // Assert afterwards, so that a failure does not leave the programs running when the cluster is closed.
     const codes = new Set<number>();
     while (!isDone) {
-      codes.add((await cluster.person("viewer").order(leader, { $case: "getStatus", value: {} })).code);
+      codes.add((await cluster.caller("viewer").operatorCall(leader, { $case: "getStatus", value: {} })).code);
       if (!isDone) responses += 1;
     }
     await Promise.all(programs);
@@ -55,7 +55,7 @@ for (const { who, open, own } of [
       [],
     );
     for (const [key, row] of before) if (key.startsWith("t/")) t.deepEqual(after.get(key), row, key);
-    t.is(await leader.trouble(cluster.person("framework").at(leader)), undefined);
+    t.is(await leader.trouble(cluster.caller("framework").at(leader)), undefined);
   });
 }
 
@@ -66,7 +66,7 @@ test.serial("every endpoint rejects a missing or invalid certificate and gives t
   const endpoints = [(way: Way) => new RawScheduler(way, "f-framework"), (way: Way) => new RawAgent(way, "agent")];
   for (const [way, reason] of [
     [plaintext(), /takes TLS only/],
-    [cluster.person("anybody").at(cluster.leader), /requires authentication/],
+    [cluster.caller("anybody").at(cluster.leader), /requires authentication/],
     [expired.at(cluster.leader), /has expired/],
     [foreign.at(cluster.leader), /not issued by a CA of this cluster/],
   ] as const) {
@@ -77,5 +77,5 @@ test.serial("every endpoint rejects a missing or invalid certificate and gives t
       t.regex(stream.details, reason);
     }
   }
-  for (const person of [cluster.person("anybody"), expired, foreign]) t.is((await person.http(cluster.leader, "GET", "/state")).code, 401);
+  for (const person of [cluster.caller("anybody"), expired, foreign]) t.is((await person.http(cluster.leader, "GET", "/state")).code, 401);
 });

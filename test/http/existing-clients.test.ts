@@ -1,11 +1,11 @@
 /** Requests as existing Mesos clients send them, byte for byte where it matters (Mesos 18). */
 import test from "ava";
 import { RawAgent, Rig } from "../hostile/rig.ts";
-import { ask, RawClient } from "./raw-client.ts";
+import { rawRequest, RawClient } from "./raw-client.ts";
 
 /** Opens a subscription; its stream is read by `client`. */
 function subscribe(client: RawClient, headers: string, body: string): void {
-  client.say(
+  client.send(
     `POST /api/v1/scheduler HTTP/1.1\r\nContent-Type: application/json\r\n${headers}Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
   );
 }
@@ -41,7 +41,7 @@ test("J1 to J10: JSON may have nulls, quoted numbers and booleans, a single valu
   const [, offer] = /"offers":\[\{"id":\{"value":"([^"]+)"/.exec(await client.until(/"offers":\[\{"id":\{"value":"[^"]+"/))!;
   const call = async (body: object): Promise<string> => {
     const sent = JSON.stringify({ framework_id: { value: framework }, ...body }, null, 2);
-    const response = await ask(
+    const response = await rawRequest(
       rig.http,
       "POST /api/v1/scheduler",
       `content-type: application/json\r\nMESOS-STREAM-ID: ${stream}\r\nContent-Length: ${sent.length}\r\n`,
@@ -78,7 +78,7 @@ test("J6, J8 the Accept header selects the response format", async (t) => {
     t.true((await client.until("\r\n\r\n")).includes(`\r\nContent-Type: application/${type}\r\n`), accept);
   }
   const refused = async (headers: string): Promise<string> =>
-    (await ask(rig.http, "POST /api/v1/scheduler", `${headers}Content-Length: ${body.length}\r\n`, body)).split(" ")[1]!;
+    (await rawRequest(rig.http, "POST /api/v1/scheduler", `${headers}Content-Length: ${body.length}\r\n`, body)).split(" ")[1]!;
   t.is(await refused("Content-Type: application/json\r\nAccept: text/html\r\n"), "406");
   t.is(await refused("Content-Type: text/plain\r\n"), "415");
   t.is(await refused(""), "400");

@@ -2,7 +2,7 @@ import test from "ava";
 import { openHttpServer } from "../../src/http/server.ts";
 import type { Exchange } from "../../src/http/exchange.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
-import { ask } from "./raw-client.ts";
+import { rawRequest } from "./raw-client.ts";
 
 test("the last line of a header that Mesos reads counts, and the lines of a list are combined", async (t) => {
   const handle = async (exchange: Exchange): Promise<void> => exchange.answer(200, `${exchange.header(exchange.rest)} ${await exchange.body()}`);
@@ -12,7 +12,7 @@ test("the last line of a header that Mesos reads counts, and the lines of a list
   t.teardown(server.close);
   const valueOf = async (name: string): Promise<string> => {
     const headers = `${name}: gzip\r\n${name.toUpperCase()}: identity\r\nContent-Length: 4\r\n`;
-    return (await ask(server.port, `POST /header/${name}`, headers, "body")).split("\r\n\r\n")[1]!;
+    return (await rawRequest(server.port, `POST /header/${name}`, headers, "body")).split("\r\n\r\n")[1]!;
   };
   for (const name of ["accept", "message-accept", "content-type", "message-content-type", "content-encoding", "mesos-stream-id", "authorization"]) {
     t.is(await valueOf(name), "identity body", name);

@@ -1,6 +1,6 @@
 /** Checks that the JSON of the legacy endpoints matches that of Mesos, member by member. */
 import test from "ava";
-import { frameworkRest } from "../../src/http/legacy/cluster.ts";
+import { frameworkTrailingMembers } from "../../src/http/legacy/cluster.ts";
 import { object } from "../../src/http/legacy/json.ts";
 import { state } from "../../src/http/legacy/master-state.ts";
 import { task } from "../../src/http/legacy/messages.ts";
@@ -15,7 +15,7 @@ test("Mesos 14.3: an executor has its role, and has a command even if none was s
   const cpus = { name: "cpus", type: ValueType.SCALAR, scalar: { value: 0.5 }, allocationInfo: { role: "web" } };
   const own = { executorId: { value: "pod" }, frameworkId: { value: "f" }, type: ExecutorType.DEFAULT };
   const [one, other] = [[cpus], []].map((resources) => Executor.create({ executorInfo: { ...own, resources }, agentId: { value: "s" } }));
-  const { executors } = JSON.parse(object(frameworkRest(Framework.create(), [one!, other!])));
+  const { executors } = JSON.parse(object(frameworkTrailingMembers(Framework.create(), [one!, other!])));
   t.deepEqual(Object.entries(executors[0]), [
     ["executor_id", "pod"],
     ["name", ""],

@@ -9,7 +9,7 @@ import { limits } from "../../src/model/limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Collector } from "../support/collector.ts";
-import { ask, RawClient } from "./raw-client.ts";
+import { rawRequest, RawClient } from "./raw-client.ts";
 
 const epoch = { generation: 1, revision: 1 };
 const localLeader = { master: "m1", address: "m1:6050", epoch, http: { hostname: "m1.example", ip: "10.0.0.1", port: 5050 } };
@@ -45,10 +45,10 @@ test("Mesos 1.1: a path may have the daemon's name, extra segments or percent-en
     "/health?_ts=1",
     "http://other:1/master/health?x",
   ]) {
-    t.is(status(await ask(master.port, `GET ${path}`)), 200, path);
+    t.is(status(await rawRequest(master.port, `GET ${path}`)), 200, path);
   }
   for (const path of ["/", "/healthy", "/master", "/master/master/health", "/slave(1)/health", "/health/../health", "/health/%2e%2e", "/%zz", "*"]) {
-    t.is(status(await ask(master.port, `GET ${path}`)), 404, path);
+    t.is(status(await rawRequest(master.port, `GET ${path}`)), 404, path);
   }
 });
 
@@ -59,7 +59,7 @@ test("R1 a standby redirects to the leader's host and port with the full target,
     ["POST /master/api/v1/scheduler?x=1&y=%20", "/master/api/v1/scheduler?x=1&y=%20"],
     ["POST http://m1.example:5050/api/v1/scheduler", "/api/v1/scheduler"],
   ] as const) {
-    const answer = await ask(master.port, line);
+    const answer = await rawRequest(master.port, line);
     t.is(status(answer), 307);
     t.regex(answer, new RegExp(`^Location: //m2\\.example:5051${path.replaceAll(/[?]/g, "\\?")}\r$`, "m"));
   }
@@ -68,28 +68,28 @@ test("R1 a standby redirects to the leader's host and port with the full target,
 test("R2 /redirect points to the leader, also on the leader itself", async (t) => {
   using master = await serve(localLeader);
   for (const path of ["/redirect", "/master/redirect/"])
-    t.regex(await ask(master.port, `GET ${path}`), /^HTTP\/1.1 307 [^]*\nLocation: \/\/m1\.example:5050\r/);
-  t.is(status(await ask(master.port, "GET /redirect/state")), 404);
+    t.regex(await rawRequest(master.port, `GET ${path}`), /^HTTP\/1.1 307 [^]*\nLocation: \/\/m1\.example:5050\r/);
+  t.is(status(await rawRequest(master.port, "GET /redirect/state")), 404);
   master.views.leaderIs(undefined);
-  t.regex(await ask(master.port, "GET /redirect"), /^HTTP\/1.1 503 [^]*No leader elected$/);
+  t.regex(await rawRequest(master.port, "GET /redirect"), /^HTTP\/1.1 503 [^]*No leader elected$/);
 });
 
 test("R1 a leader without HTTP is named in a 503, and a leader with only an IPv4 or IPv6 address is redirected to", async (t) => {
   using master = await serve({ ...remoteLeader, http: undefined as never });
-  t.regex(await ask(master.port, "POST /api/v1/scheduler"), /^HTTP\/1.1 503 [^]*m2.*--http-port/);
+  t.regex(await rawRequest(master.port, "POST /api/v1/scheduler"), /^HTTP\/1.1 503 [^]*m2.*--http-port/);
   for (const [http, host] of [
     [{ hostname: "", ip: "10.0.0.2", port: 1 }, "10.0.0.2:1"],
     [{ hostname: "::1", ip: "::1", port: 1 }, "[::1]:1"],
   ] as const) {
     master.views.leaderIs(undefined);
     master.views.leaderIs({ ...remoteLeader, http });
-    t.true((await ask(master.port, "GET /redirect")).includes(`Location: //${host}\r`));
+    t.true((await rawRequest(master.port, "GET /redirect")).includes(`Location: //${host}\r`));
   }
 });
 
 test("10.6 while there is no leader, a request waits and is then redirected to the new leader", async (t) => {
   using master = await serve();
-  const answer = ask(master.port, "POST /api/v1/scheduler");
+  const answer = rawRequest(master.port, "POST /api/v1/scheduler");
   while (master.views.watching === 0) await new Promise(setImmediate);
   master.views.leaderIs(remoteLeader);
   t.is(status(await answer), 307);
@@ -98,20 +98,20 @@ test("10.6 while there is no leader, a request waits and is then redirected to t
 
 test("R3 every master serves /health and /version, also while there is no leader", async (t) => {
   using master = await serve();
-  t.is(status(await ask(master.port, "GET /health")), 200);
-  t.regex(await ask(master.port, "HEAD /health"), /^HTTP\/1.1 200 [^]*\r\n\r\n$/);
-  t.regex(await ask(master.port, "GET /version"), /"version":"1\.11\.0"/);
+  t.is(status(await rawRequest(master.port, "GET /health")), 200);
+  t.regex(await rawRequest(master.port, "HEAD /health"), /^HTTP\/1.1 200 [^]*\r\n\r\n$/);
+  t.regex(await rawRequest(master.port, "GET /version"), /"version":"1\.11\.0"/);
 });
 
 test("an unsupported method gets 405 with an Allow header", async (t) => {
   using master = await serve(localLeader);
-  t.regex(await ask(master.port, "GET /api/v1/scheduler"), /^HTTP\/1.1 405 [^]*\nAllow: POST\r/);
+  t.regex(await rawRequest(master.port, "GET /api/v1/scheduler"), /^HTTP\/1.1 405 [^]*\nAllow: POST\r/);
 });
 
 test("pipelined requests get their responses in order", async (t) => {
   using master = await serve(localLeader);
   using client = new RawClient(master.port);
-  client.say("GET /nothing HTTP/1.1\r\nHost: x\r\n\r\nGET /health HTTP/1.1\r\nHost: x\r\n\r\nGET /redirect HTTP/1.1\r\nHost: x\r\n\r\n");
+  client.send("GET /nothing HTTP/1.1\r\nHost: x\r\n\r\nGET /health HTTP/1.1\r\nHost: x\r\n\r\nGET /redirect HTTP/1.1\r\nHost: x\r\n\r\n");
   const text = await client.until("307");
   t.deepEqual(text.match(/HTTP\/1.1 \d+/g), ["HTTP/1.1 404", "HTTP/1.1 200", "HTTP/1.1 307"]);
 });
@@ -119,9 +119,12 @@ test("pipelined requests get their responses in order", async (t) => {
 test("a request is relayed at most once, and gets 503 if the leader is unreachable", async (t) => {
   using second = await serve(remoteLeader, true);
   using first = await serve({ ...remoteLeader, http: { hostname: "127.0.0.1", ip: "127.0.0.1", port: second.port } }, true);
-  t.regex(await ask(first.port, "GET /api/v1/scheduler?a=b"), /^HTTP\/1.1 307 [^]*\nLocation: \/\/m2\.example:5051\/api\/v1\/scheduler\?a=b\r/);
+  t.regex(
+    await rawRequest(first.port, "GET /api/v1/scheduler?a=b"),
+    /^HTTP\/1.1 307 [^]*\nLocation: \/\/m2\.example:5051\/api\/v1\/scheduler\?a=b\r/,
+  );
   second[Symbol.dispose]();
-  t.regex(await ask(first.port, "GET /api/v1/scheduler"), /^HTTP\/1.1 503 [^]*cannot be reached/);
+  t.regex(await rawRequest(first.port, "GET /api/v1/scheduler"), /^HTTP\/1.1 503 [^]*cannot be reached/);
 });
 
 test("a relayed subscription ends with the last chunk when the leader dies, or hangs and is replaced", async (t) => {
@@ -144,7 +147,7 @@ test("a relayed subscription ends with the last chunk when the leader dies, or h
     () => standby.views.leaderIs({ ...remoteLeader, epoch: { generation: 1, revision: 2 } }),
   ]) {
     using client = new RawClient(standby.port);
-    client.say("POST /api/v1/scheduler HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 0\r\n\r\n");
+    client.send("POST /api/v1/scheduler HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 0\r\n\r\n");
     await client.until("{}");
     fail(subscribed.items.at(-1)!);
     t.regex(await client.end(), /\r\n2\n\{\}\r\n0\r\n\r\n$/);
@@ -159,7 +162,7 @@ test("3.18 the body of a call is not read while the leader's queue is full", asy
   const schedulers = { call, eventsOf: () => 0, room: (named: readonly string[]) => (capacityChecks.add(named), room.promise) };
   using master = await serve(localLeader, false, schedulers);
   using client = new RawClient(master.port);
-  client.say(
+  client.send(
     "POST /api/v1/scheduler HTTP/1.1\r\nMesos-Stream-Id: s\r\nContent-Type: application/json\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n",
   );
   await capacityChecks.until("the capacity check", ({ length }) => length === 1);
@@ -167,7 +170,7 @@ test("3.18 the body of a call is not read while the leader's queue is full", asy
   t.is(client.text, "");
   room.resolve();
   await client.until("100 Continue");
-  client.say("{}");
+  client.send("{}");
   await client.until("202 Accepted");
 });
 
@@ -186,8 +189,8 @@ test("pipelined calls take effect in order, however long each takes to decode", 
   const calls = [{ type: Call_Type.RECONCILE, reconcile: { tasks } }, { type: Call_Type.KILL }, { type: 1_000 }, { type: Call_Type.REVIVE }];
   for (const call of calls) {
     const body = Buffer.from(Call.encode(Call.fromPartial(call as never)).finish());
-    client.say(`POST /api/v1/scheduler HTTP/1.1\r\nContent-Type: application/x-protobuf\r\nContent-Length: ${body.length}\r\n\r\n`);
-    client.say(body);
+    client.send(`POST /api/v1/scheduler HTTP/1.1\r\nContent-Type: application/x-protobuf\r\nContent-Length: ${body.length}\r\n\r\n`);
+    client.send(body);
   }
   await client.until(/(202 Accepted[^]*){4}/);
   t.deepEqual(received, [Call_Type.RECONCILE, Call_Type.KILL, 1_000, Call_Type.REVIVE]);

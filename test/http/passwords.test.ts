@@ -6,7 +6,7 @@ import test from "ava";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { accessWatch } from "../../src/api/access-watch.ts";
 import { ManualClock } from "../../src/async/manual-clock.ts";
-import { givenGuests } from "../../src/cli/security/given-guests.ts";
+import { loadExternalAuth } from "../../src/cli/security/given-guests.ts";
 import { openMasterHttp } from "../../src/http/master-door.ts";
 import { authentication } from "../../src/identity/authentication.ts";
 import { connectScheduler } from "../../src/sdk/index.ts";
@@ -28,7 +28,7 @@ test("Mesos 20.1: a framework authenticates as its principal with a password, an
   const token = await new SignJWT({ aud: "mesarch", sub: "ads", exp: Date.now() / 1000 + 600 }).setProtectedHeader({ alg: "ES256" }).sign(privateKey);
   await using rig = await Rig.start();
   const { log } = rig.telemetry;
-  using guests = (await givenGuests({ credentials: `file://${file}`, jwtKeys: keys }, { log, onHangup: () => {} }))!;
+  using guests = (await loadExternalAuth({ credentials: `file://${file}`, jwtKeys: keys }, { log, onHangup: () => {} }))!;
   const security = { callerOf: authentication({ isRequired: true, ...guests }) };
   const server = await openMasterHttp({
     listen: { host: "127.0.0.1", port: 0 },
@@ -83,7 +83,7 @@ test("1.7: a stream ends if its principal is removed and added with a new passwo
   const [clock, logLines] = [new ManualClock(), new Collector<string>()];
   let hangUp = (): void => {};
   const reader = { log: { info: logLines.add, warn: logLines.add }, onHangup: (act: () => void) => void (hangUp = act), clock };
-  using guests = (await givenGuests({ credentials: file }, reader))!;
+  using guests = (await loadExternalAuth({ credentials: file }, reader))!;
   const security = { callerOf: authentication({ isRequired: true, ...guests }) };
   const server = await openMasterHttp({
     listen: { host: "127.0.0.1", port: 0 },

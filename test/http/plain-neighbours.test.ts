@@ -5,7 +5,7 @@ import { openServer } from "../../src/grpc/listen.ts";
 import { openHttpServer } from "../../src/http/server.ts";
 import { ANONYMOUS } from "../../src/model/caller.ts";
 import { connectScheduler } from "../../src/sdk/index.ts";
-import { HttpClient, httpTrouble } from "../../src/sdk/transport/http-client.ts";
+import { HttpClient, describeHttpError } from "../../src/sdk/transport/http-client.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 
 test("a framework that uses http:// with HTTPS-only masters fails immediately", async (t) => {
@@ -30,8 +30,8 @@ test("a plaintext request to a TLS-only gRPC port fails immediately", async (t) 
   const { port, close } = await openServer("127.0.0.1:0", security, () => {});
   t.teardown(close);
   using client = new HttpClient();
-  const error = await t.throwsAsync(client.ask(`127.0.0.1:${port}`, { path: "/", silenceMs: 0 }));
-  t.regex(httpTrouble(error!), /uses another protocol|closes the connection/);
+  const error = await t.throwsAsync(client.request(`127.0.0.1:${port}`, { path: "/", silenceMs: 0 }));
+  t.regex(describeHttpError(error!), /uses another protocol|closes the connection/);
 });
 
 test("a TLS client of a plaintext port reports that the port does not use TLS", async (t) => {
@@ -39,8 +39,8 @@ test("a TLS client of a plaintext port reports that the port does not use TLS", 
   const { port, close } = await openHttpServer({ listen: { host: "127.0.0.1", port: 0 }, hostname: "127.0.0.1", daemon: "master", routes: [], log });
   t.teardown(close);
   using client = new HttpClient({ server: "master" });
-  const error = await t.throwsAsync(client.ask(`127.0.0.1:${port}`, { path: "/", silenceMs: 0 }));
-  t.is(httpTrouble(error!), "does not use TLS");
+  const error = await t.throwsAsync(client.request(`127.0.0.1:${port}`, { path: "/", silenceMs: 0 }));
+  t.is(describeHttpError(error!), "does not use TLS");
 });
 
 test("an agent accepts plaintext from its own host and from container networks on that host", async (t) => {
@@ -49,7 +49,7 @@ test("an agent accepts plaintext from its own host and from container networks o
     listen: { host: "127.0.0.1", port: 0 },
     hostname: "127.0.0.1",
     daemon: "slave(1)",
-    routes: [{ path: "/here", isPublic: true, handle: (exchange) => exchange.answer(200, String(exchange.isFromHere)) }],
+    routes: [{ path: "/here", isPublic: true, handle: (exchange) => exchange.answer(200, String(exchange.isLocal)) }],
     log,
     security: {
       tls: { material: () => undefined, isOptional: false, isPlainFromHere: true },

@@ -21,7 +21,7 @@ export class RawClient implements Disposable {
     return this.#received.items.join("");
   }
 
-  say(text: string | Buffer): void {
+  send(text: string | Buffer): void {
     this.#socket.write(text);
   }
 
@@ -47,9 +47,9 @@ export class RawClient implements Disposable {
 }
 
 /** Sends one request on a new connection, and returns everything received until the connection closes. */
-export async function ask(port: number, line: string, headers = "", body: string | Buffer = ""): Promise<string> {
+export async function rawRequest(port: number, line: string, headers = "", body: string | Buffer = ""): Promise<string> {
   using client = new RawClient(port);
-  client.say(`${line} HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n${headers}\r\n`);
-  client.say(body);
+  client.send(`${line} HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n${headers}\r\n`);
+  client.send(body);
   return await client.end();
 }

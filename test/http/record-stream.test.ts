@@ -5,7 +5,7 @@ import type { Exchange } from "../../src/http/exchange.ts";
 import { RecordStream } from "../../src/http/record-stream.ts";
 import { openHttpServer } from "../../src/http/server.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
-import { ask } from "./raw-client.ts";
+import { rawRequest } from "./raw-client.ts";
 
 const LAST_CHUNK = "\r\n0\r\n\r\n";
 /** More than the outbox writes in one batch, so that some records are still queued when the stream ends. */
@@ -23,7 +23,7 @@ for (const ending of ["close", "abort"] as const) {
     const listen = { host: "127.0.0.1", port: 0 };
     const server = await openHttpServer({ listen, hostname: "127.0.0.1", daemon: "master", routes: [{ path: "/stream", handle }], log });
     t.teardown(server.close);
-    const text = await ask(server.port, "GET /stream");
+    const text = await rawRequest(server.port, "GET /stream");
     t.deepEqual(
       text.match(/<.*?>/g),
       Array.from({ length: RECORDS }, (_, i) => `<${i}>`),

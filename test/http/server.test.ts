@@ -9,15 +9,15 @@ import { readBody } from "../../src/http/body.ts";
 import { Connections } from "../../src/http/connections.ts";
 import type { Exchange } from "../../src/http/exchange.ts";
 import { RecordStream } from "../../src/http/record-stream.ts";
-import type { Refusal } from "../../src/http/refusal.ts";
+import type { HttpError } from "../../src/http/refusal.ts";
 import { openHttpServer } from "../../src/http/server.ts";
 import { authentication } from "../../src/identity/authentication.ts";
 import { limits } from "../../src/model/limits.ts";
-import type { DoorSecurity } from "../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../src/ports/door-security.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Collector } from "../support/collector.ts";
-import { issued } from "../support/issued.ts";
-import { ask, RawClient } from "./raw-client.ts";
+import { issueCertificate } from "../support/issued.ts";
+import { rawRequest, RawClient } from "./raw-client.ts";
 import { MemoryPool } from "../../src/async/memory-pool.ts";
 import { pools } from "../../src/model/pools.ts";
 
@@ -32,7 +32,7 @@ async function* abandoned(): AsyncGenerator<string> {
   throw new MesarchError("no_leader", "another master leads now");
 }
 
-async function serve(headersMs?: number, security?: DoorSecurity) {
+async function serve(headersMs?: number, security?: ServerSecurity) {
   const telemetry = new TelemetryRecorder();
   const heard = new Collector<string>();
   const wait = (exchange: Exchange): void => {
@@ -59,10 +59,10 @@ async function serve(headersMs?: number, security?: DoorSecurity) {
 }
 
 const status = (response: string): number => Number(response.split(" ")[1]);
-const post = (port: number, headers: string, body: string | Buffer = ""): Promise<string> => ask(port, "POST /echo", headers, body);
+const post = (port: number, headers: string, body: string | Buffer = ""): Promise<string> => rawRequest(port, "POST /echo", headers, body);
 
-const master = await issued({ kind: "master", principal: "m1" });
-const overTls: DoorSecurity = { tls: { material: () => master, isOptional: true }, callerOf: authentication({ isRequired: false }) };
+const master = await issueCertificate({ kind: "master", principal: "m1" });
+const overTls: ServerSecurity = { tls: { material: () => master, isOptional: true }, callerOf: authentication({ isRequired: false }) };
 const trusting = { host: "127.0.0.1", servername: "localhost", ca: master.ca };
 const openPlain = (port: number): RawClient => new RawClient(port);
 const openSecure = (port: number): RawClient => new RawClient(port, connectSecurely({ ...trusting, port }));
@@ -76,12 +76,12 @@ for (const [name, open, security] of [
     using server = await serve(50, security);
     using fresh = open(server.port);
     using used = open(server.port);
-    used.say("GET /echo HTTP/1.1\r\n\r\n");
+    used.send("GET /echo HTTP/1.1\r\n\r\n");
     await used.until("200 OK");
     using slow = open(server.port);
-    slow.say("GET /echo HTTP/1.1\r\nHost:");
+    slow.send("GET /echo HTTP/1.1\r\nHost:");
     t.is(status(await slow.end()), 408);
-    for (const client of [fresh, used]) client.say("GET /echo HTTP/1.1\r\n\r\n");
+    for (const client of [fresh, used]) client.send("GET /echo HTTP/1.1\r\n\r\n");
     t.true((await fresh.until("200 OK")).startsWith("HTTP/1.1 200 OK"));
     t.true((await used.until(/200 OK[^]*200 OK/)).startsWith("HTTP/1.1 200 OK"));
   });
@@ -89,9 +89,9 @@ for (const [name, open, security] of [
 
 test("13.12 a client that pipelines too many requests over TLS is disconnected, and no error is logged", async (t) => {
   using server = await serve(undefined, overTls);
-  const { key, cert } = await issued({ kind: "framework", principal: "ads" });
+  const { key, cert } = await issueCertificate({ kind: "framework", principal: "ads" });
   using client = new RawClient(server.port, connectSecurely({ ...trusting, key, cert, port: server.port }));
-  client.say("GET /wait/x HTTP/1.1\r\n\r\n".repeat(limits.requestsPerConnection + 50));
+  client.send("GET /wait/x HTTP/1.1\r\n\r\n".repeat(limits.requestsPerConnection + 50));
   await client.end();
   t.deepEqual(server.telemetry.lines, []);
   t.is(server.heard.items.filter((each) => each === "x came").length, limits.requestsPerConnection);
@@ -100,18 +100,18 @@ test("13.12 a client that pipelines too many requests over TLS is disconnected, 
 test("F3 a streaming response has one chunk per record, even with Connection: close", async (t) => {
   using server = await serve();
   using client = new RawClient(server.port);
-  client.say("POST /stream HTTP/1.1\r\nConnection: close\r\nAccept-Encoding: gzip\r\nContent-Length: 0\r\n\r\n");
+  client.send("POST /stream HTTP/1.1\r\nConnection: close\r\nAccept-Encoding: gzip\r\nContent-Length: 0\r\n\r\n");
   const text = await client.until("first");
   t.regex(text, /^HTTP\/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n[^]*\r\n\r\n5\r\nfirst\r\n$/);
   t.false(client.closed);
-  client.say("what is no request\r\n\r\n");
+  client.send("what is no request\r\n\r\n");
   t.is(await client.end(), text, "nothing is written into the stream");
 });
 
 test("every request is notified when its connection closes, including a pipelined one that is still waiting", async (t) => {
   using server = await serve();
   const client = new RawClient(server.port);
-  client.say("GET /wait/1 HTTP/1.1\r\n\r\nGET /wait/2 HTTP/1.1\r\n\r\n");
+  client.send("GET /wait/1 HTTP/1.1\r\n\r\nGET /wait/2 HTTP/1.1\r\n\r\n");
   await server.heard.until("both", ({ length }) => length === 2);
   client[Symbol.dispose]();
   await server.heard.until("the end of both", ({ length }) => length === 4);
@@ -164,7 +164,7 @@ test("13.4 reading a slow body times out", async (t) => {
   const clock = new ManualClock();
   const body = read(Object.assign(new EventEmitter(), { headers: {}, headersDistinct: {}, complete: false }), clock);
   clock.advance(limits.requestBodyMs);
-  t.is(await body.catch(({ status }: Refusal) => status), 408);
+  t.is(await body.catch(({ status }: HttpError) => status), 408);
 });
 
 test("13.8 a large body is assembled intact over many event-loop turns", async (t) => {
@@ -185,8 +185,8 @@ test("13.8 a large body is assembled intact over many event-loop turns", async (
 
 test("a large response is streamed, and an internal error returns 500 without details", async (t) => {
   using server = await serve();
-  t.regex(await ask(server.port, "GET /parts"), /^HTTP\/1.1 200 [^]*Content-Type: text\/x\r\n[^]*part 0;[^]*part 2;/);
-  const response = await ask(server.port, "GET /bug");
+  t.regex(await rawRequest(server.port, "GET /parts"), /^HTTP\/1.1 200 [^]*Content-Type: text\/x\r\n[^]*part 0;[^]*part 2;/);
+  const response = await rawRequest(server.port, "GET /bug");
   t.is(status(response), 500);
   t.false(response.includes("secret"));
   t.true(server.telemetry.lines.some(({ message }) => message.includes("HTTP request failed")));
@@ -194,7 +194,7 @@ test("a large response is streamed, and an internal error returns 500 without de
 
 test("a response that cannot be finished ends before its last chunk, and the reason is logged", async (t) => {
   using server = await serve();
-  const text = await ask(server.port, "GET /abandoned");
+  const text = await rawRequest(server.port, "GET /abandoned");
   t.false(text.endsWith("0\r\n\r\n"), text);
   const [line] = server.telemetry.lines;
   t.like(line, { level: "warn", message: "an HTTP response was cut short", fields: { path: "/abandoned" } });
@@ -205,7 +205,7 @@ test("cross-origin writes are rejected (CSRF), and so are foreign host names on 
   using server = await serve();
   const from = async (method: string, host: string, origin = ""): Promise<number> => {
     using client = new RawClient(server.port);
-    client.say(`${method} /echo HTTP/1.1\r\nConnection: close\r\nHost: ${host}\r\n${origin && `Origin: ${origin}\r\n`}\r\n`);
+    client.send(`${method} /echo HTTP/1.1\r\nConnection: close\r\nHost: ${host}\r\n${origin && `Origin: ${origin}\r\n`}\r\n`);
     return status(await client.end());
   };
   for (const host of ["localhost:5050", "127.0.0.1", "[::1]:5050", "10.0.0.1:5050", "node1.example:5050", "NODE1.example", "master", "a.localhost"])
@@ -223,9 +223,9 @@ test("cross-origin writes are rejected (CSRF), and so are foreign host names on 
 test("on loopback, cross-site script requests are rejected, and same-site ones are allowed from any port", async (t) => {
   using server = await serve();
   const asScript = async (site: string): Promise<number> =>
-    status(await ask(server.port, "GET /echo", `Sec-Fetch-Dest: script\r\nSec-Fetch-Site: ${site}\r\n`));
+    status(await rawRequest(server.port, "GET /echo", `Sec-Fetch-Dest: script\r\nSec-Fetch-Site: ${site}\r\n`));
   t.deepEqual([await asScript("cross-site"), await asScript("same-site"), await asScript("same-origin")], [403, 200, 200]);
-  t.is(status(await ask(server.port, "GET /echo", "Sec-Fetch-Dest: document\r\nSec-Fetch-Site: cross-site\r\n")), 200);
+  t.is(status(await rawRequest(server.port, "GET /echo", "Sec-Fetch-Dest: document\r\nSec-Fetch-Site: cross-site\r\n")), 200);
 });
 
 test("13.12 at the connection limit, the connection that has been idle longest is evicted", (t) => {
@@ -243,7 +243,7 @@ test("13.12 at the connection limit, the connection that has been idle longest i
   const end = (): void => {};
   connections.begun(busy!, end);
   connections.begun(first!, end);
-  connections.answered(first!, end);
+  connections.requestFinished(first!, end);
   connections.opened(third!);
   connections.opened(fourth!);
   t.deepEqual(

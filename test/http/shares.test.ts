@@ -9,7 +9,7 @@ import { STRANGER } from "../../src/model/caller.ts";
 import { limits } from "../../src/model/limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/executor/executor.ts";
-import { ask, RawClient } from "./raw-client.ts";
+import { rawRequest, RawClient } from "./raw-client.ts";
 
 const common = { listen: { host: "127.0.0.1", port: 0 }, hostname: "localhost", log: new TelemetryRecorder().log };
 
@@ -29,7 +29,7 @@ async function serve(t: ExecutionContext): Promise<number> {
 async function announce(t: ExecutionContext, port: number, path: string, headers: string): Promise<string> {
   const client = new RawClient(port);
   t.teardown(() => client[Symbol.dispose]());
-  client.say(
+  client.send(
     `POST ${path} HTTP/1.1\r\n${headers}Content-Type: application/json\r\nExpect: 100-continue\r\nContent-Length: ${limits.callBytes}\r\n\r\n`,
   );
   return (await client.until("\r\n\r\n")).split(" ")[1]!;
@@ -42,10 +42,10 @@ test("13.17 held bodies count against their principal on all its connections, an
   t.deepEqual(statuses, ["100", "100", "503"]);
   const body = gzipSync(Buffer.alloc(60_000_000));
   const send = (principal: string): Promise<string> =>
-    ask(port, "POST /length", `Authorization: ${principal}\r\nContent-Encoding: gzip\r\nContent-Length: ${body.length}\r\n`, body);
+    rawRequest(port, "POST /length", `Authorization: ${principal}\r\nContent-Encoding: gzip\r\nContent-Length: ${body.length}\r\n`, body);
   t.regex(await send("greedy"), /^HTTP\/1.1 503 [^]*its share of memory/);
   for (let i = 0; i < 3; i += 1) t.regex(await send("modest"), /^HTTP\/1.1 200 [^]*60000000$/);
-  t.regex(await ask(port, "POST /length", "Authorization: greedy\r\nContent-Length: 2\r\n", "{}"), /^HTTP\/1.1 200 /);
+  t.regex(await rawRequest(port, "POST /length", "Authorization: greedy\r\nContent-Length: 2\r\n", "{}"), /^HTTP\/1.1 200 /);
 });
 
 test("13.12 the executor endpoint refuses a caller without a token before its body is sent", async (t) => {
@@ -74,17 +74,17 @@ test("a call for an executor that is not known yet never reaches the agent's mac
     executorId: { value: "e" },
     message: { data: Buffer.from("x") },
   });
-  t.like(await executors.call(call, { caller: { kind: "executor", principal: "other" }, isFromHere: true }), {
+  t.like(await executors.call(call, { caller: { kind: "executor", principal: "other" }, isLocal: true }), {
     code: 400,
     message: "Executor cannot be found",
   });
-  t.like(await executors.call(call, { caller: STRANGER, isFromHere: true }), { code: 401 });
+  t.like(await executors.call(call, { caller: STRANGER, isLocal: true }), { code: 401 });
 });
 
 test("a page of the same site but another origin cannot read JSONP with the user's credentials", async (t) => {
   const port = await serve(t);
   const load = (site: string): Promise<string> =>
-    ask(port, "GET /length?jsonp=f", `Authorization: ads\r\nSec-Fetch-Dest: script\r\nSec-Fetch-Site: ${site}\r\n`);
+    rawRequest(port, "GET /length?jsonp=f", `Authorization: ads\r\nSec-Fetch-Dest: script\r\nSec-Fetch-Site: ${site}\r\n`);
   t.regex(await load("same-site"), /^HTTP\/1.1 403 /);
   t.regex(await load("same-origin"), /^HTTP\/1.1 200 /);
 });

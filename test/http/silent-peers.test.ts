@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { endianness, tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { peerName, silentPeers } from "../../src/files/silent-peers.ts";
+import { peerName, deadPeers } from "../../src/files/silent-peers.ts";
 
 class Network {
   static readonly possible = spawnSync("unshare", ["--net", "sh", "-c", "ip link set lo up && nsenter --version"], { stdio: "ignore" }).status === 0;
@@ -56,6 +56,6 @@ test.runIf(LittleEndian.isIt)("dead peers of a port are found by their retransmi
     line("000000FD000000000000000002000000:0051", "10"),
   ];
   await writeFile(table, `${lines.join("\n")}\n`);
-  const peers = await silentPeers(5050, [join(directory, "none"), table]);
+  const peers = await deadPeers(5050, [join(directory, "none"), table]);
   t.deepEqual([...peers], [peerName("10.0.0.2", 42_216), peerName("::ffff:10.0.0.2", 80), peerName("fd00::2%wire", 81)]);
 });

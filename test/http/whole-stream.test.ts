@@ -1,5 +1,5 @@
 import test from "ava";
-import { wholeStream } from "../../src/http/whole-stream.ts";
+import { withLastChunk } from "../../src/http/whole-stream.ts";
 
 const HEAD = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nMesos-Stream-Id: s\r\n\r\n";
 const END = "0\r\n\r\n";
@@ -11,7 +11,7 @@ async function relayed(parts: readonly string[], fault?: Error): Promise<string>
     if (fault !== undefined) throw fault;
   }
   let all = "";
-  for await (const part of wholeStream(response())) all += part;
+  for await (const part of withLastChunk(response())) all += part;
   return all;
 }
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { openAuditLog, tellRefusals } from "../../src/identity/audit-log.ts";
+import { openAuditLog, logDenials } from "../../src/identity/audit-log.ts";
 import { STRANGER } from "../../src/model/caller.ts";
 import { eventually } from "../support/eventually.ts";
 
@@ -40,7 +40,7 @@ test("audit lines are JSON of bounded length, repeated denials are written once,
 
 test("only denials go to the daemon's log, and a caller's repeated denials are logged once", (t) => {
   const [logged, audited] = [[], []];
-  const audit = tellRefusals({ info: (message, fields) => void logged.push({ message, ...fields }) }, () => (what) => void audited.push(what));
+  const audit = logDenials({ info: (message, fields) => void logged.push({ message, ...fields }) }, () => (what) => void audited.push(what));
   const ads = { principal: "ads", kind: "framework" };
   audit(ads, "10.0.0.1:2")("KILL", { id: "a" }, 200);
   for (const [port, id] of ["a", "b", "c"].entries()) audit(ads, `10.0.0.1:${port}`)("KILL", { id }, 403, "framework 'ads' may not kill this task");

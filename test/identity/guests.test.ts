@@ -2,10 +2,10 @@
 import test from "ava";
 import { authentication } from "../../src/identity/authentication.ts";
 import { readCredentialLines, readCredentials } from "../../src/identity/guests.ts";
-import type { Presented } from "../../src/ports/door-security.ts";
+import type { PresentedCredentials } from "../../src/ports/door-security.ts";
 
-const presented = (authorization?: string): Presented => ({ certificate: undefined, distrust: undefined, authorization });
-const basic = (text: string): Presented => presented(`Basic ${Buffer.from(text).toString("base64")}`);
+const presented = (authorization?: string): PresentedCredentials => ({ certificate: undefined, distrust: undefined, authorization });
+const basic = (text: string): PresentedCredentials => presented(`Basic ${Buffer.from(text).toString("base64")}`);
 
 test("Mesos 20.1: the JSON and line formats are equivalent, and a JSON entry may also set a kind and roles", async (t) => {
   const json = readCredentials({

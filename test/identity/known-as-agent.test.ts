@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { isKnownAsAgent } from "../../src/identity/known-as-agent.ts";
+import { isTrustedAsAgent } from "../../src/identity/known-as-agent.ts";
 import type { TlsMaterial } from "../../src/ports/door-security.ts";
 import { openSecurePort } from "../../src/wire/secure-port.ts";
-import { issued, newAuthority } from "../support/issued.ts";
+import { issueCertificate, newAuthority } from "../support/issued.ts";
 
 const DAY = 24 * 3_600_000;
 const agent = { kind: "agent", principal: "a" } as const;
@@ -24,7 +24,7 @@ async function isTrusted(t: ExecutionContext, presented: TlsMaterial, { ca }: Pi
     onPlainRefused: () => {},
   });
   t.teardown(close);
-  return isKnownAsAgent({ host: listen.host, port }, ca);
+  return isTrustedAsAgent({ host: listen.host, port }, ca);
 }
 
 /** Issues a certificate from an external CA, as an operator might supply. */
@@ -42,12 +42,12 @@ function fromExternalCa(t: ExecutionContext, usage: string): TlsMaterial {
 }
 
 test("an agent's certificate is accepted only while it is valid, and only by clients that trust its CA", async (t) => {
-  const [now, presented] = [Date.now(), await issued(agent)];
+  const [now, presented] = [Date.now(), await issueCertificate(agent)];
   t.true(await isTrusted(t, presented));
-  t.false(await isTrusted(t, await issued(agent, now - 40 * DAY)), "it has expired");
-  t.false(await isTrusted(t, await issued({ kind: "master", principal: "m" })), "it belongs to a master");
-  t.false(await isTrusted(t, presented, await issued(agent, now, await newAuthority())), "the client trusts another CA");
-  t.false(await isKnownAsAgent({ host: "127.0.0.1", port: 1 }, presented.ca), "the connection is refused");
+  t.false(await isTrusted(t, await issueCertificate(agent, now - 40 * DAY)), "it has expired");
+  t.false(await isTrusted(t, await issueCertificate({ kind: "master", principal: "m" })), "it belongs to a master");
+  t.false(await isTrusted(t, presented, await issueCertificate(agent, now, await newAuthority())), "the client trusts another CA");
+  t.false(await isTrustedAsAgent({ host: "127.0.0.1", port: 1 }, presented.ca), "the connection is refused");
 });
 
 test("executors do not accept an agent whose certificate allows only client authentication", async (t) => {

@@ -20,7 +20,7 @@ import { makeRequest } from "../../src/identity/certificates.ts";
 import { ClusterAuthority } from "../../src/identity/cluster-authority.ts";
 import { enrolByToken, renew } from "../../src/identity/enrolment.ts";
 import { loadIdentity, saveIdentity } from "../../src/identity/identity-file.ts";
-import { KeptIdentity } from "../../src/identity/kept-identity.ts";
+import { StoredIdentity } from "../../src/identity/kept-identity.ts";
 import type { Identity } from "../../src/identity/own-identity.ts";
 import { type Grant, ITSELF } from "../../src/model/caller.ts";
 import { ChangeAuthorityRequest_Change as Change, IdentityServiceClient } from "../../src/wire/gen/mesarch/v1/identity.ts";
@@ -67,7 +67,7 @@ class AuthorityDouble {
   }
 
   async look(): Promise<void> {
-    this.authority.look();
+    this.authority.check();
     await this.authority.ready;
   }
 
@@ -118,7 +118,7 @@ test("a certificate is renewed for the same key after two thirds of its lifetime
   const old = await master.identity(ADMIN, 25);
   await saveIdentity(path, old);
   t.is(await callAs(master, old), "done");
-  const stored = new KeptIdentity({ path, masters: () => [master.address] });
+  const stored = new StoredIdentity({ path, masters: () => [master.address] });
   await stored.settled();
   t.not(stored.material()!.cert, old.chain);
   t.is(stored.identity!.key, old.key);
@@ -151,7 +151,7 @@ test("an expired certificate is rejected with the reason, and a token replaces i
   const path = join(await folder(t), "identity.pem");
   await saveIdentity(path, expired);
   const token = await master.authority.createToken(ADMIN, "mesarch:agent/", DAY);
-  const stored = new KeptIdentity({ path, token, masters: () => [master.address] });
+  const stored = new StoredIdentity({ path, token, masters: () => [master.address] });
   await stored.settled();
   t.true(stored.identity!.until > Date.now());
   t.is(stored.identity!.grant!.principal, expired.grant!.principal);
@@ -210,7 +210,7 @@ test("a long-running process renews its certificate even if the identity file is
   // It is due after 20 days.
   await saveIdentity(path, await master.identity(ADMIN, 19));
   const clock = new ManualClock(0, Date.now());
-  const stored = new KeptIdentity({ path, masters: () => [master.address], clock });
+  const stored = new StoredIdentity({ path, masters: () => [master.address], clock });
   await stored.settled();
   const before = stored.material();
   await rm(path);
@@ -229,7 +229,7 @@ test("an identity file that another process rewrites is reloaded, unless it is i
   const path = join(await folder(t), "identity.pem");
   const [first, second] = [await master.identity(ADMIN), await master.identity({ kind: "viewer", principal: "v" })];
   await saveIdentity(path, first);
-  const stored = new KeptIdentity({ path });
+  const stored = new StoredIdentity({ path });
   const before = stored.material();
   await saveIdentity(path, first);
   t.is(stored.material(), before);
@@ -237,7 +237,7 @@ test("an identity file that another process rewrites is reloaded, unless it is i
   t.is(stored.material(), before);
   await saveIdentity(path, second);
   t.is(stored.material()!.cert, second.chain);
-  t.throws(() => new KeptIdentity({ path: `${path}.none` }), { code: "invalid", message: /there is no identity/ });
+  t.throws(() => new StoredIdentity({ path: `${path}.none` }), { code: "invalid", message: /there is no identity/ });
 });
 
 test("enrolment and renewal skip a master that cannot issue certificates", async (t) => {
@@ -258,7 +258,7 @@ test("an agent with a full disk uses its renewed certificate, and saves it once 
   await saveIdentity(path, old);
   const clock = new ManualClock(0, Date.now());
   const warnings = new Collector<string>();
-  const stored = new KeptIdentity({ path, masters: () => [master.address], clock, log: { info: () => {}, warn: warnings.add } });
+  const stored = new StoredIdentity({ path, masters: () => [master.address], clock, log: { info: () => {}, warn: warnings.add } });
   // A directory at the path makes saving fail.
   rmSync(path);
   mkdirSync(path);
@@ -297,7 +297,7 @@ test("a master with the wrong key file logs one warning, however often it retrie
   });
   let checks = 0;
   authority.attach({ current: () => ((checks += 1), record), isLeading: false, write: async () => {} });
-  authority.look();
+  authority.check();
   await eventually("a fourth check has started, so the third has finished", () => {
     clock.advance(1_000);
     return checks >= 4;
@@ -315,7 +315,7 @@ test("a new key file resets the CA, and an agent rejoins with a token under the 
   const path = join(await folder(t), "identity.pem");
   await saveIdentity(path, agent);
   const token = await after.authority.createToken(ADMIN, "mesarch:agent/", DAY);
-  const stored = new KeptIdentity({ path, token, masters: () => [after.address] });
+  const stored = new StoredIdentity({ path, token, masters: () => [after.address] });
   await stored.settled();
   t.not(stored.identity?.authorities, agent.authorities);
   t.deepEqual(stored.identity?.grant, agent.grant);

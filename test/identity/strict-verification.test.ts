@@ -16,9 +16,9 @@ import { makeRequest } from "../../src/identity/certificates.ts";
 import { ClusterAuthority } from "../../src/identity/cluster-authority.ts";
 import { enrolByToken } from "../../src/identity/enrolment.ts";
 import { saveIdentity } from "../../src/identity/identity-file.ts";
-import { KeptIdentity } from "../../src/identity/kept-identity.ts";
+import { StoredIdentity } from "../../src/identity/kept-identity.ts";
 import { seal } from "../../src/identity/sealed.ts";
-import { commandHere } from "../support/command-here.ts";
+import { runCliInProcess } from "../support/command-here.ts";
 
 const KEY_FILE = "a key file";
 const DAY = 86_400_000;
@@ -80,7 +80,7 @@ test("with a CA of aa42bfb4, agents renew immediately, and old certificates, CA 
   const log = { info: () => {}, warn: () => {} };
   using authority = new ClusterAuthority({ keyFile: KEY_FILE, master: "m1", hosts: ["127.0.0.1"], policy: {}, clock: systemClock, log });
   authority.attach({ current: () => record as never, isLeading: true, write: async (next) => void Object.assign(record, next) });
-  authority.look();
+  authority.check();
   await authority.ready;
   const callerOf = authentication({ isRequired: true, tokens: [(token) => authority.read(token)] });
   const server = await openServer("127.0.0.1:0", { tls: { material: () => authority.material(), isOptional: false }, callerOf }, (grpc) =>
@@ -92,7 +92,7 @@ test("with a CA of aa42bfb4, agents renew immediately, and old certificates, CA 
 
   const [agentFile, userFile] = [join(directory, "agent.pem"), join(directory, "user.pem")];
   await saveIdentity(agentFile, agent);
-  const kept = new KeptIdentity({ path: agentFile, masters: () => masters, needsKeyIdentifiers: true });
+  const kept = new StoredIdentity({ path: agentFile, masters: () => masters, needsKeyIdentifiers: true });
   await kept.settled();
   const token = await authority.createToken({ kind: "admin", principal: "ann" }, "mesarch:viewer/eva", DAY);
   for (const authorities of [agent.authorities, kept.identity!.authorities])
@@ -100,7 +100,7 @@ test("with a CA of aa42bfb4, agents renew immediately, and old certificates, CA 
 
   const user = await enrolByToken(masters, token);
   await saveIdentity(userFile, { ...user, authorities: agent.authorities });
-  const { code, out: caFile } = await commandHere(masters, "authority", "certificate", `--identity=${userFile}`);
+  const { code, out: caFile } = await runCliInProcess(masters, "authority", "certificate", `--identity=${userFile}`);
   t.is(code, 0);
   for (const chain of [authority.material()!.cert, kept.identity!.chain, user.chain]) t.is(verifyStrictly(chain, caFile), "OK");
 });

@@ -3,16 +3,16 @@ import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import test from "ava";
 import { digestOf } from "../../src/images/manifest.ts";
-import { buildImage, ImageWorld, lacking, makeLayer, run, shellLayer } from "./image-world.ts";
+import { buildImage, ImageWorld, missingPrerequisite, makeLayer, run, shellLayer } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
 
-const Images = { possible: lacking === undefined };
+const Images = { possible: missingPrerequisite === undefined };
 const user = { uid: 4242, gid: 4242, groups: [4242] };
 
 /** Serves the image only to the user `ann`. */
 async function privateRegistry(image) {
   const registry = await SmallRegistry.serve(image);
-  registry.answer = ({ headers }, response) => {
+  registry.intercept = ({ headers }, response) => {
     if (headers.authorization === `Basic ${btoa("ann:right")}`) return false;
     response.writeHead(401, { "www-authenticate": 'Basic realm="test"' }).end();
     return true;

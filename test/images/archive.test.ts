@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { ArchiveSource } from "../../src/images/archive.ts";
-import { choose, type Descriptor, digestOf, type Document, ownPlatform, readConfigFile, readDocument } from "../../src/images/manifest.ts";
-import { readWhole, type Source } from "../../src/images/source.ts";
+import { chooseManifest, type Descriptor, digestOf, type Document, hostPlatform, readConfigFile, readDocument } from "../../src/images/manifest.ts";
+import { readSmallBlob, type Source } from "../../src/images/source.ts";
 import { type BuiltImage, buildImage, run } from "./image-world.ts";
 
 const never = new AbortController().signal;
@@ -31,14 +31,14 @@ function inLayout({ manifest, blobs }: BuiltImage): Record<string, Uint8Array> {
 async function manifestOf(source: Source): Promise<Extract<Document, { kind: "manifest" }>> {
   const document = readDocument(await source.document(undefined, never));
   if (document.kind === "manifest") return document;
-  return readDocument(await source.document(choose(document, ownPlatform()).digest, never)) as Extract<Document, { kind: "manifest" }>;
+  return readDocument(await source.document(chooseManifest(document, hostPlatform()).digest, never)) as Extract<Document, { kind: "manifest" }>;
 }
 
 async function commandIn(path: string, tag?: string): Promise<string | undefined> {
   await using source = await ArchiveSource.open({ kind: "archive", path, tag });
   const { config, layers } = await manifestOf(source);
-  for (const each of layers) checkDigest(await readWhole(source, each, never), each);
-  return readConfigFile(await readWhole(source, config, never)).image.command[0];
+  for (const each of layers) checkDigest(await readSmallBlob(source, each, never), each);
+  return readConfigFile(await readSmallBlob(source, config, never)).image.command[0];
 }
 
 function checkDigest(bytes: Uint8Array, { digest }: Descriptor): void {

@@ -3,11 +3,11 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import test from "ava";
 import { digestOf } from "../../src/images/manifest.ts";
-import { buildImage, ImageWorld, lacking, makeLayer, run, someRun } from "./image-world.ts";
+import { buildImage, ImageWorld, missingPrerequisite, makeLayer, run, randomRunId } from "./image-world.ts";
 import { dockerConfig, requiringLogin, respond } from "./registry-fixtures.ts";
 import { SmallRegistry } from "./small-registry.ts";
 
-const Images = { possible: lacking === undefined };
+const Images = { possible: missingPrerequisite === undefined };
 const user = { uid: 4242, gid: 4242, groups: [4242] };
 const version = async (name: string) => buildImage([await makeLayer(`echo ${name} > version`)], { Cmd: [name] });
 
@@ -23,7 +23,7 @@ async function save(world: ImageWorld, path: string, name: string): Promise<void
 }
 
 async function commandOf(world: ImageWorld, reference: string, wanted = {}): Promise<string | undefined> {
-  return (await world.rootFor(someRun(), reference, wanted)).config.command[0];
+  return (await world.rootFor(randomRunId(), reference, wanted)).config.command[0];
 }
 
 test.runIf(Images.possible)("an archive that was saved again is read again, by path and in the registry directory", async (t) => {
@@ -52,7 +52,7 @@ test.runIf(Images.possible)("a forced pull of an unchanged tag costs one HEAD re
   await using registry = await SmallRegistry.serve(image);
   const index = JSON.stringify({ manifests: [{ mediaType: "", digest: digestOf(image.manifest), size: image.manifest.length }] });
   const headers = { "docker-content-digest": digestOf(Buffer.from(index)) };
-  registry.answer = ({ url }, response) => url!.endsWith("/index") && respond(response, 200, headers, index);
+  registry.intercept = ({ url }, response) => url!.endsWith("/index") && respond(response, 200, headers, index);
   for (const tag of ["latest", "index"]) {
     await commandOf(world, `${registry.address}/app:${tag}`);
     await world.reopen();
@@ -68,7 +68,7 @@ test.runIf(Images.possible)("a forced pull fetches the manifest if the registry 
   await commandOf(world, `${registry.address}/app`);
   for (const status of [405, 200]) {
     registry.publish(await version(`after-${status}`));
-    registry.answer = ({ method }, response) => method === "HEAD" && respond(response, status);
+    registry.intercept = ({ method }, response) => method === "HEAD" && respond(response, status);
     t.is(await commandOf(world, `${registry.address}/app`, { isCached: false }), `after-${status}`);
   }
 });
@@ -84,10 +84,10 @@ test.runIf(Images.possible)("a blob that a mirror has corrupted is taken from th
     const blob = image.blobs[index]!;
     for (const server of [registry, mirror]) {
       server.publish(image);
-      server.answer = ({ url }, response) => url!.includes(digestOf(blob)) && respond(response, 200, {}, "x".repeat(blob.length));
+      server.intercept = ({ url }, response) => url!.includes(digestOf(blob)) && respond(response, 200, {}, "x".repeat(blob.length));
     }
     await t.throwsAsync(commandOf(world, `${registry.address}/${name}`), { message: /does not match/ });
-    registry.answer = () => false;
+    registry.intercept = () => false;
     t.is(await commandOf(world, `${registry.address}/${name}`), name);
   }
 });
@@ -96,7 +96,7 @@ test.runIf(Images.possible)("6.10: credentials in the sandbox pull a private ima
   await using world = await ImageWorld.make();
   await using registry = await SmallRegistry.serve(await version("private"));
   const authenticate = requiringLogin("ann:secret");
-  registry.answer = (request, response) => request.method !== "HEAD" && authenticate(request, response);
+  registry.intercept = (request, response) => request.method !== "HEAD" && authenticate(request, response);
   const reference = `${registry.address}/app`;
   const sandboxWith = async (text: string): Promise<string> => {
     const sandbox = await mkdtemp(join(world.directory, "sandbox-"));

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { rejectsOverlay } from "../../src/images/overlay-probe.ts";
-import { buildImage, ImageWorld, lacking, run, shellLayer, someRun } from "./image-world.ts";
+import { buildImage, ImageWorld, missingPrerequisite, run, shellLayer, randomRunId } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
 
-const Images = { possible: lacking === undefined };
+const Images = { possible: missingPrerequisite === undefined };
 const Overlay = { possible: Images.possible && !(await rejectsOverlay(tmpdir(), ImageWorld.never)) };
 
 test.serial.runIf(Images.possible)("with umask 027, every user can enter the layers of an image", async (t) => {
@@ -15,7 +15,7 @@ test.serial.runIf(Images.possible)("with umask 027, every user can enter the lay
   const before = process.umask(0o027);
   t.teardown(() => process.umask(before));
   await using world = await ImageWorld.make();
-  const { layers } = await world.rootFor(someRun(), `${registry.address}/app`);
+  const { layers } = await world.rootFor(randomRunId(), `${registry.address}/app`);
   for (const layer of layers) t.is((await stat(layer)).mode & 0o777, 0o755);
 });
 

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { Containerd, inWords } from "../../src/images/containerd.ts";
+import { Containerd, translateContainerdError } from "../../src/images/containerd.ts";
 import { ContentService, WriteAction } from "../../src/wire/gen/containerd/content.ts";
 import { DiffService } from "../../src/wire/gen/containerd/diff.ts";
 import { IntrospectionService } from "../../src/wire/gen/containerd/introspection.ts";
@@ -54,12 +54,12 @@ test("a write to a hung containerd times out and reports the reason", async (t) 
   const error = await t.throwsAsync(containerd.write("ref", blob, "lease", new AbortController().signal, source));
   await begun;
   t.like(error, { code: status.DEADLINE_EXCEEDED });
-  t.like(inWords(error), { code: "unavailable", message: "containerd does not answer" });
+  t.like(translateContainerdError(error), { code: "unavailable", message: "containerd does not answer" });
 });
 
 test("a long-running call to a hung containerd, such as unpacking a layer, times out", async (t) => {
   const { containerd, begun } = await world(t);
-  const error = await t.throwsAsync(containerd.askAtLeisure(DiffService.apply, { diff: blob, mounts: [] }));
+  const error = await t.throwsAsync(containerd.callLongRunning(DiffService.apply, { diff: blob, mounts: [] }));
   await begun;
   t.like(error, { code: status.DEADLINE_EXCEEDED });
 });

@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { memoized } from "../../src/base/memoized.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
-import { endOwnContainerd } from "../../src/images/end-own-containerd.ts";
+import { killOwnContainerd } from "../../src/images/end-own-containerd.ts";
 import { digestOf } from "../../src/images/manifest.ts";
 import { type ImagesOptions, openImages } from "../../src/images/images.ts";
-import type { Images, RootFileSystem, WantedImage } from "../../src/ports/images.ts";
+import type { Images, RootFileSystem, ImageRequest } from "../../src/ports/images.ts";
 import { eventually } from "../support/eventually.ts";
 import { hasProgram } from "../support/host-programs.ts";
 
@@ -21,7 +21,7 @@ const tools = join(import.meta.dirname, "../../.tools");
 const busybox = ["/bin/busybox", `${tools}/bin/busybox`].find((path) => existsSync(path));
 
 /** The prerequisite of the image tests that this host lacks, if any. */
-export const lacking =
+export const missingPrerequisite =
   process.getuid?.() !== 0
     ? "root access"
     : (["containerd", "docker-registry"].find((program) => !hasProgram(program)) ?? (busybox === undefined ? "busybox" : undefined));
@@ -156,7 +156,7 @@ export class ImageWorld implements AsyncDisposable {
       hostSocket: join(directory, "none"),
       stallMs: 10_000,
       freeShare: 0,
-      onProblem,
+      onPruneError: onProblem,
       ...options,
     };
     this.images = openImages(this.options);
@@ -173,7 +173,7 @@ export class ImageWorld implements AsyncDisposable {
     this.images = openImages(this.options);
   }
 
-  rootFor(runId: string, reference: string, wanted: Partial<WantedImage> = {}): Promise<RootFileSystem> {
+  rootFor(runId: string, reference: string, wanted: Partial<ImageRequest> = {}): Promise<RootFileSystem> {
     return this.images.rootFor(runId, { reference, isCached: true, ...wanted }, ImageWorld.never);
   }
 
@@ -194,7 +194,7 @@ export class ImageWorld implements AsyncDisposable {
   async killContainerd(): Promise<void> {
     if (!existsSync(join(this.options.directory, "pid"))) return;
     const { pid } = this;
-    if (endOwnContainerd(this.options.directory)) await eventually("containerd is gone", () => !existsSync(`/proc/${pid}`));
+    if (killOwnContainerd(this.options.directory)) await eventually("containerd is gone", () => !existsSync(`/proc/${pid}`));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -204,6 +204,6 @@ export class ImageWorld implements AsyncDisposable {
   }
 }
 
-export function someRun(): string {
+export function randomRunId(): string {
   return randomBytes(16).toString("hex");
 }

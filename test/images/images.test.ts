@@ -6,15 +6,18 @@ import { existsSync, readlinkSync } from "node:fs";
 import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import anyTest from "ava";
-import { endOwnContainerd } from "../../src/images/end-own-containerd.ts";
+import { killOwnContainerd } from "../../src/images/end-own-containerd.ts";
 import { chainIds, digestOf } from "../../src/images/manifest.ts";
 import { eventually } from "../support/eventually.ts";
 import { SmallDisk } from "../support/small-disk.ts";
-import { buildImage, ImageWorld, lacking, type Layer, makeLayer, run, shellLayer, someRun, TestRegistry } from "./image-world.ts";
+import { buildImage, ImageWorld, missingPrerequisite, type Layer, makeLayer, run, shellLayer, randomRunId, TestRegistry } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
 
 /** If a prerequisite is missing, the tests are skipped and their titles name it. */
-const test = lacking === undefined ? anyTest : (title: string, _: unknown): void => anyTest.skip(`${title}: this host has no ${lacking}`, () => {});
+const test =
+  missingPrerequisite === undefined
+    ? anyTest
+    : (title: string, _: unknown): void => anyTest.skip(`${title}: this host has no ${missingPrerequisite}`, () => {});
 
 test("an image is pulled once, and each run gets its own root, which survives an agent restart", async (t) => {
   await using registry = await TestRegistry.start();
@@ -23,7 +26,7 @@ test("an image is pulled once, and each run gets its own root, which survives an
   const [shell, text] = [await shellLayer("zstd"), await makeLayer("mkdir data; echo hello > data/file; chmod 700 data; chown 7 data/file")];
   const config = { Entrypoint: ["/bin/sh", "-c"], Cmd: ["true"], Env: ["A=b"], WorkingDir: "/data", User: "7" };
   const reference = await registry.push("team/app:1", buildImage([shell, text], config));
-  const [one, other] = [someRun(), someRun()];
+  const [one, other] = [randomRunId(), randomRunId()];
   const [root, second] = await Promise.all([one, other].map((id) => w.rootFor(id, reference)));
   t.deepEqual(root!.config, { entrypoint: ["/bin/sh", "-c"], command: ["true"], environment: ["A=b"], workingDirectory: "/data", user: "7" });
   t.is(await w.runIn(root!, "/bin/busybox", "stat", "-c", "%n %a %u", "/data", "/data/file"), "/data 700 0\n/data/file 644 7\n");
@@ -48,11 +51,11 @@ test("releasing a run removes its roots, and pruning removes unused images", asy
   const runs = new Map<string, string>();
   for (const name of names) {
     const reference = await registry.push(name, buildImage([shell, await makeLayer(`echo ${name} > name`)]));
-    runs.set(name, someRun());
+    runs.set(name, randomRunId());
     await w.rootFor(runs.get(name)!, reference);
   }
   const used = await w.rootFor(`${runs.get("used")}/volume`, `${registry.address}/used`);
-  await w.images.release(someRun());
+  await w.images.release(randomRunId());
   await w.reopen();
   await w.images.releaseOthers([runs.get("used")!, runs.get("unused")!]);
   await w.images.release(runs.get("unused")!);
@@ -79,7 +82,7 @@ test("a layer that several tasks and images share is downloaded once and unpacke
   await using registry = await SmallRegistry.serve(buildImage(layers));
   await using w = await ImageWorld.make();
   const names = ["app", "app", "other", "third"];
-  const roots = await Promise.all(names.map((name) => w.rootFor(someRun(), `${registry.address}/${name}`)));
+  const roots = await Promise.all(names.map((name) => w.rootFor(randomRunId(), `${registry.address}/${name}`)));
   const below = new Set(roots.map((root) => root.layers.slice(1).join()));
   t.is(below.size, 1);
   for (const { bytes } of layers) t.is(registry.asked.filter((asked) => asked.endsWith(digestOf(bytes))).length, 1);
@@ -91,17 +94,17 @@ test("a pull succeeds although an image that shares its layers is pruned meanwhi
   await using base = await SmallRegistry.serve(buildImage([shell]));
   await using registry = await SmallRegistry.serve(buildImage([shell, text]));
   await using w = await ImageWorld.make();
-  const first = someRun();
+  const first = randomRunId();
   await w.rootFor(first, `${base.address}/base`);
   await w.images.release(first);
   const [asked, pruned] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  registry.answer = async ({ url }) => {
+  registry.intercept = async ({ url }) => {
     if (!url!.endsWith(digestOf(text.bytes))) return false;
     asked.resolve();
     await pruned.promise;
     return false;
   };
-  const rooted = w.rootFor(someRun(), `${registry.address}/app`);
+  const rooted = w.rootFor(randomRunId(), `${registry.address}/app`);
   await asked.promise;
   await w.images.prune([]);
   pruned.resolve();
@@ -111,14 +114,14 @@ test("a pull succeeds although an image that shares its layers is pruned meanwhi
 test("releasing a run without an image needs no containerd, and a run that starts during recovery keeps its root", async (t) => {
   await using registry = await SmallRegistry.serve(buildImage([await shellLayer()]));
   await using w = await ImageWorld.make();
-  const [old, lasting, fresh] = [someRun(), someRun(), someRun()];
+  const [old, lasting, fresh] = [randomRunId(), randomRunId(), randomRunId()];
   for (const run of [old, lasting]) await w.rootFor(run, `${registry.address}/app`);
   await w.reopen();
   const [root] = await Promise.all([w.rootFor(fresh, `${registry.address}/app`), w.images.releaseOthers([lasting])]);
   t.deepEqual(await w.rootFor(fresh, `${registry.address}/app`), root);
   const { pid } = w;
   await w.killContainerd();
-  await w.images.release(someRun());
+  await w.images.release(randomRunId());
   await w.images.release(old);
   t.is(w.pid, pid, "containerd was not restarted");
   await w.images.release(lasting);
@@ -130,11 +133,11 @@ test("a tag is resolved again if the task disables caching, and later tasks get 
   await using w = await ImageWorld.make();
   const push = async (text: string): Promise<string> => registry.push("app", buildImage([await makeLayer(`echo ${text} > text`)], { Cmd: [text] }));
   const reference = await push("old");
-  await w.rootFor(someRun(), reference);
+  await w.rootFor(randomRunId(), reference);
   await push("new");
-  t.deepEqual((await w.rootFor(someRun(), reference)).config.command, ["old"]);
-  t.deepEqual((await w.rootFor(someRun(), reference, { isCached: false })).config.command, ["new"]);
-  t.deepEqual((await w.rootFor(someRun(), reference)).config.command, ["new"]);
+  t.deepEqual((await w.rootFor(randomRunId(), reference)).config.command, ["old"]);
+  t.deepEqual((await w.rootFor(randomRunId(), reference, { isCached: false })).config.command, ["new"]);
+  t.deepEqual((await w.rootFor(randomRunId(), reference)).config.command, ["new"]);
 });
 
 test("a pull resumes after containerd is killed at startup, during a download, or between two steps", async (t) => {
@@ -143,14 +146,14 @@ test("a pull resumes after containerd is killed at startup, during a download, o
   await using w = await ImageWorld.make();
   const path = `blobs/${digestOf(large.bytes)}`;
   let isFirst = true;
-  registry.answer = ({ url }, response) => {
+  registry.intercept = ({ url }, response) => {
     if (!url!.endsWith(path) || !isFirst) return false;
     isFirst = false;
     response.writeHead(200).write(large.bytes.subarray(0, 2_000_000));
     return true;
   };
-  const rooted = w.rootFor(someRun(), `${registry.address}/app`);
-  await eventually("containerd starts", () => endOwnContainerd(w.options.directory));
+  const rooted = w.rootFor(randomRunId(), `${registry.address}/app`);
+  await eventually("containerd starts", () => killOwnContainerd(w.options.directory));
   const data = join(w.options.directory, "data/io.containerd.content.v1.content/ingest");
   await eventually("part of the layer is stored", async () => {
     for (const name of await readdir(data)) {
@@ -167,20 +170,20 @@ test("a pull resumes after containerd is killed at startup, during a download, o
     registry.asked.join("\n"),
   );
   await w.killContainerd();
-  t.deepEqual((await w.rootFor(someRun(), `${registry.address}/app`)).layers.slice(1), root.layers.slice(1));
+  t.deepEqual((await w.rootFor(randomRunId(), `${registry.address}/app`)).layers.slice(1), root.layers.slice(1));
 });
 
 test("a snapshot directory left by a killed containerd does not block the next root", async (t) => {
   await using registry = await SmallRegistry.serve(buildImage([await makeLayer("echo text > text")]));
   await using w = await ImageWorld.make();
-  await w.rootFor(someRun(), `${registry.address}/app`);
+  await w.rootFor(randomRunId(), `${registry.address}/app`);
   await w.killContainerd();
   const roots = join(w.options.directory, "data/io.containerd.snapshotter.v1.overlayfs/snapshots");
   const numbers = (await readdir(roots).catch(() => [])).map(Number);
   if (numbers.length === 0) return t.pass("this host has no overlay file system");
   // The directory was created, but not yet recorded in containerd's metadata.
   await mkdir(join(roots, String(Math.max(...numbers) + 1), "fs"), { recursive: true });
-  t.truthy(await w.rootFor(someRun(), `${registry.address}/app`));
+  t.truthy(await w.rootFor(randomRunId(), `${registry.address}/app`));
 });
 
 test("the host's containerd is chosen permanently if it is running when the first image is needed", async (t) => {
@@ -188,7 +191,7 @@ test("the host's containerd is chosen permanently if it is running when the firs
   await using disk = await SmallDisk.mount(24);
   await using registry = await SmallRegistry.serve(buildImage([await makeLayer("echo small > text")]));
   await using w = await ImageWorld.make({ hostSocket: join(disk.directory, "socket") });
-  const run = someRun();
+  const run = randomRunId();
   await w.images.releaseOthers([]);
   {
     await using _ = await SmallDiskContainerd.start(disk);
@@ -215,11 +218,11 @@ test("a full disk is reported, and images can be used again after pruning", asyn
   await using registry = await SmallRegistry.serve(small);
   await using other = await SmallRegistry.serve(buildImage([large]));
   await using w = await ImageWorld.make({ containerd: host.socket });
-  await w.rootFor(someRun(), `${registry.address}/app`);
+  await w.rootFor(randomRunId(), `${registry.address}/app`);
   const message = /^image 127\.0\.0\.1:\d+\/app: the disk on which containerd stores images is full$/;
-  await t.throwsAsync(w.rootFor(someRun(), `${other.address}/app`), { code: "exhausted", message });
+  await t.throwsAsync(w.rootFor(randomRunId(), `${other.address}/app`), { code: "exhausted", message });
   await w.images.prune([]);
-  t.truthy(await w.rootFor(someRun(), `${registry.address}/app`));
+  t.truthy(await w.rootFor(randomRunId(), `${registry.address}/app`));
 });
 
 /** A containerd that stores its data on a small disk in a private mount namespace. */
@@ -259,10 +262,10 @@ test("6.10: an image cannot obtain a layer of a private image by naming its dige
   await using w = await ImageWorld.make();
   const [secret, decoy] = [await makeLayer("echo private > file"), await makeLayer("echo decoy > file")];
   const reference = await registry.push("team/private:1", buildImage([secret]));
-  await w.rootFor(someRun(), reference, { credentials: JSON.stringify({ auths: {} }) });
+  await w.rootFor(randomRunId(), reference, { credentials: JSON.stringify({ auths: {} }) });
   const key = chainIds([reference.replace(/:1$/, ""), secret.diffId]).at(-1)!;
   for (const diffId of [secret.diffId, key]) {
     const forged = await registry.push(`forged:${diffId.slice(-8)}`, buildImage([{ ...decoy, diffId }]));
-    await t.throwsAsync(w.rootFor(someRun(), forged, { user: { uid: 7, gid: 7, groups: [] } }), { message: /does not match/ });
+    await t.throwsAsync(w.rootFor(randomRunId(), forged, { user: { uid: 7, gid: 7, groups: [] } }), { message: /does not match/ });
   }
 });

@@ -1,5 +1,5 @@
 import test from "ava";
-import { chainIds, choose, type Document, ownPlatform, readConfigFile, readDocument } from "../../src/images/manifest.ts";
+import { chainIds, chooseManifest, type Document, hostPlatform, readConfigFile, readDocument } from "../../src/images/manifest.ts";
 
 const digest = (digit: string): string => `sha256:${digit.repeat(64)}`;
 const bytes = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
@@ -16,7 +16,7 @@ function index(...platforms: readonly (readonly [architecture: string, variant?:
 }
 
 test("the manifest for this host's platform is chosen, in its most basic variant", (t) => {
-  const at = (host: string, ...platforms: Parameters<typeof index>): string => choose(index(...platforms), ownPlatform(host)).digest[7]!;
+  const at = (host: string, ...platforms: Parameters<typeof index>): string => chooseManifest(index(...platforms), hostPlatform(host)).digest[7]!;
   t.is(at("x64", ["arm64"], ["amd64", undefined, "windows"], ["amd64"]), "2");
   t.is(at("x64", ["amd64", "v3"], ["amd64"]), "1");
   t.is(at("arm64", ["arm", "v7"], ["arm64", "v8"]), "1");
@@ -26,7 +26,10 @@ test("the manifest for this host's platform is chosen, in its most basic variant
     message: "it is not built for linux/amd64; available platforms: linux/arm64, linux/arm",
   });
   t.is(
-    choose(readDocument(bytes({ manifests: [{ digest: digest("a"), size: 1 }] })) as Extract<Document, { kind: "index" }>, ownPlatform("x64")).digest,
+    chooseManifest(
+      readDocument(bytes({ manifests: [{ digest: digest("a"), size: 1 }] })) as Extract<Document, { kind: "index" }>,
+      hostPlatform("x64"),
+    ).digest,
     digest("a"),
   );
 });
@@ -37,7 +40,7 @@ test("an entry for this host's platform is preferred to an entry without a platf
     { digest: digest("a"), size: 1 },
     { digest: digest("b"), size: 1, platform },
   ];
-  t.is(choose(readDocument(bytes({ manifests })) as Extract<Document, { kind: "index" }>, ownPlatform("arm64")).digest, digest("b"));
+  t.is(chooseManifest(readDocument(bytes({ manifests })) as Extract<Document, { kind: "index" }>, hostPlatform("arm64")).digest, digest("b"));
 });
 
 test("a chain ID depends on the layer and on all layers below it", (t) => {

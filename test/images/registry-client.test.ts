@@ -24,15 +24,15 @@ const agent = (config: string): { credentials: () => Promise<string> } => ({ cre
 test("a redirect to another registry is followed with that registry's own token and credentials", async (t) => {
   await using vanity = await SmallRegistry.serve(image);
   await using real = await SmallRegistry.serve(image);
-  vanity.answer = ({ url }, response) => respond(response, 307, { location: `http://${real.address}${url!.replace("/app/", "/team/app/")}` });
-  real.answer = requiringToken(`http://${real.address}`);
+  vanity.intercept = ({ url }, response) => respond(response, 307, { location: `http://${real.address}${url!.replace("/app/", "/team/app/")}` });
+  real.intercept = requiringToken(`http://${real.address}`);
   t.true(await pulls(`${vanity.address}/app`));
   t.deepEqual(
     real.asked.filter((request) => request.includes("token")),
     ["GET /token?scope=repository%3Ateam%2Fapp%3Apull"],
   );
 
-  real.answer = requiringToken(`http://${real.address}`, "ann:secret");
+  real.intercept = requiringToken(`http://${real.address}`, "ann:secret");
   t.true(await pulls(`${vanity.address}/app`, agent(dockerConfig({ [`${real.address}/team`]: "ann:secret" }))));
   await t.throwsAsync(pulls(`${vanity.address}/app`, agent(dockerConfig({ [vanity.address]: "ann:secret" }))), {
     code: "refused",
@@ -43,8 +43,8 @@ test("a redirect to another registry is followed with that registry's own token 
 test("a redirect cannot make the agent log in to anything but the registry API", async (t) => {
   await using vanity = await SmallRegistry.serve(image);
   await using real = await SmallRegistry.serve(image);
-  vanity.answer = (_, response) => respond(response, 307, { location: `http://${real.address}/api/users` });
-  real.answer = requiringLogin("ann:secret");
+  vanity.intercept = (_, response) => respond(response, 307, { location: `http://${real.address}/api/users` });
+  real.intercept = requiringLogin("ann:secret");
   await t.throwsAsync(pulls(`${vanity.address}/app`, agent(dockerConfig({ [real.address]: "ann:secret" }))), { message: /requires authentication$/ });
   t.deepEqual(real.asked, ["GET /api/users"]);
 });
@@ -56,12 +56,12 @@ test("a token server may redirect, but credentials do not follow to another orig
   const authenticate = requiringToken(origin, "ann:secret");
   const config = agent(dockerConfig({ [registry.address]: "ann:secret" }));
   let location = "/token/moved";
-  registry.answer = (request, response) =>
+  registry.intercept = (request, response) =>
     request.url!.startsWith("/token?") ? respond(response, 302, { location }) : authenticate(request, response);
   t.true(await pulls(`${registry.address}/app`, config));
 
   location = `http://${other.address}/token`;
-  other.answer = requiringToken(origin);
+  other.intercept = requiringToken(origin);
   t.true(await pulls(`${registry.address}/app`, config));
   t.is((await other.requests.next()).headers.authorization, undefined);
 });
@@ -69,11 +69,11 @@ test("a token server may redirect, but credentials do not follow to another orig
 test("when a task's credentials are denied, the agent's are tried, and then none", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   const [stale, good] = [dockerConfig({ [registry.address]: "old:x" }), dockerConfig({ [registry.address]: "ann:secret" })];
-  registry.answer = requiringLogin("ann:secret");
+  registry.intercept = requiringLogin("ann:secret");
   t.true(await pulls(`${registry.address}/app`, agent(good), stale));
   await t.throwsAsync(pulls(`${registry.address}/app`, {}, stale), { code: "refused", message: /with these credentials$/ });
   const anonymous = requiringToken(`http://${registry.address}`);
-  registry.answer = (request, response) =>
+  registry.intercept = (request, response) =>
     request.headers.authorization?.startsWith("Basic") ? respond(response, 401) : anonymous(request, response);
   t.true(await pulls(`${registry.address}/app`, {}, stale));
 });
@@ -84,7 +84,7 @@ test.serial("credHelpers and credsStore of the agent's file are asked for the re
   const store = JSON.stringify({ auths: { [registry.address]: {} }, credsStore: "good" });
   t.true(await pulls(`${registry.address}/app`, agent(store)));
   t.deepEqual(await calls(), []);
-  registry.answer = requiringLogin("ann:secret");
+  registry.intercept = requiringLogin("ann:secret");
   t.true(await pulls(`${registry.address}/app`, agent(store)));
   t.true(await pulls(`${registry.address}/app`, agent(JSON.stringify({ credsStore: "other", credHelpers: { [registry.address]: "good" } }))));
   t.deepEqual(await calls(), [`get ${registry.address}`, `get ${registry.address}`]);
@@ -93,7 +93,7 @@ test.serial("credHelpers and credsStore of the agent's file are asked for the re
 test.serial("a helper that a task's file names is never run", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   const calls = await installHelper("task", `echo '{"Username": "ann", "Secret": "secret"}'`);
-  registry.answer = requiringLogin("ann:secret");
+  registry.intercept = requiringLogin("ann:secret");
   const config = JSON.stringify({ credsStore: "task", credHelpers: { [registry.address]: "task" } });
   await t.throwsAsync(pulls(`${registry.address}/app`, {}, config), { message: /without credentials$/ });
   t.deepEqual(await calls(), []);
@@ -110,17 +110,17 @@ test.serial("a helper's failure is named if access is denied, and does not block
     garbled: /did not print JSON with Username and Secret$/,
     empty: /without credentials$/,
   })) {
-    registry.answer = requiringLogin("ann:secret");
+    registry.intercept = requiringLogin("ann:secret");
     await t.throwsAsync(pulls(`${registry.address}/app`, agent(JSON.stringify({ credsStore }))), { code: "refused", message });
     t.true(await pulls(`${registry.address}/app`, agent(dockerConfig({ [registry.address]: "ann:secret" }, { credsStore }))));
-    registry.answer = requiringToken(`http://${registry.address}`);
+    registry.intercept = requiringToken(`http://${registry.address}`);
     t.true(await pulls(`${registry.address}/app`, agent(JSON.stringify({ credsStore }))));
   }
 });
 
 test("a response that was compressed unasked is decoded", async (t) => {
   await using registry = await SmallRegistry.serve(image);
-  registry.answer = ({ url }, response) =>
+  registry.intercept = ({ url }, response) =>
     url!.includes("manifests") && Boolean(response.writeHead(200, { "content-encoding": "gzip" }).end(gzipSync(image.manifest)));
   t.true(await pulls(`${registry.address}/app`));
 });

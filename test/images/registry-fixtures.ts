@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, systemClock } from "../../src/async/clock.ts";
 import { digestOf } from "../../src/images/manifest.ts";
-import { readWhole, type Source } from "../../src/images/source.ts";
+import { readSmallBlob, type Source } from "../../src/images/source.ts";
 import { Sources, type SourcesOptions } from "../../src/images/sources.ts";
 import { buildImage, ImageWorld } from "./image-world.ts";
 
@@ -34,7 +34,7 @@ export function openSource(reference: string, options: Partial<SourcesOptions> =
 export async function pulls(reference: string, options: Partial<SourcesOptions> = {}, taskConfig?: string): Promise<boolean> {
   const source = await openSource(reference, options, taskConfig);
   const received = [await source.document(undefined, never)];
-  for (const blob of image.blobs) received.push(await readWhole(source, { mediaType: "", digest: digestOf(blob), size: blob.length }, never));
+  for (const blob of image.blobs) received.push(await readSmallBlob(source, { mediaType: "", digest: digestOf(blob), size: blob.length }, never));
   return Buffer.concat(received).equals(Buffer.concat([image.manifest, ...image.blobs]));
 }
 

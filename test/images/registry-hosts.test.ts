@@ -94,7 +94,7 @@ test.serial("a registry with TLS cannot redirect to plain HTTP", async (t) => {
   await using w = await setUp();
   const [registry, plain] = [await w.serve("registry.test", {}), await w.serve("plain.test")];
   await w.write(`${registry.host}/ca.crt`, w.ca.pem);
-  registry.answer = ({ url }, response) => respond(response, 307, { location: `http://${plain.host}${url}?signature=secret` });
+  registry.intercept = ({ url }, response) => respond(response, 307, { location: `http://${plain.host}${url}?signature=secret` });
   await t.throwsAsync(pulls(`${registry.host}/app`, w.options), { code: "refused", message: /manifests\/latest, which is not HTTPS$/ });
   t.deepEqual(plain.asked, []);
 });
@@ -102,12 +102,12 @@ test.serial("a registry with TLS cannot redirect to plain HTTP", async (t) => {
 test.serial("a loopback registry cannot obtain another registry's credentials by redirecting to it without verified TLS", async (t) => {
   await using w = await setUp();
   const [local, plain, signed] = [await w.serve("localhost"), await w.serve("plain.test"), await w.serve("signed.test", {})];
-  plain.answer = signed.answer = requiringLogin("ann:secret");
+  plain.intercept = signed.intercept = requiringLogin("ann:secret");
   const credentials = async (): Promise<string> => dockerConfig({ [plain.host]: "ann:secret", [signed.host]: "ann:secret" });
-  local.answer = ({ url }, response) => respond(response, 307, { location: `http://${plain.host}${url}` });
+  local.intercept = ({ url }, response) => respond(response, 307, { location: `http://${plain.host}${url}` });
   await t.throwsAsync(pulls(`${local.host}/app`, { credentials }), { message: /without credentials$/ });
   t.true(await pulls(`${local.host}/app`, { credentials, plainRegistries: [plain.host] }));
-  local.answer = ({ url }, response) => respond(response, 307, { location: `https://${signed.host}${url}` });
+  local.intercept = ({ url }, response) => respond(response, 307, { location: `https://${signed.host}${url}` });
   await t.throwsAsync(pulls(`${local.host}/app`, { credentials }), UNTRUSTED);
 });
 
@@ -120,7 +120,7 @@ test.serial("a mirror of Docker Hub gets official images below library/, with or
     ["/v2/project", "/v2/project/"],
   ]) {
     const urls: string[] = [];
-    mirror.answer = ({ url }) => !urls.push(url!);
+    mirror.intercept = ({ url }) => !urls.push(url!);
     for (const name of ["busybox", "docker.io/library/busybox"]) t.true(await pulls(name, { mirrors: [`http://${mirror.host}${path}`] }));
     t.is(urls[0], `${expected}library/busybox/manifests/latest?ns=docker.io`);
   }
@@ -135,17 +135,17 @@ test.serial("the registry is used for whatever its mirror cannot provide", async
   t.deepEqual(registry.asked, []);
   for (const status of [200, 401, 404, 503]) {
     mirror.asked.length = 0;
-    mirror.answer = (_, response) => respond(response, status, {}, "<html>");
+    mirror.intercept = (_, response) => respond(response, status, {}, "<html>");
     t.true(await pulls(`${registry.host}/app`, options));
     t.is(mirror.asked.length, 1, "a failed mirror is tried last");
   }
   registry.asked.length = 0;
-  mirror.answer = ({ url }, response) => url!.includes(digestOf(layerBytes)) && respond(response, 404);
+  mirror.intercept = ({ url }, response) => url!.includes(digestOf(layerBytes)) && respond(response, 404);
   t.true(await pulls(`${registry.host}/app`, options));
   t.deepEqual(registry.asked, [`GET app/blobs/${digestOf(layerBytes)}`]);
 
-  registry.answer = (_, response) => respond(response, 404);
-  mirror.answer = (_, response) => respond(response, 400);
+  registry.intercept = (_, response) => respond(response, 404);
+  mirror.intercept = (_, response) => respond(response, 400);
   await t.throwsAsync(pulls(`${registry.host}/app`, options), {
     code: "not_found",
     message: `${registry.host} has no app latest; mirrors: ${mirror.host} responded with status 400`,
@@ -155,8 +155,8 @@ test.serial("the registry is used for whatever its mirror cannot provide", async
 test.serial("a mirror gets its own credentials, and never those of the registry", async (t) => {
   await using w = await setUp();
   const [registry, mirror] = [await w.serve("localhost"), await w.serve("localhost")];
-  mirror.answer = requiringToken(`http://${mirror.host}`, "ann:secret");
-  registry.answer = (_, response) => respond(response, 404);
+  mirror.intercept = requiringToken(`http://${mirror.host}`, "ann:secret");
+  registry.intercept = (_, response) => respond(response, 404);
   const options = { mirrors: [`${registry.host}=http://${mirror.host}`] };
   await t.throwsAsync(pulls(`${registry.host}/app`, options, dockerConfig({ [registry.host]: "ann:secret" })), { message: /without credentials$/ });
   t.true(await pulls(`${registry.host}/app`, options, dockerConfig({ [mirror.host]: "ann:secret" })));
@@ -177,7 +177,7 @@ test.serial("hosts.toml sets mirrors in order, with their capabilities, paths, h
      client = [["../../agent.pem", "../../agent.key"]]
      header = { X-Tenant = "blue" }`,
   );
-  cache.answer = ({ url, headers }, response) => !(url!.startsWith("/api/app/") && headers["x-tenant"] === "blue") && respond(response, 404);
+  cache.intercept = ({ url, headers }, response) => !(url!.startsWith("/api/app/") && headers["x-tenant"] === "blue") && respond(response, 404);
   t.true(await pulls("registry.test:5000/app", w.options));
   t.deepEqual(server.asked, ["GET app/manifests/latest?ns=registry.test%3A5000"]);
   t.is(cache.asked.length, 2);
@@ -198,7 +198,7 @@ test.serial("the default registry may have a path, and is asked below library/ f
   const options = { registry: `http://${registry.host}/hub` };
   t.true(await pulls("app", options));
   t.is(registry.asked[0], "GET hub/app/manifests/latest");
-  registry.answer = ({ url }, response) => !url!.startsWith("/v2/hub/library/busybox/") && respond(response, 404);
+  registry.intercept = ({ url }, response) => !url!.startsWith("/v2/hub/library/busybox/") && respond(response, 404);
   t.true(await pulls("busybox", options));
   await t.throwsAsync(pulls("other", options), { message: `${registry.host} has no hub/other latest` });
 });

@@ -3,7 +3,7 @@ import test from "ava";
 import { ManualClock } from "../../src/async/manual-clock.ts";
 import { digestOf } from "../../src/images/manifest.ts";
 import { Sources, type SourcesOptions } from "../../src/images/sources.ts";
-import { readWhole, type Source } from "../../src/images/source.ts";
+import { readSmallBlob, type Source } from "../../src/images/source.ts";
 import { buildImage, ImageWorld } from "./image-world.ts";
 import { SkippingClock } from "./registry-fixtures.ts";
 import { SmallRegistry } from "./small-registry.ts";
@@ -38,7 +38,7 @@ test("a bearer token is obtained for a pull, and renewed when it expires", async
   await using registry = await SmallRegistry.serve(image);
   let tokens = 0;
   const tokenRequests: (string | undefined)[] = [];
-  registry.answer = ({ url, headers }, response) => {
+  registry.intercept = ({ url, headers }, response) => {
     if (url!.startsWith("/token")) {
       tokenRequests.push(`${url} ${headers.authorization}`);
       response.end(JSON.stringify({ token: `t${(tokens += 1)}` }));
@@ -62,7 +62,7 @@ test("a bearer token is obtained for a pull, and renewed when it expires", async
 
 test("an identity token is exchanged for an access token", async (t) => {
   await using registry = await SmallRegistry.serve(image);
-  registry.answer = async (request, response) => {
+  registry.intercept = async (request, response) => {
     if (request.headers.authorization === "Bearer given") return false;
     if (request.method !== "POST") return refuse(response, `Bearer realm="http://${registry.address}/token",service="s"`);
     const form = new URLSearchParams(Buffer.concat(await request.toArray()).toString());
@@ -79,11 +79,11 @@ test("a task's credentials take precedence over the agent's, and are sent only t
   await using store = await SmallRegistry.serve(image);
   await using registry = await SmallRegistry.serve(image);
   const seen: (string | undefined)[] = [];
-  store.answer = ({ headers }) => {
+  store.intercept = ({ headers }) => {
     seen.push(headers.authorization);
     return false;
   };
-  registry.answer = ({ url, headers }, response) => {
+  registry.intercept = ({ url, headers }, response) => {
     if (headers.authorization !== `Basic ${Buffer.from("task:x").toString("base64")}`) return refuse(response, 'Basic realm="r"');
     if (!url!.includes("blobs")) return false;
     response.writeHead(307, { location: `http://${store.address}${url}` }).end();
@@ -103,11 +103,11 @@ test("the target of a blob redirect receives no credentials, even if it requests
   await using store = await SmallRegistry.serve(image);
   await using registry = await SmallRegistry.serve(image);
   const seen: (string | undefined)[] = [];
-  store.answer = ({ headers }, response) => {
+  store.intercept = ({ headers }, response) => {
     seen.push(headers.authorization);
     return refuse(response, `Bearer realm="http://${store.address}/token"`);
   };
-  registry.answer = ({ url }, response) => {
+  registry.intercept = ({ url }, response) => {
     response.writeHead(307, { location: `http://${store.address}${url}` }).end();
     return true;
   };
@@ -120,7 +120,7 @@ test("an interrupted download is resumed as long as it makes progress", async (t
   await using registry = await SmallRegistry.serve(image);
   const source = await open(registry);
   let left = 1;
-  registry.answer = (_, response) => {
+  registry.intercept = (_, response) => {
     if (left === 0) return false;
     left -= 1;
     response.writeHead(200, { "content-length": blob.size });
@@ -131,7 +131,7 @@ test("an interrupted download is resumed as long as it makes progress", async (t
   t.regex(registry.asked.at(-1)!, / bytes=\d{7}-$/);
   t.true((await bytesOf(source, 1_000_000)).equals(layer.bytes.subarray(1_000_000)));
 
-  registry.answer = (_, response) => {
+  registry.intercept = (_, response) => {
     response.writeHead(200, { "content-length": blob.size });
     response.write("some", () => response.destroy());
     return true;
@@ -143,7 +143,7 @@ test("a stalled registry times out and is named in the error, but the total time
   await using registry = await SmallRegistry.serve(image);
   const clock = new ManualClock();
   const source = await open(registry, { clock, stallMs: 60_000 });
-  registry.answer = (_, response) => {
+  registry.intercept = (_, response) => {
     response.writeHead(200).write(layer.bytes.subarray(0, 4));
     return true;
   };
@@ -166,7 +166,7 @@ test("the error for an invalid or failed response names the registry", async (t)
     read: (source: Source) => Promise<unknown>,
     name?: string,
   ): Promise<void> => {
-    registry.answer = (_, response) => {
+    registry.intercept = (_, response) => {
       response.writeHead(status).end(body);
       return true;
     };
@@ -187,13 +187,13 @@ test("the error for an invalid or failed response names the registry", async (t)
 test("a document with an excessive declared size is rejected without a request", async (t) => {
   await using registry = await SmallRegistry.serve(image);
   const endless = { ...blob, size: 2 ** 40 };
-  await t.throwsAsync(readWhole(await open(registry), endless, never), { code: "invalid", message: /larger than 4 MiB$/ });
+  await t.throwsAsync(readSmallBlob(await open(registry), endless, never), { code: "invalid", message: /larger than 4 MiB$/ });
   t.deepEqual(registry.asked, []);
 });
 
 test("a redirect loop fails, and so does a registry without TLS if https is required", async (t) => {
   await using registry = await SmallRegistry.serve(image);
-  registry.answer = (_, response) => {
+  registry.intercept = (_, response) => {
     response.writeHead(302, { location: "/v2/x" }).end();
     return true;
   };
@@ -204,7 +204,7 @@ test("a redirect loop fails, and so does a registry without TLS if https is requ
 
 test("a pending request can be aborted", async (t) => {
   await using registry = await SmallRegistry.serve(image);
-  registry.answer = () => true;
+  registry.intercept = () => true;
   const controller = new AbortController();
   const document = (await open(registry)).document(undefined, controller.signal);
   await registry.requests.next();

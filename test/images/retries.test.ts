@@ -20,7 +20,7 @@ for (const [name, marker] of Object.entries(requests)) {
     const authenticate = requiringToken(`http://${registry.address}`);
     for (const [fault, inject] of Object.entries(faults)) {
       let remaining = 2;
-      registry.answer = (request, response) => {
+      registry.intercept = (request, response) => {
         if (remaining === 0 || !request.url!.includes(marker)) return authenticate(request, response);
         remaining -= 1;
         inject(response);
@@ -42,7 +42,7 @@ test("a lasting failure is reported after six attempts with growing pauses, and 
   ] as const) {
     const clock = new SkippingClock();
     registry.asked.length = 0;
-    registry.answer = (_, response) => respond(response, status);
+    registry.intercept = (_, response) => respond(response, status);
     await t.throwsAsync(pulls(`${registry.address}/app`, { clock }), { message: new RegExp(`^${registry.address} `) });
     t.is(registry.asked.length, attempts);
     t.deepEqual(
@@ -56,7 +56,7 @@ test("Retry-After is obeyed as seconds and as a date, unless it exceeds the stal
   await using registry = await SmallRegistry.serve(image);
   const clock = new SkippingClock();
   const headers = ["7", new Date(clock.wall() + 20_000).toUTCString()];
-  registry.answer = (_, response) => headers.length > 0 && respond(response, 429, { "retry-after": headers.shift()! });
+  registry.intercept = (_, response) => headers.length > 0 && respond(response, 429, { "retry-after": headers.shift()! });
   t.true(await pulls(`${registry.address}/app`, { clock }));
   t.deepEqual(clock.pauses, [7_000, 20_000]);
 
@@ -67,7 +67,7 @@ test("Retry-After is obeyed as seconds and as a date, unless it exceeds the stal
 
 test("a download that is cut after every 100 kB completes", async (t) => {
   await using registry = await SmallRegistry.serve(image);
-  registry.answer = ({ url, headers }, response) => {
+  registry.intercept = ({ url, headers }, response) => {
     if (!url!.endsWith(requests.layer)) return false;
     const rest = layerBytes.subarray(Number(/\d+/.exec(headers.range ?? "0")![0]));
     response.writeHead(headers.range === undefined ? 200 : 206, { "content-length": rest.length });
@@ -80,7 +80,7 @@ test("a download that is cut after every 100 kB completes", async (t) => {
 
 test("an abort ends the pause before a retry", async (t) => {
   await using registry = await SmallRegistry.serve(image);
-  registry.answer = (_, response) => respond(response, 503, { "retry-after": "30" });
+  registry.intercept = (_, response) => respond(response, 503, { "retry-after": "30" });
   const kill = new AbortController();
   const after = (ms: number): (() => void) => {
     if (ms === 30_000) queueMicrotask(() => kill.abort(new Error("killed")));

@@ -15,7 +15,7 @@ export class SmallRegistry implements AsyncDisposable {
   readonly asked: string[] = [];
   readonly requests = new Arrivals<IncomingMessage>();
   /** Called for each request before the default handling. */
-  answer: Interceptor = () => false;
+  intercept: Interceptor = () => false;
   readonly #server: Server;
   readonly #content = new Map<string, Buffer>();
 
@@ -49,7 +49,7 @@ export class SmallRegistry implements AsyncDisposable {
     response.on("error", () => {});
     this.asked.push([method, url.replace("/v2/", ""), headers.range].filter(Boolean).join(" "));
     this.requests.push(request);
-    if (await this.answer(request, response)) return;
+    if (await this.intercept(request, response)) return;
     const body = this.#content.get(/(?:manifests|blobs)\/[^?]*/.exec(url)?.[0] ?? "");
     const from = Number(/^bytes=(\d+)-$/.exec(headers.range ?? "")?.[1] ?? 0);
     if (body === undefined) response.writeHead(404).end('{"errors": [{"message": "manifest unknown"}]}');

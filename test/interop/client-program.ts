@@ -24,7 +24,7 @@ export class ClientProgram extends LocalProcess {
   }
 
   /** Resolves with the first line that has this prefix and follows the previously matched line. */
-  async says(prefix: string): Promise<string> {
+  async waitForLine(prefix: string): Promise<string> {
     const find = (lines: readonly string[]): number => lines.findIndex((line, i) => i >= this.#read && line.startsWith(prefix));
     await this.#lines.until(`"${prefix}" from ${this.#name}`, (lines) => find(lines) >= 0, 60_000);
     const found = find(this.#lines.items);

@@ -6,11 +6,11 @@ import test from "ava";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { startTelemetry } from "../../src/telemetry/start.ts";
 import { eventually } from "../support/eventually.ts";
-import { isEquipped, OtelCollector } from "./host.ts";
+import { hasPrerequisites, OtelCollector } from "./host.ts";
 import { startCollector } from "./otel-collector.ts";
 
 class Host {
-  static readonly isReady = isEquipped("OpenTelemetry's collector", {
+  static readonly isReady = hasPrerequisites("OpenTelemetry's collector", {
     "run scripts/install/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
   });
 }

@@ -8,16 +8,16 @@ import { ownCluster } from "../e2e/own-cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { nextEvent } from "../support/fake-session.ts";
 import type { ProcessCluster } from "../support/process-cluster.ts";
-import { Go, isEquipped, Python } from "./host.ts";
+import { Go, hasPrerequisites, Python } from "./host.ts";
 
 class Executors {
-  static readonly pymesos = isEquipped("an executor of pymesos", {
+  static readonly pymesos = hasPrerequisites("an executor of pymesos", {
     "run scripts/interop where pip and Debian's packages can be had": Python.has("pymesos"),
   });
-  static readonly cook = isEquipped("Cook's executor", {
+  static readonly cook = hasPrerequisites("Cook's executor", {
     "run scripts/interop where pip and Debian's packages can be had": Python.has("cook.executor"),
   });
-  static readonly go = isEquipped("an executor in Go", { "run scripts/interop where Go is installed": Go.isBuilt });
+  static readonly go = hasPrerequisites("an executor in Go", { "run scripts/interop where Go is installed": Go.isBuilt });
 }
 
 const ALL_BYTES = Uint8Array.from({ length: 256 }, (_, i) => i);

@@ -6,18 +6,18 @@ import { ownCluster } from "../e2e/own-cluster.ts";
 import { leadershipEndings } from "../support/leadership-endings.ts";
 import type { Member, ProcessCluster } from "../support/process-cluster.ts";
 import { ClientProgram } from "./client-program.ts";
-import { Go, isEquipped, Java, Python } from "./host.ts";
+import { Go, hasPrerequisites, Java, Python } from "./host.ts";
 import { ZooKeeperServer } from "./zookeeper-server.ts";
 
 const sourceOf = (file: string): string => join(import.meta.dirname, "frameworks", file);
 
 class Clients {
-  static readonly pymesos = isEquipped("pymesos", {
+  static readonly pymesos = hasPrerequisites("pymesos", {
     "install ZooKeeper (apt-get install zookeeper)": ZooKeeperServer.isInstalled && Java.isInstalled,
     "run scripts/interop where pip and Debian's packages can be had": Python.has("pymesos"),
   });
-  static readonly go = isEquipped("a framework in Go", { "run scripts/interop where Go is installed": Go.isBuilt });
-  static readonly rxjava = isEquipped("mesos-rxjava", {
+  static readonly go = hasPrerequisites("a framework in Go", { "run scripts/interop where Go is installed": Go.isBuilt });
+  static readonly rxjava = hasPrerequisites("mesos-rxjava", {
     "install Java": Java.isInstalled,
     "run scripts/interop where Maven is installed": Java.hasClients,
   });
@@ -59,8 +59,8 @@ interface FrameworkOptions {
 
 /** Also waits for the result of the reconciliation, which shows that the new leader accepts the calls of the framework. */
 async function resubscribed(framework: ClientProgram): Promise<void> {
-  await framework.says("SUBSCRIBED");
-  await framework.says("a TASK_RUNNING");
+  await framework.waitForLine("SUBSCRIBED");
+  await framework.waitForLine("a TASK_RUNNING");
 }
 
 /** Checks that the framework tracks its tasks until they end. */
@@ -70,7 +70,7 @@ async function outlivesLeaderAndAgent(
   framework: ClientProgram,
   { begins = "SUBSCRIBED", known }: FrameworkOptions = {},
 ): Promise<void> {
-  await framework.says(begins);
+  await framework.waitForLine(begins);
   await cluster.witnesses.started(ids);
 
   for (const end of Object.values(leadershipEndings)) {
@@ -90,19 +90,19 @@ async function outlivesLeaderAndAgent(
   const killed = await cluster.leader();
   await cluster.kill(killed);
   cluster.witnesses.end("a");
-  await framework.says("SUBSCRIBED");
-  await framework.says("a TASK_FINISHED");
+  await framework.waitForLine("SUBSCRIBED");
+  await framework.waitForLine("a TASK_FINISHED");
 
   // A task that ends while its agent is down is reported after the agent restarts.
   const agent = cluster.agents[0]!;
   await cluster.kill(agent);
   cluster.witnesses.end("b", 3);
   agent.start();
-  await framework.says("b TASK_FAILED");
+  await framework.waitForLine("b TASK_FAILED");
   t.deepEqual(await cluster.witnesses.disturbed(["c"]), []);
 
   cluster.witnesses.end("c");
-  await framework.says("c TASK_FINISHED");
+  await framework.waitForLine("c TASK_FINISHED");
   t.like(await framework.exited, { code: 0 });
   const started = ids.map((id) => cluster.witnesses.starts(id).length);
   t.deepEqual(started, [1, 1, 1]);
@@ -113,15 +113,15 @@ test.serial.runIf(Clients.pymesos)("pymesos: a scheduler finds leaders in ZooKee
   const url = `zk://${zooKeeper.address}/mesos`;
   const { cluster, masters, standby, agent } = await start(t, [`--zk=${url}`, "--http-relay"]);
   const operator = new ClientProgram(t, [Python.program, sourceOf("operator-client.py"), masters[1], agent], Python.env);
-  await operator.says("SUBSCRIBED");
+  await operator.waitForLine("SUBSCRIBED");
   const framework = new ClientProgram(t, [Python.program, sourceOf("framework.py"), url, "", ...tasksOf(cluster)], Python.env);
-  await operator.says("TASK_ADDED a");
-  await operator.says("TASK_RUNNING");
-  t.regex(await operator.says("master State"), /"pymesos"/);
-  t.regex(await operator.says("agent Containers"), /"container_id"/);
+  await operator.waitForLine("TASK_ADDED a");
+  await operator.waitForLine("TASK_RUNNING");
+  t.regex(await operator.waitForLine("master State"), /"pymesos"/);
+  t.regex(await operator.waitForLine("agent Containers"), /"container_id"/);
   await outlivesLeaderAndAgent(t, cluster, framework, { known: standby });
-  await operator.says("TASK_FAILED b");
-  await operator.says("FRAMEWORK_REMOVED pymesos");
+  await operator.waitForLine("TASK_FAILED b");
+  await operator.waitForLine("FRAMEWORK_REMOVED pymesos");
 });
 
 test.serial.runIf(Clients.pymesos)("pymesos: a scheduler and its executor", async (t) => {

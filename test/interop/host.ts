@@ -12,7 +12,7 @@ function succeeds(program: string, ...args: readonly string[]): boolean {
 }
 
 /** Returns whether all prerequisites are met, and prints the missing ones. Each key of `needs` is the remedy for one prerequisite. */
-export function isEquipped(client: string, needs: Readonly<Record<string, boolean>>): boolean {
+export function hasPrerequisites(client: string, needs: Readonly<Record<string, boolean>>): boolean {
   const missing = Object.keys(needs).filter((need) => needs[need] === false);
   if (missing.length > 0) console.error(`${client} is skipped; to include it: ${missing.join("; ")}`);
   return missing.length === 0;

@@ -6,11 +6,11 @@ import { ownCluster } from "../e2e/own-cluster.ts";
 import { newIds } from "../e2e/traffic.ts";
 import { eventually } from "../support/eventually.ts";
 import { gaps } from "../telemetry/gaps.ts";
-import { isEquipped, Jaeger, OtelCollector } from "./host.ts";
+import { hasPrerequisites, Jaeger, OtelCollector } from "./host.ts";
 import { startCollector, startJaeger } from "./otel-collector.ts";
 
 class Host {
-  static readonly isReady = isEquipped("Jaeger behind OpenTelemetry's collector", {
+  static readonly isReady = hasPrerequisites("Jaeger behind OpenTelemetry's collector", {
     "run scripts/install/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
     "run scripts/install/jaeger-from-source.sh .tools/jaeger": Jaeger.isBuilt,
   });

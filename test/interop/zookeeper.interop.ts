@@ -7,11 +7,11 @@ import { freePorts } from "../../src/dev/free-ports.ts";
 import { Collector } from "../support/collector.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Member, ProcessCluster } from "../support/process-cluster.ts";
-import { isEquipped, Java, Python } from "./host.ts";
+import { hasPrerequisites, Java, Python } from "./host.ts";
 import { ZooKeeperServer } from "./zookeeper-server.ts";
 
 class Host {
-  static readonly isReady = isEquipped("ZooKeeper", {
+  static readonly isReady = hasPrerequisites("ZooKeeper", {
     "install ZooKeeper (apt-get install zookeeper)": ZooKeeperServer.isInstalled && Java.isInstalled,
     "run scripts/interop where Debian's packages can be had": Python.has("kazoo"),
   });

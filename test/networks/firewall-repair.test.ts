@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "../../src/async/clock.ts";
 import { type FirewallEvents, watchFirewall } from "../../src/networks/firewall-repair.ts";
-import { OwnHost } from "./own-host.ts";
+import { IsolatedHost } from "./own-host.ts";
 
 const [A, B] = ["a".repeat(32), "b".repeat(32)];
 const published = { name: "bridge", ports: [{ host: 31000, container: 80, protocol: "tcp" }] } as const;
@@ -15,8 +15,8 @@ const RELOADS = {
 };
 
 for (const [name, reload] of Object.entries(RELOADS)) {
-  test.serial.runIf(OwnHost.possible)(`published ports and masquerading are restored by a later agent process after ${name}`, async (t) => {
-    await using host = await OwnHost.make();
+  test.serial.runIf(IsolatedHost.possible)(`published ports and masquerading are restored by a later agent process after ${name}`, async (t) => {
+    await using host = await IsolatedHost.make();
     const other = await host.neighbour("10.9.0.1", "10.9.0.2");
     // Without this route the neighbour can answer only masqueraded connections.
     await host.output("nsenter", `--net=${other.namespace}`, "ip", "route", "del", "default");
@@ -30,12 +30,12 @@ for (const [name, reload] of Object.entries(RELOADS)) {
     await first.kill();
 
     await host.output("sh", "-c", reload);
-    await t.throwsAsync(host.ask(other, "10.9.0.1", 31000), { message: /refused/ });
+    await t.throwsAsync(host.readFrom(other, "10.9.0.1", 31000), { message: /refused/ });
     const second = host.agent();
     t.deepEqual(await second.repairFirewall(), { restored: 2 });
-    t.is(await host.ask(other, "10.9.0.1", 31000), "hello");
-    t.is(await host.ask(undefined, "127.0.0.1", 31000), "hello");
-    t.is(await host.ask(b, "10.9.0.2", 80), "from elsewhere");
+    t.is(await host.readFrom(other, "10.9.0.1", 31000), "hello");
+    t.is(await host.readFrom(undefined, "127.0.0.1", 31000), "hello");
+    t.is(await host.readFrom(b, "10.9.0.2", 80), "from elsewhere");
     t.deepEqual(await rules(), before);
     t.deepEqual(await second.repairFirewall(), { restored: 0 });
 
@@ -45,8 +45,8 @@ for (const [name, reload] of Object.entries(RELOADS)) {
   });
 }
 
-test.serial.runIf(OwnHost.possible)("a plugin that keeps its rules elsewhere is run again with a backoff", async (t) => {
-  await using host = await OwnHost.make();
+test.serial.runIf(IsolatedHost.possible)("a plugin that keeps its rules elsewhere is run again with a backoff", async (t) => {
+  await using host = await IsolatedHost.make();
   await host.plugin("firewall", `[ "$CNI_COMMAND" = ADD ] || exit 0; echo >> added; echo '{"ips": [{"address": "10.1.1.1/24"}]}'`);
   await host.configure("elsewhere.conf", { name: "elsewhere", type: "firewall" });
   const agent = host.agent();

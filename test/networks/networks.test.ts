@@ -1,12 +1,12 @@
 import test from "ava";
-import { OwnHost } from "./own-host.ts";
+import { IsolatedHost } from "./own-host.ts";
 
 const A = "a".repeat(32);
 const B = "b".repeat(32);
 const bridge = { name: "bridge", ports: [] };
 
-test.runIf(OwnHost.possible)("runs on the default bridge reach each other and mapped ports, and leave nothing behind", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("runs on the default bridge reach each other and mapped ports, and leave nothing behind", async (t) => {
+  await using host = await IsolatedHost.make();
   const agent = host.agent();
   const [a, b] = await Promise.all([
     agent.join(A, [{ ...bridge, ports: [{ host: 31000, container: 80, protocol: "tcp" }] }]),
@@ -18,32 +18,32 @@ test.runIf(OwnHost.possible)("runs on the default bridge reach each other and ma
   );
   await host.serve(a, 80, "hello");
   const [address] = a.networks[0]!.addresses;
-  t.is(await host.ask(b, address!, 80), "hello");
-  t.is(await host.ask(undefined, "127.0.0.1", 31000), "hello");
-  t.is(await host.ask(b, "172.30.0.1", 31000), "hello");
-  t.is(await host.ask(a, "127.0.0.1", 80), "hello");
+  t.is(await host.readFrom(b, address!, 80), "hello");
+  t.is(await host.readFrom(undefined, "127.0.0.1", 31000), "hello");
+  t.is(await host.readFrom(b, "172.30.0.1", 31000), "hello");
+  t.is(await host.readFrom(a, "127.0.0.1", 80), "hello");
   t.deepEqual((await agent.list()).sort(), [A, B]);
   await Promise.all([agent.leave(A), agent.leave(B)]);
   await agent.leave(A);
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("a mapped port is reachable from other hosts even if the FORWARD policy is DROP", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("a mapped port is reachable from other hosts even if the FORWARD policy is DROP", async (t) => {
+  await using host = await IsolatedHost.make();
   const other = await host.neighbour("10.9.0.1", "10.9.0.2");
   await host.output("iptables", "-P", "FORWARD", "DROP");
   const agent = host.agent();
   const a = await agent.join(A, [{ ...bridge, ports: [{ host: 31000, container: 80, protocol: "tcp" }] }]);
   await host.serve(a, 80, "hello");
-  t.is(await host.ask(other, "10.9.0.1", 31000), "hello");
+  t.is(await host.readFrom(other, "10.9.0.1", 31000), "hello");
   await host.serve(other, 80, "from elsewhere");
-  t.is(await host.ask(a, "10.9.0.2", 80), "from elsewhere");
+  t.is(await host.readFrom(a, "10.9.0.2", 80), "from elsewhere");
   await agent.leave(A);
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("a restarted agent finds the networks of a run and can release them", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("a restarted agent finds the networks of a run and can release them", async (t) => {
+  await using host = await IsolatedHost.make();
   const first = host.agent();
   const joined = await first.join(A, [bridge]);
   await first.kill();
@@ -56,8 +56,8 @@ test.runIf(OwnHost.possible)("a restarted agent finds the networks of a run and 
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("after a reboot a run joins again, and its old resources are released", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("after a reboot a run joins again, and its old resources are released", async (t) => {
+  await using host = await IsolatedHost.make();
   const first = host.agent();
   const { namespace } = await first.join(A, [{ ...bridge, ports: [{ host: 31000, container: 80, protocol: "tcp" }] }]);
   await first.kill();
@@ -66,13 +66,13 @@ test.runIf(OwnHost.possible)("after a reboot a run joins again, and its old reso
   const second = host.agent();
   const again = await second.join(A, [bridge]);
   await host.serve(again, 80, "hello");
-  t.is(await host.ask(undefined, again.networks[0]!.addresses[0]!, 80), "hello");
+  t.is(await host.readFrom(undefined, again.networks[0]!.addresses[0]!, 80), "hello");
   await second.leave(A);
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("a restarted agent waits for the plugin that its predecessor started, and undoes its work", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("a restarted agent waits for the plugin that its predecessor started, and undoes its work", async (t) => {
+  await using host = await IsolatedHost.make();
   await host.configure("slow.conf", { name: "slow", type: "slow" });
   // The plugin has a single address, so a second ADD succeeds only after a DEL.
   await host.plugin(
@@ -85,7 +85,7 @@ test.runIf(OwnHost.possible)("a restarted agent waits for the plugin that its pr
   );
   const first = host.agent();
   void first.join(A, [{ name: "slow", ports: [] }]).catch(() => {});
-  await host.appears("begun");
+  await host.waitForFile("begun");
   await first.kill();
   const second = host.agent();
   const joining = second.join(A, [{ name: "slow", ports: [] }]);
@@ -96,8 +96,8 @@ test.runIf(OwnHost.possible)("a restarted agent waits for the plugin that its pr
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("a plugin that fails, hangs or returns an invalid result is reported, and its network is released", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("a plugin that fails, hangs or returns an invalid result is reported, and its network is released", async (t) => {
+  await using host = await IsolatedHost.make();
   const script = (add: string): string => `[ "$CNI_COMMAND" = ADD ] || exec rm begun; echo > begun; ${add}`;
   const plugins = {
     fails: [`echo '{"code": 11, "msg": "no address", "details": "ask\\\\nlater"}'; exit 1`, "no address: ask later"],
@@ -119,8 +119,8 @@ test.runIf(OwnHost.possible)("a plugin that fails, hangs or returns an invalid r
   }
 });
 
-test.runIf(OwnHost.possible)("a network that cannot be released stays recorded for a later attempt", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("a network that cannot be released stays recorded for a later attempt", async (t) => {
+  await using host = await IsolatedHost.make();
   await host.plugin("stubborn", `[ "$CNI_COMMAND" = ADD ] && echo '{}' && exit; [ -e mended ] || { echo not now >&2; exit 1; }`);
   await host.configure("1.conf", { name: "stubborn", type: "stubborn" });
   const agent = host.agent();
@@ -135,8 +135,8 @@ test.runIf(OwnHost.possible)("a network that cannot be released stays recorded f
   t.deepEqual(await agent.list(), []);
 });
 
-test.runIf(OwnHost.possible)("each join uses the current content of the configuration directory", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("each join uses the current content of the configuration directory", async (t) => {
+  await using host = await IsolatedHost.make();
   const agent = host.agent();
   await host.configure("10.conf", "{");
   const missing = (name: string): Promise<unknown> => t.throwsAsync(agent.join(A, [{ name, ports: [] }]), { code: "invalid" });
@@ -164,7 +164,7 @@ test.runIf(OwnHost.possible)("each join uses the current content of the configur
   ]);
   t.is(joined.hostAddress, "10.20.0.1");
   await host.serve(joined, 80, "hello");
-  t.is(await host.ask(undefined, "127.0.0.1", 31001), "hello");
+  t.is(await host.readFrom(undefined, "127.0.0.1", 31001), "hello");
   // Leaving uses the configuration that was recorded when the run joined.
   await host.configure("20.conf", "{}");
   await agent.leave(A);
@@ -173,20 +173,20 @@ test.runIf(OwnHost.possible)("each join uses the current content of the configur
   await t.throwsAsync(agent.join(A, [bridge, bridge]), { code: "invalid", message: 'a task cannot join the network "bridge" twice' });
 });
 
-test.runIf(OwnHost.possible)("a run without networks has a loopback interface, on which any user can bind to any port", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("a run without networks has a loopback interface, on which any user can bind to any port", async (t) => {
+  await using host = await IsolatedHost.make();
   const agent = host.agent({ plugins: "/nowhere" });
   const none = await agent.join(A, []);
   t.deepEqual(none.networks, []);
   await host.serve(none, 80, "hello", ["setpriv", "--reuid=65534", "--clear-groups"]);
-  t.is(await host.ask(none, "127.0.0.1", 80), "hello");
+  t.is(await host.readFrom(none, "127.0.0.1", 80), "hello");
   const refusal = { code: "refused", message: "network bridge needs the CNI plugin bridge, which is not in /nowhere" };
   await t.throwsAsync(agent.join(B, [bridge]), refusal);
   t.deepEqual(await agent.list(), [A]);
 });
 
-test.runIf(OwnHost.possible)("a plugin that loses the race for a shared iptables chain is retried a limited number of times", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("a plugin that loses the race for a shared iptables chain is retried a limited number of times", async (t) => {
+  await using host = await IsolatedHost.make();
   const lost = `echo '{"msg": "iptables: CHAIN_USER_ADD failed (File exists): chain CNI-ADMIN"}'; exit 1`;
   await host.plugin("firewall", `[ "$CNI_COMMAND" = ADD ] || exit 0; [ -e made ] && echo '{}' && exit; echo > made; ${lost}`);
   await host.plugin("portmap", `[ "$CNI_COMMAND" = ADD ] || exit 0; ${lost}`);
@@ -197,15 +197,15 @@ test.runIf(OwnHost.possible)("a plugin that loses the race for a shared iptables
   t.deepEqual(await agent.list(), [A]);
 });
 
-test.runIf(OwnHost.possible)("a configuration that its plugin rejects for ADD and DEL leaves nothing behind", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("a configuration that its plugin rejects for ADD and DEL leaves nothing behind", async (t) => {
+  await using host = await IsolatedHost.make();
   await host.configure("bad.conf", { cniVersion: "0.4.0", name: "bad", type: "bridge", mtu: "large" });
   await t.throwsAsync(host.agent().join(A, [{ name: "bad", ports: [] }]), { code: "unavailable", message: /mtu/ });
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("a run gets its requested addresses, and a port can be published on one address of the host", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("a run gets its requested addresses, and a port can be published on one address of the host", async (t) => {
+  await using host = await IsolatedHost.make();
   await host.configure("fixed.conf", {
     cniVersion: "0.4.0",
     name: "fixed",
@@ -223,8 +223,8 @@ test.runIf(OwnHost.possible)("a run gets its requested addresses, and a port can
   for (const expected of ["link/ether 02:42:ac:11:00:02", "inet 172.30.0.99/16", "inet 10.40.0.7/24"])
     t.true(interfaces.includes(expected), interfaces);
   await host.serve(joined, 80, "hello");
-  t.is(await host.ask(undefined, "127.0.0.1", 31000), "hello");
-  await t.throwsAsync(host.ask(undefined, "172.30.0.1", 31000), { message: /refused/ });
+  t.is(await host.readFrom(undefined, "127.0.0.1", 31000), "hello");
+  await t.throwsAsync(host.readFrom(undefined, "172.30.0.1", 31000), { message: /refused/ });
   await t.throwsAsync(agent.join(B, [{ name: "bare", ports: [], addresses: ["10.40.0.8"] }]), { code: "invalid", message: /needs a prefix length/ });
   await agent.leave(A);
   t.deepEqual(await host.leftovers(), []);

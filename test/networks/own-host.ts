@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { MesarchError, type ErrorCode } from "../../src/base/errors.ts";
 import type { FirewallEvents } from "../../src/networks/firewall-repair.ts";
 import type { HostNetworks, NetworksOptions } from "../../src/networks/networks.ts";
-import type { JoinedNetworks, Networks, WantedNetwork } from "../../src/ports/networks.ts";
+import type { JoinedNetworks, Networks, NetworkRequest } from "../../src/ports/networks.ts";
 import { eventually } from "../support/eventually.ts";
 
 /** `scripts/test` installs the plugins and tools if the host lacks them. */
@@ -20,7 +20,7 @@ export const env = { ...process.env, PATH: `${process.env["PATH"]}:/usr/sbin:/sb
 const HOLD = "mount -t tmpfs tmpfs /var/lib && mount -t tmpfs tmpfs /run && ip link set lo up && echo there && exec cat";
 const HOLDER = ["--net", "--mount", "sh", "-c", HOLD];
 
-export class OwnHost implements AsyncDisposable {
+export class IsolatedHost implements AsyncDisposable {
   /** Requires root, kernel support, and the Debian packages containernetworking-plugins, iproute2 and iptables. */
   static readonly possible =
     PLUGINS !== "" &&
@@ -37,12 +37,12 @@ export class OwnHost implements AsyncDisposable {
     this.#holder = holder;
   }
 
-  static async make(): Promise<OwnHost> {
+  static async make(): Promise<IsolatedHost> {
     const directory = await mkdtemp(join(tmpdir(), "mesarch-networks-"));
     await Promise.all(["configurations", "plugins"].map((name) => mkdir(join(directory, name))));
     const holder = spawn("unshare", HOLDER, { stdio: ["pipe", "pipe", "inherit"], env });
     await once(holder.stdout, "data");
-    return new OwnHost(directory, holder);
+    return new IsolatedHost(directory, holder);
   }
 
   /** Starts an agent process. Successive agents use the same directory. */
@@ -94,7 +94,7 @@ export class OwnHost implements AsyncDisposable {
     return existsSync(join(this.directory, name));
   }
 
-  async appears(name: string): Promise<void> {
+  async waitForFile(name: string): Promise<void> {
     await eventually(name, () => this.has(name));
   }
 
@@ -114,7 +114,7 @@ export class OwnHost implements AsyncDisposable {
   }
 
   /** Connects from a run's namespace, or from the host, and returns the text that it receives. */
-  async ask(from: Pick<JoinedNetworks, "namespace"> | undefined, address: string, port: number): Promise<string> {
+  async readFrom(from: Pick<JoinedNetworks, "namespace"> | undefined, address: string, port: number): Promise<string> {
     const where = from === undefined ? [] : ["nsenter", `--net=${from.namespace}`];
     return this.output("env", ...where, "timeout", "5", "bash", "-c", 'cat < "/dev/tcp/$0/$1"', address, String(port));
   }
@@ -168,7 +168,7 @@ export class Agent implements Networks {
     });
   }
 
-  join(runId: string, wanted: readonly WantedNetwork[]): Promise<JoinedNetworks> {
+  join(runId: string, wanted: readonly NetworkRequest[]): Promise<JoinedNetworks> {
     return this.#call("join", runId, wanted) as Promise<JoinedNetworks>;
   }
 

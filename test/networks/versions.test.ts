@@ -2,7 +2,7 @@ import test from "ava";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { chooseVersion } from "../../src/networks/versions.ts";
-import { OwnHost, PLUGINS } from "./own-host.ts";
+import { IsolatedHost, PLUGINS } from "./own-host.ts";
 
 const RUN = "a".repeat(32);
 const OLD = ["0.1.0", "0.2.0", "0.3.0", "0.3.1", "0.4.0"];
@@ -21,7 +21,7 @@ test("the newest listed version that all plugins support is chosen, or else an i
 });
 
 /** Wraps the host's plugins so that they behave like release 0.9, which ends at version 0.4.0 of the specification. */
-async function installOldPlugins(host: OwnHost): Promise<void> {
+async function installOldPlugins(host: IsolatedHost): Promise<void> {
   for (const name of ["bridge", "firewall", "portmap"]) {
     await host.plugin(
       name,
@@ -33,22 +33,22 @@ async function installOldPlugins(host: OwnHost): Promise<void> {
   }
 }
 
-test.runIf(OwnHost.possible)("the network bridge works with plugins that end at version 0.4.0, and each is queried once", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("the network bridge works with plugins that end at version 0.4.0, and each is queried once", async (t) => {
+  await using host = await IsolatedHost.make();
   await installOldPlugins(host);
   const agent = host.agent();
   for (let round = 0; round < 2; round += 1) {
     const joined = await agent.join(RUN, [{ name: "bridge", ports: [{ host: 31000, container: 80, protocol: "tcp" }] }]);
     await host.serve(joined, 80, "hello");
-    t.is(await host.ask(undefined, "127.0.0.1", 31000), "hello");
+    t.is(await host.readFrom(undefined, "127.0.0.1", 31000), "hello");
     await agent.leave(RUN);
   }
   t.deepEqual((await readFile(join(host.directory, "queried"), "utf8")).trim().split("\n").sort(), ["bridge", "firewall", "portmap"]);
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(OwnHost.possible)("what an earlier release could neither join nor leave with such plugins is removed", async (t) => {
-  await using host = await OwnHost.make();
+test.runIf(IsolatedHost.possible)("what an earlier release could neither join nor leave with such plugins is removed", async (t) => {
+  await using host = await IsolatedHost.make();
   await installOldPlugins(host);
   const network = { name: "bridge", cniVersion: "1.0.0", plugins: [{ type: "firewall" }] };
   const attachments = [{ interface: "eth0", network, wanted: { name: "bridge", ports: [] } }];

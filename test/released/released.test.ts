@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { commandHere } from "../support/command-here.ts";
+import { runCliInProcess } from "../support/command-here.ts";
 import { Reopened } from "./reopened.ts";
 
 type Row = Readonly<Record<string, string | boolean>>;
@@ -72,7 +72,7 @@ for (const { name } of folders) {
     for (const line of readFileSync(file("commands.txt"), "utf8").split("\n")) {
       if (line === "" || line.startsWith("#")) continue;
       const [wanted, ...args] = words(line).map((word) => word.replace("{M}", cluster.masters).replace("{D}", join(cluster.directory, "scratch")));
-      const { code, err } = await commandHere([cluster.masters], ...args);
+      const { code, err } = await runCliInProcess([cluster.masters], ...args);
       t.is(code, Number(wanted), `mesarch ${args.join(" ")}\n${err}`);
     }
   });
@@ -80,7 +80,7 @@ for (const { name } of folders) {
 
 /** What a command that does well says. */
 async function said(t: ExecutionContext, cluster: Reopened, ...args: string[]): Promise<string> {
-  const { code, out, err } = await commandHere([cluster.masters], ...args);
+  const { code, out, err } = await runCliInProcess([cluster.masters], ...args);
   t.is(code, 0, err);
   return out;
 }

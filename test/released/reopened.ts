@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { freeBasePort, freePorts } from "../../src/dev/free-ports.ts";
 import { isTerminal, OperatorClient } from "../../src/sdk/index.ts";
-import type { Said } from "../support/command-here.ts";
+import type { CliResult } from "../support/command-here.ts";
 import { eventually } from "../support/eventually.ts";
 import { MesarchProcess, thriftyMasters } from "../support/mesarch-process.ts";
 
@@ -58,7 +58,7 @@ export class Reopened implements AsyncDisposable {
   }
 
   /** Runs a program that imports "mesarch" to its end. */
-  async program(...args: readonly string[]): Promise<Said> {
+  async program(...args: readonly string[]): Promise<CliResult> {
     const program = new MesarchProcess(args, { MESARCH_MASTERS: this.masters }, WITH_SDK, this.directory);
     this.#programs.add(program);
     const { code } = await program.start().exited;

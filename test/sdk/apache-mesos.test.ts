@@ -17,7 +17,7 @@ test("a session finds the leader through a standby, and its calls arrive in orde
   await using session = await connect(standby);
   t.is(session.leader!.address, leader.address);
   await Promise.all([session.launch("o1", [commandTask({ id: "t", command: "true" })]), session.decline("o2"), session.reconcile()]);
-  const calls = leader.heard.all;
+  const calls = leader.received.all;
   t.deepEqual(
     calls.map(({ call }) => call.type),
     [SUBSCRIBE, ACCEPT, DECLINE, RECONCILE],
@@ -26,7 +26,7 @@ test("a session finds the leader through a standby, and its calls arrive in orde
     calls.map(({ stream }) => stream),
     [undefined, "stream-1", "stream-1", "stream-1"],
   );
-  t.deepEqual(standby.heard.all, []);
+  t.deepEqual(standby.received.all, []);
 });
 
 test("a launch whose response was lost is not resent, as Mesos would report its tasks as never started; other calls are", async (t) => {
@@ -40,10 +40,10 @@ test("a launch whose response was lost is not resent, as Mesos would report its 
   leader.drops.add(DECLINE);
   await session.decline("o2");
   t.deepEqual(
-    leader.heard.all.map(({ call }) => call.type),
+    leader.received.all.map(({ call }) => call.type),
     [SUBSCRIBE, ACCEPT, SUBSCRIBE, DECLINE, SUBSCRIBE, DECLINE],
   );
-  t.true(leader.heard.all.every(({ call }) => call.frameworkId?.value === "f"));
+  t.true(leader.received.all.every(({ call }) => call.frameworkId?.value === "f"));
 });
 
 test("a session disconnects from a leader that misses its heartbeats, and finds the next leader", async (t) => {
@@ -57,7 +57,7 @@ test("a session disconnects from a leader that misses its heartbeats, and finds 
   first.leader = second.leader = second.address;
   while ((await nextEvent(session, "subscribed")).leader.address !== second.address);
   await session.kill("t");
-  t.is(second.heard.all.at(-1)!.call.type, KILL);
+  t.is(second.received.all.at(-1)!.call.type, KILL);
 });
 
 test("a session reconnects to the next leader after the leader dies", async (t) => {
@@ -81,7 +81,7 @@ test("a temporarily rejected call is retried, and later calls do not overtake it
   leader.refusals.set(ACCEPT, [503, "Master has not finished recovery"]);
   await Promise.all([session.launch("o1", []), session.decline("o2"), session.reconcile()]);
   t.deepEqual(
-    leader.heard.all.map(({ call }) => call.type),
+    leader.received.all.map(({ call }) => call.type),
     [SUBSCRIBE, ACCEPT, ACCEPT, DECLINE, RECONCILE],
   );
 });
@@ -93,7 +93,7 @@ test("a call follows a redirect independently of the subscription", async (t) =>
   await using session = await connect(front);
   front.leader = other.leader = other.address;
   await session.decline("o1");
-  t.is((await other.heard.next(({ call }) => call.type === DECLINE)).stream, "stream-1");
+  t.is((await other.received.next(({ call }) => call.type === DECLINE)).stream, "stream-1");
 });
 
 test("a session ends without resubscribing after a framework failover, even if a call is rejected before the error event", async (t) => {
@@ -102,10 +102,10 @@ test("a session ends without resubscribing after a framework failover, even if a
   await using session = await connect(leader);
   leader.refusals.set(DECLINE, [400, "The stream ID 'stream-1' included in this request didn't match"]);
   const declined = t.throwsAsync(session.decline("o1"));
-  await leader.heard.next(({ call }) => call.type === DECLINE);
-  leader.say({ type: Event_Type.ERROR, error: { message: "Framework failed over" } });
+  await leader.received.next(({ call }) => call.type === DECLINE);
+  leader.send({ type: Event_Type.ERROR, error: { message: "Framework failed over" } });
   t.true((await declined) instanceof FrameworkFailedOverError);
-  t.is(leader.heard.all.length, 2);
+  t.is(leader.received.all.length, 2);
 });
 
 test("a 401 fails the first subscription or a call with its reason, but a resubscription is retried", async (t) => {

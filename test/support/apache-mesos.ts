@@ -5,7 +5,7 @@ import { Call, Call_Type, Event, Event_Type } from "../../src/wire/gen/mesos/v1/
 import { encodeRecord } from "../../src/wire/recordio.ts";
 import { Arrivals } from "./arrivals.ts";
 
-export interface Heard {
+export interface RecordedCall {
   readonly call: Call;
   /** The value of the Mesos-Stream-Id header. */
   readonly stream: string | undefined;
@@ -13,7 +13,7 @@ export interface Heard {
 }
 
 export class MesosMaster implements Disposable {
-  readonly heard = new Arrivals<Heard>();
+  readonly received = new Arrivals<RecordedCall>();
   /** The leader's `host:port`, or undefined if there is no leader. */
   leader: string | undefined;
   heartbeatSeconds = 15;
@@ -37,7 +37,7 @@ export class MesosMaster implements Disposable {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  say(event: Event): void {
+  send(event: Event): void {
     this.#stream?.write(encodeRecord(Event.encode(event).finish()));
   }
 
@@ -58,14 +58,14 @@ export class MesosMaster implements Disposable {
     if (method !== "POST") return void response.writeHead(405, { allow: "POST" }).end();
     const call = Call.decode(Buffer.concat(chunks));
     const stream = headers["mesos-stream-id"] as string | undefined;
-    this.heard.push({ call, stream, headers });
+    this.received.push({ call, stream, headers });
     if (this.drops.delete(call.type!)) return void request.socket.destroy();
     const refusal = this.refusals.get(call.type!);
     if (refusal !== undefined && this.refusals.delete(call.type!)) return void response.writeHead(refusal[0]).end(refusal[1]);
     if (call.type !== Call_Type.SUBSCRIBE) return void response.writeHead(202).end();
     this.#stream = response.writeHead(200, { "content-type": "application/x-protobuf", "mesos-stream-id": `stream-${++this.#streams}` });
     const frameworkId = call.frameworkId!;
-    this.say({ type: Event_Type.SUBSCRIBED, subscribed: { frameworkId, heartbeatIntervalSeconds: this.heartbeatSeconds } });
-    this.say({ type: Event_Type.HEARTBEAT });
+    this.send({ type: Event_Type.SUBSCRIBED, subscribed: { frameworkId, heartbeatIntervalSeconds: this.heartbeatSeconds } });
+    this.send({ type: Event_Type.HEARTBEAT });
   }
 }

@@ -1,22 +1,22 @@
 /** A framework that uses the raw scheduler API over any transport. */
 import type { FrameworkInfo, TaskInfo, TaskState, TaskStatus } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, type Event, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import type { Said, Stream, Way } from "./scheduler-ways.ts";
+import type { CallStatus, Stream, SchedulerTransport } from "./scheduler-ways.ts";
 
 /** A subscribed framework. */
 export class ApiFramework {
   readonly stream: Stream;
   readonly id: string;
-  readonly #transport: Way;
+  readonly #transport: SchedulerTransport;
 
-  constructor(transport: Way, stream: Stream, id: string) {
+  constructor(transport: SchedulerTransport, stream: Stream, id: string) {
     this.#transport = transport;
     this.stream = stream;
     this.id = id;
   }
 
   /** `stream`: a stream id to send instead of the framework's own. */
-  call(call: object, stream: string | undefined = this.stream.id): Promise<Said> {
+  call(call: object, stream: string | undefined = this.stream.id): Promise<CallStatus> {
     return this.#transport.call(Call.fromPartial({ frameworkId: { value: this.id }, ...call } as never), stream);
   }
 
@@ -25,12 +25,12 @@ export class ApiFramework {
     return offers!.offers[0]!;
   }
 
-  launch(offerId: string, tasks: readonly TaskInfo[]): Promise<Said> {
+  launch(offerId: string, tasks: readonly TaskInfo[]): Promise<CallStatus> {
     const operations = [{ type: 1, launch: { taskInfos: tasks } }];
     return this.call({ type: Call_Type.ACCEPT, accept: { offerIds: [{ value: offerId }], operations, filters: { refuseSeconds: 0 } } });
   }
 
-  acknowledge({ uuid, taskId, agentId }: TaskStatus): Promise<Said> {
+  acknowledge({ uuid, taskId, agentId }: TaskStatus): Promise<CallStatus> {
     return this.call({ type: Call_Type.ACKNOWLEDGE, acknowledge: { uuid, taskId, agentId } });
   }
 
@@ -64,7 +64,7 @@ export function subscription(info: Partial<FrameworkInfo> = {}): Call {
   return Call.fromPartial({ type: Call_Type.SUBSCRIBE, frameworkId: info.id, subscribe: { frameworkInfo } } as never);
 }
 
-export async function subscribe(transport: Way, info: Partial<FrameworkInfo> = {}): Promise<ApiFramework> {
+export async function subscribe(transport: SchedulerTransport, info: Partial<FrameworkInfo> = {}): Promise<ApiFramework> {
   const stream = transport.subscribe(subscription(info));
   const { subscribed } = await next(stream, Event_Type.SUBSCRIBED);
   return new ApiFramework(transport, stream, subscribed!.frameworkId!.value!);

@@ -4,13 +4,13 @@ import { memoryIo } from "./memory-io.ts";
 import { processEnv } from "./mesarch-process.ts";
 
 /** The exit code and output of a command. */
-export interface Said {
+export interface CliResult {
   readonly code: number;
   readonly out: string;
   readonly err: string;
 }
 
-export async function commandHere(masters: readonly string[], ...args: readonly string[]): Promise<Said> {
+export async function runCliInProcess(masters: readonly string[], ...args: readonly string[]): Promise<CliResult> {
   const io = memoryIo({ ...processEnv, MESARCH_MASTERS: masters.join(",") });
   const code = await runCli(args, io);
   return { code, out: io.out(), err: io.err() };

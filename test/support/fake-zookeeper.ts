@@ -23,14 +23,14 @@ const [NO_NODE, NO_AUTH, NODE_EXISTS] = [-101, -102, -110];
 export class FakeZooKeeper implements AsyncDisposable {
   readonly nodes = new Map<string, FakeNode>();
   /** The requests in order, such as `create /mesos`. */
-  readonly asked: string[] = [];
+  readonly requests: string[] = [];
   readonly #server: Server;
   readonly #clients = new Set<Client>();
   readonly #sessions = new Map<bigint, string>();
   /** "silent" accepts connections and never responds. An object supplies bytes that replace every response. */
   fault: "silent" | { readonly says: Buffer } | undefined;
   /** The number of chunks received while silent. */
-  unheard = 0;
+  ignoredChunks = 0;
   /** Rejects the creation of nodes with NO_AUTH. */
   isLocked = false;
   timeoutMs = 4_000;
@@ -103,7 +103,7 @@ export class FakeZooKeeper implements AsyncDisposable {
     socket.on("error", () => {});
     socket.on("close", () => this.#clients.delete(client));
     socket.on("data", (chunk: Buffer) => {
-      if (this.fault === "silent") return void (this.unheard += 1);
+      if (this.fault === "silent") return void (this.ignoredChunks += 1);
       if (this.fault !== undefined) return void socket.write(this.fault.says);
       for (const frame of frames.push(chunk)) {
         if (client.session === 0n) this.#handshake(client, new JuteReader(frame));
@@ -167,7 +167,7 @@ export class FakeZooKeeper implements AsyncDisposable {
     const path = request.text();
     if (type === 1) return reply(...this.#create(client, path, request));
     const node = path === "/" ? { data: "", owner: 0n } : this.nodes.get(path);
-    this.asked.push(`${type === 8 ? "list" : "read"} ${path}`);
+    this.requests.push(`${type === 8 ? "list" : "read"} ${path}`);
     if (node === undefined) return reply(NO_NODE);
     if (type === 8) {
       if (request.bool()) client.watched.add(path);
@@ -185,7 +185,7 @@ export class FakeZooKeeper implements AsyncDisposable {
     const access = request.list(() => `${request.int()} ${request.text()} ${request.text()}`);
     const mode = request.int();
     const full = mode === 3 ? `${path}${String(this.#nextNumber++).padStart(10, "0")}` : path;
-    this.asked.push(`create ${path}`);
+    this.requests.push(`create ${path}`);
     const parent = path.slice(0, path.lastIndexOf("/"));
     if (parent !== "" && !this.nodes.has(parent)) return [NO_NODE];
     if (this.isLocked) return [NO_AUTH];
@@ -202,7 +202,7 @@ export class FakeZooKeeper implements AsyncDisposable {
       paths.push(request.text());
       request.int();
     }
-    this.asked.push(`remove ${paths.join(" ")}`);
+    this.requests.push(`remove ${paths.join(" ")}`);
     const missing = paths.findIndex((path) => !this.nodes.has(path));
     const writer = new JuteWriter();
     for (const [at, path] of paths.entries()) {

@@ -8,7 +8,7 @@ export const newAuthority = async (): Promise<Authority> => Authority.open(await
 const defaultAuthority = await newAuthority();
 
 /** `at`: the time of issue, in Unix milliseconds. */
-export async function issued(grant: Grant, at = Date.now(), authority = defaultAuthority): Promise<TlsMaterial> {
+export async function issueCertificate(grant: Grant, at = Date.now(), authority = defaultAuthority): Promise<TlsMaterial> {
   const { key, request } = await makeRequest();
   return { key, cert: await authority.issue(request, grant, ["localhost"], at), ca: authority.trusted };
 }

@@ -11,11 +11,11 @@ export class MesosSubscriber {
   /** Terminated tasks. Their terminal update may still arrive, queued behind unacknowledged ones. */
   readonly #ended = new Set<string>();
   /** Events that contradicted the known state. */
-  readonly surprises: string[] = [];
+  readonly inconsistencies: string[] = [];
 
   /** The whole state, in a form that can be compared. */
   get known(): readonly string[] {
-    return [...this.agents, ...this.frameworks, ...[...this.tasks].map(([key, state]) => `${key} ${state}`), ...this.surprises].sort();
+    return [...this.agents, ...this.frameworks, ...[...this.tasks].map(([key, state]) => `${key} ${state}`), ...this.inconsistencies].sort();
   }
 
   /** Applies one part of the snapshot. */
@@ -25,18 +25,18 @@ export class MesosSubscriber {
     for (const { agentInfo } of getAgents?.agents ?? []) this.agents.add(agentInfo!.id!.value!);
   }
 
-  hear({ subscribed, agentAdded, agentRemoved, frameworkAdded, frameworkUpdated, frameworkRemoved, taskAdded, taskUpdated }: Event): void {
+  receive({ subscribed, agentAdded, agentRemoved, frameworkAdded, frameworkUpdated, frameworkRemoved, taskAdded, taskUpdated }: Event): void {
     if (subscribed?.getState !== undefined) this.snapshot(subscribed.getState);
     if (agentAdded !== undefined) this.#add(this.agents, "agent", agentAdded.agent!.agentInfo!.id!.value!);
     if (agentRemoved !== undefined) this.#remove(this.agents, "agent", agentRemoved.agentId!.value!);
     if (frameworkAdded !== undefined) this.#add(this.frameworks, "framework", frameworkAdded.framework!.frameworkInfo!.id!.value!);
     if (frameworkRemoved !== undefined) this.#remove(this.frameworks, "framework", frameworkRemoved.frameworkInfo!.id!.value!);
     const updated = frameworkUpdated?.framework?.frameworkInfo?.id?.value;
-    if (updated !== undefined && !this.frameworks.has(updated)) this.surprises.push(`unknown framework ${updated} was updated`);
+    if (updated !== undefined && !this.frameworks.has(updated)) this.inconsistencies.push(`unknown framework ${updated} was updated`);
     if (taskAdded !== undefined) this.#task(taskAdded.task!);
     if (taskUpdated === undefined) return;
     const key = `${taskUpdated.frameworkId!.value} ${taskUpdated.status!.taskId!.value}`;
-    if (!this.tasks.has(key) && !this.#ended.has(key)) this.surprises.push(`unknown task ${key} was updated`);
+    if (!this.tasks.has(key) && !this.#ended.has(key)) this.inconsistencies.push(`unknown task ${key} was updated`);
     this.#set(key, taskUpdated.state!);
   }
 
@@ -53,11 +53,11 @@ export class MesosSubscriber {
   }
 
   #add(all: Set<string>, what: string, id: string): void {
-    if (all.has(id)) this.surprises.push(`${what} ${id} was added twice`);
+    if (all.has(id)) this.inconsistencies.push(`${what} ${id} was added twice`);
     all.add(id);
   }
 
   #remove(all: Set<string>, what: string, id: string): void {
-    if (!all.delete(id)) this.surprises.push(`unknown ${what} ${id} was removed`);
+    if (!all.delete(id)) this.inconsistencies.push(`unknown ${what} ${id} was removed`);
   }
 }

@@ -12,7 +12,7 @@ const preload = new URL("enter-host.ts", import.meta.url).href;
 const tools = join(import.meta.dirname, "../../.tools");
 
 /** Returns the environment that runs masters and agents on these hosts, by name. Hosts that cannot be emulated are skipped. */
-export function placed(hosts: Readonly<Record<string, OtherHost>>): Record<string, string> {
+export function hostEnvironment(hosts: Readonly<Record<string, OtherHost>>): Record<string, string> {
   const commands = Object.entries(hosts).flatMap(([name, { possible, command }]) => (possible ? [[name, command]] : []));
   return { NODE_OPTIONS: `--import=${preload}`, HOSTS: JSON.stringify(Object.fromEntries(commands)) };
 }

@@ -8,14 +8,14 @@ import { agentFlags, masterFlags } from "../../src/dev/daemon-flags.ts";
 import { EtcdCluster, type EtcdClusterOptions } from "../../src/dev/etcd-cluster.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { OperatorClient } from "../../src/sdk/index.ts";
-import { commandHere, type Said } from "./command-here.ts";
+import { runCliInProcess, type CliResult } from "./command-here.ts";
 import { eventually } from "./eventually.ts";
 import { MesarchProcess, thriftyMaster } from "./mesarch-process.ts";
 import { TestScheduler, type TestSchedulerOptions } from "./test-scheduler.ts";
 import { unmountBelow } from "./unmount-below.ts";
 import { Witnesses } from "./witnesses.ts";
 
-export type { Said } from "./command-here.ts";
+export type { CliResult as Said } from "./command-here.ts";
 
 export interface ProcessClusterOptions {
   /** Default 3. */
@@ -146,8 +146,8 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /** Runs one in this process. */
-  async command(...args: string[]): Promise<Said> {
-    return commandHere(this.addresses, ...args);
+  async command(...args: string[]): Promise<CliResult> {
+    return runCliInProcess(this.addresses, ...args);
   }
 
   async scheduler(options: TestSchedulerOptions = {}): Promise<TestScheduler> {

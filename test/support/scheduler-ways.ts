@@ -12,7 +12,7 @@ import { RecordDecoder } from "../../src/wire/recordio.ts";
 import type { Rig } from "../hostile/rig.ts";
 import { Collector } from "./collector.ts";
 
-export interface Said {
+export interface CallStatus {
   readonly code: number;
   readonly message: string;
   /** The redirect target, from a master that is not the leader. */
@@ -23,13 +23,13 @@ export interface Said {
 export class Stream {
   readonly events = new Collector<Event>();
   /** Set if the subscription was rejected. */
-  refusal: Said | undefined;
+  refusal: CallStatus | undefined;
   /** The stream id that calls must send. */
   id = "";
   ended = false;
   leave: () => void = () => {};
 
-  refuse(refusal: Said): void {
+  refuse(refusal: CallStatus): void {
     this.refusal = refusal;
     this.end();
   }
@@ -40,13 +40,13 @@ export class Stream {
   }
 }
 
-export interface Way extends Disposable {
+export interface SchedulerTransport extends Disposable {
   subscribe(call: Call): Stream;
   /** `stream`: the stream id to send, if any. */
-  call(call: Call, stream: string | undefined): Promise<Said>;
+  call(call: Call, stream: string | undefined): Promise<CallStatus>;
 }
 
-export const ways: Readonly<Record<string, (rig: Rig) => Way | Promise<Way>>> = {
+export const schedulerTransports: Readonly<Record<string, (rig: Rig) => SchedulerTransport | Promise<SchedulerTransport>>> = {
   "in process": inProcess,
   gRPC: overGrpc,
   "HTTP and JSON": ({ http }) => overHttp(http, "application/json"),
@@ -54,7 +54,7 @@ export const ways: Readonly<Record<string, (rig: Rig) => Way | Promise<Way>>> = 
   "HTTP, relayed by a standby": relayed,
 };
 
-function inProcess({ master: { schedulers } }: Rig): Way {
+function inProcess({ master: { schedulers } }: Rig): SchedulerTransport {
   return {
     subscribe: (call) => {
       const stream = new Stream();
@@ -72,7 +72,7 @@ function inProcess({ master: { schedulers } }: Rig): Way {
   };
 }
 
-function overGrpc(rig: Rig): Way {
+function overGrpc(rig: Rig): SchedulerTransport {
   const open = (call: Call, subscription?: string) => {
     const sent = rig.client().makeBidiStreamRequest(SchedulerServiceService.session.path, (bytes: Buffer) => bytes, SchedulerEvents.decode);
     sent.on("error", () => {});
@@ -107,7 +107,7 @@ function overGrpc(rig: Rig): Way {
   };
 }
 
-async function relayed({ address, http: port, telemetry: { log } }: Rig): Promise<Way> {
+async function relayed({ address, http: port, telemetry: { log } }: Rig): Promise<SchedulerTransport> {
   const views = new LeaderViews("m2", systemClock);
   views.leaderIs({ master: "m1", address, epoch: { generation: 1, revision: 1 }, http: { hostname: "127.0.0.1", ip: "127.0.0.1", port } });
   const listen = { host: "127.0.0.1", port: 0 };
@@ -128,7 +128,11 @@ async function relayed({ address, http: port, telemetry: { log } }: Rig): Promis
 }
 
 /** Connects to the master on this port. `always`: headers to add to every request. */
-export function overHttp(port: number, type: "application/json" | "application/x-protobuf", always: Readonly<Record<string, string>> = {}): Way {
+export function overHttp(
+  port: number,
+  type: "application/json" | "application/x-protobuf",
+  always: Readonly<Record<string, string>> = {},
+): SchedulerTransport {
   const agent = new Agent({ keepAlive: true });
   const isJson = type === "application/json";
   const send = (call: Call, headers: Record<string, string>, onResponse: (response: IncomingMessage) => void): (() => void) => {
@@ -168,9 +172,9 @@ export function overHttp(port: number, type: "application/json" | "application/x
   };
 }
 
-const resultOf = ({ code, message }: Said): Said => ({ code, message });
+const resultOf = ({ code, message }: CallStatus): CallStatus => ({ code, message });
 
-async function textOf(response: IncomingMessage): Promise<Said> {
+async function textOf(response: IncomingMessage): Promise<CallStatus> {
   let message = "";
   for await (const chunk of response) message += String(chunk);
   const { location } = response.headers;

@@ -12,10 +12,10 @@ import { authentication } from "../../src/identity/authentication.ts";
 import { Authority } from "../../src/identity/authority.ts";
 import { makeRequest } from "../../src/identity/certificates.ts";
 import { expectServer } from "../../src/identity/certificate-grants.ts";
-import { identityCredentials, toMaster } from "../../src/identity/channel-credentials.ts";
+import { identityCredentials, masterTlsOptions } from "../../src/identity/channel-credentials.ts";
 import { ClusterAuthority } from "../../src/identity/cluster-authority.ts";
 import { type Grant, KINDS } from "../../src/model/caller.ts";
-import type { DoorSecurity, TlsMaterial } from "../../src/ports/door-security.ts";
+import type { ServerSecurity, TlsMaterial } from "../../src/ports/door-security.ts";
 import type { DrillFaults } from "../../src/ports/drill-faults.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { openClient } from "../../src/wire/channel.ts";
@@ -39,7 +39,7 @@ const LONG_TIMEOUTS = {
 };
 
 /** A response from either transport, with an HTTP status code. */
-export interface Heard {
+export interface ApiResult {
   readonly code: number;
   readonly text: string;
   readonly headers?: IncomingMessage["headers"];
@@ -49,7 +49,7 @@ const grpcCodes: Readonly<Record<number, number>> = { 3: 400, 5: 404, 7: 403, 14
 const asIs = (bytes: Buffer): Buffer => bytes;
 
 /** A client of the masters, with or without a certificate. */
-export class Person {
+export class TestCaller {
   /** The principal, from which the names of its role, framework, task and agent are derived. */
   readonly name: string;
   readonly kind: Grant["kind"] | "anybody";
@@ -84,17 +84,17 @@ export class Person {
     return { client, agent };
   }
 
-  order(rig: Rig, call: OperatorRequest["call"], allowStale = false): Promise<Heard & { readonly response?: OperatorResponse }> {
+  operatorCall(rig: Rig, call: OperatorRequest["call"], allowStale = false): Promise<ApiResult & { readonly response?: OperatorResponse }> {
     const { path, requestSerialize, responseDeserialize } = OperatorServiceService.call;
     return new Promise((resolve) => {
       const onResponse = (error: ServiceError | null, response?: OperatorResponse): void =>
-        resolve(error === null ? { code: 200, text: JSON.stringify(response, plain), response: response! } : heardOf(error));
+        resolve(error === null ? { code: 200, text: JSON.stringify(response, plain), response: response! } : grpcErrorResult(error));
       this.at(rig).client().makeUnaryRequest(path, requestSerialize, responseDeserialize, { allowStale, call }, onResponse);
     });
   }
 
   /** Mesos' operator API over gRPC. */
-  mesos(rig: Rig, call: Partial<Call>): Promise<Heard> {
+  mesos(rig: Rig, call: Partial<Call>): Promise<ApiResult> {
     const { path } = MesosOperatorServiceService.call;
     const stream = this.at(rig)
       .client()
@@ -106,13 +106,13 @@ export class Person {
         if (item?.$case === "status") status = { code: item.value.code, text: item.value.message };
         else if (item?.$case === "response") parts.push(item.value);
       });
-      stream.on("error", (error: ServiceError) => resolve(heardOf(error)));
+      stream.on("error", (error: ServiceError) => resolve(grpcErrorResult(error)));
       stream.on("end", () => resolve({ ...status, text: status.text || JSON.stringify(merged([{}, ...parts]), plain) }));
     });
   }
 
   /** Mesos' operator API over HTTP. */
-  async mesosHttp(rig: Rig, call: Partial<Call>): Promise<Heard> {
+  async mesosHttp(rig: Rig, call: Partial<Call>): Promise<ApiResult> {
     return this.http(rig, "POST", "/api/v1", encodeJson(Call, Call.fromPartial(call as never)));
   }
 
@@ -124,7 +124,7 @@ export class Person {
     body: string | Buffer = "",
     headers: Readonly<Record<string, string>> = {},
     isStream = false,
-  ): Promise<Heard> {
+  ): Promise<ApiResult> {
     const { agent } = this.#to(rig);
     const json = { "Content-Type": "application/json", Accept: "application/json" };
     const options = { host: "127.0.0.1", port: rig.http, method, path, agent };
@@ -143,7 +143,7 @@ export class Person {
   }
 }
 
-export function heardOf({ code, details }: Pick<ServiceError, "code" | "details">): Heard {
+export function grpcErrorResult({ code, details }: Pick<ServiceError, "code" | "details">): ApiResult {
   return { code: grpcCodes[code] ?? 500, text: details };
 }
 
@@ -164,12 +164,12 @@ export interface SecuredOptions {
   readonly drills?: DrillFaults;
 }
 
-export class Secured implements AsyncDisposable {
+export class SecuredCluster implements AsyncDisposable {
   readonly audited: Audited[];
   readonly leader: Rig;
   readonly standby: Rig;
   /** By kind. "anybody" presents no certificate. The principal "other" owns objects that belong to none of these callers. */
-  readonly people = new Map<Person["kind"], Person>();
+  readonly callers = new Map<TestCaller["kind"], TestCaller>();
   readonly authority: Authority;
   readonly #clients: { close(): void }[];
   readonly #identities: ClusterAuthority;
@@ -190,17 +190,17 @@ export class Secured implements AsyncDisposable {
     this.#identities = identities;
   }
 
-  static async start({ extraRows = [], drills }: SecuredOptions = {}): Promise<Secured> {
+  static async start({ extraRows = [], drills }: SecuredOptions = {}): Promise<SecuredCluster> {
     const now = Date.now();
     let record: Authorities = await Authority.next(undefined, KEY_FILE, now);
     const { log } = new TelemetryRecorder();
     const identities = new ClusterAuthority({ keyFile: KEY_FILE, master: "m", hosts: ["127.0.0.1"], policy: {}, clock: systemClock, log });
     identities.attach({ current: () => record, isLeading: true, write: async (next) => void (record = next) });
-    identities.look();
+    identities.check();
     await identities.ready;
     const material = (): TlsMaterial | undefined => identities.material();
     const audited: Audited[] = [];
-    const security: DoorSecurity = {
+    const security: ServerSecurity = {
       audit:
         ({ principal }, from) =>
         (what, on, code) =>
@@ -213,7 +213,7 @@ export class Secured implements AsyncDisposable {
       identities,
       drills,
       credentials: identityCredentials({ material, server: "master" }),
-      toMaster: toMaster(material),
+      toMaster: masterTlsOptions(material),
     };
     const leader = await Rig.start({ ...LONG_TIMEOUTS, name: "m1" }, [...seedRows(), ...extraRows.map((row) => encodeChange(row))], serverOptions);
     const standby = await Rig.start({ ...LONG_TIMEOUTS, name: "m2" }, [], { ...serverOptions, server: leader.server });
@@ -221,20 +221,20 @@ export class Secured implements AsyncDisposable {
     const authority = await Authority.open(record, KEY_FILE);
     const clients: { close(): void }[] = [];
     const grants = KINDS.map((kind): Grant => ({ kind, principal: kind, ...(kind === "framework" ? {} : { roles: [kind] }) }));
-    const cluster = new Secured(leader, standby, authority, clients, identities, audited);
-    for (const person of await Promise.all(grants.map((grant) => cluster.enrolled(grant)))) cluster.people.set(person.kind, person);
-    cluster.people.set("anybody", new Person(undefined, { key: "", cert: "", ca: authority.trusted }, clients));
+    const cluster = new SecuredCluster(leader, standby, authority, clients, identities, audited);
+    for (const person of await Promise.all(grants.map((grant) => cluster.enrolled(grant)))) cluster.callers.set(person.kind, person);
+    cluster.callers.set("anybody", new TestCaller(undefined, { key: "", cert: "", ca: authority.trusted }, clients));
     return cluster;
   }
 
   /** Creates a caller whose certificate was issued by this authority at this time. */
-  async enrolled(grant: Grant, by = this.authority, at = Date.now()): Promise<Person> {
+  async enrolled(grant: Grant, by = this.authority, at = Date.now()): Promise<TestCaller> {
     const { key, request: signingRequest } = await makeRequest();
-    return new Person(grant, { key, cert: await by.issue(signingRequest, grant, [], at), ca: this.authority.trusted }, this.#clients);
+    return new TestCaller(grant, { key, cert: await by.issue(signingRequest, grant, [], at), ca: this.authority.trusted }, this.#clients);
   }
 
-  person(kind: Person["kind"]): Person {
-    return this.people.get(kind)!;
+  caller(kind: TestCaller["kind"]): TestCaller {
+    return this.callers.get(kind)!;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 
 import { readConfiguration } from "../../src/telemetry/configuration.ts";
-import { readConfigurationFile, type Translated } from "../../src/telemetry/configuration-file.ts";
+import { readConfigurationFile, type TranslatedConfiguration } from "../../src/telemetry/configuration-file.ts";
 
-async function read(t: ExecutionContext, text: string): Promise<Translated> {
+async function read(t: ExecutionContext, text: string): Promise<TranslatedConfiguration> {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-otel-"));
   t.teardown(() => rm(directory, { recursive: true }));
   const file = join(directory, "otel.yaml");

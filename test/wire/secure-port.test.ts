@@ -7,16 +7,16 @@ import { connect as connectTls } from "node:tls";
 import { credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import test from "ava";
 import { openServer } from "../../src/grpc/listen.ts";
-import { callerOf } from "../../src/grpc/authentication.ts";
+import { requireCaller } from "../../src/grpc/authentication.ts";
 import { authentication } from "../../src/identity/authentication.ts";
 import { identityCredentials } from "../../src/identity/channel-credentials.ts";
 import { openSecurePort } from "../../src/wire/secure-port.ts";
 import { IdentityServiceClient, IdentityServiceService } from "../../src/wire/gen/mesarch/v1/identity.ts";
 import { eventually } from "../support/eventually.ts";
-import { issued } from "../support/issued.ts";
+import { issueCertificate } from "../support/issued.ts";
 
-const master = await issued({ kind: "master", principal: "m1" });
-const admin = await issued({ kind: "admin", principal: "ann" });
+const master = await issueCertificate({ kind: "master", principal: "m1" });
+const admin = await issueCertificate({ kind: "admin", principal: "ann" });
 
 function responseText(sent: ReturnType<typeof request>): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -54,7 +54,7 @@ for (const isOptional of [true, false]) {
     const seen: string[] = [];
     const service = {
       createToken: (call: never, respond: (error: unknown, value?: object) => void) => (
-        seen.push(JSON.stringify(callerOf(call))),
+        seen.push(JSON.stringify(requireCaller(call))),
         respond(null, { token: "x" })
       ),
     };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import test from "ava";
 import fc from "fast-check";
 import { compareEpochs, type Epoch, NO_EPOCH } from "../../src/base/epoch.ts";
-import { epochOf, type Leader, type Member, memberId, numbered, review } from "../../src/zookeeper/order.ts";
+import { epochOf, type Leader, type Member, memberId, numbered, nextAction } from "../../src/zookeeper/order.ts";
 import { runs } from "../support/property-runs.ts";
 
 const epoch = (revision: number): Epoch => ({ generation: 1, revision });
@@ -15,36 +15,36 @@ const node = (name: string, revision: number | undefined, isOwn = false): Member
 
 test("a new leader appends its node, then removes the earlier nodes of its own cluster only", (t) => {
   const before = [node("1", 5), node("2", undefined), node("3", 0, true), node("4", 0)];
-  t.deepEqual(review(before, leads(7, true), false), { add: "leader" });
+  t.deepEqual(nextAction(before, leads(7, true), false), { add: "leader" });
   const after = [...before, node("5", 7, true), node("6", 0)];
-  t.deepEqual(review(after, leads(7, true), false), { remove: ["1", "3", "4"] });
-  t.is(review([node("2", undefined), ...after.slice(4)], leads(7, true), false), "right");
+  t.deepEqual(nextAction(after, leads(7, true), false), { remove: ["1", "3", "4"] });
+  t.is(nextAction([node("2", undefined), ...after.slice(4)], leads(7, true), false), "right");
 });
 
 test("a leader replaces the node that a standby published for it", (t) => {
-  t.deepEqual(review([node("1", 7)], leads(7, true), false), { add: "leader" });
-  t.deepEqual(review([node("1", 7), node("2", 7, true)], leads(7, true), false), { remove: ["1"] });
+  t.deepEqual(nextAction([node("1", 7)], leads(7, true), false), { add: "leader" });
+  t.deepEqual(nextAction([node("1", 7), node("2", 7, true)], leads(7, true), false), { remove: ["1"] });
 });
 
 test("a deposed leader that is not yet aware of it does not remove its successor's node", (t) => {
-  t.is(review([node("5", 9), node("6", 0, true)], leads(7, true), true), "right");
-  t.deepEqual(review([node("5", 9)], leads(7, true), true), { add: "candidate" });
+  t.is(nextAction([node("5", 9), node("6", 0, true)], leads(7, true), true), "right");
+  t.deepEqual(nextAction([node("5", 9)], leads(7, true), true), { add: "candidate" });
 });
 
 test("a standby is published only behind a leader", (t) => {
-  t.deepEqual(review([node("1", 7)], undefined, false), { add: "candidate" });
-  t.is(review([], undefined, true), "right");
+  t.deepEqual(nextAction([node("1", 7)], undefined, false), { add: "candidate" });
+  t.is(nextAction([], undefined, true), "right");
   const alone = [node("2", 0, true), node("3", 0)];
-  t.is(review(alone, undefined, false), "wait");
-  t.deepEqual(review(alone, undefined, true), { remove: ["2"] }, "it removes only its own node");
-  t.deepEqual(review([node("1", 7, true)], undefined, true), { remove: ["1"] }, "it was the leader, or published the leader's node");
+  t.is(nextAction(alone, undefined, false), "wait");
+  t.deepEqual(nextAction(alone, undefined, true), { remove: ["2"] }, "it removes only its own node");
+  t.deepEqual(nextAction([node("1", 7, true)], undefined, true), { remove: ["1"] }, "it was the leader, or published the leader's node");
 });
 
 test("a standby publishes a leader that does not publish itself", (t) => {
   const members = [node("1", 5), node("2", 0, true)];
-  t.is(review(members, leads(7, false), false), "wait");
-  t.deepEqual(review(members, leads(7, false), true), { add: "leader" });
-  t.deepEqual(review([...members, node("3", 7)], leads(7, false), true), { remove: ["1", "2"] }, "regardless of which master added the node");
+  t.is(nextAction(members, leads(7, false), false), "wait");
+  t.deepEqual(nextAction(members, leads(7, false), true), { add: "leader" });
+  t.deepEqual(nextAction([...members, node("3", 7)], leads(7, false), true), { remove: ["1", "2"] }, "regardless of which master added the node");
 });
 
 test("a member id encodes the epoch and the cluster; foreign and malformed ids give no epoch", (t) => {
@@ -89,7 +89,7 @@ class World {
     if (seen === undefined) return false;
     this.masters[master]!.seen = undefined;
     const members = seen.map(({ number, epoch: nodeEpoch, owner }) => ({ name: String(number), epoch: nodeEpoch, isOwn: owner === master }));
-    const action = review(members, known && { epoch: known.epoch, isSelf: known.master === master }, hasWaited);
+    const action = nextAction(members, known && { epoch: known.epoch, isSelf: known.master === master }, hasWaited);
     if (typeof action === "string") return action === "right";
     if ("add" in action) this.nodes.push({ number: this.#next++, epoch: action.add === "leader" ? known!.epoch : NO_EPOCH, owner: master });
     else {

@@ -1,7 +1,7 @@
 import test from "ava";
 import fc from "fast-check";
 import { framed, Frames, JuteReader, JuteWriter, Malformed, MAX_FRAME_BYTES } from "../../src/zookeeper/jute.ts";
-import { type Call, create, getChildren, getNode, readAnswer, readWelcome, remove, ZooKeeperRefusal } from "../../src/zookeeper/protocol.ts";
+import { type Call, create, getChildren, getNode, readReply, readConnectResponse, remove, ZooKeeperRefusal } from "../../src/zookeeper/protocol.ts";
 import { runs } from "../support/property-runs.ts";
 
 const bytes = (maxLength: number) => fc.uint8Array({ maxLength, size: "max" }).map((array) => Buffer.from(array));
@@ -39,7 +39,7 @@ test("values survive a round trip through the writer and the reader", (t) => {
   });
   const property = fc.property(values, ({ int, long, text, bool }) => {
     const reader = new JuteReader(new JuteWriter().int(int).long(long).text(text).bool(bool).end());
-    return reader.int() === int && reader.long() === long && reader.text() === text && reader.bool() === bool && reader.left === 0;
+    return reader.int() === int && reader.long() === long && reader.text() === text && reader.bool() === bool && reader.remaining === 0;
   });
   t.notThrows(() => fc.assert(property, runs(100)));
 });
@@ -54,8 +54,8 @@ const plausible = fc
 test("any reply is either decoded or rejected with a protocol error, without reading past its end", (t) => {
   const property = fc.property(fc.oneof(bytes(200), plausible), (message) => {
     for (const read of [
-      readWelcome,
-      readAnswer,
+      readConnectResponse,
+      readReply,
       ...calls.map(
         ({ read }) =>
           (body: Buffer) =>

@@ -61,14 +61,14 @@ class Masters implements AsyncDisposable {
     for (const each of knowing) {
       this.#masters
         .get(each)
-        ?.publisher.know({ clusterId: "c1", leader: { epoch: { generation: 1, revision }, isSelf: each === master, http: httpOf(master) } });
+        ?.publisher.update({ clusterId: "c1", leader: { epoch: { generation: 1, revision }, isSelf: each === master, http: httpOf(master) } });
     }
     return this;
   }
 
   /** Notifies a master that there is no leader. */
   forget(master: number): void {
-    this.#masters.get(master)?.publisher.know({ clusterId: "c1" });
+    this.#masters.get(master)?.publisher.update({ clusterId: "c1" });
   }
 
   async stop(master: number): Promise<void> {
@@ -156,7 +156,7 @@ test("a broken connection changes nothing; an expired session is replaced by ano
   await using _masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0, 1).lead(0, 5);
   await finds(t, zooKeeper, 0, [1]);
   const before = zooKeeper.children("/mesos");
-  const lists = () => zooKeeper.asked.filter((each) => each === "list /mesos").length;
+  const lists = () => zooKeeper.requests.filter((each) => each === "list /mesos").length;
   const listsBefore = lists();
   zooKeeper.drop();
   await eventually("both masters have reconnected", () => lists() >= listsBefore + 2);
@@ -247,7 +247,7 @@ test("a path with a thousand numbered nodes is not read", async (t) => {
   for (let i = 0; i < 1_000; i += 1) zooKeeper.put(`/mesos/x_${i}`, "");
   await using masters = new Masters(`zk://${zooKeeper.address}/mesos`).start(0).lead(0, 5);
   await waitForWarning(masters, "has 1000 numbered nodes");
-  t.false(zooKeeper.asked.some((each) => each.startsWith("read")));
+  t.false(zooKeeper.requests.some((each) => each.startsWith("read")));
 });
 
 test("a stopping leader stays first until its successor is published, so that clients are never sent to a standby", async (t) => {
@@ -262,11 +262,11 @@ test("a stopping leader stays first until its successor is published, so that cl
     hadSuccessor.push(zooKeeper.children("/mesos").some(({ data }) => data.includes("1-6-c1")));
     remove(path);
   };
-  const requestsBefore = zooKeeper.asked.length;
+  const requestsBefore = zooKeeper.requests.length;
   let isStopped = false;
   const stopped = masters.stop(0).then(() => (isStopped = true));
   // The clock does not advance here, so the stopping leader does not time out.
-  await eventually("the leader checks for a successor", () => isStopped || zooKeeper.asked.length > requestsBefore);
+  await eventually("the leader checks for a successor", () => isStopped || zooKeeper.requests.length > requestsBefore);
   t.deepEqual(found(zooKeeper), [0, 1]);
   masters.lead(1, 6);
   await eventually("the next leader is first", () => afterTick(() => found(zooKeeper)[0] === 1));
@@ -282,7 +282,7 @@ test("a master stops promptly even if ZooKeeper does not respond", async (t) => 
   await eventually("the master is published", () => found(zooKeeper).length === 1);
   zooKeeper.fault = "silent";
   masters.lead(0, 6);
-  await eventually("a request is pending", () => zooKeeper.unheard > 0);
+  await eventually("a request is pending", () => zooKeeper.ignoredChunks > 0);
   const since = performance.now();
   await masters.stop(0);
   t.true(performance.now() - since < 1_000);

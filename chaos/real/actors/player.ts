@@ -12,7 +12,7 @@ import { imageFiles, mountedPrograms } from "../cluster/images.ts";
 import { WITNESS_CPUS } from "../cluster/programs.ts";
 import type { KnownTask } from "./recall.ts";
 import { type Framework, RecordedSession } from "./recorded-session.ts";
-import { arranged, EXECUTOR_RESOURCES, type Way } from "./ways.ts";
+import { prepareLaunch, EXECUTOR_RESOURCES, type LaunchMode } from "./ways.ts";
 
 export interface Wants {
   readonly services: number;
@@ -26,7 +26,7 @@ export interface Wants {
   /** How often an update is not acknowledged when it first comes. */
   readonly forgetsAck: number;
   /** Each launch goes one of these; as mere commands if not said. */
-  readonly ways?: readonly Way[];
+  readonly ways?: readonly LaunchMode[];
   /** How often a task is a container. */
   readonly containers?: number;
   /** How often such a one has an image. */
@@ -69,7 +69,7 @@ const GRACES_MS = [500, 1_500] as const;
 /** Of a task that makes another one a group: long enough to see the end of that. */
 const COMPANION_BEATS = 100;
 const STORMS = ["memory", "processes"] as const;
-const COMMANDS: readonly Way[] = ["command"];
+const COMMANDS: readonly LaunchMode[] = ["command"];
 
 export class Player {
   readonly #options: PlayerOptions;
@@ -208,7 +208,7 @@ export class Player {
     this.#offers.delete(offer.id?.value ?? "");
     const way = chance.pick(wants.ways ?? COMMANDS);
     const isAlone = way === "group" && wanted.length === 1 && room > 1;
-    const { tasks, executor } = arranged(way, isAlone ? [...wanted, this.#newTask(false, offer, COMPANION_BEATS)] : wanted, witnesses, chance);
+    const { tasks, executor } = prepareLaunch(way, isAlone ? [...wanted, this.#newTask(false, offer, COMPANION_BEATS)] : wanted, witnesses, chance);
     this.#session!.launch(offer, tasks, executor);
   }
 

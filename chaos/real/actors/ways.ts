@@ -6,14 +6,14 @@ import { CheckInfo_Type, CommandInfo, ExecutorInfo, ExecutorInfo_Type as Executo
 import type { Chance } from "../../sim/chance.ts";
 import { executorCommand, nodeEnv } from "../cluster/programs.ts";
 
-export const WAYS = ["command", "checked", "executor", "group"] as const;
+export const LAUNCH_MODES = ["command", "checked", "executor", "group"] as const;
 
-export type Way = (typeof WAYS)[number];
+export type LaunchMode = (typeof LAUNCH_MODES)[number];
 
 /** How an executor behaves, which is also its id: see executor.ts. */
-export const MANNERS = ["steady", "late", "twice"] as const;
+export const EXECUTOR_BEHAVIOURS = ["steady", "late", "twice"] as const;
 
-export interface Arranged {
+export interface PreparedLaunch {
   readonly tasks: readonly TaskInfo[];
   /** The executor of a task group. */
   readonly executor?: ExecutorInfo;
@@ -31,18 +31,18 @@ const LINES = `$(wc -l < ${FILE})`;
 /** The check records its own failure, so that the evidence does not depend on the system under test. */
 const FAILING_CHECK = `[ ${LINES} -lt ${UNHEALTHY_FROM} ] || { read -r now rest < /proc/uptime; echo "ill $now" >> ${FILE}; exit 1; }`;
 
-export function arranged(mode: Way, tasks: readonly TaskInfo[], witnesses: string, chance: Chance): Arranged {
+export function prepareLaunch(mode: LaunchMode, tasks: readonly TaskInfo[], witnesses: string, chance: Chance): PreparedLaunch {
   switch (mode) {
     case "command":
       return { tasks };
     case "checked":
       return { tasks: tasks.map((task) => withChecks(task, chance.happens(UNHEALTHY_PROBABILITY))) };
     case "executor": {
-      const executor = custom(chance.pick(MANNERS), witnesses);
+      const executor = custom(chance.pick(EXECUTOR_BEHAVIOURS), witnesses);
       return { tasks: tasks.map(({ command, ...task }) => ({ ...task, executor, data: CommandInfo.encode(command!).finish() })) };
     }
     case "group":
-      return { tasks, executor: chance.happens(0.5) ? custom(chance.pick(MANNERS), witnesses) : defaultExecutor };
+      return { tasks, executor: chance.happens(0.5) ? custom(chance.pick(EXECUTOR_BEHAVIOURS), witnesses) : defaultExecutor };
   }
 }
 
@@ -57,7 +57,7 @@ function withChecks(task: TaskInfo, turnsUnhealthy: boolean): TaskInfo {
 }
 
 /** The same id always yields the same ExecutorInfo. */
-function custom(behaviour: (typeof MANNERS)[number], witnesses: string): ExecutorInfo {
+function custom(behaviour: (typeof EXECUTOR_BEHAVIOURS)[number], witnesses: string): ExecutorInfo {
   const [value, ...args] = executorCommand as [string, ...string[]];
   const variables = Object.entries({ ...nodeEnv, WITNESSES: witnesses }).map(([name, text]) => ({ name, value: text }));
   return ExecutorInfo.fromPartial({

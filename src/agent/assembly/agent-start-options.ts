@@ -1,9 +1,9 @@
 import { hostname } from "node:os";
-import type { DoorSecurity, TlsMaterial } from "../../ports/door-security.ts";
+import type { ServerSecurity, TlsMaterial } from "../../ports/door-security.ts";
 import type { RevocationsFile } from "../../checkpoint/revocations-file.ts";
 import { resolve } from "node:path";
 import { MesarchError } from "../../base/errors.ts";
-import type { PortBounds } from "../../agent/port-watch.ts";
+import type { PortWatchSettings } from "../../agent/port-watch.ts";
 import type { Isolation } from "../../agent/run-container.ts";
 import { DEFAULT_PLUGINS } from "../../model/networks.ts";
 import { detectResources, processesPerTask } from "../../containers/host/detect-resources.ts";
@@ -25,7 +25,7 @@ import { hostOf } from "../../model/host-port.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import type { NetworksOptions } from "../../networks/networks.ts";
 import type { AgentInfo, DomainInfo, Flag, VersionInfo } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { WantedPort } from "../../http/open-on-port.ts";
+import type { PortRequest } from "../../http/open-on-port.ts";
 import { firstAddress } from "../../egress/own-address.ts";
 
 interface FetcherSettings extends Pick<SandboxFetcherOptions, "stallMs" | "frameworksHome" | "hadoopHome"> {
@@ -38,7 +38,7 @@ type ImageSettings = Pick<
 >;
 
 export interface AgentSecurity extends Disposable {
-  readonly door: DoorSecurity;
+  readonly server: ServerSecurity;
   /** Undefined if connections do not use TLS. */
   readonly material: (() => TlsMaterial | undefined) | undefined;
   /** Undefined if the daemon accepts neither certificates nor cluster tokens. */
@@ -52,7 +52,7 @@ export interface AgentOptions {
   /** If absent, connections use neither TLS nor authentication. */
   readonly security?: AgentSecurity | undefined;
   /** Records changes and denied requests. If absent, nothing is audited. */
-  readonly audit?: DoorSecurity["audit"];
+  readonly audit?: ServerSecurity["audit"];
   /** Whether `security` accepts JWTs without checking their issuer. */
   readonly acceptsAnyIssuer?: boolean;
   /** The authorization policy. Default: permissions depend on the kind of caller. */
@@ -97,7 +97,7 @@ export interface AgentOptions {
    * For the `network/ports` isolator: how often listening ports are scanned, and whether a task that listens on a port not allocated
    * to it is killed. Default: every 30 s, not enforced.
    */
-  readonly ports?: PortBounds;
+  readonly ports?: PortWatchSettings;
   /** Settings of the URI fetcher. Default: a 2 GiB cache, an idle timeout of one minute, and no base directory for relative paths. */
   readonly fetcher?: Partial<FetcherSettings>;
   /** The parent cgroup of the tasks' cgroups, if the host allows it. An explicit undefined disables cgroups. Default "mesarch". */
@@ -132,7 +132,7 @@ export interface AgentOptions {
 /** Validated options, with defaults applied. */
 export interface CompiledAgentOptions {
   readonly security: AgentSecurity | undefined;
-  readonly audit: DoorSecurity["audit"];
+  readonly audit: ServerSecurity["audit"];
   readonly acceptsAnyIssuer: boolean;
   readonly policy: Policy;
   readonly masters: readonly string[];
@@ -142,7 +142,7 @@ export interface CompiledAgentOptions {
   readonly listen: string;
   readonly port: number;
   /** Undefined if the HTTP API is disabled. */
-  readonly http: WantedPort | undefined;
+  readonly http: PortRequest | undefined;
   readonly executorSocket: string | undefined;
   readonly resources: Resources;
   /** Undefined if the agent offers no GPUs. */
@@ -154,7 +154,7 @@ export interface CompiledAgentOptions {
   readonly logs: LogBounds;
   readonly disk: DiskBounds;
   readonly diskLimits: DiskLimitsChoice;
-  readonly ports: PortBounds | undefined;
+  readonly ports: PortWatchSettings | undefined;
   readonly fetcher: FetcherSettings;
   readonly controlGroup: string | undefined;
   readonly isolation: Isolation;

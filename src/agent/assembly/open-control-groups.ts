@@ -27,7 +27,7 @@ export async function openControlGroups(options: CompiledAgentOptions, scope: Sc
   }
   if (controlGroup === undefined) return undefined;
   const onProblem = (error: unknown): void => log.warn("control groups for tasks cannot be created", { error });
-  const shared = { cpus, keptMemoryBytes: memoryBytes, givesDevices: gpus?.areThere === true, unit };
+  const shared = { cpus, keptMemoryBytes: memoryBytes, givesDevices: gpus?.hasDevices === true, unit };
   return ControlGroups.open(controlGroup, undefined, onProblem, commonLimits, shared);
 }
 

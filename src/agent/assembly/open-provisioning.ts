@@ -35,7 +35,7 @@ export async function openProvisioning(
         freeShare: options.diskFreeShare,
         onProgress: (image, line) => log.info(`container image ${line}`, { image }),
         onPulled: (durationMs) => activity.pullTimes.add(durationMs),
-        onProblem: (error) => log.warn("cannot remove unused images", { error }),
+        onPruneError: (error) => log.warn("cannot remove unused images", { error }),
       }),
     ));
   const networks = openNetworks({ ...options.networks, directory: paths.networks });

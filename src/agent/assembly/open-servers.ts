@@ -3,9 +3,9 @@ import { withRevocations } from "../../agent/revocation-links.ts";
 import type { AgentAccess } from "../../api/agent-access.ts";
 import { OwnProcess } from "../../api/own-process.ts";
 import { AgentAuthorities } from "../../checkpoint/agent-authorities.ts";
-import { keepPort, readKeptPort } from "../../checkpoint/kept-port.ts";
+import { storePort, readStoredPort } from "../../checkpoint/kept-port.ts";
 import { SandboxLogs } from "../../checkpoint/sandbox-logs.ts";
-import { makeSocketPlace } from "../../checkpoint/socket-place.ts";
+import { prepareSocketPath } from "../../checkpoint/socket-place.ts";
 import { GrpcMasterDialer } from "../../grpc/agent-link.ts";
 import { openAgentDoor } from "../../grpc/agent-operator-door.ts";
 import { openAgentHttp, openExecutorSocket } from "../../http/agent-door.ts";
@@ -14,9 +14,9 @@ import type { HttpServer } from "../../http/server.ts";
 import { audited } from "../../identity/audit-log.ts";
 import { identityCredentials } from "../../identity/channel-credentials.ts";
 import type { ExecutorTokens } from "../../identity/executor-tokens.ts";
-import { isKnownAsAgent } from "../../identity/known-as-agent.ts";
+import { isTrustedAsAgent } from "../../identity/known-as-agent.ts";
 import type { HostPort } from "../../model/host-port.ts";
-import type { Presented } from "../../ports/door-security.ts";
+import type { PresentedCredentials } from "../../ports/door-security.ts";
 import type { MasterDialer } from "../../ports/master-links.ts";
 import type { Assembly } from "./assembly.ts";
 
@@ -24,7 +24,7 @@ import type { Assembly } from "./assembly.ts";
 export async function openGrpcServer({ options, paths, scope, clock, log, agent }: Assembly, access: AgentAccess): Promise<number> {
   const logs = new SandboxLogs({ sandbox: (id) => paths.sandbox(agent.runOf(id)), mayStillWrite: agent.mayStillWrite, clock });
   const drills = options.allowDrills ? new OwnProcess(log) : undefined;
-  const security = audited(options.security?.door, options.audit);
+  const security = audited(options.security?.server, options.audit);
   const server = await scope.start(() => openAgentDoor({ host: options.listen, port: options.port, logs, drills, access, security }));
   return server.port;
 }
@@ -37,9 +37,9 @@ export async function openHttpServers(
 ): Promise<number | undefined> {
   const { security } = options;
   const httpSecurity = security && {
-    ...security.door,
+    ...security.server,
     isNeighbour: agent.hasAddress,
-    callerOf: (presented: Presented) => executorTokens?.grantOf(presented.authorization) ?? security.door.callerOf(presented),
+    callerOf: (presented: PresentedCredentials) => executorTokens?.grantOf(presented.authorization) ?? security.server.callerOf(presented),
   };
   const openHttp = (listen: HostPort): Promise<HttpServer> =>
     openAgentHttp({
@@ -50,14 +50,14 @@ export async function openHttpServers(
       facts: (caller, path) => access.factsFor(caller, path),
       executors: agent.executors,
     });
-  const http = options.http && (await openOnPort({ ...options.http, before: await readKeptPort(paths.httpPort) }, openHttp, log));
+  const http = options.http && (await openOnPort({ ...options.http, previousPort: await readStoredPort(paths.httpPort) }, openHttp, log));
   if (http !== undefined && options.http?.isPortFixed === false) {
-    await keepPort(paths.httpPort, http.port).catch((error: unknown) => log.warn("cannot save the HTTP API port for the next start", { error }));
+    await storePort(paths.httpPort, http.port).catch((error: unknown) => log.warn("cannot save the HTTP API port for the next start", { error }));
   }
   if (http !== undefined) scope.defer(() => http.close());
   const { executorSocket } = options;
   if (executorSocket !== undefined) {
-    await makeSocketPlace(executorSocket);
+    await prepareSocketPath(executorSocket);
     const socket = await openExecutorSocket(executorSocket, { log, security: audited(httpSecurity, options.audit), executors: agent.executors });
     scope.defer(() => socket.close());
   }
@@ -81,7 +81,7 @@ export function openDialer({ options: { security }, scope, log, agent }: Assembl
 export function executorAuthorities({ options, paths, clock, log, agent }: Assembly, httpPort: number | undefined): AgentAuthorities {
   return new AgentAuthorities({
     material: () => options.security?.material?.(),
-    isKnownBy: async (ca) => httpPort !== undefined && isKnownAsAgent({ host: options.ip, port: httpPort }, ca),
+    isKnownBy: async (ca) => httpPort !== undefined && isTrustedAsAgent({ host: options.ip, port: httpPort }, ca),
     sandboxes: () => agent.runningExecutors().map((runId) => paths.sandbox(runId)),
     clock,
     onProblem: (sandbox, error) => log.warn("cannot write the agent's CA certificates to an executor's sandbox; retrying", { sandbox, error }),

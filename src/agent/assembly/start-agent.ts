@@ -22,7 +22,7 @@ import type { MasterDialer } from "../../ports/master-links.ts";
 import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { AgentPorts } from "../agent.ts";
-import type { OwnFacts } from "../mesos-report.ts";
+import type { AgentProcessInfo } from "../mesos-report.ts";
 import { AgentReference } from "./agent-reference.ts";
 import { type AgentOptions, compileAgentOptions, type CompiledAgentOptions } from "./agent-start-options.ts";
 import type { Assembly } from "./assembly.ts";
@@ -116,7 +116,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     incarnation: { starts: checkpoint.starts, nonce: random.hex(8) },
     givesTokens: executorTokens !== undefined,
   };
-  const mesos: OwnFacts = {
+  const mesos: AgentProcessInfo = {
     activity,
     images,
     flags: httpPort === undefined ? options.flags : [...options.flags, { name: "port", value: String(httpPort) }],
@@ -126,7 +126,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     logFile: options.logFile,
     sandboxes: mesosPaths,
     sandboxKeepMs: options.sandboxKeepMs,
-    ownerOfForgotten: owners && ((runId) => owners.find(runId)),
+    ownerOfRemovedRun: owners && ((runId) => owners.find(runId)),
     launched: options.allowExec ? nested : undefined,
   };
   const ports: AgentPorts = {
@@ -144,7 +144,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     mesos,
     portBounds: options.ports,
     acceptsAnyIssuer: options.acceptsAnyIssuer,
-    introduceTo: (sandbox) => authorities.give(sandbox),
+    introduceTo: (sandbox) => authorities.install(sandbox),
     onRun: (runId, state) => nested?.taskChanged(runId, state),
     certificateDoubt: security?.doubts && (() => security.doubts!().join("; ")),
     executorToken: executorTokens && ((executor) => executorTokens.tokenOf(executor)),
@@ -152,7 +152,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const agent = await scope.start(() => Agent.start(settings, options.masters, ports));
   reference.agent = agent;
   activity.recoverySeconds = process.uptime();
-  scope.run((signal) => authorities.keep(signal));
+  scope.run((signal) => authorities.keepCurrent(signal));
   startFirewallWatch();
   nested?.begin();
   // When the agent stops by itself, its subsystems stop too. An agent that was marked gone first kills its nested containers.

@@ -2,14 +2,14 @@
 import { MesarchError } from "../../base/errors.ts";
 import { type Consumer, Shares } from "../../base/shares.ts";
 import { limits } from "../../model/limits.ts";
-import type { KeptContainer } from "./kept-container.ts";
+import type { ContainerRecord } from "./kept-container.ts";
 
 export class ContainerShares {
   readonly #shares = new Shares(limits.launchedContainers);
   readonly #byRun = new Map<string, Consumer>();
 
   /** Throws `exhausted` if the container exceeds its consumer's share. */
-  acquire(runId: string, container: KeptContainer): void {
+  acquire(runId: string, container: ContainerRecord): void {
     const consumer = consumerFor(runId, container);
     if (!this.#shares.tryAcquire(consumer)) {
       throw new MesarchError("exhausted", "this caller has used up its share of the containers and sessions launched on this agent", {
@@ -20,7 +20,7 @@ export class ContainerShares {
   }
 
   /** Counts a container that an earlier agent process launched, even past the share. */
-  restore(runId: string, container: KeptContainer): void {
+  restore(runId: string, container: ContainerRecord): void {
     const consumer = consumerFor(runId, container);
     this.#shares.acquire(consumer);
     this.#byRun.set(runId, consumer);
@@ -35,6 +35,6 @@ export class ContainerShares {
 }
 
 /** Without a known caller, a nested container counts for its outermost parent, and all standalone containers count together. */
-function consumerFor(runId: string, { consumer, root }: KeptContainer): Consumer {
+function consumerFor(runId: string, { consumer, root }: ContainerRecord): Consumer {
   return consumer ?? { key: root === runId ? "standalone" : `in ${root}`, tier: "open" };
 }

@@ -3,22 +3,22 @@ import { onAbort } from "../../async/abort.ts";
 import { MesarchError } from "../../base/errors.ts";
 import type { RunState } from "../../ports/containers.ts";
 import type { ContainerInput } from "../../ports/launched-containers.ts";
-import type { OpenRuns, RunOutput } from "../../ports/open-runs.ts";
-import type { KeptContainer } from "./kept-container.ts";
+import type { InteractiveRuns, RunOutput } from "../../ports/open-runs.ts";
+import type { ContainerRecord } from "./kept-container.ts";
 
 /** Mesos clients match on this message. */
 const NOT_ATTACHABLE = "I/O switchboard server was disabled for this container";
 
-export class Held {
+export class ContainerHandle {
   readonly runId: string;
-  #record: KeptContainer;
+  #record: ContainerRecord;
   /** Whether this is a task's container. */
   readonly isTask: boolean;
   /** Set when a task has ended: the unallocated ports for which the agent killed it. */
   takenPorts: readonly number[] | undefined;
   /** Whether the container has been sent SIGTERM. */
   isStopping = false;
-  readonly #streams: OpenRuns | undefined;
+  readonly #streams: InteractiveRuns | undefined;
   readonly #started = Promise.withResolvers<void>();
   /** Callers waiting for the container to end. A cancelled wait removes its entry, because the container can run indefinitely. */
   readonly #waiting = new Set<() => void>();
@@ -27,31 +27,31 @@ export class Held {
   #state: RunState = { kind: "starting" };
   #hasWriter = false;
 
-  constructor(runId: string, record: KeptContainer, streams: OpenRuns | undefined, isTask = false) {
+  constructor(runId: string, record: ContainerRecord, streams: InteractiveRuns | undefined, isTask = false) {
     this.runId = runId;
     this.#record = record;
     this.isTask = isTask;
     this.#streams = streams;
   }
 
-  get kept(): KeptContainer {
+  get record(): ContainerRecord {
     return this.#record;
   }
 
   get name(): string {
-    return this.kept.name;
+    return this.record.name;
   }
 
   get hasTerminal(): boolean {
-    return this.kept.hasTerminal;
+    return this.record.hasTerminal;
   }
 
   get isNested(): boolean {
-    return this.kept.name.includes(".");
+    return this.record.name.includes(".");
   }
 
-  get isOver(): boolean {
-    return isOver(this.#state);
+  get hasEnded(): boolean {
+    return isFinalRunState(this.#state);
   }
 
   get pid(): number | undefined {
@@ -63,15 +63,15 @@ export class Held {
     return this.#started.promise;
   }
 
-  get streams(): OpenRuns {
+  get streams(): InteractiveRuns {
     if (this.#streams === undefined) throw new MesarchError("unavailable", NOT_ATTACHABLE);
     return this.#streams;
   }
 
-  is(state: RunState): void {
+  setState(state: RunState): void {
     this.#state = state;
     if (state.kind !== "starting") this.#started.resolve();
-    if (!isOver(state)) return;
+    if (!isFinalRunState(state)) return;
     // Many ended containers stay in memory, so drop the environment, which can be large.
     this.#record = { ...this.#record, environment: {} };
     for (const resolve of this.#waiting) resolve();
@@ -80,7 +80,7 @@ export class Held {
 
   /** Resolves with the final state, or with the current state if the signal fires first. */
   async ended(signal?: AbortSignal): Promise<RunState> {
-    if (this.isOver || signal?.aborted === true) return this.#state;
+    if (this.hasEnded || signal?.aborted === true) return this.#state;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#waiting.add(resolve);
     const stop = onAbort(signal, resolve);
@@ -91,9 +91,9 @@ export class Held {
   }
 
   /** Throws `unavailable` if the container has ended, or is not a session and has no terminal. */
-  mustBeOpen(): void {
-    if (this.isOver) throw new MesarchError("unavailable", `Container ${this.name} has ended`);
-    if (!this.hasTerminal && !this.kept.isSession) throw new MesarchError("unavailable", NOT_ATTACHABLE);
+  assertAttachable(): void {
+    if (this.hasEnded) throw new MesarchError("unavailable", `Container ${this.name} has ended`);
+    if (!this.hasTerminal && !this.record.isSession) throw new MesarchError("unavailable", NOT_ATTACHABLE);
   }
 
   async *output(signal: AbortSignal): AsyncGenerator<RunOutput, void> {
@@ -102,20 +102,20 @@ export class Held {
     try {
       yield* this.streams.output(this.runId, signal);
       // A session ends when its command exits, even if the command closed its output earlier.
-      if (this.kept.isSession) await this.ended(signal);
+      if (this.record.isSession) await this.ended(signal);
     } finally {
       this.#outputReaders.delete(promise);
       resolve();
     }
   }
 
-  async allSaid(signal: AbortSignal): Promise<void> {
+  async outputDrained(signal: AbortSignal): Promise<void> {
     await this.ended(signal);
     await Promise.all(this.#outputReaders);
   }
 
   async input(): Promise<ContainerInput> {
-    this.mustBeOpen();
+    this.assertAttachable();
     if (this.#hasWriter) throw new MesarchError("conflict", "Multiple input connections are not allowed");
     this.#hasWriter = true;
     if (!this.isTask) await this.started;
@@ -137,6 +137,6 @@ export class Held {
   }
 }
 
-export function isOver({ kind }: RunState): boolean {
+export function isFinalRunState({ kind }: RunState): boolean {
   return kind !== "absent" && kind !== "starting" && kind !== "running";
 }

@@ -3,7 +3,7 @@ import type { Consumer } from "../../base/shares.ts";
 import type { RunSpec, RunState } from "../../ports/containers.ts";
 import type { SandboxPlace } from "../../ports/sandboxes.ts";
 
-export interface KeptContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant"> {
+export interface ContainerRecord extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant"> {
   /** See `containerName`. */
   readonly name: string;
   /** The run whose control groups the container uses: its own, or that of its outermost ancestor. */
@@ -18,14 +18,14 @@ export interface KeptContainer extends Pick<RunSpec, "sandbox" | "environment" |
 }
 
 /** The record for a run that has no valid one. It is marked as a session, so that recovery kills the run. */
-export function unknown(runId: string): KeptContainer {
+export function placeholderRecord(runId: string): ContainerRecord {
   return { name: runId, root: runId, sandbox: "", environment: {}, hasTerminal: false, isSession: true };
 }
 
 /** Returns undefined if the text is not a valid record. */
-export function readKept(text: string | undefined): KeptContainer | undefined {
+export function parseContainerRecord(text: string | undefined): ContainerRecord | undefined {
   try {
-    const record = JSON.parse(text ?? "") as KeptContainer;
+    const record = JSON.parse(text ?? "") as ContainerRecord;
     return typeof record.name === "string" && typeof record.root === "string" ? record : undefined;
   } catch {
     return undefined;

@@ -14,15 +14,22 @@ import { splitUser } from "../../model/run-user.ts";
 import { valueOf } from "../../model/secrets.ts";
 import { SIGKILL, SIGTERM } from "../../model/signals.ts";
 import type { Containers, RunSpec, RunState } from "../../ports/containers.ts";
-import type { Fetcher, FetchOrder } from "../../ports/fetcher.ts";
-import type { ContainerEnd, ContainerInput, ContainerOrder, ContainerSeen, LaunchedContainers, Place } from "../../ports/launched-containers.ts";
-import type { OpenRuns, RunOutput } from "../../ports/open-runs.ts";
+import type { Fetcher, FetchRequest } from "../../ports/fetcher.ts";
+import type {
+  ContainerExit,
+  ContainerInput,
+  ContainerLaunchRequest,
+  ContainerSummary,
+  LaunchedContainers,
+  ContainerLocation,
+} from "../../ports/launched-containers.ts";
+import type { InteractiveRuns, RunOutput } from "../../ports/open-runs.ts";
 import type { LaunchedSandboxes } from "../../ports/sandboxes.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import { commandOf, limitsOf, terminalOf } from "../run-spec.ts";
 import { ContainerShares } from "./container-shares.ts";
-import { Held, isOver } from "./held.ts";
-import { type KeptContainer, readKept, unknown, waitStatus } from "./kept-container.ts";
+import { ContainerHandle, isFinalRunState } from "./held.ts";
+import { type ContainerRecord, parseContainerRecord, placeholderRecord, waitStatus } from "./kept-container.ts";
 
 /** The properties of a task's container that are needed to nest containers in it. */
 export interface TaskContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant" | "terminal"> {
@@ -38,9 +45,9 @@ export interface TaskContainer extends Pick<RunSpec, "sandbox" | "environment" |
 export interface NestedOptions {
   /** Separate from the `Containers` instance that runs tasks. */
   readonly containers: Containers;
-  readonly streams: OpenRuns;
+  readonly streams: InteractiveRuns;
   /** The streams of tasks. Undefined if they are not available. */
-  readonly taskStreams: OpenRuns | undefined;
+  readonly taskStreams: InteractiveRuns | undefined;
   /** Looks up a task's container by run id. */
   readonly taskOf: (runId: string) => TaskContainer | undefined;
   readonly sandboxes: LaunchedSandboxes;
@@ -60,7 +67,7 @@ const KILL_RETRY_MS = 1_000;
  * A container in a restricted task is restricted, too. The API has authorized the user that the request names, and only a caller that is
  * not bound by the task's grant can name root.
  */
-function nestedGrant(grant: RunGrant, { command: { user }, isBoundByGrant = false }: ContainerOrder): RunGrant | undefined {
+function nestedGrant(grant: RunGrant, { command: { user }, isBoundByGrant = false }: ContainerLaunchRequest): RunGrant | undefined {
   if (!user) return grant;
   if (isBoundByGrant) return { ...grant, users: [...grant.users, splitUser(user).name] };
   return ["root", "0"].includes(splitUser(user).name) ? undefined : { ...grant, users: [...grant.users, user] };
@@ -69,12 +76,12 @@ function nestedGrant(grant: RunGrant, { command: { user }, isBoundByGrant = fals
 export class NestedContainers implements LaunchedContainers {
   readonly #options: NestedOptions;
   /** Containers by name, in launch order. Includes ended containers until they are removed or evicted. */
-  readonly #byName = new Map<string, Held>();
-  readonly #byRun = new Map<string, Held>();
-  readonly #ended = new Set<Held>();
+  readonly #byName = new Map<string, ContainerHandle>();
+  readonly #byRun = new Map<string, ContainerHandle>();
+  readonly #ended = new Set<ContainerHandle>();
   readonly #shares = new ContainerShares();
   /** Aborts the fetch of each container that has not started yet. */
-  readonly #fetches = new Map<Held, AbortController>();
+  readonly #fetches = new Map<ContainerHandle, AbortController>();
   /** Set when the agent was marked gone. Launches are then rejected. */
   #isGone = false;
 
@@ -87,12 +94,14 @@ export class NestedContainers implements LaunchedContainers {
     const nested = new NestedContainers(options);
     const { containers, streams } = options;
     for (const runId of await containers.list()) {
-      const { kept: record } = nested.#register(new Held(runId, readKept(await streams.note(runId)) ?? unknown(runId), streams));
+      const { record } = nested.#register(
+        new ContainerHandle(runId, parseContainerRecord(await streams.note(runId)) ?? placeholderRecord(runId), streams),
+      );
       nested.#shares.restore(runId, record);
     }
     containers.watch((runId, state) => nested.#changed(runId, state));
     // Sessions that remain from an earlier process have lost their connection.
-    for (const handle of nested.#byRun.values()) if (handle.kept.isSession) void nested.#closeSession(handle);
+    for (const handle of nested.#byRun.values()) if (handle.record.isSession) void nested.#closeSession(handle);
     return nested;
   }
 
@@ -106,7 +115,7 @@ export class NestedContainers implements LaunchedContainers {
     const { clock, signal } = this.#options;
     this.#isGone = true;
     for (;;) {
-      const active = [...this.#byName.values()].filter((handle) => !handle.isTask && !handle.isOver);
+      const active = [...this.#byName.values()].filter((handle) => !handle.isTask && !handle.hasEnded);
       if (active.length === 0) return;
       for (const handle of active) void this.#terminate(handle);
       await Promise.race([Promise.all(active.map((handle) => handle.ended())), delay(KILL_RETRY_MS, signal, clock)]);
@@ -115,7 +124,7 @@ export class NestedContainers implements LaunchedContainers {
 
   /** Called for every task run, including runs without nested containers. */
   taskChanged(runId: string, state: RunState): void {
-    if (!isOver(state)) return;
+    if (!isFinalRunState(state)) return;
     const handle = this.#byName.get(runId) ?? this.#register(this.#createTaskHandle(runId));
     if (!handle.isTask) return;
     handle.takenPorts = this.#options.taskOf(runId)?.takenPorts;
@@ -132,22 +141,22 @@ export class NestedContainers implements LaunchedContainers {
     const name = this.#nameOf(fullName);
     const task = this.#options.taskOf(name);
     if (task !== undefined) return task.sandbox;
-    const { runId = "", kept: record } = this.#byName.get(name) ?? {};
+    const { runId = "", record } = this.#byName.get(name) ?? {};
     return this.#byRun.has(runId) && !record!.isSession ? record!.sandbox : undefined;
   }
 
-  async launch(request: ContainerOrder): Promise<boolean> {
+  async launch(request: ContainerLaunchRequest): Promise<boolean> {
     return (await this.#start(request, false)) !== undefined;
   }
 
-  async session(request: ContainerOrder, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
+  async session(request: ContainerLaunchRequest, signal: AbortSignal): Promise<AsyncIterable<RunOutput> | undefined> {
     const handle = await this.#start(request, true);
     if (handle === undefined) return undefined;
     onAbort(signal, () => void this.#closeSession(handle));
     return handle.output(signal);
   }
 
-  async wait(name: string, signal: AbortSignal): Promise<ContainerEnd> {
+  async wait(name: string, signal: AbortSignal): Promise<ContainerExit> {
     const handle = this.#find(name);
     const state = await handle.ended(signal);
     return { exitStatus: waitStatus(state, handle.hasTerminal), ...excessOf(state, handle.takenPorts) };
@@ -158,13 +167,13 @@ export class NestedContainers implements LaunchedContainers {
     const { members } = (handle.isTask && this.#options.taskOf(handle.runId)) || {};
     if (members !== undefined) return (await Promise.all(members.map((each) => this.kill(each, signal)))).includes(true);
     if (!handle.isTask && !this.#fetches.has(handle)) await handle.started;
-    return this.#abortFetch(handle) || (!handle.isOver && this.#signal(handle, signal));
+    return this.#abortFetch(handle) || (!handle.hasEnded && this.#signal(handle, signal));
   }
 
   /** The first SIGTERM begins a grace period that the caller ends with SIGKILL, so a server outlives the shell that started it. */
-  async #signal(handle: Held, signal: number): Promise<boolean> {
+  async #signal(handle: ContainerHandle, signal: number): Promise<boolean> {
     const { containers } = this.#options;
-    if (handle.isTask || handle.kept.isSession) return handle.streams.signal(handle.runId, signal);
+    if (handle.isTask || handle.record.isSession) return handle.streams.signal(handle.runId, signal);
     if (signal === SIGTERM && !handle.isStopping) {
       await containers.kill(handle.runId, MAX_GRACE_MS);
       handle.isStopping = true;
@@ -180,15 +189,15 @@ export class NestedContainers implements LaunchedContainers {
   async remove(name: string): Promise<void> {
     if (this.#isRemoved(this.#nameOf(name))) return;
     const handle = this.#find(name);
-    if (!handle.isOver) throw new MesarchError("conflict", `container ${name} has not ended yet`);
+    if (!handle.hasEnded) throw new MesarchError("conflict", `container ${name} has not ended yet`);
     if (handle.isTask) throw new MesarchError("refused", `container ${name} belongs to a task, and is removed by the agent`);
     void this.#forget(handle);
-    if (!handle.kept.isSession) await this.#options.sandboxes.remove(handle.runId, handle.kept.place);
+    if (!handle.record.isSession) await this.#options.sandboxes.remove(handle.runId, handle.record.place);
   }
 
-  async list(): Promise<ContainerSeen[]> {
+  async list(): Promise<ContainerSummary[]> {
     const { containers, clock } = this.#options;
-    const running = [...this.#byName.values()].filter((handle) => !handle.isTask && !handle.isOver);
+    const running = [...this.#byName.values()].filter((handle) => !handle.isTask && !handle.hasEnded);
     const used = await containers.usage?.(running.map(({ runId }) => runId));
     const about = { timestamp: clock.wall() / 1000, diskStatistics: [], netTrafficControlStatistics: [] };
     return running.map(({ runId, name, isNested, pid }) => {
@@ -203,37 +212,37 @@ export class NestedContainers implements LaunchedContainers {
 
   async output(name: string, signal: AbortSignal): Promise<AsyncIterable<RunOutput>> {
     const handle = this.#find(name);
-    handle.mustBeOpen();
+    handle.assertAttachable();
     return handle.output(signal);
   }
 
   async over(name: string, signal: AbortSignal): Promise<void> {
-    await this.#find(name).allSaid(signal);
+    await this.#find(name).outputDrained(signal);
   }
 
-  placeOf(fullName: string): Place {
+  placeOf(fullName: string): ContainerLocation {
     const name = this.#nameOf(fullName);
     const [root] = name.split(".");
     const handle = this.#byName.get(name);
     const isTask = this.#isTask(name);
     // A launch that reuses the name of an ended container does not inherit that container's user.
-    const active = handle?.isOver === true ? undefined : handle;
-    const { kept: record } = [active, this.#byName.get(parentName(name) ?? "")].find((each) => each?.isTask === false) ?? {};
+    const active = handle?.hasEnded === true ? undefined : handle;
+    const { record } = [active, this.#byName.get(parentName(name) ?? "")].find((each) => each?.isTask === false) ?? {};
     return { isKnown: isTask || handle !== undefined, isTask, task: this.#isTask(root!) ? root : undefined, user: record?.user };
   }
 
   taskOf(runId: string): string | undefined {
-    const root = this.#byRun.get(runId)?.kept.root;
+    const root = this.#byRun.get(runId)?.record.root;
     return root === undefined || root === runId ? undefined : root;
   }
 
   /** Resolves when the start has been requested. Resolves with undefined if the name belongs to a task or an active container. */
-  async #start(request: ContainerOrder, isSession: boolean): Promise<Held | undefined> {
+  async #start(request: ContainerLaunchRequest, isSession: boolean): Promise<ContainerHandle | undefined> {
     const { command, container } = request;
     if (this.#isGone) throw new MesarchError("unavailable", "this agent was marked gone by an operator, and no longer launches containers");
     const name = this.#nameOf(request.name);
     const previous = this.#byName.get(name);
-    const isTaken = previous !== undefined && (previous.isTask || !previous.isOver);
+    const isTaken = previous !== undefined && (previous.isTask || !previous.hasEnded);
     if (isTaken || this.#options.taskOf(name) !== undefined) return undefined;
     const { containers, streams, sandboxes, random } = this.#options;
     const parentId = parentName(name);
@@ -249,7 +258,7 @@ export class NestedContainers implements LaunchedContainers {
     const terminal = container?.ttyInfo && terminalOf(container.ttyInfo);
     const user = command.user || parent?.user;
     const grant = parent?.grant && nestedGrant(parent.grant, request);
-    const record: KeptContainer = {
+    const record: ContainerRecord = {
       name,
       root: parent?.root ?? runId,
       sandbox,
@@ -267,7 +276,7 @@ export class NestedContainers implements LaunchedContainers {
     };
     this.#shares.acquire(runId, record);
     const removal = previous && this.#forget(previous);
-    const handle = this.#register(new Held(runId, record, streams));
+    const handle = this.#register(new ContainerHandle(runId, record, streams));
     try {
       // Remove the old container first, so that a restarted agent finds at most one with this name.
       await removal;
@@ -294,7 +303,7 @@ export class NestedContainers implements LaunchedContainers {
     return handle;
   }
 
-  async #fetch(handle: Held, request: FetchOrder): Promise<void> {
+  async #fetch(handle: ContainerHandle, request: FetchRequest): Promise<void> {
     const fetch = new AbortController();
     this.#fetches.set(handle, fetch);
     using either = anySignal([fetch.signal, this.#options.signal]);
@@ -306,15 +315,15 @@ export class NestedContainers implements LaunchedContainers {
   }
 
   /** Aborts the container's fetch, so that it never starts. Returns false if no fetch is in progress. */
-  #abortFetch(handle: Held): boolean {
+  #abortFetch(handle: ContainerHandle): boolean {
     const fetch = this.#fetches.get(handle);
     fetch?.abort(new MesarchError("cancelled", `container ${handle.name} was killed before it was started`));
     return fetch !== undefined;
   }
 
-  #parent(name: string): KeptContainer {
+  #parent(name: string): ContainerRecord {
     const handle = this.#byName.get(name);
-    if (handle !== undefined && !handle.isTask && !handle.isOver) return handle.kept;
+    if (handle !== undefined && !handle.isTask && !handle.hasEnded) return handle.record;
     const task = this.#options.taskOf(name);
     if (task?.isRunning !== true) throw new MesarchError("invalid", `container ${name} is not running, so nothing can be launched in it`);
     if (task.members !== undefined) {
@@ -344,7 +353,7 @@ export class NestedContainers implements LaunchedContainers {
 
   #isRunning(name: string): boolean {
     const handle = this.#byName.get(name);
-    return handle === undefined || handle.isTask ? this.#options.taskOf(name)?.isRunning === true : !handle.isOver;
+    return handle === undefined || handle.isTask ? this.#options.taskOf(name)?.isRunning === true : !handle.hasEnded;
   }
 
   /** Strips the ancestors of a task from a name. Mesos nests a group's task in its executor's container, but here the task is a root. */
@@ -358,7 +367,7 @@ export class NestedContainers implements LaunchedContainers {
     return this.#byName.get(name)?.isTask === true || this.#options.taskOf(name) !== undefined;
   }
 
-  #find(fullName: string): Held {
+  #find(fullName: string): ContainerHandle {
     const name = this.#nameOf(fullName);
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
@@ -369,13 +378,13 @@ export class NestedContainers implements LaunchedContainers {
     return handle;
   }
 
-  #createTaskHandle(runId: string): Held {
+  #createTaskHandle(runId: string): ContainerHandle {
     const { taskOf, taskStreams } = this.#options;
     const hasTerminal = taskOf(runId)?.terminal !== undefined;
-    return new Held(runId, { name: runId, root: runId, sandbox: "", environment: {}, hasTerminal, isSession: false }, taskStreams, true);
+    return new ContainerHandle(runId, { name: runId, root: runId, sandbox: "", environment: {}, hasTerminal, isSession: false }, taskStreams, true);
   }
 
-  #register(handle: Held): Held {
+  #register(handle: ContainerHandle): ContainerHandle {
     this.#byName.set(handle.name, handle);
     if (!handle.isTask) this.#byRun.set(handle.runId, handle);
     return handle;
@@ -386,13 +395,13 @@ export class NestedContainers implements LaunchedContainers {
     if (handle === undefined) return;
     // The monitor died before it claimed the start mark, so the run will never start.
     if (state.kind === "absent") void this.#attempt(runId, () => this.#options.containers.cancel(runId));
-    else if (isOver(state)) this.#markEnded(handle, state);
-    else handle.is(state);
+    else if (isFinalRunState(state)) this.#markEnded(handle, state);
+    else handle.setState(state);
   }
 
-  #markEnded(handle: Held, state: RunState): void {
-    if (handle.isOver) return;
-    handle.is(state);
+  #markEnded(handle: ContainerHandle, state: RunState): void {
+    if (handle.hasEnded) return;
+    handle.setState(state);
     this.#ended.add(handle);
     this.#shares.release(handle.runId);
     for (const other of [...this.#byName.values()]) if (parentName(other.name) === handle.name) void this.#terminate(other);
@@ -402,21 +411,21 @@ export class NestedContainers implements LaunchedContainers {
     }
   }
 
-  async #terminate(handle: Held): Promise<void> {
-    if (this.#abortFetch(handle) || handle.isOver) return;
+  async #terminate(handle: ContainerHandle): Promise<void> {
+    if (this.#abortFetch(handle) || handle.hasEnded) return;
     await this.#attempt(handle.runId, () => this.#options.containers.kill(handle.runId, 0));
   }
 
-  async #closeSession(session: Held): Promise<void> {
+  async #closeSession(session: ContainerHandle): Promise<void> {
     await this.#terminate(session);
     await session.ended();
     await this.#removeFromDisk(session.runId);
   }
 
   /** Resolves when the run's marks have been removed from disk. */
-  #forget(handle: Held): Promise<void> {
+  #forget(handle: ContainerHandle): Promise<void> {
     // Wakes the callers that are waiting for a container that failed to start.
-    if (!handle.isOver) handle.is({ kind: "neverRan" });
+    if (!handle.hasEnded) handle.setState({ kind: "neverRan" });
     this.#byName.delete(handle.name);
     this.#byRun.delete(handle.runId);
     this.#ended.delete(handle);

@@ -3,15 +3,15 @@ import { type ErrorCode, toMesarchError } from "../../base/errors.ts";
 import type { Input } from "../../core/agent/input.ts";
 import type { RunSpec } from "../../ports/containers.ts";
 import type { NetworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { ContainerWish } from "../provisioner.ts";
-import type { Provided } from "../run-container.ts";
+import type { ContainerRequest } from "../provisioner.ts";
+import type { ProvisionedResources } from "../run-container.ts";
 
 /** What is known about a run between two steps. */
 export interface Preparation {
   readonly spec: RunSpec;
-  readonly wish: ContainerWish;
+  readonly containerRequest: ContainerRequest;
   /** The images and networks that earlier steps have provided. */
-  readonly provided?: Provided;
+  readonly provided?: ProvisionedResources;
   /** For the task's status. Absent if the run uses the host's network. */
   readonly networks?: readonly NetworkInfo[];
 }

@@ -13,7 +13,7 @@ export interface StepDependencies {
 
 export function preparationSteps({ fetcher, provisioner, limitDisk }: StepDependencies): readonly PreparationStep[] {
   const forContainers = (run: PreparationStep["run"]): PreparationStep => ({
-    run: (preparation, signal) => (provisioner.isNeededFor(preparation.wish) ? run(preparation, signal) : preparation),
+    run: (preparation, signal) => (provisioner.isNeededFor(preparation.containerRequest) ? run(preparation, signal) : preparation),
     failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason }),
   });
   return [
@@ -38,7 +38,7 @@ function limitSandbox(limitDisk: (runId: string) => Promise<void>): PreparationS
 function fetchUris(fetcher: Fetcher): PreparationStep {
   const fetch = async (preparation: Preparation, signal: AbortSignal): Promise<Preparation> => {
     const { runId, sandbox, user, grant } = preparation.spec;
-    const { command, container } = preparation.wish;
+    const { command, container } = preparation.containerRequest;
     // The user may exist only in the image. A restricted run must not borrow another account.
     const mayLackUser = grant === undefined && container !== undefined && imageOf(container) !== undefined;
     await fetcher.fetch(
@@ -48,7 +48,7 @@ function fetchUris(fetcher: Fetcher): PreparationStep {
     return preparation;
   };
   return {
-    run: (preparation, signal) => (preparation.wish.command.uris.length === 0 ? preparation : fetch(preparation, signal)),
+    run: (preparation, signal) => (preparation.containerRequest.command.uris.length === 0 ? preparation : fetch(preparation, signal)),
     failure: (runId, reason) => ({ kind: "fetchFailed", runId, reason }),
   };
 }

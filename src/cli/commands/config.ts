@@ -13,12 +13,12 @@ import type { Define } from "../commands.ts";
 import { readDockerConfig } from "../daemons/given-docker-config.ts";
 import { readToken } from "../security/join-token.ts";
 import { readEtcdTls } from "../daemons/etcd-access.ts";
-import { givenGuests, type GivenGuests } from "../security/given-guests.ts";
-import { givenJson } from "../daemons/given-json.ts";
-import { givenPolicy, type GivenPolicy } from "../security/given-policy.ts";
-import { givenTls, type GivenTls } from "../security/given-tls.ts";
+import { loadExternalAuth, type ExternalAuthOptions } from "../security/given-guests.ts";
+import { loadJsonOption } from "../daemons/given-json.ts";
+import { loadPolicy, type PolicyOptions } from "../security/given-policy.ts";
+import { loadTlsFiles, type TlsFileOptions } from "../security/given-tls.ts";
 import { configFile } from "../options.ts";
-import type { Reader } from "../daemons/read-again.ts";
+import type { ReloadContext } from "../daemons/read-again.ts";
 import { pathProblems } from "../daemons/written-paths.ts";
 import { readZooKeeper, readZooKeeperTls } from "../daemons/zookeeper-access.ts";
 
@@ -34,20 +34,20 @@ interface Daemon {
 }
 
 /** Once is enough here. */
-const reader: Reader = { log: { info: () => {}, warn: () => {} }, onHangup: () => {}, clock: { ...backgroundClock, after: () => () => {} } };
+const reader: ReloadContext = { log: { info: () => {}, warn: () => {} }, onHangup: () => {}, clock: { ...backgroundClock, after: () => () => {} } };
 
 /** Nobody is asked for keys of others: their server may be reached from elsewhere only. */
-function securityReadings(config: GivenPolicy & GivenTls & GivenGuests): Reading[] {
+function securityReadings(config: PolicyOptions & TlsFileOptions & ExternalAuthOptions): Reading[] {
   const { acls, tlsCert, credentials, httpCredentials, jwtClaimRules } = config;
   return [
-    [acls, () => givenPolicy({ acls }, reader)],
+    [acls, () => loadPolicy({ acls }, reader)],
     [
       /^https?:/.test(config.jwtKeys ?? "") ? undefined : config.jwtKeys,
-      async () => (await givenGuests({ jwtKeys: config.jwtKeys }, reader))?.[Symbol.dispose](),
+      async () => (await loadExternalAuth({ jwtKeys: config.jwtKeys }, reader))?.[Symbol.dispose](),
     ],
-    [tlsCert, () => givenTls(config, reader)],
-    [credentials ?? httpCredentials, () => givenGuests({ credentials, httpCredentials }, reader)],
-    [jwtClaimRules, () => givenJson("jwt-claim-rules", jwtClaimRules!, readClaimRules)],
+    [tlsCert, () => loadTlsFiles(config, reader)],
+    [credentials ?? httpCredentials, () => loadExternalAuth({ credentials, httpCredentials }, reader)],
+    [jwtClaimRules, () => loadJsonOption("jwt-claim-rules", jwtClaimRules!, readClaimRules)],
   ];
 }
 
@@ -58,8 +58,8 @@ const daemons: Readonly<Record<string, Daemon>> = {
     readings: (config: MasterConfig) => [
       ...securityReadings(config),
       [config.authorityKey, async () => (await import("../security/master-security.ts")).readAuthorityKey(config.authorityKey!)],
-      [config.taskPrivileges, () => givenPolicy({ taskPrivileges: config.taskPrivileges }, reader)],
-      [config.rateLimits, () => givenJson("rate-limits", config.rateLimits!, readRateLimits)],
+      [config.taskPrivileges, () => loadPolicy({ taskPrivileges: config.taskPrivileges }, reader)],
+      [config.rateLimits, () => loadJsonOption("rate-limits", config.rateLimits!, readRateLimits)],
     ],
     here: async (config: MasterConfig) => {
       const zooKeeper = config.zk === undefined ? undefined : await readZooKeeper(config.zk);

@@ -10,7 +10,7 @@ import type { Define } from "../commands.ts";
 import { Exit } from "../exit-codes.ts";
 import { findAgent, findFramework } from "../find.ts";
 import { stopSignal, writeOn } from "../io.ts";
-import { attachTo, execIn, placeOf } from "../task/task-session.ts";
+import { attachTo, execIn, locateTask } from "../task/task-session.ts";
 import { parseTail, startOf } from "../task/tail.ts";
 import { showStats, TaskStats } from "../task/task-stats.ts";
 import { taskRow, tasks } from "../output/views.ts";
@@ -155,7 +155,7 @@ the command's. The command is terminated when the task, the task's agent or this
         }
         const words = first === "--" ? given.slice(1) : given;
         if (isBlank(words)) throw new UsageError("the command is empty (was a variable not set?)");
-        throw new Exit(await execIn(await placeOf(operator, id), (address) => operator.containersAt(address), { words, interactive, tty }, io));
+        throw new Exit(await execIn(await locateTask(operator, id), (address) => operator.containersAt(address), { argv: words, interactive, tty }, io));
       }),
     );
 
@@ -165,7 +165,7 @@ the command's. The command is terminated when the task, the task's agent or this
     .addHelpText("after", "\nCtrl-P Ctrl-Q detaches and leaves the task running. Otherwise the exit code is the task's.")
     .action((id: string, { stdin }: { stdin: boolean }) =>
       withClient(attach, io, async ({ operator }) => {
-        throw new Exit(await attachTo(await placeOf(operator, id), (address) => operator.containersAt(address), stdin, io));
+        throw new Exit(await attachTo(await locateTask(operator, id), (address) => operator.containersAt(address), stdin, io));
       }),
     );
 };

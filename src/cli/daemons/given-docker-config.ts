@@ -3,12 +3,12 @@ import { existsSync } from "node:fs";
 import { ConfigError } from "../../config/compile.ts";
 import { type DockerConfig, checkDockerConfig } from "../../images/docker-config.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import { givenJson, pathOf } from "./given-json.ts";
+import { loadJsonOption, optionPath } from "./given-json.ts";
 
 /** Rejects with `ConfigError`. */
 export async function readDockerConfig(given: string): Promise<DockerConfig> {
-  const { text, warnings } = await givenJson("docker-config", given, checkDockerConfig, { isSecret: true });
-  return { text, warnings: warnings.map((warning) => `docker-config: ${given.startsWith("{") ? "" : `${pathOf(given)}: `}${warning}`) };
+  const { text, warnings } = await loadJsonOption("docker-config", given, checkDockerConfig, { isSecret: true });
+  return { text, warnings: warnings.map((warning) => `docker-config: ${given.startsWith("{") ? "" : `${optionPath(given)}: `}${warning}`) };
 }
 
 /**
@@ -33,7 +33,7 @@ export async function givenDockerConfig(given: string, log: Pick<Logger, "warn">
       return last;
     }
   };
-  if (given.startsWith("{") || existsSync(pathOf(given))) await read();
-  else warn([`docker-config: ${pathOf(given)} cannot be read, so images are pulled without its credentials until it exists`]);
+  if (given.startsWith("{") || existsSync(optionPath(given))) await read();
+  else warn([`docker-config: ${optionPath(given)} cannot be read, so images are pulled without its credentials until it exists`]);
   return read;
 }

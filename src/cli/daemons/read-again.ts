@@ -5,15 +5,15 @@ import { ConfigError } from "../../config/compile.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { DaemonSignals } from "../io.ts";
 
-export const LOOK_MS = 10_000;
+export const RELOAD_INTERVAL_MS = 10_000;
 
 /** The facilities of the daemon that reloading needs. */
-export interface Reader extends Pick<DaemonSignals, "onHangup"> {
+export interface ReloadContext extends Pick<DaemonSignals, "onHangup"> {
   readonly log: Pick<Logger, "info" | "warn">;
   readonly clock?: Clock;
 }
 
-export interface Renewable<T> {
+export interface ReloadableFiles<T> {
   /** Describes the files in log messages. Must be a plural noun phrase. */
   readonly what: string;
   /** Rejects with a message for the operator if the files are unusable. */
@@ -24,9 +24,9 @@ export interface Renewable<T> {
 }
 
 /** Returns a getter for the latest valid value. Rejects if the first `read` does; later failures are only logged. */
-export async function readAgain<T>(
-  { what, read, known, onChange }: Renewable<T>,
-  { log, onHangup, clock = backgroundClock }: Reader,
+export async function watchFiles<T>(
+  { what, read, known, onChange }: ReloadableFiles<T>,
+  { log, onHangup, clock = backgroundClock }: ReloadContext,
 ): Promise<() => T> {
   let current = known ?? (await read());
   let lastWarning = "";
@@ -47,7 +47,7 @@ export async function readAgain<T>(
   // Reloads are serialized, so that an older read cannot overwrite a newer one.
   let last = Promise.resolve();
   const enqueueReload = (): Promise<void> => (last = last.then(reload));
-  const schedule = (): void => void clock.after(LOOK_MS, () => void enqueueReload().then(schedule));
+  const schedule = (): void => void clock.after(RELOAD_INTERVAL_MS, () => void enqueueReload().then(schedule));
   schedule();
   onHangup(() => void enqueueReload());
   return () => current;

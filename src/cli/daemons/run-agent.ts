@@ -3,15 +3,15 @@ import { startAgent } from "../../agent/assembly/start-agent.ts";
 import type { AgentConfig } from "../../config/agent-options.ts";
 import { mesosAgentFlags } from "../../config/mesos-flags.ts";
 import { agentSecurity } from "../security/agent-security.ts";
-import { givenPolicy } from "../security/given-policy.ts";
+import { loadPolicy } from "../security/given-policy.ts";
 import { MesarchError } from "../../base/errors.ts";
 import { createLogger } from "../../telemetry/logs/logger.ts";
 import { startTelemetry } from "../../telemetry/start.ts";
 import { domainOf } from "../../model/domains.ts";
 import type { DaemonSignals } from "../io.ts";
-import { openAuditLog, tellRefusals } from "../../identity/audit-log.ts";
+import { openAuditLog, logDenials } from "../../identity/audit-log.ts";
 import { jwtWarning } from "../security/jwt-verifier.ts";
-import { tellOpenness } from "../security/openness.ts";
+import { reportExposure } from "../security/openness.ts";
 import { givenDockerConfig } from "./given-docker-config.ts";
 import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
 import { buildInfo, version } from "../version.ts";
@@ -29,13 +29,13 @@ export async function runAgent(config: AgentConfig, { signal, onHangup }: Omit<D
   await using telemetry = await startTelemetry({ role: "agent", version: version(), name: config.hostname, instance, log });
   const reloadContext = { log, onHangup };
   using security = await agentSecurity(config, reloadContext);
-  tellOpenness("agent", config, log, telemetry);
+  reportExposure("agent", config, log, telemetry);
   await using agent = await startAgent(
     {
       security,
       acceptsAnyIssuer: jwtWarning(config) !== undefined,
-      audit: tellRefusals(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup)),
-      policy: await givenPolicy(config, reloadContext),
+      audit: logDenials(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup)),
+      policy: await loadPolicy(config, reloadContext),
       masters: config.masters,
       workDirectory: config.workDir,
       hostname: config.hostname,

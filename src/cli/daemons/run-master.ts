@@ -4,7 +4,7 @@ import type { MasterConfig } from "../../config/master-options.ts";
 import { mesosFlags } from "../../config/mesos-flags.ts";
 import { defaultSuspicionSettings } from "../../core/election/suspicion.ts";
 import { defaultMasterSettings } from "../../core/master/step/settings.ts";
-import { expiryDoubts, validities } from "../../etcd/expiry.ts";
+import { expiryWarnings, validities } from "../../etcd/expiry.ts";
 import type { EtcdTls } from "../../etcd/options.ts";
 import { AttachedFiles } from "../../files/attached-files.ts";
 import type { OwnFacts } from "../../master/reporting/mesos-report.ts";
@@ -18,14 +18,14 @@ import { createLogger, type Logger } from "../../telemetry/logs/logger.ts";
 import { startTelemetry } from "../../telemetry/start.ts";
 import { masterSecurity } from "../security/master-security.ts";
 import { etcdAccess } from "./etcd-access.ts";
-import { givenJson } from "./given-json.ts";
-import { givenPolicy } from "../security/given-policy.ts";
-import { openAuditLog, tellRefusals } from "../../identity/audit-log.ts";
+import { loadJsonOption } from "./given-json.ts";
+import { loadPolicy } from "../security/given-policy.ts";
+import { openAuditLog, logDenials } from "../../identity/audit-log.ts";
 import type { DaemonSignals } from "../io.ts";
 import { jwtWarning } from "../security/jwt-verifier.ts";
-import { tellOpenness } from "../security/openness.ts";
+import { reportExposure } from "../security/openness.ts";
 import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
-import { readAgain, type Reader } from "./read-again.ts";
+import { watchFiles, type ReloadContext } from "./read-again.ts";
 import { type MasterProcessOptions, startMaster } from "../../master/assembly/start-master.ts";
 import { buildInfo, version } from "../version.ts";
 import { zooKeeperAccess } from "./zookeeper-access.ts";
@@ -42,36 +42,36 @@ export async function runMaster(config: MasterConfig, { signal, onHangup }: Omit
     ...(config.logFile === undefined ? {} : { file: config.logFile, onRotation: onHangup }),
   });
   await using telemetry = await startTelemetry({ role: "master", version: version(), name: config.name, log });
-  const open = tellOpenness("master", config, log, telemetry);
+  const open = reportExposure("master", config, log, telemetry);
   if (config.requireSecurity && config.etcdCert === undefined)
     log.warn("this master connects to etcd without a client certificate: any process that reaches etcd, such as a task, can take over the cluster");
-  const audit = tellRefusals(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup));
+  const audit = logDenials(log, config.auditLog === undefined ? undefined : openAuditLog(config.auditLog, log, onHangup));
   const reloadContext = { log, onHangup };
   const configured = await processOptions(config, reloadContext);
   let { zooKeeper } = configured;
-  const warnings = (): readonly string[] => [...(configured.security?.doubts?.() ?? []), ...(zooKeeper?.tls ? expiryDoubts(validities(zooKeeper.tls, "zk"), Date.now()) : [])];
+  const warnings = (): readonly string[] => [...(configured.security?.doubts?.() ?? []), ...(zooKeeper?.tls ? expiryWarnings(validities(zooKeeper.tls, "zk"), Date.now()) : [])];
   const options = { ...configured, audit, master: { ...configured.master, open, doubts: warnings, jwtWarning: jwtWarning(config) } };
   const onStoreError = (error: StoreUnavailable): void => log.debug("etcd", { error });
   const running = await startMaster({ ...options, etcd: { ...options.etcd, onTrouble: onStoreError, onDoubt: (warning) => log.warn(warning) } }, telemetry);
   const { tls: known } = options.etcd;
   if (known !== undefined) {
     const read = async (): Promise<EtcdTls> => (await etcdAccess(config)).tls!;
-    await readAgain({ what: "the certificates for etcd", read, known, onChange: (tls) => running.renewTls(tls) }, reloadContext);
+    await watchFiles({ what: "the certificates for etcd", read, known, onChange: (tls) => running.renewTls(tls) }, reloadContext);
   }
   if (zooKeeper !== undefined) {
     const read = async (): Promise<ZooKeeperAccess> => (await zooKeeperAccess(config))!;
     const onChange = (changed: ZooKeeperAccess): void => running.publishAt((zooKeeper = changed));
-    await readAgain({ what: "the servers, credentials and certificates for ZooKeeper", read, known: zooKeeper, onChange }, reloadContext);
+    await watchFiles({ what: "the servers, credentials and certificates for ZooKeeper", read, known: zooKeeper, onChange }, reloadContext);
   }
   const { rateLimits } = options.master;
   if (rateLimits !== undefined) {
     const onChange = (rates: RateLimits): void => running.master.schedulers.changeRates(rates);
-    await readAgain({ what: "the rate limits", read: () => rateLimitsOf(config.rateLimits!), known: rateLimits, onChange }, reloadContext);
+    await watchFiles({ what: "the rate limits", read: () => rateLimitsOf(config.rateLimits!), known: rateLimits, onChange }, reloadContext);
   }
   log.info("master up", { address: running.address, http: running.httpPort, etcd: config.etcdEndpoints });
   const isReached = (): boolean => running.master.views.view.clusterId !== "";
-  void warnUntilEtcdResponds(isReached, () => running.etcdTroubles.members("does not answer"), log, signal);
-  void running.whoElseAnswers(signal).then((other) => {
+  void warnUntilEtcdResponds(isReached, () => running.etcdErrors.members("does not answer"), log, signal);
+  void running.probeAdvertisedAddress(signal).then((other) => {
     if (other !== undefined) log.warn(`this master advertises the address ${running.address}, but ${other}: set --advertise-host to an address that reaches it`);
   });
   const stopped = Promise.withResolvers<void>();
@@ -105,8 +105,8 @@ function httpOptions(config: MasterConfig): NonNullable<MasterProcessOptions["ht
   };
 }
 
-async function processOptions(config: MasterConfig, reloadContext: Reader): Promise<MasterProcessOptions> {
-  const policy = await givenPolicy(config, reloadContext);
+async function processOptions(config: MasterConfig, reloadContext: ReloadContext): Promise<MasterProcessOptions> {
+  const policy = await loadPolicy(config, reloadContext);
   return {
     security: await masterSecurity(config, policy, reloadContext),
     listen: hostPort(config.ip, config.grpcPort),
@@ -147,7 +147,7 @@ async function processOptions(config: MasterConfig, reloadContext: Reader): Prom
 }
 
 function rateLimitsOf(configured: string): Promise<RateLimits> {
-  return givenJson("rate-limits", configured, readRateLimits);
+  return loadJsonOption("rate-limits", configured, readRateLimits);
 }
 
 function ownFacts(config: MasterConfig): OwnFacts {

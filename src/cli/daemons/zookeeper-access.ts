@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { cleanText } from "../../base/clean-text.ts";
 import { fileTrouble } from "../../base/file-errors.ts";
-import { savedText } from "../../base/saved-text.ts";
+import { decodeTextFile } from "../../base/saved-text.ts";
 import { valueLines } from "../../base/value-lines.ts";
 import { ConfigError } from "../../config/compile.ts";
 import { NO_VALUE } from "../../config/file.ts";
@@ -33,7 +33,7 @@ export async function readZooKeeper(zk: string): Promise<Checked<ZooKeeperUrl>> 
     path === undefined
       ? readZooKeeperUrl(zk)
       : await readFile(path)
-          .then(savedText)
+          .then(decodeTextFile)
           .then(urlInFile, (error: unknown) => refuse(fileTrouble(error)));
   return read.ok ? read : refuse(`zk: ${path === undefined ? "" : `${path} cannot be used: `}${read.error}`);
 }

@@ -6,22 +6,22 @@ import type { AgentConfig } from "../../config/agent-options.ts";
 import { expiryOf } from "../../etcd/expiry.ts";
 import { authentication, type ReadToken } from "../../identity/authentication.ts";
 import { certificatesOf, TokenReader } from "../../identity/authority.ts";
-import { KeptIdentity, loadEnrolment } from "../../identity/kept-identity.ts";
+import { StoredIdentity, loadEnrolment } from "../../identity/kept-identity.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
 import type { AgentSecurity } from "../../agent/assembly/agent-start-options.ts";
 import type { TlsMaterial } from "../../ports/door-security.ts";
-import { givenGuests } from "./given-guests.ts";
-import { doubtsOf, givenTls } from "./given-tls.ts";
+import { loadExternalAuth } from "./given-guests.ts";
+import { tlsExpiryWarnings, loadTlsFiles } from "./given-tls.ts";
 import { readToken } from "./join-token.ts";
-import type { Reader } from "../daemons/read-again.ts";
+import type { ReloadContext } from "../daemons/read-again.ts";
 import { RevocationsFile } from "../../checkpoint/revocations-file.ts";
 import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
 
 /** Returns undefined if neither TLS nor authentication is configured. Rejects with `ConfigError` if a file is unusable. */
-export async function agentSecurity(config: AgentConfig, reader: Reader): Promise<AgentSecurity | undefined> {
+export async function agentSecurity(config: AgentConfig, reader: ReloadContext): Promise<AgentSecurity | undefined> {
   const { requireSecurity: isRequired, workDir, masters } = config;
-  const configuredTls = await givenTls(config, reader);
-  const external = await givenGuests(config, reader);
+  const configuredTls = await loadTlsFiles(config, reader);
+  const external = await loadExternalAuth(config, reader);
   const { identity: path } = workPaths(workDir);
   const token =
     config.joinToken &&
@@ -40,11 +40,11 @@ export async function agentSecurity(config: AgentConfig, reader: Reader): Promis
     (usesStoredIdentity || (configuredTls ?? external) !== undefined) && loadJose(),
   ]);
   const stored = usesStoredIdentity
-    ? new KeptIdentity({ path, token, masters: () => masters, needsKeyIdentifiers: true, log: reader.log })
+    ? new StoredIdentity({ path, token, masters: () => masters, needsKeyIdentifiers: true, log: reader.log })
     : undefined;
   const material = configuredTls ?? stored?.material;
   if (material === undefined) {
-    if (!isRequired) return external && { ...external, door: { callerOf: authentication({ isRequired, ...external }) }, material: undefined };
+    if (!isRequired) return external && { ...external, server: { callerOf: authentication({ isRequired, ...external }) }, material: undefined };
     throw new ConfigError(["require-security needs join-token at the first start, or tls-cert, tls-key and tls-ca"]);
   }
   const tls = { material, isOptional: !isRequired, isPlainFromHere: true };
@@ -52,8 +52,8 @@ export async function agentSecurity(config: AgentConfig, reader: Reader): Promis
   return {
     material,
     revocations,
-    doubts: () => (configuredTls === undefined ? storedIdentityWarnings(stored!) : doubtsOf(configuredTls())),
-    door: {
+    doubts: () => (configuredTls === undefined ? storedIdentityWarnings(stored!) : tlsExpiryWarnings(configuredTls())),
+    server: {
       tls,
       callerOf: authentication({
         isRequired,
@@ -68,7 +68,7 @@ export async function agentSecurity(config: AgentConfig, reader: Reader): Promis
 }
 
 /** Warns if the stored certificate expires soon. It is renewed long before that, so renewal must have failed. */
-function storedIdentityWarnings({ identity }: KeptIdentity): string[] {
+function storedIdentityWarnings({ identity }: StoredIdentity): string[] {
   const expiry = identity && expiryOf({ from: identity.since, to: identity.until }, Date.now());
   return expiry === undefined ? [] : [`its certificate ${expiry}, and could not be renewed: see the agent's log`];
 }

@@ -27,17 +27,17 @@ export async function readClientTls(
     if (problem !== undefined) problems.push(`${prefix}-${option}: ${path} cannot be used: ${problem}`);
     return pem;
   };
-  const ca = await read("ca", files.ca, certificateTrouble);
+  const ca = await read("ca", files.ca, certificatePemError);
   if (files.cert === undefined || files.key === undefined) return { tls: { ca }, problems };
-  const certificate = await read("cert", files.cert, certificateTrouble);
-  const key = await read("key", files.key, keyTrouble);
+  const certificate = await read("cert", files.cert, certificatePemError);
+  const key = await read("key", files.key, keyPemError);
   if (problems.length === 0 && !new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))) {
     problems.push(`${prefix}-key: ${files.key} is not the key of the certificate in ${files.cert} (${prefix}-cert)`);
   }
   return { tls: { ca, certificate, key }, problems };
 }
 
-export function certificateTrouble(pem: Buffer): string | undefined {
+export function certificatePemError(pem: Buffer): string | undefined {
   const certificates = certificatesIn(pem);
   // Otherwise a truncated bundle would silently lose its last certificate.
   if (isTruncated(pem)) return TRUNCATED;
@@ -45,7 +45,7 @@ export function certificateTrouble(pem: Buffer): string | undefined {
   return certificates.every((each) => succeeds(() => new X509Certificate(each))) ? undefined : "it contains a damaged certificate";
 }
 
-export function keyTrouble(pem: Buffer): string | undefined {
+export function keyPemError(pem: Buffer): string | undefined {
   const text = pem.toString("latin1");
   if (isTruncated(pem)) return TRUNCATED;
   if (!text.includes("PRIVATE KEY-----")) return describeContent(pem);

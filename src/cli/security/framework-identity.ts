@@ -7,7 +7,7 @@ import type { SchedulerOptions } from "../../sdk/scheduler/scheduler.ts";
 
 const TOKEN_LIFETIME_MS = 60_000;
 
-export interface Wanted {
+export interface FrameworkIdentityRequest {
   readonly masters: readonly string[];
   /** Path of the user's identity file. */
   readonly identity: string | undefined;
@@ -17,7 +17,7 @@ export interface Wanted {
 }
 
 /** Returns undefined unless the user is an admin: other users either need no such certificate or may not obtain one. */
-export async function frameworkCredentials(operator: OperatorClient, request: Wanted): Promise<SchedulerOptions["credentials"]> {
+export async function frameworkCredentials(operator: OperatorClient, request: FrameworkIdentityRequest): Promise<SchedulerOptions["credentials"]> {
   const own = request.identity === undefined ? undefined : loadIdentity(request.identity);
   if (own?.grant?.kind !== "admin") return undefined;
   const grant = { kind: "framework", principal: own.grant.principal, roles: [request.role], users: [request.user ?? "root"] } as const;

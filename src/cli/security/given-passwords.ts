@@ -4,13 +4,13 @@ import { isStructured, parseJson } from "../../config/file.ts";
 import type { Credential } from "../../identity/authentication.ts";
 import { readCredentialLines, readCredentials } from "../../identity/guests.ts";
 import type { Checked } from "../../model/checked.ts";
-import { givenFile } from "../daemons/given-json.ts";
+import { loadFileOption } from "../daemons/given-json.ts";
 
 type Passwords = ReadonlyMap<string, Credential>;
 
 /** Rejects with `ConfigError`. */
 export async function readPasswords(option: string, given: string): Promise<Passwords> {
-  const read = await parsePasswords(await givenFile(option, given), given);
+  const read = await parsePasswords(await loadFileOption(option, given), given);
   if (!read.ok) throw new ConfigError([`${option}: ${given}: ${read.error}`]);
   return read.value;
 }

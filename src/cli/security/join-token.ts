@@ -4,7 +4,7 @@ import { cleanText } from "../../base/clean-text.ts";
 import { valueLines } from "../../base/value-lines.ts";
 import { ConfigError } from "../../config/compile.ts";
 import { NO_VALUE } from "../../config/file.ts";
-import { givenFile } from "../daemons/given-json.ts";
+import { loadFileOption } from "../daemons/given-json.ts";
 
 /** The compact form of a JWT. */
 const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]+$/;
@@ -18,7 +18,7 @@ export async function readToken(given: string): Promise<string> {
     throw new ConfigError([`join-token: is neither an existing file nor a token: ${REMEDY}`]);
   }
   const token = cleanText(
-    valueLines(await givenFile("join-token", given))
+    valueLines(await loadFileOption("join-token", given))
       .map(({ text }) => text)
       .join("\n"),
   );

@@ -4,8 +4,8 @@ import { ConfigError } from "../../config/compile.ts";
 import { ForeignTokens } from "../../identity/foreign-tokens.ts";
 import { readClaimRules } from "../../identity/jwt-claims.ts";
 import { fetchKeys } from "../../identity/key-server.ts";
-import { givenFile, givenJson } from "../daemons/given-json.ts";
-import { LOOK_MS, type Reader } from "../daemons/read-again.ts";
+import { loadFileOption, loadJsonOption } from "../daemons/given-json.ts";
+import { RELOAD_INTERVAL_MS, type ReloadContext } from "../daemons/read-again.ts";
 
 export interface JwtOptions {
   readonly jwtKeys?: string | undefined;
@@ -19,13 +19,13 @@ export interface JwtOptions {
 }
 
 /** Rejects with `ConfigError` if a file cannot be used. A key server that is down is only logged, and retried. */
-export async function startJwtVerifier(options: JwtOptions & { readonly jwtKeys: string }, { log, onHangup }: Reader): Promise<ForeignTokens> {
+export async function startJwtVerifier(options: JwtOptions & { readonly jwtKeys: string }, { log, onHangup }: ReloadContext): Promise<ForeignTokens> {
   const { jwtKeys, jwtKeysTokenFile, jwtClaimRules } = options;
   const isServer = /^https?:/.test(jwtKeys);
   await readBearerToken(jwtKeysTokenFile);
   const source = isServer
     ? { read: async () => fetchKeys(jwtKeys, { bearerToken: await readBearerToken(jwtKeysTokenFile) }) }
-    : { read: () => givenFile("jwt-keys", jwtKeys), refreshMs: LOOK_MS };
+    : { read: () => loadFileOption("jwt-keys", jwtKeys), refreshMs: RELOAD_INTERVAL_MS };
   const verifier = new ForeignTokens({
     ...source,
     issuers: options.jwtIssuer,
@@ -33,7 +33,7 @@ export async function startJwtVerifier(options: JwtOptions & { readonly jwtKeys:
     subjects: options.jwtSubjects,
     principalClaim: options.jwtPrincipalClaim,
     principalPrefix: options.jwtPrincipalPrefix,
-    rules: jwtClaimRules === undefined ? undefined : await givenJson("jwt-claim-rules", jwtClaimRules, readClaimRules),
+    rules: jwtClaimRules === undefined ? undefined : await loadJsonOption("jwt-claim-rules", jwtClaimRules, readClaimRules),
     clock: systemClock,
     log,
   });
@@ -59,7 +59,7 @@ export function jwtWarning({ jwtKeys, jwtIssuer }: JwtOptions): string | undefin
 /** The file is read for each request, because Kubernetes rotates it. Errors never quote its content. */
 async function readBearerToken(path: string | undefined): Promise<string | undefined> {
   if (path === undefined) return undefined;
-  const token = (await givenFile("jwt-keys-token-file", path)).trim();
+  const token = (await loadFileOption("jwt-keys-token-file", path)).trim();
   if (!/^[\x21-\x7e]+$/.test(token)) throw new ConfigError([`jwt-keys-token-file: ${path} must contain one token, in ASCII and without spaces`]);
   return token;
 }

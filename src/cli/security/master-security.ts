@@ -10,25 +10,25 @@ import { authentication } from "../../identity/authentication.ts";
 import { ClusterAuthority } from "../../identity/cluster-authority.ts";
 import { KeyFileSeal } from "../../identity/key-file-seal.ts";
 import type { MasterSecurity } from "../../master/assembly/security.ts";
-import { givenGuests } from "./given-guests.ts";
-import { doubtsOf, givenTls } from "./given-tls.ts";
+import { loadExternalAuth } from "./given-guests.ts";
+import { tlsExpiryWarnings, loadTlsFiles } from "./given-tls.ts";
 import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
-import type { Reader } from "../daemons/read-again.ts";
+import type { ReloadContext } from "../daemons/read-again.ts";
 import type { Revocations } from "../../model/revocations.ts";
 import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
 
 const MIN_KEY_LENGTH = 32;
 
 /** Returns undefined if neither TLS nor authentication is configured. Rejects with `ConfigError` if a file is unusable. */
-export async function masterSecurity(config: MasterConfig, policy: Policy, reloadContext: Reader): Promise<MasterSecurity | undefined> {
+export async function masterSecurity(config: MasterConfig, policy: Policy, reloadContext: ReloadContext): Promise<MasterSecurity | undefined> {
   const { authorityKey, requireSecurity: isRequired, resetAuthority: mayReset, name: master } = config;
-  const configuredTls = await givenTls(config, reloadContext);
-  const external = await givenGuests(config, reloadContext);
+  const configuredTls = await loadTlsFiles(config, reloadContext);
+  const external = await loadExternalAuth(config, reloadContext);
   // Load these modules now, because the installed package may be replaced before they are first needed for a certificate or a token.
   await Promise.all([authorityKey !== undefined && loadCertificates(), (authorityKey ?? configuredTls ?? external) !== undefined && loadJose()]);
   if (authorityKey === undefined && configuredTls === undefined) {
     if (external === undefined) return undefined;
-    return { ...external, door: { callerOf: authentication({ isRequired, ...external }) }, material: undefined, isRequired, authority: undefined };
+    return { ...external, server: { callerOf: authentication({ isRequired, ...external }) }, material: undefined, isRequired, authority: undefined };
   }
   const hosts = [...new Set([advertisedHost(config), advertisedIp(config), hostname(), "localhost", "127.0.0.1"])];
   const keyFile = authorityKey && (await readAuthorityKey(authorityKey));
@@ -46,13 +46,13 @@ export async function masterSecurity(config: MasterConfig, policy: Policy, reloa
   };
   const serverSecurity = { tls: { material, isOptional: !isRequired }, callerOf };
   return {
-    door: serverSecurity,
+    server: serverSecurity,
     material,
     isRequired,
     authority,
     useRevocations: (current) => void (revocations = current),
     ...(keyFile && { seal: await KeyFileSeal.of(keyFile) }),
-    ...(configuredTls && { doubts: () => doubtsOf(configuredTls()) }),
+    ...(configuredTls && { doubts: () => tlsExpiryWarnings(configuredTls()) }),
     [Symbol.dispose]: dispose,
   };
 }

@@ -3,15 +3,15 @@ import { isLoopback } from "../../model/host-port.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 
-export interface Openness {
+export interface ExposureOptions {
   readonly ip: string;
   readonly requireSecurity: boolean;
 }
 
 /** Reports the exposure in the log and in a metric. Returns a warning for operators, or undefined if the daemon is not exposed. */
-export function tellOpenness(
+export function reportExposure(
   daemon: "master" | "agent",
-  { ip, requireSecurity }: Openness,
+  { ip, requireSecurity }: ExposureOptions,
   log: Logger,
   { instruments }: Telemetry,
 ): string | undefined {

@@ -13,7 +13,7 @@ import { Exit } from "../exit-codes.ts";
 import { type Io, stopSignal, writeOn } from "../io.ts";
 
 /** Where a task runs. */
-export interface TaskPlace {
+export interface TaskLocation {
   readonly taskId: string;
   /** host:port of the agent's HTTP API. */
   readonly agent: string;
@@ -21,7 +21,7 @@ export interface TaskPlace {
 }
 
 export interface ExecOptions {
-  readonly words: readonly string[];
+  readonly argv: readonly string[];
   /** Whether standard input is forwarded to the command. */
   readonly interactive: boolean;
   /** Whether the command gets a pseudo-terminal. */
@@ -34,11 +34,11 @@ export type OpenAgent = (address: string) => Promise<AgentContainers>;
 const SIGNAL_NUMBERS = { SIGINT: 2, SIGTERM: 15 } as const;
 
 /** Locates a task. This is a session's only use of the masters, so a later failover does not affect it. */
-export async function placeOf(operator: OperatorClient, id: string): Promise<TaskPlace> {
-  return placeIn(await operator.task(id), () => operator.agents());
+export async function locateTask(operator: OperatorClient, id: string): Promise<TaskLocation> {
+  return taskLocation(await operator.task(id), () => operator.agents());
 }
 
-export async function placeIn(task: TaskView, agents: () => Promise<readonly AgentView[]>): Promise<TaskPlace> {
+export async function taskLocation(task: TaskView, agents: () => Promise<readonly AgentView[]>): Promise<TaskLocation> {
   const { record, shownState, agentAddress, agentHttpPort } = task;
   const { agentId = "", launchId = "", runId = launchId, status, info } = record ?? {};
   const taskId = info?.taskId?.value ?? launchId;
@@ -60,9 +60,9 @@ export async function placeIn(task: TaskView, agents: () => Promise<readonly Age
 
 /** Resolves with the exit code of the command. */
 export async function execIn(
-  { agent, containerId: parent }: TaskPlace,
+  { agent, containerId: parent }: TaskLocation,
   open: OpenAgent,
-  { words: argv, interactive, tty }: ExecOptions,
+  { argv, interactive, tty }: ExecOptions,
   io: Io,
 ): Promise<number> {
   mustHaveTerminal(io, tty);
@@ -79,7 +79,7 @@ export async function execIn(
   );
   const input = containers.input(containerId);
   // The command may exit before any input is sent to it.
-  input.over.catch(() => {});
+  input.closed.catch(() => {});
   if (tty) forwardResizes(io, input, stack);
   else stack.use(forwardSignals(io, (signal) => containers.kill(containerId, signal), controller));
   if (interactive) {
@@ -95,7 +95,7 @@ export async function execIn(
 }
 
 /** Resolves with the exit code of the task, or with 0 after detaching. */
-export async function attachTo({ taskId, agent, containerId }: TaskPlace, open: OpenAgent, interactive: boolean, io: Io): Promise<number> {
+export async function attachTo({ taskId, agent, containerId }: TaskLocation, open: OpenAgent, interactive: boolean, io: Io): Promise<number> {
   using containers = await open(agent);
   const controller = new AbortController();
   using stack = new DisposableStack();
@@ -117,7 +117,7 @@ export async function attachTo({ taskId, agent, containerId }: TaskPlace, open: 
   if (interactive) {
     const input = containers.input(containerId);
     stack.defer(() => input.detach());
-    input.over.catch((error: unknown) => void (controller.signal.aborted || controller.abort(error)));
+    input.closed.catch((error: unknown) => void (controller.signal.aborted || controller.abort(error)));
     if (io.stdin.isTTY) {
       io.stderr.write(`attached to ${taskId}; Ctrl-P Ctrl-Q detaches\n`);
       stack.use(io.stdin.raw());

@@ -9,7 +9,7 @@ import type { ResourceStatistics } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Client } from "../client.ts";
 import { writeOn } from "../io.ts";
 import { renderList } from "../output/render.ts";
-import { placeIn, type TaskPlace, type OpenAgent } from "./task-session.ts";
+import { taskLocation, type TaskLocation, type OpenAgent } from "./task-session.ts";
 import { type StatsRow, taskStats } from "../output/views.ts";
 
 export interface Sample {
@@ -18,7 +18,7 @@ export interface Sample {
   readonly problems: readonly string[];
 }
 
-export interface StatsShown {
+export interface ShowStatsOptions {
   readonly find: () => Promise<readonly TaskView[]>;
   /** Whether the user named the tasks. If so, each must be running at the start, and live output ends when none is left. */
   readonly isNamed: boolean;
@@ -37,11 +37,11 @@ const MAX_CONCURRENT_QUERIES = 32;
 export async function showStats(
   { io, config, list, note }: Client,
   stats: TaskStats,
-  { find, isNamed, intervalMs, isLive, signal }: StatsShown,
+  { find, isNamed, intervalMs, isLive, signal }: ShowStatsOptions,
 ): Promise<void> {
   for (let number = 1; ; number += 1) {
     const tasks = await find();
-    if (isNamed && number === 1) for (const task of tasks) await stats.placeOf(task);
+    if (isNamed && number === 1) for (const task of tasks) await stats.locate(task);
     const { rows, problems } = await stats.take(tasks, signal);
     if (isLive) {
       const text = [await renderList(taskStats, rows, config.output), ...problems.map((problem) => `${printable(problem)}\n`)].join("");
@@ -83,7 +83,7 @@ export class TaskStats implements Disposable {
         return undefined;
       });
     const running = tasks.filter(isRunning);
-    const locations = await Promise.all(running.map((task) => orRecordError(this.placeOf(task))));
+    const locations = await Promise.all(running.map((task) => orRecordError(this.locate(task))));
     const usage = new Map<string, ResourceStatistics>();
     const addresses = new Set(locations.flatMap((location) => location?.agent ?? [])).values();
     const queryAgents = async (): Promise<void> => {
@@ -100,8 +100,8 @@ export class TaskStats implements Disposable {
   }
 
   /** Rejects with the reason if the task cannot be reached. */
-  placeOf(task: TaskView): Promise<TaskPlace> {
-    return placeIn(task, this.#listAgents);
+  locate(task: TaskView): Promise<TaskLocation> {
+    return taskLocation(task, this.#listAgents);
   }
 
   [Symbol.dispose](): void {
@@ -115,7 +115,7 @@ export class TaskStats implements Disposable {
     return await agent.list(deadline.signal);
   }
 
-  #row({ record }: TaskView, location: TaskPlace | undefined, usage: ReadonlyMap<string, ResourceStatistics>): StatsRow {
+  #row({ record }: TaskView, location: TaskLocation | undefined, usage: ReadonlyMap<string, ResourceStatistics>): StatsRow {
     const containerId = location?.containerId.value ?? "";
     const now = usage.get(containerId);
     const names = { id: record?.info?.taskId?.value ?? "", agentId: record?.agentId ?? "", containerId };

@@ -14,7 +14,7 @@ import {
   members,
   ownGroup,
   PROCESSES,
-  waysToHierarchies,
+  hierarchyStrategies,
 } from "./hierarchies.ts";
 import { isOfGroup } from "../host/process-identity.ts";
 import { trafficOf } from "../statistics/traffic.ts";
@@ -46,7 +46,7 @@ export interface RuntimeGroups {
 }
 
 /** The group of a command that is executed in a container. `name` has the format of `runc exec --cgroup`. */
-export interface VisitorGroup {
+export interface ExecGroup {
   readonly directory: string;
   readonly name: string;
 }
@@ -63,7 +63,7 @@ export interface DelegatedUnit {
   adopt(pid: number): Promise<void>;
 }
 
-export interface SharedAmongRuns {
+export interface ParentGroupOptions {
   /** The CPU share of all runs together, relative to the rest of the host. */
   readonly cpus?: number;
   /** Where new groups are made. Groups that an earlier release made outside it are still found. */
@@ -115,10 +115,10 @@ export class ControlGroups {
     root = "/sys/fs/cgroup",
     onProblem: (problem: unknown) => void = () => {},
     common: CommonLimits = {},
-    { givesDevices, unit, ...share }: SharedAmongRuns = {},
+    { givesDevices, unit, ...share }: ParentGroupOptions = {},
   ): Promise<ControlGroups | undefined> {
     let problem: unknown;
-    for (const open of waysToHierarchies(root, name, givesDevices, unit?.path)) {
+    for (const open of hierarchyStrategies(root, name, givesDevices, unit?.path)) {
       try {
         const reopen = (): Promise<void> => open().then(() => groups.resize("", share));
         const groups: ControlGroups = new ControlGroups(await open(), ownGroup(root), common, unit, reopen);
@@ -208,13 +208,13 @@ export class ControlGroups {
   }
 
   /** Returns a child of the container's group, not yet created, that tracks all processes of a command executed in the container. */
-  forVisitor(runId: string, name: string): VisitorGroup {
+  forExec(runId: string, name: string): ExecGroup {
     const [{ parent, isUnified }] = this.#of(runId) as [Hierarchy];
     return { directory: join(parent, runId, CONTAINER, name), name: isUnified === true ? name : `cpu:${name}` };
   }
 
   /** Kills all processes that the run's auxiliary command `name`, such as a check, has started. */
-  endBeside(runId: string, name: string): void {
+  killCommand(runId: string, name: string): void {
     for (const path of [join(runId, name), join(runId, CONTAINER, name)]) this.signal(path, "SIGKILL");
   }
 
@@ -302,7 +302,7 @@ export class ControlGroups {
   }
 
   /** Kills the processes that remain in child groups of the run's group. */
-  endInner(runId: string): void {
+  killInner(runId: string): void {
     for (const directory of this.directoriesOf(runId)) for (const name of innerGroups(directory)) this.signal(join(runId, name), "SIGKILL");
   }
 

@@ -74,7 +74,7 @@ const HARMLESS_LIMIT = 2 ** 52;
  * Returns strategies that open the hierarchies for groups below the group `name`, best first. Each rejects if it does not work here.
  * `givesDevices` adds the devices controller if possible. `within` is the path of a group delegated by systemd; no other group is then used.
  */
-export function waysToHierarchies(root: string, name: string, givesDevices = false, within = ""): (() => Promise<Hierarchy[]>)[] {
+export function hierarchyStrategies(root: string, name: string, givesDevices = false, within = ""): (() => Promise<Hierarchy[]>)[] {
   if (!isUnified(root)) {
     // A controller that is not mounted must not become a plain directory.
     const others = ["pids", ...(givesDevices ? ["devices"] : []), "blkio"].filter((each) => existsSync(join(root, each, "cgroup.procs")));
@@ -82,7 +82,7 @@ export function waysToHierarchies(root: string, name: string, givesDevices = fal
   }
   const openers = [
     (counts: boolean) => openUnified(root, join(root, within), name, counts),
-    ...(within === "" ? [(counts: boolean) => openInOwn(ownGroup(root), name, counts, root)] : []),
+    ...(within === "" ? [(counts: boolean) => openBelowOwnGroup(ownGroup(root), name, counts, root)] : []),
   ];
   // Not every host has the pids controller.
   return openers.flatMap((open) => [() => open(true), () => open(false)]);
@@ -115,7 +115,7 @@ export function members(directory: string): number[] {
  * Opens a hierarchy below the agent's own group, the only place allowed in a container and under systemd's `Delegate=`. A group that
  * limits its children cannot contain processes, so its processes are first moved to a leaf.
  */
-export async function openInOwn(own: string | undefined, name: string, countsProcesses: boolean, root = own ?? ""): Promise<Hierarchy[]> {
+export async function openBelowOwnGroup(own: string | undefined, name: string, countsProcesses: boolean, root = own ?? ""): Promise<Hierarchy[]> {
   if (own === undefined) throw new Error("the control group of the agent is not visible");
   // systemd starts the next process in that group, which the kernel refuses while limited groups exist below it (status 219/CGROUP).
   if (own.endsWith(".service")) {

@@ -7,7 +7,7 @@ import { DEFAULT_PATH } from "../monitor/launch-script.ts";
 const run = promisify(execFile);
 
 /** Runs a shell script as root, with only these environment variables. Returns its stdout, or rejects with its last error line. */
-export async function useTools(script: string, variables: Readonly<Record<string, string>>, path = DEFAULT_PATH): Promise<string> {
+export async function runDiskScript(script: string, variables: Readonly<Record<string, string>>, path = DEFAULT_PATH): Promise<string> {
   try {
     return (await run("/bin/sh", ["-ec", script], { cwd: "/", env: { ...variables, PATH: path, LC_ALL: "C" } })).stdout;
   } catch (cause) {

@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { removeTree } from "../../files/remove-tree.ts";
 import type { DiskLimits } from "../../ports/disk-limits.ts";
-import { useTools } from "./disk-tools.ts";
+import { runDiskScript } from "./disk-tools.ts";
 
 export interface LimitersOptions {
   /** A directory reserved for the limiter's state of each run, on the same disk as the sandboxes. */
@@ -77,7 +77,7 @@ export class HostDiskLimits implements DiskLimits {
 }
 
 async function bytesBelow(directory: string): Promise<number> {
-  return 1024 * (Number.parseInt(await useTools('du -s -k -x "$directory" 2> /dev/null || :', { directory })) || 0);
+  return 1024 * (Number.parseInt(await runDiskScript('du -s -k -x "$directory" 2> /dev/null || :', { directory })) || 0);
 }
 
 /** A missing directory counts as empty. */

@@ -1,5 +1,5 @@
 import { HostDiskLimits, type LimitersOptions } from "./host-disk-limits.ts";
-import { OwnDisks } from "./own-disks.ts";
+import { LoopDisks } from "./own-disks.ts";
 import { ProjectQuotas } from "./project-quotas.ts";
 
 /** How sandbox limits are enforced. `auto` uses project quotas if the disk has them, and `loop` uses a file system per sandbox. */
@@ -25,7 +25,7 @@ const SPARE_BYTES = 10 * 1024 * 1024;
 /** Rejects with `refused` if this host does not support the chosen mechanism. */
 export async function openDiskLimits(options: DiskLimitsOptions): Promise<HostDiskLimits> {
   const { choice, sandbox, quotas, disks, areTasksEnded, onQuotaProblem, onMountProblem } = options;
-  const loopDisks = await OwnDisks.open({ directory: disks, sandbox, isWanted: choice === "loop", onProblem: onMountProblem });
+  const loopDisks = await LoopDisks.open({ directory: disks, sandbox, isWanted: choice === "loop", onProblem: onMountProblem });
   const found = await ProjectQuotas.open({ directory: quotas, sandbox, onProblem: choice === "auto" ? onQuotaProblem : () => {} });
   return new HostDiskLimits({
     sandbox,

@@ -6,13 +6,13 @@ import { existsSync } from "node:fs";
 import { readdir, readFile, realpath, rm, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { MesarchError, toMesarchError } from "../../base/errors.ts";
-import { checkRoom } from "../../files/free-room.ts";
+import { checkFreeSpace } from "../../files/free-room.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
 import { removeTree } from "../../files/remove-tree.ts";
-import { useTools } from "./disk-tools.ts";
+import { runDiskScript } from "./disk-tools.ts";
 import type { DiskLimiter, LimitersOptions } from "./host-disk-limits.ts";
 
-export interface OwnDisksOptions extends LimitersOptions {
+export interface LoopDisksOptions extends LimitersOptions {
   /** Whether new sandboxes also get their own file system. */
   readonly isWanted: boolean;
 }
@@ -43,21 +43,21 @@ const MIN_MEBIBYTES = 12;
 const MOUNT_CONCURRENCY = 8;
 const TRIAL = "trial";
 
-export class OwnDisks implements DiskLimiter {
+export class LoopDisks implements DiskLimiter {
   readonly how = "enforced by a file system for each sandbox";
   readonly except = "what containers write to their images";
   /** Each mounted file system uses a kernel thread. */
   readonly maxKept = 1_000;
-  readonly #options: OwnDisksOptions;
+  readonly #options: LoopDisksOptions;
 
-  private constructor(options: OwnDisksOptions) {
+  private constructor(options: LoopDisksOptions) {
     this.#options = options;
   }
 
   /** Recovers the existing images. Rejects with `refused` if `isWanted` is set and this host cannot create new ones. */
-  static async open(options: OwnDisksOptions): Promise<OwnDisks> {
+  static async open(options: LoopDisksOptions): Promise<LoopDisks> {
     const { directory, isWanted } = options;
-    const disks = new OwnDisks(options);
+    const disks = new LoopDisks(options);
     if (isWanted) await makeDirectory(directory, 0o700);
     if (existsSync(directory)) await disks.#recover();
     if (isWanted) await disks.#probe();
@@ -74,27 +74,27 @@ export class OwnDisks implements DiskLimiter {
     const size = sizeFor(bytes);
     const before = await stat(image).catch(() => undefined);
     const more = size - (before?.size ?? 0);
-    if (more > 0) await checkRoom(this.#options.directory, more);
-    if (before === undefined) await useTools(MAKE, { image, bytes: String(size) });
+    if (more > 0) await checkFreeSpace(this.#options.directory, more);
+    if (before === undefined) await runDiskScript(MAKE, { image, bytes: String(size) });
     await mount(image, sandbox);
     // A mounted file system cannot shrink. At equal size, an earlier attempt may have grown only the file.
-    if (before !== undefined && before.size <= size) await useTools(GROW, { image, bytes: String(size) });
+    if (before !== undefined && before.size <= size) await runDiskScript(GROW, { image, bytes: String(size) });
   }
 
   async empty(runId: string): Promise<void> {
     const image = this.#image(runId);
     const sandbox = this.#options.sandbox(runId);
     const { size } = await stat(image);
-    if (await isMounted(image, sandbox)) await useTools('umount -l "$sandbox"', { sandbox });
+    if (await isMounted(image, sandbox)) await runDiskScript('umount -l "$sandbox"', { sandbox });
     await removeTree(sandbox);
     await unlink(image);
-    await useTools(MAKE, { image, bytes: String(size) });
+    await runDiskScript(MAKE, { image, bytes: String(size) });
     await mount(image, sandbox);
   }
 
   async ended(runId: string): Promise<void> {
     const sandbox = this.#options.sandbox(runId);
-    if (await isMounted(this.#image(runId), sandbox)) await useTools('fstrim "$sandbox"', { sandbox }).catch(() => {});
+    if (await isMounted(this.#image(runId), sandbox)) await runDiskScript('fstrim "$sandbox"', { sandbox }).catch(() => {});
   }
 
   async usedBytes(runId: string): Promise<number> {
@@ -124,7 +124,7 @@ export class OwnDisks implements DiskLimiter {
     const image = join(this.#options.directory, TRIAL);
     const mountPoint = `${image}.seen`;
     try {
-      await useTools(MAKE, { image, bytes: String(sizeFor(0)) });
+      await runDiskScript(MAKE, { image, bytes: String(sizeFor(0)) });
       await mount(image, mountPoint);
       await remove(image, mountPoint);
     } catch (cause) {
@@ -150,7 +150,7 @@ function sizeFor(bytes: number): number {
 /** Mounts the image unless it is already mounted. */
 async function mount(image: string, sandbox: string): Promise<void> {
   await makeDirectory(sandbox, 0o755);
-  if (!(await isMounted(image, sandbox))) await useTools(MOUNT, { image, sandbox });
+  if (!(await isMounted(image, sandbox))) await runDiskScript(MOUNT, { image, sandbox });
 }
 
 /** Whether this image, and not some other file system, is mounted on the sandbox. */
@@ -164,7 +164,7 @@ async function isMounted(image: string, sandbox: string): Promise<boolean> {
 
 /** If anything else is mounted in the sandbox, this rejects and keeps both that mount and the image. */
 async function remove(image: string, sandbox: string): Promise<void> {
-  if (await isMounted(image, sandbox)) await useTools('umount "$sandbox"', { sandbox });
+  if (await isMounted(image, sandbox)) await runDiskScript('umount "$sandbox"', { sandbox });
   await removeTree(sandbox);
   await rm(image, { force: true });
 }

@@ -8,7 +8,7 @@ import { readdir, readFile, readlink, realpath, rm, symlink, unlink } from "node
 import { dirname, join } from "node:path";
 import { makeDirectory } from "../../files/make-directory.ts";
 import { removeTree } from "../../files/remove-tree.ts";
-import { useTools } from "./disk-tools.ts";
+import { runDiskScript } from "./disk-tools.ts";
 import type { DiskLimiter, LimitersOptions } from "./host-disk-limits.ts";
 
 export interface ProjectQuotasOptions extends LimitersOptions {
@@ -149,7 +149,7 @@ export class ProjectQuotas implements DiskLimiter {
 
   async #runStep(step: "begin" | "limit", variables: { project: number; directory?: string; kibibytes?: number }): Promise<void> {
     const entries = Object.entries(variables).map(([name, value]) => [name, String(value)]);
-    await useTools(FILE_SYSTEMS[this.#disk.type][step], { ...Object.fromEntries(entries), disk: this.#disk.mountPoint }, this.#options.path);
+    await runDiskScript(FILE_SYSTEMS[this.#disk.type][step], { ...Object.fromEntries(entries), disk: this.#disk.mountPoint }, this.#options.path);
   }
 }
 

@@ -97,7 +97,7 @@ export class Gpus {
   }
 
   /** If false, GPUs are only accounted for, and no devices are assigned. */
-  get areThere(): boolean {
+  get hasDevices(): boolean {
     return this.#offered.length > 0;
   }
 
@@ -105,9 +105,9 @@ export class Gpus {
    * Sets the number of GPUs assigned to the run, preferring those that it already has. Rejects with `refused` if too few are free, or
    * with a system error.
    */
-  async give(runId: string, runDirectory: string, count: number): Promise<RunDevices> {
+  async assign(runId: string, runDirectory: string, count: number): Promise<RunDevices> {
     const before = this.#of(runId);
-    if (this.areThere && before.length !== count) {
+    if (this.hasDevices && before.length !== count) {
       const own = [...before, ...this.#offered.filter((device) => !this.#holders.has(device))].slice(0, count);
       if (own.length < count) throw new MesarchError("refused", `it needs ${count} GPUs, but only ${own.length} are free on this host`);
       this.release(runId);

@@ -5,7 +5,7 @@ import { ownName } from "./account.ts";
 import type { DiskLimiter } from "../disk/host-disk-limits.ts";
 import type { DiskBounds } from "../disk/disk-use.ts";
 import { GPUS, PROCESSES, SOFT_LIMITS } from "../cgroups/hierarchies.ts";
-import { hasProcessFiles } from "./process-table.ts";
+import { hasProcfs } from "./process-table.ts";
 
 /** Probes for every host. BusyBox and older tools fail some of them. */
 const PROBES = {
@@ -41,18 +41,18 @@ const POSIX_PROBES = {
 export type HostTools = { readonly [Name in keyof typeof PROBES | keyof typeof LINUX_PROBES | keyof typeof POSIX_PROBES]: boolean };
 
 /** Probes the tools on `path`, a PATH value. Rejects with `unavailable` if this host cannot start tasks at all. */
-export async function tryTools(path: string): Promise<HostTools> {
-  const probes = { ...PROBES, ...(hasProcessFiles ? LINUX_PROBES : POSIX_PROBES) };
+export async function probeTools(path: string): Promise<HostTools> {
+  const probes = { ...PROBES, ...(hasProcfs ? LINUX_PROBES : POSIX_PROBES) };
   const script = Object.entries(probes).map(([name, probe]) => `${probe} && echo ${name}`).join("\n");
   const supported = new Set(await outputLines(script, path));
   const names = Object.keys({ ...PROBES, ...LINUX_PROBES, ...POSIX_PROBES });
   const tools = Object.fromEntries(names.map((name) => [name, supported.has(name)])) as HostTools;
-  if (!hasProcessFiles && !tools.startTimes) {
+  if (!hasProcfs && !tools.startTimes) {
     throw new MesarchError("unavailable", "this host cannot start tasks: there is no /proc, and ps -o lstart does not report process start times", {
       remedy: "On Linux mount /proc. Elsewhere install a ps that supports lstart, below /usr/bin or /bin.",
     });
   }
-  const missing = [...(tools.session || !hasProcessFiles ? [] : ["setsid"]), ...(tools.emptyEnvironment ? [] : ["env"])];
+  const missing = [...(tools.session || !hasProcfs ? [] : ["setsid"]), ...(tools.emptyEnvironment ? [] : ["env"])];
   if (missing.length === 0) return tools;
   throw new MesarchError("unavailable", `this host cannot start tasks: ${missing.join(" and ")} cannot be run`, {
     remedy: "Install util-linux (setsid) and coreutils (env), or BusyBox, below /usr/bin or /bin.",
@@ -62,8 +62,8 @@ export async function tryTools(path: string): Promise<HostTools> {
 /** Describes each missing feature to operators. */
 export function shortcomingsOf({ defaultSignals, changeUser, jobGroups }: HostTools, enforcesLimits: boolean): string[] {
   return [
-    ...(hasProcessFiles ? [] : ["tasks have no terminals, kills wait while the agent is down, and what leaves the process group of its task is not ended, because there is no /proc"]),
-    ...(hasProcessFiles || jobGroups ? [] : ["only the first process of a task gets SIGTERM, because /bin/sh makes no process groups without a terminal"]),
+    ...(hasProcfs ? [] : ["tasks have no terminals, kills wait while the agent is down, and what leaves the process group of its task is not ended, because there is no /proc"]),
+    ...(hasProcfs || jobGroups ? [] : ["only the first process of a task gets SIGTERM, because /bin/sh makes no process groups without a terminal"]),
     ...(enforcesLimits ? [] : ["CPU and memory limits are not enforced, because control groups are not available"]),
     ...(changeUser ? [] : [`tasks can only run as ${ownName()}, because the agent ${process.getuid?.() === 0 ? "cannot change users" : "is not root"}`]),
     ...(defaultSignals || jobGroups ? [] : ["tasks start with SIGINT and SIGQUIT ignored, because env has no option --default-signal"]),
@@ -74,7 +74,7 @@ export function shortcomingsOf({ defaultSignals, changeUser, jobGroups }: HostTo
  * Describes which task limits are enforced and which are only counted. `enforced` lists those that control groups enforce, and is undefined
  * without control groups. `disk` is undefined if disk usage cannot be measured. `limiter` is the mechanism that limits sandboxes, if any.
  */
-export function limitsKept(
+export function describeLimitEnforcement(
   enforced: readonly string[] | undefined,
   disk: DiskBounds | undefined,
   limiter?: Pick<DiskLimiter, "how" | "except">,
@@ -84,13 +84,13 @@ export function limitsKept(
   const counted = enforced === undefined ? ["cpu shares", "memory", PROCESSES] : [SOFT_LIMITS, PROCESSES].filter((limit) => !enforced.includes(limit));
   return [
     ...(enforced === undefined ? ["cpu limits: refused"] : [`${enforced.join(", ")}: enforced`]),
-    ...(counted.length === 0 ? [] : [`${counted.join(", ")}: ${hasProcessFiles ? "counted, not enforced" : "not counted"}`]),
+    ...(counted.length === 0 ? [] : [`${counted.join(", ")}: ${hasProcfs ? "counted, not enforced" : "not counted"}`]),
     ...(limiter === undefined ? [`disk: ${diskStatus}`] : [`disk of sandboxes: ${limiter.how}`, `disk of ${limiter.except}: ${diskStatus}`]),
   ].join("; ");
 }
 
 /** Describes how GPU limits are enforced on an agent that offers GPUs. Returns undefined if `enforced` already lists them. */
-export function gpusKept(hasDevices: boolean, enforced: readonly string[] = [], runsContainers: boolean): string | undefined {
+export function describeGpuEnforcement(hasDevices: boolean, enforced: readonly string[] = [], runsContainers: boolean): string | undefined {
   if (!hasDevices) return "counted, not enforced, because their devices are not found";
   if (enforced.includes(GPUS)) return undefined;
   return runsContainers ? "enforced for containers, counted for other tasks" : "counted, not enforced";

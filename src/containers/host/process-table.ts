@@ -74,7 +74,7 @@ function childrenOfThread(pid: number, thread: string): number[] {
 /** macOS and FreeBSD have a random name. Others have a first process; where it is hidden, the starts of processes have to do. */
 const BOOT = "sysctl -n kern.bootsessionuuid || sysctl -n kern.boot_id || ps -o lstart= -p 1 || echo unknown";
 /** How ps(1) is to tell times, wherever the host is. */
-export const TIMES = { LC_ALL: "C", TZ: "UTC0" };
+export const PS_ENVIRONMENT = { LC_ALL: "C", TZ: "UTC0" };
 /** For so long a list tells who bears a pid: no system gives it to another process that soon. */
 const FRESH_MS = 1_000;
 
@@ -126,7 +126,7 @@ function wordsOf(program: string, ...options: string[]): string[][] {
   const text = execFileSync(program, options, {
     encoding: "latin1",
     stdio: ["ignore", "pipe", "ignore"],
-    env: { ...process.env, ...TIMES },
+    env: { ...process.env, ...PS_ENVIRONMENT },
     maxBuffer: Infinity,
   });
   return text.split("\n").flatMap((line) => (line.trim() === "" ? [] : [line.trim().split(/\s+/)]));
@@ -142,5 +142,5 @@ export function exists(pid: number): boolean {
 }
 
 /** Whether this host is a Linux with its /proc. */
-export const hasProcessFiles = existsSync(BOOT_ID);
-export const processTable = hasProcessFiles ? processFiles : new ProcessList();
+export const hasProcfs = existsSync(BOOT_ID);
+export const processTable = hasProcfs ? processFiles : new ProcessList();

@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { inTurn, movedParts } from "../../files/log-parts.ts";
 import { isOwnLog } from "../../ports/task-logs.ts";
 import type { RunOutput } from "../../ports/open-runs.ts";
-import { hasProcessFiles } from "../host/process-table.ts";
+import { hasProcfs } from "../host/process-table.ts";
 
 const CHUNK_BYTES = 64 * 1024;
 /** On Linux, inotify reports writes. Polling detects the end of the run and any writes that were not reported. */
@@ -35,7 +35,7 @@ export async function* followOutput(path: string, isRunning: () => Promise<boole
     hasChanged = true;
     wake();
   };
-  const watcher = hasProcessFiles ? watch(`/proc/self/fd/${log.fd}`, { persistent: false }, notify).on("error", () => {}) : undefined;
+  const watcher = hasProcfs ? watch(`/proc/self/fd/${log.fd}`, { persistent: false }, notify).on("error", () => {}) : undefined;
   signal.addEventListener("abort", notify);
   try {
     for (let isLast = false; !signal.aborted;) {

@@ -2,7 +2,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { WindowSize } from "../../ports/containers.ts";
-import type { OpenRuns, RunInput, RunOutput } from "../../ports/open-runs.ts";
+import type { InteractiveRuns, RunInput, RunOutput } from "../../ports/open-runs.ts";
 import type { AttendedRun } from "./attended-run.ts";
 import { followOutput } from "./follow-output.ts";
 import { PipeInput } from "./pipe-input.ts";
@@ -11,7 +11,7 @@ import { isRunning, signalGroup, type ProcessIdentity, identify } from "../host/
 import { signalProgram } from "../oci/signal-program.ts";
 import { resizeTerminal, terminalCommand } from "./terminal.ts";
 
-export class OpenProcessRuns implements OpenRuns, Disposable {
+export class OpenProcessRuns implements InteractiveRuns, Disposable {
   readonly #directoryOf: (runId: string) => string;
   readonly #attended = new Map<string, AttendedRun>();
 

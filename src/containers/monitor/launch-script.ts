@@ -107,7 +107,7 @@ export function withDefaults({ environment, terminal }: Pick<RunSpec, "environme
 const JOIN = 'for group in $0; do echo 0 > "$group/cgroup.procs" || exit; done; exec "$@"';
 
 /** Returns the argv prefix that runs a program in these control groups. */
-export function joining(groups: readonly string[]): string[] {
+export function joinGroupsPrefix(groups: readonly string[]): string[] {
   return ["/bin/sh", "-c", JOIN, groups.join(" ")];
 }
 

@@ -2,9 +2,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../../files/replace-file.ts";
-import { hasProcessFiles } from "../host/process-table.ts";
+import { hasProcfs } from "../host/process-table.ts";
 
-const SCRIPT = readFileSync(new URL(hasProcessFiles ? "./monitor.sh" : "./posix-monitor.sh", import.meta.url));
+const SCRIPT = readFileSync(new URL(hasProcfs ? "./monitor.sh" : "./posix-monitor.sh", import.meta.url));
 
 export function monitorScriptPath(runDirectory: string): string {
   return join(runDirectory, "monitor.sh");

@@ -2,9 +2,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Account } from "../host/account.ts";
 import type { HostTools } from "../host/host-tools.ts";
-import { DEFAULT_PATH, joining, launcher } from "./launch-script.ts";
+import { DEFAULT_PATH, joinGroupsPrefix, launcher } from "./launch-script.ts";
 import { bootId } from "../host/process-identity.ts";
-import { hasProcessFiles, TIMES } from "../host/process-table.ts";
+import { hasProcfs, PS_ENVIRONMENT } from "../host/process-table.ts";
 import { LOG_COPIER_ENVIRONMENT } from "../io/log-copier.ts";
 import type { RunFiles } from "../io/run-files.ts";
 import { monitorScriptPath } from "./monitor-script.ts";
@@ -32,16 +32,16 @@ export interface MonitorSpec {
 export async function spawnMonitor(spec: MonitorSpec, onExit: () => void): Promise<void> {
   const { stdout, stderr, input } = spec.files;
   const args = [
-    ...(spec.joined.length === 0 ? [] : joining(spec.joined)),
-    ...launcher(spec.account, spec.tools, !hasProcessFiles, spec.noNewPrivileges),
+    ...(spec.joined.length === 0 ? [] : joinGroupsPrefix(spec.joined)),
+    ...launcher(spec.account, spec.tools, !hasProcfs, spec.noNewPrivileges),
   ];
-  const groupsOrBootId = hasProcessFiles ? spec.controlGroups.join(" ") : bootId();
-  const [program, ...before] = [...(spec.ownGroups === undefined ? [] : joining(spec.ownGroups)), spec.shell];
+  const groupsOrBootId = hasProcfs ? spec.controlGroups.join(" ") : bootId();
+  const [program, ...before] = [...(spec.ownGroups === undefined ? [] : joinGroupsPrefix(spec.ownGroups)), spec.shell];
   const monitor = spawn(program, [...before, monitorScriptPath(spec.runDirectory), spec.runDirectory, groupsOrBootId, ...args], {
     argv0: "sh",
     cwd: spec.sandbox,
     detached: true,
-    env: { PATH: DEFAULT_PATH, ...(hasProcessFiles ? LOG_COPIER_ENVIRONMENT : TIMES) },
+    env: { PATH: DEFAULT_PATH, ...(hasProcfs ? LOG_COPIER_ENVIRONMENT : PS_ENVIRONMENT) },
     // The monitor uses descriptor 3 itself: see INPUT.
     stdio: ["ignore", stdout, stderr, ...(input === undefined ? [] : (["ignore", input] as const))],
   });

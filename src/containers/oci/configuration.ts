@@ -68,7 +68,7 @@ export interface Configuration {
 }
 
 /** A run that becomes a container, with the host-specific inputs of its configuration. */
-export interface ContainerOrder {
+export interface ContainerInputs {
   readonly spec: RunSpec;
   /** Its `volumes` include the image volumes. */
   readonly container: RunContainer;
@@ -106,7 +106,7 @@ export interface ContainerUser extends UserIds {
 }
 
 /** Adds one aspect to the configuration. Isolators run in the order below, and each sees the changes of the earlier ones. */
-export type Isolator = (configuration: Configuration, inputs: ContainerOrder) => void;
+export type Isolator = (configuration: Configuration, inputs: ContainerInputs) => void;
 
 const isolators: readonly Isolator[] = [
   filesystem,
@@ -122,7 +122,7 @@ const isolators: readonly Isolator[] = [
   addedGroups,
 ];
 
-export function configurationOf(inputs: ContainerOrder): Configuration {
+export function configurationOf(inputs: ContainerInputs): Configuration {
   const { spec, container, user, rootDirectory, groupPath } = inputs;
   const { command } = spec;
   const configuration: Configuration = {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { MesarchError } from "../../base/errors.ts";
 import { printable } from "../../base/printable.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
-import { runAlone } from "../../files/run-alone.ts";
+import { runExclusively } from "../../files/run-alone.ts";
 import type { GroupIpc, SharedIpc } from "../../ports/group-ipc.ts";
 import { DEFAULT_SHM_BYTES } from "./filesystem.ts";
 
@@ -43,6 +43,6 @@ export class MountedGroupIpc implements GroupIpc {
 }
 
 async function runScript(action: string, script: string, group: string, ...more: readonly string[]): Promise<void> {
-  const { status, complaint } = await runAlone({ lock: group, limitMs: LIMIT_MS }, "sh", "-c", script, "sh", group, ...more);
+  const { status, stderr: complaint } = await runExclusively({ lock: group, limitMs: LIMIT_MS }, "sh", "-c", script, "sh", group, ...more);
   if (status !== 0) throw new MesarchError("unavailable", `the shared memory of the task group cannot be ${action}: ${printable(complaint.trim())}`);
 }

@@ -20,7 +20,7 @@ export interface NameFileMounts {
  * `bundle` receives the container's own files, and `own` contains the host's, which need not have all of them.
  * A container with the root of the host gets no file that the host lacks, because its mount point would be created on the host.
  */
-export async function namesOfHost(
+export async function prepareNameFiles(
   bundle: string,
   rootDirectory: string,
   { root, nameFiles }: RunContainer,

@@ -1,7 +1,7 @@
 /** Reads a file of an image from its layers, as the container would see it. No symbolic link leads out of the image. */
 import { constants, type Stats } from "node:fs";
 import { lstat, open, readlink } from "node:fs/promises";
-import { wayTo } from "../../files/open-path.ts";
+import { descriptorPath } from "../../files/open-path.ts";
 import { walkPath } from "../../files/path-walk.ts";
 
 /** Bounds the work for one path. An image's account files are a few components deep, behind a few links at most. */
@@ -62,7 +62,7 @@ async function lookUp(
 
 async function entryIn(layer: string, parents: readonly string[], name: string): Promise<Entry> {
   await using directory = await walkPath(layer, parents);
-  const path = `${wayTo(directory, [layer, ...parents].join("/"))}/${name}`;
+  const path = `${descriptorPath(directory, [layer, ...parents].join("/"))}/${name}`;
   const stats = await lstat(path);
   return stats.isSymbolicLink() ? { stats, target: await readlink(path) } : { stats };
 }
@@ -72,7 +72,7 @@ async function readBounded(layer: string, components: readonly string[], maxByte
   await using pinned = await walkPath(layer, components);
   const found = await pinned.stat();
   if (!found.isFile() || found.size > maxBytes) return undefined;
-  await using file = await open(wayTo(pinned, [layer, ...components].join("/")), constants.O_RDONLY | constants.O_NONBLOCK);
+  await using file = await open(descriptorPath(pinned, [layer, ...components].join("/")), constants.O_RDONLY | constants.O_NONBLOCK);
   const { buffer, bytesRead } = await file.read(Buffer.alloc(found.size), 0, found.size, 0);
   return buffer.toString("utf8", 0, bytesRead);
 }

@@ -4,7 +4,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { MesarchError } from "../../base/errors.ts";
 import { fileTrouble } from "../../base/file-errors.ts";
 import { splitAssignment } from "../../model/docker-values.ts";
-import { O_PATH, wayTo } from "../../files/open-path.ts";
+import { O_PATH, descriptorPath } from "../../files/open-path.ts";
 import { ACCESS, requireAccess, walkPath } from "../../files/path-walk.ts";
 import { pathComponents } from "../../model/privileges.ts";
 import type { RunSpec } from "../../ports/containers.ts";
@@ -54,7 +54,7 @@ async function readParameterFile(what: string, path: string, spec: RunSpec, user
     if (spec.grant !== undefined) requireAccess(stats, user, ACCESS.read);
     if (!stats.isFile()) throw reject("it is not a regular file");
     if (stats.size > maxBytes) throw reject(`the limit of ${MAX_BYTES} bytes is exceeded`);
-    await using file = await open(wayTo(found, path), constants.O_RDONLY | constants.O_NONBLOCK);
+    await using file = await open(descriptorPath(found, path), constants.O_RDONLY | constants.O_NONBLOCK);
     const { buffer, bytesRead } = await file.read(Buffer.alloc(stats.size), 0, stats.size, 0);
     return buffer.subarray(0, bytesRead);
   } catch (error) {

@@ -5,7 +5,7 @@ import type { ResourceOverrides } from "../../model/resource-overrides.ts";
 import type { RunLimits, RunSpec } from "../../ports/containers.ts";
 import type { RuntimeGroups } from "../cgroups/control-groups.ts";
 import { PERIOD_US, sharesOf } from "../cgroups/hierarchies.ts";
-import type { ContainerOrder, Isolator } from "./configuration.ts";
+import type { ContainerInputs, Isolator } from "./configuration.ts";
 
 const SHARES_PER_CPU = 1_024;
 /** The kernel's minimum, which can be more than the limit allows in a short period. */
@@ -31,7 +31,11 @@ function cpuLimitOf({ cpus, cpuQuotaUs, cpuPeriodUs = PERIOD_US }: ResourceOverr
 }
 
 /** Reports whether the overrides take more from the host than the allocation and the agent's own limits allow. */
-export function exceedsAllocation(overrides: ResourceOverrides, allocated: RunLimits, host: Pick<ContainerOrder, "maxProcesses" | "swaps">): boolean {
+export function exceedsAllocation(
+  overrides: ResourceOverrides,
+  allocated: RunLimits,
+  host: Pick<ContainerInputs, "maxProcesses" | "swaps">,
+): boolean {
   const { cpus = 0, cpuLimit = Infinity, memoryBytes: memoryLimit = Infinity, keptMemoryBytes = 0 } = allocated;
   const { cpuShares = 0, memoryBytes = memoryLimit, memoryReservationBytes = 0, memorySwapBytes = 0, swappiness = 0 } = overrides;
   return (

@@ -7,11 +7,11 @@ import { isHarmlessSysctl } from "../../model/sysctls.ts";
 import type { RunLimits } from "../../ports/containers.ts";
 import type { RootMount, RunContainer, RunVolume } from "../../ports/run-container.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
-import type { ContainerOrder, Isolator } from "./configuration.ts";
+import type { ContainerInputs, Isolator } from "./configuration.ts";
 import { exceedsAllocation } from "./resource-overrides.ts";
 
 /** The limits of a run: its allocation, and those that the agent sets for every run. */
-export interface Allowance extends Pick<ContainerOrder, "maxProcesses" | "swaps"> {
+export interface Allowance extends Pick<ContainerInputs, "maxProcesses" | "swaps"> {
   readonly limits?: RunLimits | undefined;
 }
 

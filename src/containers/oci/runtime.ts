@@ -15,7 +15,7 @@ import { replaceFile } from "../../files/replace-file.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../ports/containers.ts";
 import type { RunContainer } from "../../ports/run-container.ts";
 import { CapabilityInfo_Capability as Capability } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { RuntimeGroups, VisitorGroup } from "../cgroups/control-groups.ts";
+import type { RuntimeGroups, ExecGroup } from "../cgroups/control-groups.ts";
 import type { Account } from "../host/account.ts";
 import type { RunDevices } from "../host/gpus.ts";
 import { DEFAULT_PATH, quote } from "../monitor/launch-script.ts";
@@ -35,7 +35,7 @@ import {
 import { readyDockerVolumes } from "./docker-volumes.ts";
 import { findRunUser } from "./granted-user.ts";
 import { findDeviceNodes } from "./host-devices.ts";
-import { namesOfHost } from "./host-names.ts";
+import { prepareNameFiles } from "./host-names.ts";
 import { addInit, findInitTools, type InitTools, programEnvironment } from "./init.ts";
 import { mountLine } from "./mount-line.ts";
 import { type ProtectedMountPoints, protectMountPoints } from "./mount-points.ts";
@@ -47,7 +47,7 @@ import { checkGrant, checkMountPoints, withoutImageDevices } from "./restriction
 import { NO_LIMIT, ownHardLimits } from "./rlimits.ts";
 import type { SeccompProfile } from "./seccomp-profile.ts";
 import { recordProgram, type RuntimeFiles, runtimeFiles } from "./runtime-files.ts";
-import { readyImages, readySecrets, readyVolumes, stageVolumes } from "./volumes.ts";
+import { prepareImageVolumes, prepareSecretVolumes, prepareVolumes, stageVolumes } from "./volumes.ts";
 
 const run = promisify(execFile);
 /** Node has `JSON.rawJSON`, but TypeScript's library does not declare it yet. */
@@ -68,10 +68,10 @@ interface Users {
 }
 
 /** A command to execute in a running container. */
-export interface Visitor extends Pick<RunSpec, "command" | "environment" | "terminal" | "sandbox" | "grant"> {
+export interface ExecSpec extends Pick<RunSpec, "command" | "environment" | "terminal" | "sandbox" | "grant"> {
   readonly user: string | undefined;
   /** Defaults to the container's group. */
-  readonly group?: VisitorGroup | undefined;
+  readonly group?: ExecGroup | undefined;
   readonly files: RuntimeFiles;
 }
 
@@ -145,13 +145,13 @@ export class ContainerRuntime {
     const bundle = join(runDirectory, BUNDLE);
     const rootDirectory = join(bundle, ROOT);
     await mkdir(rootDirectory, { recursive: true, mode: 0o700 });
-    const names = await namesOfHost(bundle, rootDirectory, container);
+    const names = await prepareNameFiles(bundle, rootDirectory, container);
     const own =
       grant === undefined
-        ? { volumes: await readyVolumes(container, sandbox, user), lines: [] }
+        ? { volumes: await prepareVolumes(container, sandbox, user), lines: [] }
         : await stageVolumes(container, { sandbox, grant }, user, join(bundle, VOLUMES));
-    const images = await readyImages(container.images, join(bundle, IMAGES));
-    const secrets = await readySecrets(container.secrets, bundle, user);
+    const images = await prepareImageVolumes(container.images, join(bundle, IMAGES));
+    const secrets = await prepareSecretVolumes(container.secrets, bundle, user);
     const docker = await readyDockerVolumes(spec.runId, container, { bundle, root: rootDirectory, named: namedVolumes });
     const all = [...images.volumes, ...secrets.volumes, ...docker.volumes, ...own.volumes];
     const volumes = hasRro ? all : await withReadOnlySubmounts(all);
@@ -189,7 +189,7 @@ export class ContainerRuntime {
     );
     const users: Users = { layers: container.root?.layers };
     await replaceFile(join(bundle, USERS), JSON.stringify(users), { mode: 0o600 });
-    await replaceFile(join(bundle, "config.json"), inJson(configuration), { mode: 0o600 });
+    await replaceFile(join(bundle, "config.json"), toRuntimeJson(configuration), { mode: 0o600 });
     const lines = [
       ...names.lines,
       ...images.lines,
@@ -218,7 +218,7 @@ export class ContainerRuntime {
    * Waits a bounded time until the runtime has created the container and set its limits, which happens after the run becomes visible.
    * Returns the bundle directory, or undefined if the run is not a container.
    */
-  async made(runId: string): Promise<string | undefined> {
+  async waitUntilCreated(runId: string): Promise<string | undefined> {
     const bundle = this.#options.runs.map((directory) => join(directory, runId, BUNDLE)).find(existsSync);
     if (bundle === undefined) return undefined;
     for (let attempt = 0; attempt < MAX_POLLS && !existsSync(join(bundle, STATE, runId, "state.json")); attempt += 1) await pause(POLL_MS);
@@ -229,8 +229,12 @@ export class ContainerRuntime {
    * Like `enter`, for a nested container: it gets its own sandbox, which this creates for `owner` and mounts into the container.
    * `runDirectory` is that of the nested run.
    */
-  async nest(runId: string, runDirectory: string, execSpec: Visitor): Promise<{ readonly command: RunCommand; readonly owner: Account } | undefined> {
-    const bundle = await this.made(runId);
+  async nest(
+    runId: string,
+    runDirectory: string,
+    execSpec: ExecSpec,
+  ): Promise<{ readonly command: RunCommand; readonly owner: Account } | undefined> {
+    const bundle = await this.waitUntilCreated(runId);
     if (bundle === undefined) return undefined;
     const configuration = await readConfiguration(bundle);
     const { uid, gid } = await execUser(bundle, configuration, execSpec);
@@ -245,9 +249,9 @@ export class ContainerRuntime {
   }
 
   /** Returns a command that executes `given` in the run's container, by default as its user. Returns undefined if the run is not a container. */
-  async enter(runId: string, given: Visitor): Promise<RunCommand | undefined> {
+  async enter(runId: string, given: ExecSpec): Promise<RunCommand | undefined> {
     const { command, environment, terminal, group, sandbox } = given;
-    const bundle = await this.made(runId);
+    const bundle = await this.waitUntilCreated(runId);
     if (bundle === undefined) return undefined;
     const configuration = await readConfiguration(bundle);
     const process = { ...configuration.process, env: programEnvironment(configuration.process.env) };
@@ -269,7 +273,7 @@ export class ContainerRuntime {
         ...(nestedSandbox === undefined ? [] : [`MESOS_SANDBOX=${nestedSandbox}`]),
       ],
     };
-    await writeFile(file, inJson(execSpec), { mode: 0o600 });
+    await writeFile(file, toRuntimeJson(execSpec), { mode: 0o600 });
     // Delete the file once it is open, because a check may run every second for years.
     const opened = [
       ...disableOutputProcessing(terminal),
@@ -311,7 +315,7 @@ async function readConfiguration(bundle: string): Promise<Configuration> {
   return JSON.parse(await readFile(join(bundle, "config.json"), "utf8")) as Configuration;
 }
 
-async function execUser(bundle: string, { process }: Configuration, { user, grant }: Visitor): Promise<Process["user"]> {
+async function execUser(bundle: string, { process }: Configuration, { user, grant }: ExecSpec): Promise<Process["user"]> {
   if (user === undefined) return process.user;
   const { layers } = JSON.parse(await readFile(join(bundle, USERS), "utf8")) as Users;
   const found = await findRunUser(user, layers, grant, "host");
@@ -354,7 +358,7 @@ export async function removeContainer(runDirectory: string): Promise<void> {
 }
 
 /** Serializes a configuration. `NO_LIMIT` is written as 2^64 - 1, which a double cannot represent. */
-export function inJson(value: unknown): string {
+export function toRuntimeJson(value: unknown): string {
   return JSON.stringify(value, (_, each: unknown) => (each === NO_LIMIT ? raw.rawJSON(String(2n ** 64n - 1n)) : each));
 }
 

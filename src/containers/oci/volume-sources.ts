@@ -3,7 +3,7 @@ import { type FileHandle, lstat, mkdir, readlink, realpath, writeFile } from "no
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { MesarchError } from "../../base/errors.ts";
 import { fileTrouble } from "../../base/file-errors.ts";
-import { wayTo } from "../../files/open-path.ts";
+import { descriptorPath } from "../../files/open-path.ts";
 import { ACCESS, mayAccess, walkPath } from "../../files/path-walk.ts";
 import { coveringHostPath, pathComponents } from "../../model/privileges.ts";
 import type { RunVolume } from "../../ports/run-container.ts";
@@ -32,7 +32,7 @@ export async function stageVolume(volume: RunVolume, sandbox: string, user: Cont
   await mkdir(stats.isDirectory() ? staging : dirname(staging), { recursive: true, mode: 0o700 });
   if (!stats.isDirectory()) await writeFile(staging, "");
   const identity = `${stats.dev}:${stats.ino}:${stats.uid}`;
-  const real = await realpath(wayTo(found, source)).catch((error: unknown) => rejectVolume(source, error));
+  const real = await realpath(descriptorPath(found, source)).catch((error: unknown) => rejectVolume(source, error));
   return [
     `mount --rbind ${quote(real)} ${quote(staging)}`,
     orFail(`[ "$(stat -c %d:%i:%u ${quote(staging)})" = ${identity} ]`, `volume ${source} was replaced while the task was starting`),
@@ -50,7 +50,7 @@ export async function checkPathInVolume(path: string, volumes: readonly RunVolum
   const source = join(volume.source, relative(volume.target, path));
   await using parent = await openHostPath({ ...volume, source: dirname(source), isMade: !volume.isReadOnly }, user, grant);
   try {
-    await (await walkPath(wayTo(parent, source), [basename(source)], { as: user })).close();
+    await (await walkPath(descriptorPath(parent, source), [basename(source)], { as: user })).close();
   } catch (error) {
     const isCreatable = (error as NodeJS.ErrnoException).code === "ENOENT" && mayAccess(await parent.stat(), user, ACCESS.write);
     if (!isCreatable) rejectVolume(source, error);
@@ -72,7 +72,7 @@ export async function openHostPath({ source: path, isReadOnly, isMade }: RunVolu
     const real = await realpath(path).catch(() => undefined);
     const resolved = real === undefined ? [".."] : pathComponents(relative(root, real));
     const below = resolved[0] === ".." ? pathComponents(relative(granted, path)) : resolved;
-    return await walkPath(wayTo(base, root), below, { as: user, createFor: isMade === true ? user : undefined });
+    return await walkPath(descriptorPath(base, root), below, { as: user, createFor: isMade === true ? user : undefined });
   } catch (error) {
     return rejectVolume(path, error);
   }

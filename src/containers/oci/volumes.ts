@@ -15,7 +15,7 @@ import { mountLine } from "./mount-line.ts";
 import { checkPathInVolume, openInSandbox, stageVolume } from "./volume-sources.ts";
 
 /** Returns the volumes, after creating their sources where required. Rejects with a system error, or `invalid`. */
-export async function readyVolumes(container: RunContainer, sandbox: string, user: ContainerUser): Promise<RunVolume[]> {
+export async function prepareVolumes(container: RunContainer, sandbox: string, user: ContainerUser): Promise<RunVolume[]> {
   const { volumes } = container;
   await checkTargets(container, sandbox, user);
   return Promise.all(
@@ -65,7 +65,10 @@ async function checkTargets({ root, volumes, images = [], secrets = [] }: RunCon
  * Prepares image volumes. The shell commands mount the images below `directory`, and the volumes refer to those mounts. The runtime
  * cannot mount them itself, because the layer paths of an image may be too long for it.
  */
-export async function readyImages(images: RunContainer["images"] = [], directory: string): Promise<{ volumes: RunVolume[]; lines: string[] }> {
+export async function prepareImageVolumes(
+  images: RunContainer["images"] = [],
+  directory: string,
+): Promise<{ volumes: RunVolume[]; lines: string[] }> {
   const volumes = images.map(({ target, isReadOnly }, at) => ({ source: join(directory, String(at)), target, isReadOnly }));
   for (const { source } of volumes) await makeDirectory(source, 0o700);
   return { volumes, lines: images.flatMap(({ mounts }, at) => mounts.map((mount) => mountLine(mount, volumes[at]!.source))) };
@@ -75,7 +78,7 @@ export async function readyImages(images: RunContainer["images"] = [], directory
  * Prepares secrets that are mounted as files. The shell commands move them into a ramfs private to this run, which is never swapped out.
  * Storing them on disk until then is acceptable, because the journal on the same disk also contains them.
  */
-export async function readySecrets(
+export async function prepareSecretVolumes(
   secrets: RunContainer["secrets"] = [],
   bundle: string,
   { uid, gid }: ContainerUser,

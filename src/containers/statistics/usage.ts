@@ -25,7 +25,7 @@ export function usageOfAll(pids: readonly number[]): RunUsage {
  * Returns a value that changes whenever the process or a descendant is scheduled. It stays the same while they are blocked on an
  * unresponsive disk or file server. Returns undefined if the host has no scheduler statistics.
  */
-export function turnsOf(pid: number): string | undefined {
+export function schedulingFingerprint(pid: number): string | undefined {
   const own = schedulerStats(pid);
   return own && [own, ...descendants(pid).map(schedulerStats)].join();
 }

@@ -17,7 +17,7 @@ const sizeOf = memoized<TaskStatus, number>(contentSize);
  * Returns the sequence numbers of the unacknowledged updates that `next` supersedes: the previous result of the same check, or else
  * the oldest updates that exceed the limits. The head of the queue is never superseded, because it may have been sent.
  */
-export function replacedBy(next: TaskStatus, [, ...waiting]: readonly UpdateMade[]): number[] {
+export function supersededBy(next: TaskStatus, [, ...waiting]: readonly UpdateMade[]): number[] {
   if (CHECK_REASONS.has(next.reason)) {
     const before = waiting.find(({ status }) => status?.reason === next.reason && status?.state === next.state);
     if (before !== undefined) return [before.seq];

@@ -3,7 +3,7 @@
  * tasks. A custom executor checks its own tasks.
  */
 import { sameContent } from "../../base/same-content.ts";
-import type { Finding } from "../../ports/checks.ts";
+import type { ProbeResult } from "../../ports/checks.ts";
 import { type CheckStatusInfo, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { orderKill } from "./launches.ts";
 import { type AgentState, type AgentTask, type CheckKind, idOf, latestUpdate, phaseOf } from "./state.ts";
@@ -42,7 +42,7 @@ export function checkDue(state: AgentState, step: Step, launchId: string, which:
   step.output({ kind: "check", which, task: task.accepted, timeoutMs: timesOf(task, which)!.timeoutMs });
 }
 
-export function checked(state: AgentState, step: Step, launchId: string, which: CheckKind, finding: Finding): void {
+export function handleCheckResult(state: AgentState, step: Step, launchId: string, which: CheckKind, finding: ProbeResult): void {
   const task = state.tasks.get(launchId);
   if (task === undefined || !isChecked(task)) return;
   state.deadlines.set(`${which}/${launchId}`, step.now + timesOf(task, which)!.intervalMs);
@@ -53,7 +53,7 @@ export function checked(state: AgentState, step: Step, launchId: string, which: 
 }
 
 /** Reports the result of a check if it differs from the previous one. */
-function recordCheckResult(state: AgentState, step: Step, task: AgentTask, finding: Finding): void {
+function recordCheckResult(state: AgentState, step: Step, task: AgentTask, finding: ProbeResult): void {
   const checkStatus = { ...nothingFound(task.accepted.task!.check), ...valueOf(finding) };
   if (sameContent(checkStatus, latestUpdate(task)?.status?.checkStatus)) return;
   report(state, step, task, { checkStatus, reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
@@ -67,7 +67,7 @@ function passed(state: AgentState, step: Step, task: AgentTask): void {
 }
 
 /** Reports each failure after the grace period, and kills the task after too many consecutive failures. */
-function failed(state: AgentState, step: Step, task: AgentTask, finding: Finding): void {
+function failed(state: AgentState, step: Step, task: AgentTask, finding: ProbeResult): void {
   const { failures: before, graceUntil } = task.checking!;
   if (step.now < graceUntil) return;
   const failures = before + 1;
@@ -90,12 +90,12 @@ function isChecked(task: AgentTask): boolean {
   return task.checking !== undefined && task.killGraceMs === undefined && phaseOf(task) === "running";
 }
 
-function isHealthy(finding: Finding): boolean {
+function isHealthy(finding: ProbeResult): boolean {
   if (finding.kind === "answered") return finding.code >= 200 && finding.code < 400;
   return finding.kind === "connected" || (finding.kind === "exited" && finding.status === 0);
 }
 
-function valueOf(finding: Finding): CheckStatusInfo | undefined {
+function valueOf(finding: ProbeResult): CheckStatusInfo | undefined {
   switch (finding.kind) {
     case "exited":
       return { command: { exitCode: finding.status } };
@@ -109,7 +109,7 @@ function valueOf(finding: Finding): CheckStatusInfo | undefined {
   }
 }
 
-function describeResult(finding: Finding): string {
+function describeResult(finding: ProbeResult): string {
   switch (finding.kind) {
     case "exited":
       return `its command exited with status ${finding.status}`;

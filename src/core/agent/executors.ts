@@ -6,10 +6,10 @@ import { type AgentState, type AgentTask, isExecutor, latestUpdate, phaseOf, typ
 import { stateOf } from "./status-stream.ts";
 
 /** The Mesos list that a task appears in: not started yet, started, ended but not yet acknowledged, or ended and acknowledged. */
-export type Standing = "queued" | "launched" | "terminated" | "completed";
+export type TaskCategory = "queued" | "launched" | "terminated" | "completed";
 
 export interface TaskOnAgent {
-  readonly standing: Standing;
+  readonly category: TaskCategory;
   readonly info: TaskInfo;
   readonly task: Task;
 }
@@ -23,7 +23,7 @@ export interface ExecutorOnAgent {
   /** Whether one of its processes is starting or running. */
   readonly isAlive: boolean;
   /** Whether all of its tasks are completed. */
-  readonly isOver: boolean;
+  readonly isCompleted: boolean;
   readonly role: string;
   /** The resources allocated to its tasks that have not ended. */
   readonly resources: readonly Resource[];
@@ -52,7 +52,7 @@ function executorOf(state: Readonly<AgentState>, run: Run, launches: readonly Ag
     containerId: run.id,
     containerStatus: last,
     isAlive: living.length > 0 && (run.phase === "starting" || run.phase === "running"),
-    isOver: !state.runs.has(run.id),
+    isCompleted: !state.runs.has(run.id),
     role: accepted.role,
     resources: Resources.sum(living.map(({ resources }) => resources)).toMesos({ allocationRole: accepted.role, reservations: "both" }),
     tasks: tasks.map((task) => taskOf(state, task)),
@@ -64,7 +64,7 @@ function taskOf(state: Readonly<AgentState>, agentTask: AgentTask): TaskOnAgent 
   const info = accepted.task!;
   const statuses = [acknowledged, ...updates].flatMap((update) => update?.status ?? []);
   return {
-    standing: categoryOf(state, agentTask),
+    category: categoryOf(state, agentTask),
     info,
     task: {
       name: info.name ?? "",
@@ -86,7 +86,7 @@ function taskOf(state: Readonly<AgentState>, agentTask: AgentTask): TaskOnAgent 
   };
 }
 
-function categoryOf({ tasks }: Readonly<AgentState>, task: AgentTask): Standing {
+function categoryOf({ tasks }: Readonly<AgentState>, task: AgentTask): TaskCategory {
   if (!tasks.has(task.accepted.launchId)) return "completed";
   const phase = phaseOf(task);
   if (phase === "ended") return "terminated";

@@ -1,7 +1,7 @@
 /** Everything that can happen to an agent. One machine lives as long as the agent's process. */
 import type { AssertAssignable, WithoutFunctions } from "../../base/plain-data.ts";
 import type { Storage } from "../../ports/checkpoint.ts";
-import type { Finding } from "../../ports/checks.ts";
+import type { ProbeResult } from "../../ports/checks.ts";
 import type { RunState } from "../../ports/containers.ts";
 import type { Call } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import type { NetworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -38,7 +38,7 @@ export type Input =
   | { readonly kind: "executorCall"; readonly token: number; readonly call: Call }
   | { readonly kind: "executorClosed"; readonly connection: ConnectionId }
   /** What a check, or health check, of a task has found. */
-  | { readonly kind: "checked"; readonly launchId: string; readonly which: CheckKind; readonly finding: Finding }
+  | { readonly kind: "checked"; readonly launchId: string; readonly which: CheckKind; readonly finding: ProbeResult }
   | { readonly kind: "storage"; readonly storage: Storage }
   /** The clock reached `nextDeadline()`. */
   | { readonly kind: "deadline" };

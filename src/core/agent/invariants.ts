@@ -3,7 +3,7 @@ import { Digest } from "../../model/digest.ts";
 import { limits } from "../../model/limits.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import { isTerminal } from "../../model/task-state.ts";
-import { isMissed } from "./executor/session.ts";
+import { mustSubscribe } from "./executor/session.ts";
 import { type AgentState, hasProcess, type Run } from "./state.ts";
 import { stateOf } from "./status-stream.ts";
 
@@ -53,5 +53,5 @@ export function violations(state: Readonly<AgentState>): string[] {
 function isLeftAlone(state: Readonly<AgentState>, run: Run): boolean {
   const { executor, failure } = run;
   const goesOn = executor?.ended === false && executor.killGraceMs === undefined && failure === undefined;
-  return goesOn && hasProcess(run) && isMissed(state, run);
+  return goesOn && hasProcess(run) && mustSubscribe(state, run);
 }

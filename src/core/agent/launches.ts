@@ -5,7 +5,7 @@ import type { Kill, Launch, Settle } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { KillOrdered, TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { type FrameworkInfo, ExecutorInfo_Type as ExecutorType, FrameworkInfo_Capability_Type as Capability, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { refusalOf } from "./admission.ts";
-import { clear, join, shutDown } from "./executor/members.ts";
+import { allowStart, addLaunch, shutDown } from "./executor/members.ts";
 import { killMember } from "./executor/session.ts";
 import { acceptance, asBriefly } from "./fold.ts";
 import { actOnKill, withdraw } from "./run-control.ts";
@@ -26,7 +26,7 @@ export function launch(state: AgentState, step: Step, said: Launch, leader: Lead
   const known = state.tasks.get(order.launchId);
   if (known !== undefined) {
     // An order for a task the agent asked about is the answer to its question (6.3).
-    if (phaseOf(known) === "unstarted") clear(state, step, known, killer(state, step));
+    if (phaseOf(known) === "unstarted") allowStart(state, step, known, killer(state, step));
     else sayHeadAfresh(state, step, known);
     return;
   }
@@ -55,7 +55,7 @@ export function launch(state: AgentState, step: Step, said: Launch, leader: Lead
   step.journal(acceptance(isAsBefore ? asBriefly(accepted, framework) : accepted));
   const task = state.tasks.get(order.launchId)!;
   if (refusal !== undefined) makeUpdate(state, step, task, refusal);
-  else join(state, step, task, killer(state, step));
+  else addLaunch(state, step, task, killer(state, step));
 }
 
 function toldToExecutors(settings: AgentSettings): Partial<TaskAccepted> {
@@ -97,7 +97,7 @@ export function killer(state: AgentState, step: Step): (task: AgentTask) => void
 
 /** The leader's verdicts on a list (9.3). */
 export function settle(state: AgentState, step: Step, verdicts: Settle): void {
-  for (const task of tasksNamed(state, verdicts.start)) if (phaseOf(task) === "unstarted") clear(state, step, task, killer(state, step));
+  for (const task of tasksNamed(state, verdicts.start)) if (phaseOf(task) === "unstarted") allowStart(state, step, task, killer(state, step));
   for (const task of tasksNamed(state, verdicts.cancel)) {
     if (task.ended) forget(state, step, task);
     else if (phaseOf(task) === "unstarted") {

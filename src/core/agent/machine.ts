@@ -8,10 +8,10 @@ import { Digest } from "../../model/digest.ts";
 import { Resources } from "../../model/resources/resources.ts";
 import type { JournalRecord } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { Deadlines } from "../deadlines.ts";
-import { checkDue, checked } from "./checks.ts";
-import { completeResizes, endOthers, executorDue } from "./executor/members.ts";
+import { checkDue, handleCheckResult } from "./checks.ts";
+import { completeResizes, propagateTerminations, executorDue } from "./executor/members.ts";
 import { deferBehindReplay } from "./executor/replay.ts";
-import { called, closed, replayDue, subscribed } from "./executor/session.ts";
+import { handleExecutorCall, closed, replayDue, subscribed } from "./executor/session.ts";
 import { fold, snapshot } from "./fold.ts";
 import type { Input } from "./input.ts";
 import { killer } from "./launches.ts";
@@ -41,9 +41,9 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   provisionFailed: (state, step, { runId, reason }) => startFailed(state, step, runId, notProvided(reason)),
   cancelled: (state, step, { runId, won }) => cancelAnswered(state, step, runId, won),
   executorSubscribed: subscribed,
-  executorCall: called,
+  executorCall: handleExecutorCall,
   executorClosed: closed,
-  checked: (state, step, { launchId, which, finding }) => checked(state, step, launchId, which, finding),
+  checked: (state, step, { launchId, which, finding }) => handleCheckResult(state, step, launchId, which, finding),
   storage: (state, step, { storage }) => storageChanged(state, step, storage),
   deadline: (state, step) => due(state, step),
 };
@@ -90,7 +90,7 @@ export class AgentMachine {
   step(input: Input, now: number, wall: number): StepResult {
     const step = new Step(this.#state, now, wall);
     if (!deferBehindReplay(this.#state, input)) handle(this.#state, step, input);
-    endOthers(this.#state, step, killer(this.#state, step));
+    propagateTerminations(this.#state, step, killer(this.#state, step));
     completeResizes(step);
     leaveWhenEmpty(this.#state, step);
     return step;

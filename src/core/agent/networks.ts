@@ -1,7 +1,7 @@
 /** The networks that a container requests, and how its status reports the networks that it joined. */
 import { dockerNetworkingOf } from "../../model/docker-networking.ts";
 import { BRIDGE } from "../../model/networks.ts";
-import type { JoinedNetworks, WantedNetwork, WantedPort } from "../../ports/networks.ts";
+import type { JoinedNetworks, NetworkRequest, PortMappingRequest } from "../../ports/networks.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { ContainerInfo, NetworkInfo, NetworkInfo_PortMapping as PortMapping } from "../../wire/gen/mesos/v1/mesos.ts";
 import { ContainerInfo_DockerInfo_Network as DockerNetwork, NetworkInfo_Protocol as Protocol } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -9,7 +9,7 @@ import { ContainerInfo_DockerInfo_Network as DockerNetwork, NetworkInfo_Protocol
 const LOOPBACK = "127.0.0.1";
 
 /** Returns undefined for the host's network, and an empty list for loopback only. */
-export function networksOf(container: ContainerInfo): readonly WantedNetwork[] | undefined {
+export function networksOf(container: ContainerInfo): readonly NetworkRequest[] | undefined {
   const named = container.networkInfos.flatMap((info) => (info.name ? [networkOf(info.name, info)] : []));
   const docker = dockerNetworkingOf(container);
   if (docker === undefined) return named.length === 0 ? undefined : named;
@@ -27,7 +27,7 @@ export function hasNetworks({ task }: TaskAccepted): boolean {
   return container !== undefined && networksOf(container) !== undefined;
 }
 
-function networkOf(name: string, { portMappings, ipAddresses, labels }: NetworkInfo): WantedNetwork {
+function networkOf(name: string, { portMappings, ipAddresses, labels }: NetworkInfo): NetworkRequest {
   const addresses = ipAddresses.flatMap(({ ipAddress }) => ipAddress || []);
   return {
     name,
@@ -37,12 +37,12 @@ function networkOf(name: string, { portMappings, ipAddresses, labels }: NetworkI
   };
 }
 
-function portOf({ hostPort = 0, containerPort = 0, protocol, hostIp }: PortMapping & { readonly hostIp?: string }): WantedPort {
+function portOf({ hostPort = 0, containerPort = 0, protocol, hostIp }: PortMapping & { readonly hostIp?: string }): PortMappingRequest {
   return { host: hostPort, container: containerPort, protocol: protocol?.toLowerCase() === "udp" ? "udp" : "tcp", ...(hostIp && { hostIp }) };
 }
 
 /** Builds the networks of a `ContainerStatus`. There is always an address, because some frameworks read the first one without checking. */
-export function networkInfosOf({ networks }: JoinedNetworks, wanted: readonly WantedNetwork[]): NetworkInfo[] {
+export function networkInfosOf({ networks }: JoinedNetworks, wanted: readonly NetworkRequest[]): NetworkInfo[] {
   if (networks.length === 0) return [{ ipAddresses: [addressOf(LOOPBACK)], groups: [], portMappings: [] }];
   return networks.map(({ name, addresses }, at) => {
     const { ports = [], labels } = wanted[at] ?? {};
@@ -57,7 +57,7 @@ export function networkInfosOf({ networks }: JoinedNetworks, wanted: readonly Wa
 }
 
 /** Returns a run's address in its first network, or the host's address if it has none. */
-export function reachedAt(networks: readonly NetworkInfo[] | undefined, hostIp: string): string {
+export function runAddress(networks: readonly NetworkInfo[] | undefined, hostIp: string): string {
   return networks?.flatMap(({ ipAddresses }) => ipAddresses)[0]?.ipAddress ?? hostIp;
 }
 

@@ -1,17 +1,17 @@
 /** Tasks in the host's network may listen only on their allocated ports, as with the Mesos isolator `network/ports`. */
 import { Resources } from "../../model/resources/resources.ts";
-import { holds } from "../validation/port-mappings.ts";
+import { includesPort } from "../validation/port-mappings.ts";
 import { orderKill } from "./launches.ts";
 import { type AgentState, livingIn, type Run } from "./state.ts";
 import type { Step } from "./step.ts";
 
 /** Returns the listening ports that are not allocated to any task of the run. The tasks of an executor share their ports. */
-export function portsNotHeld(run: Run, listening: readonly number[]): number[] {
+export function unallocatedPorts(run: Run, listening: readonly number[]): number[] {
   const own = livingIn(run);
   const hosts = new Set(own.flatMap(({ host }) => host ?? []));
   const shared = [...hosts].flatMap((host) => [...livingIn(host), ...[...host.members.values()].filter(({ ended }) => !ended)]);
   const allocated = Resources.sum([...own, ...shared].map(({ resources }) => resources));
-  return listening.filter((port) => !holds(allocated, port));
+  return listening.filter((port) => !includesPort(allocated, port));
 }
 
 export function portsTaken(state: AgentState, step: Step, runId: string, ports: readonly number[]): void {

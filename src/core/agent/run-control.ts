@@ -1,5 +1,5 @@
 /** What is asked of a run: to start, not to start, to end. It is ended once none of its tasks is to go on (6.4). */
-import { askToShutDown } from "./executor/session.ts";
+import { sendShutdown } from "./executor/session.ts";
 import { type AgentState, type AgentTask, type Run, livingIn } from "./state.ts";
 import type { Verdict } from "./statuses.ts";
 import type { Step } from "./step.ts";
@@ -34,7 +34,7 @@ export function actOnKill(state: AgentState, step: Step, run: Run): void {
   const graces = deciding(run).map(({ killGraceMs }) => killGraceMs);
   if (graces.length === 0 || !graces.every((grace) => grace !== undefined)) return;
   const graceMs = Math.max(...graces);
-  if (run.executor !== undefined && askToShutDown(step, run)) state.deadlines.set(`run/${run.id}`, step.now + graceMs);
+  if (run.executor !== undefined && sendShutdown(step, run)) state.deadlines.set(`run/${run.id}`, step.now + graceMs);
   else step.output({ kind: "kill", runId: run.id, graceMs });
 }
 

@@ -4,7 +4,7 @@ import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { beginChecks } from "./checks.ts";
 import { graceOf, orderKill } from "./launches.ts";
 import { recoverDefault } from "./executor/members.ts";
-import { awaitMissed } from "./executor/session.ts";
+import { awaitSubscriptionIfNeeded } from "./executor/session.ts";
 import { actOnKill, armStart, cancel, deciding } from "./run-control.ts";
 import { type AgentState, type AgentTask, type Run, hasProcess, isMember, latestUpdate, livingIn } from "./state.ts";
 import { forget, makeUpdate } from "./status-stream.ts";
@@ -135,7 +135,7 @@ function running(state: AgentState, step: Step, run: Run, living: readonly Agent
   for (const task of living) beginChecks(state, step, task, startedAt);
   armCompletion(state, step, run, living, startedAt);
   // From when its process is seen.
-  if (run.executor !== undefined) awaitMissed(state, step, run);
+  if (run.executor !== undefined) awaitSubscriptionIfNeeded(state, step, run);
   if (before === "starting") actOnKill(state, step, run);
 }
 

@@ -6,7 +6,7 @@ import { type Epoch, NO_EPOCH, compareEpochs, epochText } from "../../base/epoch
 import { RecentFrameworks } from "../../model/recent-frameworks.ts";
 import type { Confirm, ListWanted, MasterBatch, MasterMessage, Refusal } from "../../wire/gen/mesarch/v1/agents.ts";
 import { Refusal_Kind as Kind } from "../../wire/gen/mesarch/v1/agents.ts";
-import { give, messageFor } from "./executor/session.ts";
+import { deliverTasks, deliverFrameworkMessage } from "./executor/session.ts";
 import type { LinkId } from "./input.ts";
 import { kill, launch, settle } from "./launches.ts";
 import { epochId, greetingOf, isOlder, reportOf } from "./report.ts";
@@ -35,7 +35,7 @@ const orders: { readonly [C in Order["$case"]]: Obey<C> } = {
   settle,
   ping: (_state, step, { sequence }, { link, session }) => step.say(link, session, { $case: "pong", value: { sequence } }),
   resendUpdates: (state, step, { frameworkId }) => sayHeads(state, step, frameworkId),
-  executorMessage: messageFor,
+  executorMessage: deliverFrameworkMessage,
 };
 
 /** Before reporting again, whatever the leader says: it might answer the same at once. */
@@ -155,7 +155,7 @@ function confirm(state: AgentState, step: Step, { agentId, term }: Confirm, lead
   leader.term = term;
   state.confirmedOnce = true;
   sayHeads(state, step);
-  for (const run of state.connections.values()) give(state, step, run);
+  for (const run of state.connections.values()) deliverTasks(state, step, run);
 }
 
 function refusal(state: AgentState, step: Step, { kind, reason, retryMs }: Refusal, leader: Leader): void {

@@ -7,7 +7,7 @@ import { isTerminal } from "../../model/task-state.ts";
 import type { Acknowledge } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import { replacedBy } from "./backlog.ts";
+import { supersededBy } from "./backlog.ts";
 import { hasNetworks } from "./networks.ts";
 import { type AgentState, type AgentTask, idOf, latestUpdate } from "./state.ts";
 import { type Verdict, statusOf } from "./statuses.ts";
@@ -27,7 +27,7 @@ export function addUpdate(state: AgentState, step: Step, task: AgentTask, status
   if (task.ended) return;
   const launchId = idOf(task);
   const seq = (latestUpdate(task)?.seq ?? 0) + 1;
-  step.journal({ $case: "update", value: { launchId, seq, status, replaces: replacedBy(status, task.updates) } });
+  step.journal({ $case: "update", value: { launchId, seq, status, replaces: supersededBy(status, task.updates) } });
   if (isTerminal(status.state)) step.ended.push({ task, state: status.state! });
   if (isTerminal(status.state)) for (const kind of ["check", "health"] as const) state.deadlines.clear(`${kind}/${launchId}`);
   if (isTerminal(status.state) && task.run.tasks.values().every(({ ended }) => ended)) {

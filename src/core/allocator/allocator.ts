@@ -17,7 +17,7 @@ import type { Allocation, AllocatorAgent, AllocatorFramework, AllocatorSettings 
 import type { Explanation, Holding, RoleShare, Tally, Violation } from "./settings.ts";
 import { DEFAULT_SETTINGS } from "./settings.ts";
 import { Client, type ShareNode, ShareTree } from "./share-tree.ts";
-import { type Wishes, isModest, misfit, sameWishes, suffices } from "./wishes.ts";
+import { type OfferRequirements, acceptsSmallerOffers, mismatchReason, sameRequirements, suffices } from "./wishes.ts";
 
 /** What an offer costs, with the message that it becomes, in clients looked at; and the end of a refusal. */
 const OFFER_COST = 50;
@@ -296,10 +296,10 @@ export class Allocator {
   /** Whether these are other wishes than before. */
   #wish(client: Client, { capabilities, constraints, minimums }: AllocatorFramework): boolean {
     const { gpu = false, regionAware = false } = capabilities;
-    const wishes: Wishes = { gpu, regionAware, constraints: constraints?.get(client.role), minimum: minimums?.get(client.role) };
-    if (sameWishes(wishes, client.wishes)) return false;
+    const wishes: OfferRequirements = { gpu, regionAware, constraints: constraints?.get(client.role), minimum: minimums?.get(client.role) };
+    if (sameRequirements(wishes, client.wishes)) return false;
     client.wishes = wishes;
-    if (isModest(wishes.minimum, this.#settings.minimum)) this.#modest.add(client);
+    if (acceptsSmallerOffers(wishes.minimum, this.#settings.minimum)) this.#modest.add(client);
     else this.#modest.delete(client);
     return true;
   }
@@ -337,7 +337,7 @@ export class Allocator {
   #offer(client: Client, agent: AgentLedger, out: Allocation[]): void {
     const { wishes } = client;
     if (wishes.constraints?.isNew(agent.facts) === true) this.#budget -= wishes.constraints.size / COMPARISONS;
-    if (misfit(agent, wishes, this.#settings) !== undefined) return;
+    if (mismatchReason(agent, wishes, this.#settings) !== undefined) return;
     const resources = agent.free.usableBy(client.role);
     if (!suffices(resources, wishes.minimum ?? this.#settings.minimum)) return;
     if (refusedUntil(client, agent, resources) !== undefined) return;

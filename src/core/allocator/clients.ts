@@ -1,7 +1,7 @@
 /** All clients (a framework in one role) by framework and role; who wants offers, and for whom all agents are new. */
 import type { Filters } from "./filters.ts";
 import type { Client, ShareTree } from "./share-tree.ts";
-import { NO_WISHES } from "./wishes.ts";
+import { NO_REQUIREMENTS } from "./wishes.ts";
 
 export class Clients {
   readonly #tree: ShareTree;
@@ -44,7 +44,7 @@ export class Clients {
   /** No longer subscribed in its role: no offers, no refusals; gone unless it still holds something. */
   unsubscribe(client: Client): void {
     this.#change(client, { subscribed: false, suppressed: false, sated: false });
-    client.wishes = NO_WISHES;
+    client.wishes = NO_REQUIREMENTS;
     this.#filters.clear(client);
     this.dropIfIdle(client);
   }

@@ -2,7 +2,7 @@ import type { AgentLedger } from "./agent-ledger.ts";
 import { refusedUntil } from "./filters.ts";
 import type { AllocatorSettings, Explanation } from "./settings.ts";
 import type { Client } from "./share-tree.ts";
-import { misfit, suffices } from "./wishes.ts";
+import { mismatchReason, suffices } from "./wishes.ts";
 
 /** The first thing in the way of offering this agent to this client, in the order in which a pass would meet it. */
 export function explain(
@@ -16,7 +16,7 @@ export function explain(
   if (!client?.subscribed) return { reason: "notSubscribed" };
   if (client.suppressed) return { reason: "suppressed" };
   if (client.sated) return { reason: "sated" };
-  const reason = misfit(agent, client.wishes, settings);
+  const reason = mismatchReason(agent, client.wishes, settings);
   if (reason !== undefined) return { reason };
   const free = agent.free.usableBy(client.role);
   if (!suffices(free, client.wishes.minimum ?? settings.minimum)) return { reason: "belowMinimum", free };

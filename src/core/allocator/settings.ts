@@ -24,7 +24,7 @@ export interface AllocatorFramework {
   readonly suppressedRoles: readonly string[];
   /** Absent: it has not. */
   readonly capabilities: { readonly gpu?: boolean; readonly regionAware?: boolean };
-  /** By role; see `Wishes`. */
+  /** By role; see `OfferRequirements`. */
   readonly constraints?: ReadonlyMap<string, RoleConstraints>;
   readonly minimums?: ReadonlyMap<string, Minimum>;
 }

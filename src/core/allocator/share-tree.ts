@@ -7,7 +7,7 @@ import { ancestorsOf } from "../../model/roles.ts";
 import type { Resources } from "../../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { Filter } from "./filters.ts";
-import { NO_WISHES } from "./wishes.ts";
+import { NO_REQUIREMENTS } from "./wishes.ts";
 import { type Amounts, type ResourceNames, dominantShare } from "./quantities.ts";
 
 const NEVER = -1;
@@ -47,7 +47,7 @@ export class Client extends ShareNode {
   suppressed = false;
   /** Has as many offers as it may have. */
   sated = false;
-  wishes = NO_WISHES;
+  wishes = NO_REQUIREMENTS;
   /** Newly wants offers: every agent has to be considered for it, not only those that changed. */
   fresh = false;
   /** Agents on which it holds something. */

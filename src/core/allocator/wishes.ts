@@ -6,7 +6,7 @@ import type { Resources } from "../../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { AllocatorSettings } from "./settings.ts";
 
-export interface Wishes {
+export interface OfferRequirements {
   readonly gpu: boolean;
   readonly regionAware: boolean;
   /** If undefined, any agent matches. */
@@ -15,17 +15,17 @@ export interface Wishes {
   readonly minimum: Minimum | undefined;
 }
 
-export const NO_WISHES: Wishes = { gpu: false, regionAware: false, constraints: undefined, minimum: undefined };
+export const NO_REQUIREMENTS: OfferRequirements = { gpu: false, regionAware: false, constraints: undefined, minimum: undefined };
 
-export function sameWishes(a: Wishes, b: Wishes): boolean {
+export function sameRequirements(a: OfferRequirements, b: OfferRequirements): boolean {
   const same = a.gpu === b.gpu && a.regionAware === b.regionAware && a.constraints === b.constraints;
   return same && sameContent(a.minimum, b.minimum);
 }
 
 /** Returns the reason why an agent does not meet the requirements, regardless of its free resources. */
-export function misfit(
+export function mismatchReason(
   { hasGpus, facts }: AgentLedger,
-  { gpu, regionAware, constraints }: Wishes,
+  { gpu, regionAware, constraints }: OfferRequirements,
   { filterGpuResources, region }: AllocatorSettings,
 ): "gpus" | "remoteRegion" | "constraints" | undefined {
   if (filterGpuResources && hasGpus && !gpu) return "gpus";
@@ -40,7 +40,7 @@ export function suffices(resources: Resources, minimum: Minimum): boolean {
 }
 
 /** Whether `minimum` accepts an offer that the default minimum would reject as too small. */
-export function isModest(minimum: Minimum | undefined, defaultMinimum: Minimum): boolean {
+export function acceptsSmallerOffers(minimum: Minimum | undefined, defaultMinimum: Minimum): boolean {
   if (minimum === undefined) return false;
   const isAtLeast = (all: Minimum[number], least: Minimum[number]): boolean =>
     least.every(([name, amount]) => all.some(([other, required]) => other === name && required >= amount));

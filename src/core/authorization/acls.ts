@@ -1,6 +1,6 @@
 /** The structure and evaluation of a Mesos ACL file (Mesos 20.2). */
 import { isWithin } from "../../model/roles.ts";
-import type { About } from "./policy.ts";
+import type { ActionTarget } from "./policy.ts";
 
 /** The principals or objects that an entry applies to. */
 export type Entity = { readonly type: "any" } | { readonly type: "none" } | { readonly type: "some"; readonly values: readonly string[] };
@@ -69,7 +69,7 @@ export const aclObjects = {
   drain_agents: ["agents", undefined],
   deactivate_agents: ["agents", undefined],
   reactivate_agents: ["agents", undefined],
-} as const satisfies Readonly<Record<string, readonly [member: string, about: keyof About | undefined]>>;
+} as const satisfies Readonly<Record<string, readonly [member: string, about: keyof ActionTarget | undefined]>>;
 
 export type AclName = keyof typeof aclObjects;
 
@@ -90,7 +90,7 @@ export const ENDPOINTS: readonly string[] = [
 ];
 
 /** The first entry that matches both principal and object decides. Every object must be allowed. `principal` is empty for an anonymous caller. */
-export function isAllowed({ permissive, entries }: Acls, name: AclName, principal: string, about: About): boolean {
+export function isAllowed({ permissive, entries }: Acls, name: AclName, principal: string, about: ActionTarget): boolean {
   const subject = principal || undefined;
   const objects = objectsOf(name, about);
   const isRole = aclObjects[name][1] === "roles";
@@ -101,7 +101,7 @@ export function isAllowed({ permissive, entries }: Acls, name: AclName, principa
   return objects.length === 0 ? permissive : objects.every(isPermitted);
 }
 
-function objectsOf(name: AclName, about: About): readonly (string | undefined)[] {
+function objectsOf(name: AclName, about: ActionTarget): readonly (string | undefined)[] {
   const [, which] = aclObjects[name];
   if (which === undefined) return [undefined];
   if (which === "roles") return about.roles ?? [undefined];

@@ -20,7 +20,7 @@ export interface Policy {
 }
 
 /** The properties of an action's target that rules and ACLs examine. */
-export interface About {
+export interface ActionTarget {
   /** The principal that owns the target. */
   readonly owner?: string | undefined;
   readonly roles?: readonly string[] | undefined;
@@ -30,12 +30,12 @@ export interface About {
   readonly named?: string | undefined;
 }
 
-const NO_TARGET: About = Object.freeze({});
+const NO_TARGET: ActionTarget = Object.freeze({});
 /** The role and the user that a framework may use if its credential lists none. */
 const COMMON = { role: "*", user: "nobody" } as const;
 
 /** Returns a human-readable reason if the caller may not perform the action, and otherwise undefined. */
-export function denial(policy: Policy, caller: Caller, action: Action, about: About = NO_TARGET): string | undefined {
+export function denial(policy: Policy, caller: Caller, action: Action, about: ActionTarget = NO_TARGET): string | undefined {
   if (caller.kind === "itself") return undefined;
   const { what, acl, may, orBy }: Rule = rules[action];
   const { acls } = policy;
@@ -70,7 +70,7 @@ export function asFramework(caller: Caller, owner: string): Caller {
   return caller.kind === undefined && caller.principal === "" ? { ...caller, principal: owner } : caller;
 }
 
-const isInScope: { readonly [S in Scope]: (caller: Caller, about: About) => boolean } = {
+const isInScope: { readonly [S in Scope]: (caller: Caller, about: ActionTarget) => boolean } = {
   any: () => true,
   own: ({ principal }, { owner = "" }) => owner !== "" && owner === principal,
   roles: (caller, { roles = [] }) => roles.length > 0 && roles.every((role) => rolesOf(caller).some((listed) => covers(listed, role))),
@@ -99,7 +99,7 @@ export function nameOf({ principal, kind }: Caller): string {
 }
 
 /** Formats the roles, user or name that the rule's description refers to. It reveals nothing else about another principal's objects. */
-function subject(what: string, { roles = [], user = "", named = "" }: About): string {
+function subject(what: string, { roles = [], user = "", named = "" }: ActionTarget): string {
   const names = (/\broles?$/.test(what) ? roles : [/\buser$/.test(what) ? user : named]).filter((name) => name !== "");
   return names.length === 0 ? "" : ` (${names.map(printable).join(", ").slice(0, 200)})`;
 }

@@ -1,7 +1,7 @@
 /** Parses a Mesos ACL file. Unknown fields are errors, because ignoring a misspelled ACL would allow everyone. */
 import { printable } from "../../base/printable.ts";
 import type { Checked } from "../../model/checked.ts";
-import { readWritten, type Written } from "../../model/written.ts";
+import { readConfigTree, type ConfigNode } from "../../model/written.ts";
 import { type Acl, type AclName, aclObjects, type Acls, ENDPOINTS, type Entity } from "./acls.ts";
 
 const NAMES = Object.keys(aclObjects) as AclName[];
@@ -9,7 +9,7 @@ const NAMES = Object.keys(aclObjects) as AclName[];
 const TYPES: Readonly<Record<string, Entity["type"]>> = { SOME: "some", ANY: "any", NONE: "none", 0: "some", 1: "any", 2: "none" };
 
 export function readAcls(value: unknown): Checked<Acls> {
-  return readWritten(value, (whole) => {
+  return readConfigTree(value, (whole) => {
     const { permissive, ...lists } = whole.members(["permissive", ...NAMES]);
     const entries = NAMES.flatMap((name) => {
       const list = lists[name]?.items().map((entry) => aclOf(name, entry));
@@ -19,22 +19,22 @@ export function readAcls(value: unknown): Checked<Acls> {
   });
 }
 
-function aclOf(name: AclName, entry: Written): Acl {
+function aclOf(name: AclName, entry: ConfigNode): Acl {
   const [member, about] = aclObjects[name];
-  const given: { readonly [member: string]: Written | undefined } = entry.members(["principals", member]);
-  const entity = (which: string): Entity => entityOf(given[which] ?? entry.wrong(`${which} is missing`));
+  const given: { readonly [member: string]: ConfigNode | undefined } = entry.members(["principals", member]);
+  const entity = (which: string): Entity => entityOf(given[which] ?? entry.fail(`${which} is missing`));
   const [principals, objects] = [entity("principals"), entity(member)];
   if (objects.type === "some") {
-    if (about === undefined) given[member]!.wrong("must have the type ANY or NONE: Mesos does not tell them apart");
+    if (about === undefined) given[member]!.fail("must have the type ANY or NONE: Mesos does not tell them apart");
     const foreign = member === "paths" ? objects.values.find((path) => !ENDPOINTS.includes(path)) : undefined;
-    if (foreign !== undefined) given[member]!.wrong(`"${printable(foreign)}" must be one of ${ENDPOINTS.join(", ")}`);
+    if (foreign !== undefined) given[member]!.fail(`"${printable(foreign)}" must be one of ${ENDPOINTS.join(", ")}`);
   }
   return { principals, objects };
 }
 
-function entityOf(written: Written): Entity {
+function entityOf(written: ConfigNode): Entity {
   const { type: given, values } = written.members(["type", "values"]);
   const name = given?.text() ?? "SOME";
-  const type = Object.hasOwn(TYPES, name) ? TYPES[name]! : given!.wrong(`"${printable(name)}" must be SOME, ANY or NONE; put names in "values"`);
+  const type = Object.hasOwn(TYPES, name) ? TYPES[name]! : given!.fail(`"${printable(name)}" must be SOME, ANY or NONE; put names in "values"`);
   return type === "some" ? { type, values: values?.items().map((each) => each.text()) ?? [] } : { type };
 }

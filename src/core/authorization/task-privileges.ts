@@ -2,7 +2,7 @@
 import { printable } from "../../base/printable.ts";
 import type { Checked } from "../../model/checked.ts";
 import { capabilityName, isKnownCapability, pathComponents, type Privilege, PRIVILEGES, type Privileges } from "../../model/privileges.ts";
-import { readWritten, type Written } from "../../model/written.ts";
+import { readConfigTree, type ConfigNode } from "../../model/written.ts";
 import type { HostPathGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 
 /** The privileges of each principal. Those under `EVERY_PRINCIPAL` apply to all frameworks. */
@@ -12,7 +12,7 @@ const EVERY_PRINCIPAL = "*";
 const NONE: Privileges = { privileges: [], capabilities: [], hostPaths: [] };
 
 export function readTaskPrivileges(value: unknown): Checked<TaskPrivileges> {
-  return readWritten(value, (whole) => {
+  return readConfigTree(value, (whole) => {
     const byPrincipal = new Map<string, Privileges>();
     for (const entry of whole.members(["grants"]).grants?.items() ?? []) {
       const { principals, allow, capabilities, host_paths } = entry.members(["principals", "allow", "capabilities", "host_paths"]);
@@ -21,7 +21,7 @@ export function readTaskPrivileges(value: unknown): Checked<TaskPrivileges> {
         capabilities: capabilities?.items().map(readCapability) ?? [],
         hostPaths: host_paths?.items().map(readHostPath) ?? [],
       };
-      for (const principal of (principals ?? entry.wrong("principals is missing")).items()) {
+      for (const principal of (principals ?? entry.fail("principals is missing")).items()) {
         byPrincipal.set(principal.text(), union(byPrincipal.get(principal.text()), granted));
       }
     }
@@ -41,20 +41,20 @@ function union(first = NONE, second = NONE): Privileges {
   };
 }
 
-function readPrivilege(written: Written): Privilege {
+function readPrivilege(written: ConfigNode): Privilege {
   const name = written.text();
   if (Object.hasOwn(PRIVILEGES, name)) return name as Privilege;
-  return written.wrong(`"${printable(name)}" must be one of ${Object.keys(PRIVILEGES).join(", ")}`);
+  return written.fail(`"${printable(name)}" must be one of ${Object.keys(PRIVILEGES).join(", ")}`);
 }
 
-function readCapability(written: Written): string {
+function readCapability(written: ConfigNode): string {
   const name = capabilityName(written.text());
-  return isKnownCapability(name) ? name : written.wrong(`"${printable(written.text())}" must be ALL or a Linux capability, such as NET_BIND_SERVICE`);
+  return isKnownCapability(name) ? name : written.fail(`"${printable(written.text())}" must be ALL or a Linux capability, such as NET_BIND_SERVICE`);
 }
 
-function readHostPath(written: Written): HostPathGrant {
+function readHostPath(written: ConfigNode): HostPathGrant {
   const [, path, mode] = /^(\/[^:]*)(?::(ro|rw))?$/.exec(written.text()) ?? [];
   const components = pathComponents(path ?? "..");
-  if (components.includes("..")) written.wrong(`"${printable(written.text())}" must be an absolute path without "..", optionally followed by :ro`);
+  if (components.includes("..")) written.fail(`"${printable(written.text())}" must be an absolute path without "..", optionally followed by :ro`);
   return { path: `/${components.join("/")}`, readOnly: mode === "ro" };
 }

@@ -21,7 +21,7 @@ import * as leadership from "./leadership.ts";
 import * as lineage from "./state/lineage.ts";
 import * as liveness from "./agents/liveness.ts";
 import { AgentStreams } from "./state/agent-streams.ts";
-import { EndingsTold } from "./state/endings-told.ts";
+import { ReportedEndings } from "./state/endings-told.ts";
 import { ListeningTime } from "./state/listening-time.ts";
 import { Milestones } from "./state/milestones.ts";
 import { Pings } from "./state/pings.ts";
@@ -62,7 +62,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   operator: operator.call,
   mesosOrder: mesosOrders.call,
   rowsWanted: answers.begin,
-  rowsTaken: answers.goOn,
+  rowsTaken: answers.continueResponse,
   snapshotWanted: operator.snapshotPage,
   watched: notices.watched,
   deadline: deadlines.due,
@@ -138,7 +138,7 @@ export class MasterMachine {
       pings: new Pings(),
       losses: [],
       unaccounted: new UnaccountedTasks(),
-      endingsTold: new EndingsTold(),
+      endingsTold: new ReportedEndings(),
       toResend: new Map(),
       forgottenMeanwhile: new Map(),
       refusedMeanwhile: new Map(),
@@ -165,7 +165,7 @@ export class MasterMachine {
     try {
       handle(this.#state, tx, input as never);
       countChanges(this.#state, tx);
-      mesosEvents.tellChanges(this.#state, tx);
+      mesosEvents.emitChanges(this.#state, tx);
     } catch (error) {
       tx.rollBack();
       throw error;

@@ -1,12 +1,12 @@
 /** Rows of tasks by the time of their launch, for lists of all of them, or of those of one framework or agent. */
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
-import { type Place, SortedIds } from "./sorted-ids.ts";
+import { type SortKey, SortedIds } from "./sorted-ids.ts";
 
 type Owner = "frameworkId" | "agentId";
 
 /** Where a list goes on: with what was launched before this one or, oldest first, after it. */
 export interface LaunchCursor {
-  readonly after: Place | undefined;
+  readonly after: SortKey | undefined;
   readonly isOldestFirst: boolean;
 }
 
@@ -33,7 +33,7 @@ export class Launches {
   }
 
   /** Where the next ones stand, so many at most, of all or of one framework. */
-  next({ after, isOldestFirst }: LaunchCursor, count: number, frameworkId?: string): Place[] {
+  next({ after, isOldestFirst }: LaunchCursor, count: number, frameworkId?: string): SortKey[] {
     const ids = frameworkId === undefined ? this.#all : this.#byOwner.get("frameworkId")?.get(frameworkId);
     return (isOldestFirst ? ids?.after(after, count) : ids?.before(after, count)) ?? [];
   }

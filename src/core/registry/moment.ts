@@ -6,21 +6,21 @@ import { limits } from "../../model/limits.ts";
 import type { AgentRecord, FrameworkRecord, HistoryRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Tables } from "./tables.ts";
 
-export interface FrameworkThen {
+export interface FrameworkSnapshot {
   readonly id: string;
   readonly record: FrameworkRecord;
   /** The number of the framework's next history row. Tasks with this or a higher number ended after the snapshot. */
   readonly nextHistory: number;
 }
 
-export class Moment {
+export class TablesSnapshot {
   /** Rows of tasks and executors. */
   readonly launches: readonly TaskRecord[];
   readonly agents: ReadonlyMap<string, AgentRecord>;
   /** The frameworks that are not removed. */
-  readonly frameworks: readonly FrameworkThen[];
+  readonly frameworks: readonly FrameworkSnapshot[];
   /** The most recently removed frameworks, newest first. */
-  readonly removed: readonly FrameworkThen[];
+  readonly removed: readonly FrameworkSnapshot[];
   readonly #tables: Tables;
 
   /** @param withTasks pass false if the query needs no tasks, since there may be very many. */
@@ -28,13 +28,17 @@ export class Moment {
     this.#tables = tables;
     this.launches = withTasks ? [...tables.tasks.values()] : [];
     this.agents = new Map(tables.agents);
-    const capture = (id: string): FrameworkThen => ({ id, record: tables.frameworks.get(id)!, nextHistory: tables.frameworkIndex(id).nextHistory });
+    const capture = (id: string): FrameworkSnapshot => ({
+      id,
+      record: tables.frameworks.get(id)!,
+      nextHistory: tables.frameworkIndex(id).nextHistory,
+    });
     this.frameworks = [...tables.frameworks.present].map(capture);
     this.removed = [...tables.frameworks.removed().take(limits.removedFrameworks)].map(capture);
   }
 
   /** Returns a framework's tasks that ended before the snapshot and are still in the history, oldest first. */
-  finished({ id, nextHistory }: FrameworkThen): HistoryRecord[] {
+  finished({ id, nextHistory }: FrameworkSnapshot): HistoryRecord[] {
     const rows: HistoryRecord[] = [];
     for (const [key, number] of this.#tables.frameworkIndex(id).slots) {
       if (number < nextHistory) rows.push(this.#tables.history.get(key)!);

@@ -8,11 +8,11 @@ const BUCKET_SIZE = 1_024;
 const SAMPLE_STRIDE = 32;
 
 /** An id's position in the order. */
-export type Place = readonly [id: string, rank: number];
+export type SortKey = readonly [id: string, rank: number];
 
 interface Bucket {
   /** The inclusive lower bound. The bucket extends to the lower bound of the next one. */
-  readonly from: Place;
+  readonly from: SortKey;
   readonly ranks: Map<string, number>;
 }
 
@@ -40,20 +40,20 @@ export class SortedIds {
   }
 
   /** Returns up to `count` keys after `key`, or from the start if it is undefined. */
-  after(key: Place | undefined, count: number): Place[] {
-    const found: Place[] = [];
+  after(key: SortKey | undefined, count: number): SortKey[] {
+    const found: SortKey[] = [];
     for (let at = key === undefined ? 0 : this.#bucketOf(...key); at < this.#buckets.length && found.length < count; at++) {
-      const next = sorted(this.#buckets[at]!.ranks).filter((each) => key === undefined || comparePlaces(each, key) > 0);
+      const next = sorted(this.#buckets[at]!.ranks).filter((each) => key === undefined || compareSortKeys(each, key) > 0);
       for (const each of next.slice(0, count - found.length)) found.push(each);
     }
     return found;
   }
 
   /** Returns up to `count` keys before `key` in descending order, or from the end if it is undefined. */
-  before(key: Place | undefined, count: number): Place[] {
-    const found: Place[] = [];
+  before(key: SortKey | undefined, count: number): SortKey[] {
+    const found: SortKey[] = [];
     for (let at = key === undefined ? this.#buckets.length - 1 : this.#bucketOf(...key); at >= 0 && found.length < count; at--) {
-      const next = sorted(this.#buckets[at]!.ranks).filter((each) => key === undefined || comparePlaces(each, key) < 0);
+      const next = sorted(this.#buckets[at]!.ranks).filter((each) => key === undefined || compareSortKeys(each, key) < 0);
       for (const each of next.reverse().slice(0, count - found.length)) found.push(each);
     }
     return found;
@@ -75,13 +75,13 @@ export class SortedIds {
   }
 }
 
-export function comparePlaces([a, x]: Place, [b, y]: Place): number {
+export function compareSortKeys([a, x]: SortKey, [b, y]: SortKey): number {
   if (x !== y) return x - y;
   return a < b ? -1 : Number(a > b);
 }
 
-function sorted(keys: Iterable<Place>): Place[] {
-  return [...keys].sort(comparePlaces);
+function sorted(keys: Iterable<SortKey>): SortKey[] {
+  return [...keys].sort(compareSortKeys);
 }
 
 /** Splits a bucket into two of about equal size. Both maps are new, because a map keeps its capacity when entries are deleted. */
@@ -90,7 +90,7 @@ function halves({ from, ranks }: Bucket): readonly [Bucket, Bucket] {
   const sample = sorted(all.filter((_, index) => index % SAMPLE_STRIDE === 0));
   const middle = sample[sample.length >> 1]!;
   const [lower, upper] = [new Map<string, number>(), new Map<string, number>()];
-  for (const each of all) (comparePlaces(each, middle) < 0 ? lower : upper).set(...each);
+  for (const each of all) (compareSortKeys(each, middle) < 0 ? lower : upper).set(...each);
   return [
     { from, ranks: lower },
     { from: middle, ranks: upper },

@@ -1,9 +1,9 @@
 /** Validates the shape of calls to the agent's Mesos operator API (Mesos 13.2). Unsupported calls are not checked. */
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/agent/agent.ts";
-import { INVALID, type Needed, shapeError } from "./call-shape.ts";
+import { INVALID, type RequiredFields, shapeError } from "./call-shape.ts";
 import { containerCallError } from "./container-call.ts";
 
-const needed: ReadonlyMap<number, Needed<Call>> = new Map<number, Needed<Call>>([
+const needed: ReadonlyMap<number, RequiredFields<Call>> = new Map<number, RequiredFields<Call>>([
   [CallType.GET_METRICS, { part: "getMetrics", fields: [] }],
   [CallType.SET_LOGGING_LEVEL, { part: "setLoggingLevel", fields: ["level", "duration"] }],
   [CallType.LIST_FILES, { part: "listFiles", fields: ["path"] }],

@@ -2,7 +2,7 @@
 export const INVALID = "Failed to validate";
 
 /** The submessage that a call type requires, and the required fields of that submessage. Types without an entry require none. */
-export interface Needed<C> {
+export interface RequiredFields<C> {
   readonly part: Exclude<keyof C, "type" | "_unknownFields"> & string;
   readonly fields: readonly string[];
 }
@@ -11,7 +11,7 @@ export interface Needed<C> {
 export function shapeError<C extends { readonly type?: number | undefined }>(
   api: "master" | "agent",
   types: ReadonlySet<number | undefined>,
-  needed: ReadonlyMap<number, Needed<C>>,
+  needed: ReadonlyMap<number, RequiredFields<C>>,
   call: C,
 ): string | undefined {
   const expecting = (field: string): string => `${INVALID} ${api}::Call: Expecting '${field}' to be present`;

@@ -1,9 +1,9 @@
 /** Validates the shape of calls to the Mesos operator API. A malformed call is rejected with 400 before any state is read (Mesos 12). */
 import { limits } from "../../model/limits.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/master/master.ts";
-import { INVALID, type Needed, shapeError } from "./call-shape.ts";
+import { INVALID, type RequiredFields, shapeError } from "./call-shape.ts";
 
-const needed: ReadonlyMap<number, Needed<Call>> = new Map<number, Needed<Call>>([
+const needed: ReadonlyMap<number, RequiredFields<Call>> = new Map<number, RequiredFields<Call>>([
   [CallType.GET_METRICS, { part: "getMetrics", fields: [] }],
   [CallType.SET_LOGGING_LEVEL, { part: "setLoggingLevel", fields: ["level", "duration"] }],
   [CallType.LIST_FILES, { part: "listFiles", fields: ["path"] }],

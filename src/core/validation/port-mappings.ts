@@ -23,12 +23,12 @@ export function portMappingError(container: ContainerInfo, resources: Resources)
     if (!PROTOCOLS.includes(kind)) return `Port mapping ${hostPort} must have protocol tcp or udp`;
     if (containerPort < 1 || containerPort > MAX_PORT) return `Port mapping ${name} must have a container_port from 1 to ${MAX_PORT}`;
     if (mapped.has(name)) return `Port ${name} is mapped twice`;
-    if (!holds(resources, hostPort)) return `Port ${name} is mapped, but is not among the allocated resources`;
+    if (!includesPort(resources, hostPort)) return `Port ${name} is mapped, but is not among the allocated resources`;
     mapped.add(name);
   }
   return undefined;
 }
 
-export function holds(resources: Resources, port: number): boolean {
+export function includesPort(resources: Resources, port: number): boolean {
   return resources.entries.some((entry) => entry.kind === "ranges" && entry.name === "ports" && includesRanges(entry.value, coalesce([port, port])));
 }

@@ -13,7 +13,7 @@ import { leadershipDetails } from "./details.ts";
 import type { LiveFacts } from "./live-facts.ts";
 import { agentView, frameworkView, statusView, taskView } from "./records.ts";
 import * as find from "../registry/lookup.ts";
-import { sightOf, userOf } from "./sight.ts";
+import { viewFilterFor, userOf } from "./sight.ts";
 import { withVisibleResources } from "./visible-resources.ts";
 import { tasksPage } from "./task-list.ts";
 
@@ -70,7 +70,7 @@ export function snapshotEvents(
   count: number,
   { policy, caller }: Asker,
 ): { readonly events: readonly OperatorEvent[]; readonly next: SnapshotCursor | undefined } {
-  const sight = sightOf(tables, policy, caller);
+  const sight = viewFilterFor(tables, policy, caller);
   const events: OperatorEvent[] = [];
   let after = from?.after ?? "";
   for (const table of SNAPSHOT_TABLES.slice(SNAPSHOT_TABLES.indexOf(from?.table ?? "agents"))) {
@@ -107,7 +107,7 @@ function eventOf(tables: Tables, live: LiveFacts, table: SnapshotCursor["table"]
 export function read(tables: Tables, call: OperatorCall, { policy, caller }: Asker, live?: LiveFacts): OperatorAnswer | Refusal | undefined {
   const denied = isQuestion(call) ? denial(policy, caller, call.$case === "dumpRegistry" ? "dumpRegistry" : "viewCluster") : undefined;
   if (denied !== undefined) return { refused: "refused", message: denied };
-  const sight = sightOf(tables, policy, caller);
+  const sight = viewFilterFor(tables, policy, caller);
   switch (call.$case) {
     case "listAgents": {
       const { ids, next } = page(tables.agents, call.value.after);

@@ -4,7 +4,7 @@ import { keyPrefixes, type TableName } from "../registry/change.ts";
 import type { Tables } from "../registry/tables.ts";
 import { OrderedRows, type Rows } from "../registry/tables/rows.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
-import { shownOf } from "./without-secrets.ts";
+import { redactField } from "./without-secrets.ts";
 
 const DEFAULT_ROWS = 1_000;
 const MOST_ROWS = 1_000;
@@ -62,7 +62,7 @@ function firstAfter(rows: Rows<unknown>, after: string, count: number): string[]
 /** JSON text of a record: bytes as hex digits, 64-bit integers as numbers, fields of a newer version by their numbers. */
 export function jsonOf(record: unknown, withSecrets = true): string {
   return JSON.stringify(record, function (this: Record<string, unknown>, key, given: unknown) {
-    const value = withSecrets ? given : shownOf(key, given);
+    const value = withSecrets ? given : redactField(key, given);
     // Not `value`: a Buffer has turned itself into something else by then.
     const raw = this[key];
     if (raw instanceof Uint8Array) return Array.from(raw, (byte) => byte.toString(16).padStart(2, "0")).join("");

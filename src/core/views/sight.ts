@@ -1,24 +1,24 @@
 /** Decides which objects a caller may see. Hidden objects are omitted from lists, and a lookup by id does not find them. */
-import { type About, denial, type Policy } from "../authorization/policy.ts";
+import { type ActionTarget, denial, type Policy } from "../authorization/policy.ts";
 import type { Tables } from "../registry/tables.ts";
 import type { Caller } from "../../model/caller.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /** The subject of a visibility check: a framework, and optionally one of its tasks. As in Mesos, a task is visible only if its framework is. */
-export interface Seen {
-  readonly framework: About;
-  readonly task?: About;
+export interface ViewTarget {
+  readonly framework: ActionTarget;
+  readonly task?: ActionTarget;
 }
 
 /** Whether the caller may receive an event about `target`. An event without a target is visible to all callers. */
-export function sees(policy: Policy, caller: Caller, target: Seen | undefined): boolean {
+export function canView(policy: Policy, caller: Caller, target: ViewTarget | undefined): boolean {
   if (target === undefined) return true;
   const { framework, task } = target;
-  const may = (action: "viewFramework" | "viewTask", about: About): boolean => denial(policy, caller, action, about) === undefined;
+  const may = (action: "viewFramework" | "viewTask", about: ActionTarget): boolean => denial(policy, caller, action, about) === undefined;
   return may("viewFramework", framework) && (task === undefined || may("viewTask", task));
 }
 
-export interface Sight {
+export interface ViewFilter {
   /** Everything is visible, so rows need not be checked. */
   readonly isWhole: boolean;
   framework(id: string): boolean;
@@ -28,16 +28,22 @@ export interface Sight {
   role(name: string): boolean;
 }
 
-export const WHOLE: Sight = Object.freeze({ isWhole: true, framework: () => true, task: () => true, executor: () => true, role: () => true });
+export const UNFILTERED: ViewFilter = Object.freeze({
+  isWhole: true,
+  framework: () => true,
+  task: () => true,
+  executor: () => true,
+  role: () => true,
+});
 
-export function sightOf(tables: Tables, policy: Policy, caller: Caller): Sight {
-  if (seesAll(policy, caller)) return WHOLE;
+export function viewFilterFor(tables: Tables, policy: Policy, caller: Caller): ViewFilter {
+  if (seesAll(policy, caller)) return UNFILTERED;
   /** Caches each framework's check. The value is undefined for a hidden framework. */
-  const frameworks = new Map<string, About | undefined>();
-  const visibleFramework = (id: string): About | undefined => {
+  const frameworks = new Map<string, ActionTarget | undefined>();
+  const visibleFramework = (id: string): ActionTarget | undefined => {
     if (frameworks.has(id)) return frameworks.get(id);
-    const about = frameworkAbout(tables, id);
-    const target = sees(policy, caller, { framework: about }) ? about : undefined;
+    const about = frameworkTarget(tables, id);
+    const target = canView(policy, caller, { framework: about }) ? about : undefined;
     frameworks.set(id, target);
     return target;
   };
@@ -55,7 +61,7 @@ export function sightOf(tables: Tables, policy: Policy, caller: Caller): Sight {
 }
 
 /** Callers with the same key can share a response. The key is empty for callers that see everything. */
-export function sightKey(policy: Policy, caller: Caller): string {
+export function viewFilterKey(policy: Policy, caller: Caller): string {
   return seesAll(policy, caller) ? "" : JSON.stringify(caller);
 }
 
@@ -64,12 +70,12 @@ function seesAll({ acls }: Policy, { kind }: Caller): boolean {
 }
 
 /** Returns the target to attach to an event about the framework. */
-export function seenFramework(tables: Tables, id: string): Seen {
-  return { framework: frameworkAbout(tables, id) };
+export function frameworkViewTarget(tables: Tables, id: string): ViewTarget {
+  return { framework: frameworkTarget(tables, id) };
 }
 
-export function seenTask(tables: Tables, frameworkId: string, info: TaskInfo | undefined): Seen {
-  const framework = frameworkAbout(tables, frameworkId);
+export function taskViewTarget(tables: Tables, frameworkId: string, info: TaskInfo | undefined): ViewTarget {
+  const framework = frameworkTarget(tables, frameworkId);
   return { framework, task: { ...framework, user: userOf(info) || framework.user } };
 }
 
@@ -78,7 +84,7 @@ export function userOf(info: TaskInfo | undefined): string | undefined {
   return info?.command?.user ?? info?.executor?.command?.user;
 }
 
-export function frameworkAbout({ frameworks }: Tables, id: string | undefined): About {
+export function frameworkTarget({ frameworks }: Tables, id: string | undefined): ActionTarget {
   const record = id === undefined ? undefined : frameworks.get(id);
   return { owner: record?.principal, user: record?.info?.user };
 }

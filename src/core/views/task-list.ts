@@ -1,7 +1,7 @@
 /** Lists of tasks for operators, newest launch first: what a list costs does not grow with the cluster (13.9). */
 import type { ListTasks, Tasks } from "../../wire/gen/mesarch/v1/operator.ts";
 import { launchesInOrder } from "./launch-order.ts";
-import { type Sight, userOf } from "./sight.ts";
+import { type ViewFilter, userOf } from "./sight.ts";
 import type { Tables } from "../registry/tables.ts";
 import { taskView } from "./records.ts";
 import { isSettled, shownState } from "../registry/task-view.ts";
@@ -12,14 +12,14 @@ const MOST_TASKS = 10_000;
 /** Of others, that are passed over. */
 const MOST_HIDDEN = 20_000;
 
-export function tasksPage(tables: Tables, request: ListTasks, sight: Sight): Tasks {
+export function tasksPage(tables: Tables, request: ListTasks, sight: ViewFilter): Tasks {
   const page: Tasks = { tasks: [], truncated: false };
   for (const _ of fillTasksPage(page, tables, request, sight));
   return page;
 }
 
 /** Fills an empty page, and yields before each task that it examines. The tables may change at each yield. */
-export function* fillTasksPage(page: Tasks, tables: Tables, request: ListTasks, sight: Sight): Generator<undefined, void> {
+export function* fillTasksPage(page: Tasks, tables: Tables, request: ListTasks, sight: ViewFilter): Generator<undefined, void> {
   const { frameworkId, agentId, finished, limit: asked } = request;
   const limit = Math.min(asked === 0 ? DEFAULT_TASKS : asked, MOST_TASKS);
   let hidden = 0;

@@ -1,7 +1,7 @@
 /** Redacts task fields that may contain secrets, even if they are not meant to: variables, files, URIs, and image credentials. */
 import { dockerParameterName } from "../../model/docker-parameter-name.ts";
 import { uriWithoutSecrets } from "../../base/uri-secrets.ts";
-import { withFields } from "../../model/with-fields.ts";
+import { mapFields } from "../../model/with-fields.ts";
 import type { CommandInfo_URI, Environment, Parameter } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /**
@@ -32,11 +32,11 @@ function each<T>(redact: (item: T) => unknown): (value: unknown) => unknown {
 }
 
 /** Returns the redacted value of a field, at any depth of a message. */
-export function shownOf(field: string, value: unknown): unknown {
+export function redactField(field: string, value: unknown): unknown {
   return value !== undefined && Object.hasOwn(redactors, field) ? redactors[field]!(value) : value;
 }
 
 /** Returns a redacted copy, or the message itself if it has nothing to redact. */
 export function withoutSecrets<T>(message: T): T {
-  return withFields(message, shownOf);
+  return mapFields(message, redactField);
 }

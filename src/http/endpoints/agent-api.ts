@@ -2,7 +2,7 @@
 import type { AgentOperator } from "../../api/agent-operator.ts";
 import type { AgentOutcome } from "../../api/agent-outcome.ts";
 import { type Clock, systemClock } from "../../async/clock.ts";
-import { withBeats } from "../../async/with-beats.ts";
+import { withHeartbeats } from "../../async/with-beats.ts";
 import { fromMilliseconds } from "../../model/duration.ts";
 import { limits } from "../../model/limits.ts";
 import {
@@ -25,28 +25,28 @@ import { Operation, Task } from "../../wire/gen/mesos/v1/mesos.ts";
 import { RecordDecoder } from "../../wire/recordio.ts";
 import { partsWriter } from "../answer-parts.ts";
 import type { Exchange } from "../exchange.ts";
-import { list, type ListIn, within } from "../json-parts.ts";
-import { formOfAnswer, formOfRequest, formOfResponse, type MessageForm, RECORDS_TYPE } from "../media-types.ts";
+import { list, type ListField, within } from "../json-parts.ts";
+import { acceptedFormat, requestStreamFormat, responseStreamFormat, type MessageFormat, RECORDS_TYPE } from "../media-types.ts";
 import { decodeMessage, encodeRecordOf } from "../messages.ts";
-import { Refusal } from "../refusal.ts";
+import { HttpError } from "../refusal.ts";
 import { charge } from "../body.ts";
 
 const STREAMED: readonly (CallType | undefined)[] = [CallType.LAUNCH_NESTED_CONTAINER_SESSION, CallType.ATTACH_CONTAINER_OUTPUT];
 
 export async function agentCall(exchange: Exchange, operator: AgentOperator): Promise<void> {
-  const request = formOfRequest(exchange.header("content-type"), exchange.header("message-content-type"));
+  const request = requestStreamFormat(exchange.header("content-type"), exchange.header("message-content-type"));
   if (request.isStream) return attachInput(exchange, operator, request.form);
   const call = await decodeMessage(exchange, Call, request.form, await exchange.body());
-  const { form, isStream } = formOfResponse(exchange.header("accept"), exchange.header("message-accept"));
-  if (call.type === CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, `This call requires a streaming body of Content-Type ${RECORDS_TYPE}`);
-  if (isStream && !STREAMED.includes(call.type)) throw new Refusal(406, "This call does not have a streaming response");
+  const { form, isStream } = responseStreamFormat(exchange.header("accept"), exchange.header("message-accept"));
+  if (call.type === CallType.ATTACH_CONTAINER_INPUT) throw new HttpError(415, `This call requires a streaming body of Content-Type ${RECORDS_TYPE}`);
+  if (isStream && !STREAMED.includes(call.type)) throw new HttpError(406, "This call does not have a streaming response");
   if (STREAMED.includes(call.type)) exchange.claimStream();
   const outcome = await operator.call(call, endSignal(exchange));
   if (AUDITED_CALLS.has(call.type)) auditCall(exchange, call, outcome);
   if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message);
   else if (outcome.kind === "response") await exchange.parts({ "Content-Type": form }, writeParts(form, only(outcome.response)));
   else
-    await exchange.flow(
+    await exchange.respondWithStream(
       isStream ? { "Content-Type": RECORDS_TYPE, "Message-Content-Type": form } : { "Content-Type": form },
       recordsOf(outcome.output, form),
     );
@@ -77,12 +77,12 @@ function endSignal(exchange: Exchange): AbortSignal {
 }
 
 /** Handles the only call with a streaming body. */
-async function attachInput(exchange: Exchange, operator: AgentOperator, form: MessageForm): Promise<void> {
-  formOfAnswer(exchange.header("accept"));
+async function attachInput(exchange: Exchange, operator: AgentOperator, form: MessageFormat): Promise<void> {
+  acceptedFormat(exchange.header("accept"));
   const calls = callsIn(exchange, form);
   const first = await calls.next();
-  if (first.done === true) throw new Refusal(400, "The body ended before its first record");
-  if (first.value.type !== CallType.ATTACH_CONTAINER_INPUT) throw new Refusal(415, "This call does not accept a streaming body");
+  if (first.done === true) throw new HttpError(400, "The body ended before its first record");
+  if (first.value.type !== CallType.ATTACH_CONTAINER_INPUT) throw new HttpError(415, "This call does not accept a streaming body");
   exchange.claimStream();
   const call = first.value;
   const onBegin = (): void => exchange.caller.audit?.("ATTACH_CONTAINER_INPUT", containerOf(call), 200);
@@ -91,13 +91,13 @@ async function attachInput(exchange: Exchange, operator: AgentOperator, form: Me
   if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message, { Connection: "close" });
 }
 
-async function* callsIn(exchange: Exchange, form: MessageForm): AsyncGenerator<Call, void> {
+async function* callsIn(exchange: Exchange, form: MessageFormat): AsyncGenerator<Call, void> {
   const records = new RecordDecoder(limits.callBytes);
   const read = <T>(act: () => T): T => {
     try {
       return act();
     } catch (error) {
-      throw new Refusal(400, `The body cannot be read as records: ${(error as Error).message}`);
+      throw new HttpError(400, `The body cannot be read as records: ${(error as Error).message}`);
     }
   };
   const memory = exchange.bodyMemory;
@@ -123,26 +123,30 @@ const HEARTBEAT: ProcessIO = {
   control: { type: ControlType.HEARTBEAT, heartbeat: { interval: fromMilliseconds(HEARTBEAT_MS) } },
 };
 
-export async function* recordsOf(output: AsyncIterable<ProcessIO>, form: MessageForm, clock: Clock = systemClock): AsyncGenerator<Uint8Array, void> {
-  for await (const message of withBeats(output, HEARTBEAT, HEARTBEAT_MS, clock)) yield encodeRecordOf(ProcessIO, form, message);
+export async function* recordsOf(
+  output: AsyncIterable<ProcessIO>,
+  form: MessageFormat,
+  clock: Clock = systemClock,
+): AsyncGenerator<Uint8Array, void> {
+  for await (const message of withHeartbeats(output, HEARTBEAT, HEARTBEAT_MS, clock)) yield encodeRecordOf(ProcessIO, form, message);
 }
 
-const tasks: readonly ListIn<Response_GetTasks>[] = [
+const tasks: readonly ListField<Response_GetTasks>[] = [
   list("pending_tasks", Task, (each) => each.pendingTasks),
   list("queued_tasks", Task, (each) => each.queuedTasks),
   list("launched_tasks", Task, (each) => each.launchedTasks),
   list("terminated_tasks", Task, (each) => each.terminatedTasks),
   list("completed_tasks", Task, (each) => each.completedTasks),
 ];
-const executors: readonly ListIn<Response_GetExecutors>[] = [
+const executors: readonly ListField<Response_GetExecutors>[] = [
   list("executors", Executor, (each) => each.executors),
   list("completed_executors", Executor, (each) => each.completedExecutors),
 ];
-const frameworks: readonly ListIn<Response_GetFrameworks>[] = [
+const frameworks: readonly ListField<Response_GetFrameworks>[] = [
   list("frameworks", Framework, (each) => each.frameworks),
   list("completed_frameworks", Framework, (each) => each.completedFrameworks),
 ];
-const state: readonly ListIn<Response_GetState>[] = [
+const state: readonly ListField<Response_GetState>[] = [
   ...within("get_tasks", (each: Response_GetState) => each.getTasks, tasks),
   ...within("get_executors", (each: Response_GetState) => each.getExecutors, executors),
   ...within("get_frameworks", (each: Response_GetState) => each.getFrameworks, frameworks),
@@ -151,7 +155,7 @@ const state: readonly ListIn<Response_GetState>[] = [
 const writeParts = partsWriter(
   Response,
   ResponseType,
-  new Map<number | undefined, readonly ListIn<Response>[]>([
+  new Map<number | undefined, readonly ListField<Response>[]>([
     [ResponseType.GET_STATE, within("get_state", (each: Response) => each.getState, state)],
     [ResponseType.GET_TASKS, within("get_tasks", (each: Response) => each.getTasks, tasks)],
     [ResponseType.GET_EXECUTORS, within("get_executors", (each: Response) => each.getExecutors, executors)],

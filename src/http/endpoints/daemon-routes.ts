@@ -1,12 +1,12 @@
 /** Routes that masters and agents share. Each daemon reports on itself, so none of them needs the leader (Mesos 14.1). */
 import type { DaemonFacts } from "../../api/daemon-calls.ts";
 import { double, quote } from "../../wire/json/index.ts";
-import { PAGE_TYPE } from "../../telemetry/metrics/prometheus-server.ts";
+import { PROMETHEUS_CONTENT_TYPE } from "../../telemetry/metrics/prometheus-server.ts";
 import type { Exchange } from "../exchange.ts";
 import { fileRoutes } from "./files-api.ts";
-import { answerJson, object } from "../legacy/json.ts";
+import { sendJson, object } from "../legacy/json.ts";
 import * as write from "../legacy/messages.ts";
-import { Refusal } from "../refusal.ts";
+import { HttpError } from "../refusal.ts";
 import type { Route } from "../server.ts";
 
 export interface DaemonRoute {
@@ -19,11 +19,11 @@ export interface DaemonRoute {
 export const healthRoute: Route = { path: "/health", isPublic: true, handle: (exchange) => exchange.answer(200) };
 
 export const daemonRoutes: readonly DaemonRoute[] = [
-  { path: "/version", isPublic: true, answer: (exchange, { version }) => answerJson(exchange, object(write.version(version))) },
-  { path: "/flags", answer: (exchange, facts) => answerJson(exchange, object([["flags", flags(facts)]])) },
+  { path: "/version", isPublic: true, answer: (exchange, { version }) => sendJson(exchange, object(write.version(version))) },
+  { path: "/flags", answer: (exchange, facts) => sendJson(exchange, object([["flags", flags(facts)]])) },
   { path: "/metrics", answer: metricsPage },
-  { path: "/metrics/snapshot", answer: (exchange, facts) => answerJson(exchange, metrics(facts)) },
-  { path: "/system/stats.json", answer: (exchange, facts) => answerJson(exchange, systemStatistics(facts)) },
+  { path: "/metrics/snapshot", answer: (exchange, facts) => sendJson(exchange, metrics(facts)) },
+  { path: "/system/stats.json", answer: (exchange, facts) => sendJson(exchange, systemStatistics(facts)) },
   ...fileRoutes.map(({ path, answer }) => ({ path, answer: (exchange: Exchange, { files }: DaemonFacts) => answer(exchange, files) })),
 ];
 
@@ -37,8 +37,8 @@ function metrics(facts: DaemonFacts): string {
 
 /** Serves the metrics in the Prometheus text format. */
 async function metricsPage(exchange: Exchange, facts: DaemonFacts): Promise<void> {
-  if (exchange.rest !== "") throw new Refusal(404, "Not found: use /metrics (Prometheus) or /metrics/snapshot");
-  exchange.answer(200, await facts.metricsPage(), { "Content-Type": PAGE_TYPE });
+  if (exchange.rest !== "") throw new HttpError(404, "Not found: use /metrics (Prometheus) or /metrics/snapshot");
+  exchange.answer(200, await facts.metricsPage(), { "Content-Type": PROMETHEUS_CONTENT_TYPE });
 }
 
 /** The legacy names of the system metrics. */

@@ -7,17 +7,17 @@ import type { Logger } from "../../telemetry/logs/logger.ts";
 import { Call, Call_Type as CallType, Event, Event_Type as EventType } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import { EventStream } from "../event-stream.ts";
 import type { Exchange } from "../exchange.ts";
-import { formOfAnswer, formOfBody, type MessageForm } from "../media-types.ts";
+import { acceptedFormat, bodyFormat, type MessageFormat } from "../media-types.ts";
 import { decodeMessage } from "../messages.ts";
-import { Refusal } from "../refusal.ts";
+import { HttpError } from "../refusal.ts";
 
 /** The same long interval as in Mesos, because some executors exit on their first heartbeat. */
 const HEARTBEAT_MS = 30 * 60_000;
 
 export async function executorCall(exchange: Exchange, executors: ExecutorSessions, log: Logger): Promise<void> {
-  if (exchange.method !== "POST") throw new Refusal(405, "Only POST is allowed", { Allow: "POST" });
+  if (exchange.method !== "POST") throw new HttpError(405, "Only POST is allowed", { Allow: "POST" });
   const denied = executors.admit(exchange);
-  if (denied !== undefined) throw new Refusal(denied.code, denied.message);
+  if (denied !== undefined) throw new HttpError(denied.code, denied.message);
   const response = await dispatch(exchange, executors, log);
   if (response !== undefined) exchange.answer(response.code, response.message);
 }
@@ -27,8 +27,8 @@ async function dispatch(exchange: Exchange, executors: ExecutorSessions, log: Lo
   let response: Promise<Status>;
   {
     using turn = exchange.takeTurn();
-    const call = await decodeMessage(exchange, Call, formOfBody(exchange.header("content-type")), await exchange.body());
-    await turn.comes;
+    const call = await decodeMessage(exchange, Call, bodyFormat(exchange.header("content-type")), await exchange.body());
+    await turn.ready;
     if (call.type === CallType.SUBSCRIBE) return subscribe(exchange, call, executors, log).then(() => undefined);
     response = executors.call(call, exchange);
   }
@@ -38,8 +38,8 @@ async function dispatch(exchange: Exchange, executors: ExecutorSessions, log: Lo
 /** Resolves when the response starts, which happens with the first event. */
 function subscribe(exchange: Exchange, call: Call, executors: ExecutorSessions, log: Logger): Promise<void> {
   const malformed = executorCallError(call);
-  if (malformed !== undefined) throw new Refusal(400, malformed);
-  const form = formOfAnswer(exchange.header("accept"));
+  if (malformed !== undefined) throw new HttpError(400, malformed);
+  const form = acceptedFormat(exchange.header("accept"));
   exchange.claimStream();
   const executor = call.executorId?.value;
   return streamEvents(exchange, form, executor, log, executors.subscribe.bind(executors, call));
@@ -48,7 +48,7 @@ function subscribe(exchange: Exchange, call: Call, executors: ExecutorSessions, 
 /** The closures here live as long as the stream, so none of them refers to the call, which may be large. */
 function streamEvents(
   exchange: Exchange,
-  form: MessageForm,
+  form: MessageFormat,
   executor: string | undefined,
   log: Logger,
   open: (sink: ExecutorSink, peer: Peer) => () => void,
@@ -64,8 +64,8 @@ function streamEvents(
   };
   const sink: ExecutorSink = {
     event: (event) => (stream ??= begin()).send(event),
-    close: ({ code, message }: Status = SHUTTING_DOWN) => (stream === undefined ? onRejected(new Refusal(code, message)) : stream.close()),
-    abort: () => (stream === undefined ? onRejected(new Refusal(SHUTTING_DOWN.code, SHUTTING_DOWN.message)) : stream.abort()),
+    close: ({ code, message }: Status = SHUTTING_DOWN) => (stream === undefined ? onRejected(new HttpError(code, message)) : stream.close()),
+    abort: () => (stream === undefined ? onRejected(new HttpError(SHUTTING_DOWN.code, SHUTTING_DOWN.message)) : stream.abort()),
   };
   const onClosed = open(sink, exchange);
   const heartbeat = (): (() => void) =>

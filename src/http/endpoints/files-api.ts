@@ -3,8 +3,8 @@ import type { OpenedFile, VirtualFiles } from "../../ports/virtual-files.ts";
 import type { FileInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { double, quote } from "../../wire/json/index.ts";
 import type { Exchange } from "../exchange.ts";
-import { answerJson, array, object } from "../legacy/json.ts";
-import { Refusal } from "../refusal.ts";
+import { sendJson, array, object } from "../legacy/json.ts";
+import { HttpError } from "../refusal.ts";
 
 type FileHandler = (exchange: Exchange, files: VirtualFiles) => void | Promise<void>;
 
@@ -12,12 +12,12 @@ export const fileRoutes: readonly { readonly path: string; readonly answer: File
   { path: "/files/browse", answer: browse },
   { path: "/files/read", answer: read },
   { path: "/files/download", answer: download },
-  { path: "/files/debug", answer: (exchange, { paths }) => answerJson(exchange, object([...paths].map(([path, real]) => [path, quote(real)]))) },
+  { path: "/files/debug", answer: (exchange, { paths }) => sendJson(exchange, object([...paths].map(([path, real]) => [path, quote(real)]))) },
 ];
 
 async function browse(exchange: Exchange, files: VirtualFiles): Promise<void> {
   exchange.claimFile();
-  answerJson(exchange, array(await files.list(pathIn(exchange)), fileJson));
+  sendJson(exchange, array(await files.list(pathIn(exchange)), fileJson));
 }
 
 async function read(exchange: Exchange, files: VirtualFiles): Promise<void> {
@@ -28,7 +28,7 @@ async function read(exchange: Exchange, files: VirtualFiles): Promise<void> {
   const isSizeQuery = offset === undefined;
   const { size, data } = await files.read(path, offset ?? 0, isSizeQuery ? 0 : length);
   const text = textOf(data, (offset ?? 0) + data.length >= size);
-  answerJson(
+  sendJson(
     exchange,
     object([
       ["data", quote(text)],
@@ -64,7 +64,7 @@ function fileName(path: string): string {
 
 function pathIn({ target }: Exchange): string {
   const path = target.query.get("path");
-  if (!path) throw new Refusal(400, "Expecting 'path=value' in query.\n");
+  if (!path) throw new HttpError(400, "Expecting 'path=value' in query.\n");
   return path;
 }
 
@@ -72,7 +72,7 @@ function pathIn({ target }: Exchange): string {
 function numberIn({ target }: Exchange, name: "offset" | "length"): number | undefined {
   const text = target.query.get(name);
   if (text === null || text === "-1") return undefined;
-  if (!/^\d{1,15}$/.test(text)) throw new Refusal(400, `Failed to parse ${name}: expected a number of bytes, or -1.\n`);
+  if (!/^\d{1,15}$/.test(text)) throw new HttpError(400, `Failed to parse ${name}: expected a number of bytes, or -1.\n`);
   return Number(text);
 }
 

@@ -13,18 +13,18 @@ import { partsWriter } from "../answer-parts.ts";
 import type { Exchange } from "../exchange.ts";
 import { responseLists } from "../json-parts.ts";
 import type { MasterServices } from "../master-door.ts";
-import { formOfAnswer, formOfBody, JSON_TYPE, type MessageForm, PROTOBUF_TYPE } from "../media-types.ts";
+import { acceptedFormat, bodyFormat, JSON_TYPE, type MessageFormat, PROTOBUF_TYPE } from "../media-types.ts";
 import { decodeMessage, encodeRecordOf } from "../messages.ts";
 import type { RecordStream } from "../record-stream.ts";
-import { NotLeading, Refusal } from "../refusal.ts";
+import { NotLeading, HttpError } from "../refusal.ts";
 import { JsonSnapshot, ProtobufSnapshot } from "../snapshot.ts";
 import { pools } from "../../model/pools.ts";
 
 export async function operatorCall(exchange: Exchange, services: MasterServices): Promise<void> {
-  const call = await decodeMessage(exchange, Call, formOfBody(exchange.header("content-type")), await exchange.body(pools.operatorCallBytes));
+  const call = await decodeMessage(exchange, Call, bodyFormat(exchange.header("content-type")), await exchange.body(pools.operatorCallBytes));
   const malformed = operatorCallError(call);
-  if (malformed !== undefined) throw new Refusal(400, malformed);
-  const form = formOfAnswer(exchange.header("accept"));
+  if (malformed !== undefined) throw new HttpError(400, malformed);
+  const form = acceptedFormat(exchange.header("accept"));
   if (call.type === CallType.SUBSCRIBE) return subscribe(exchange, form, services);
   const outcome = await services.mesosOperator.call(call, exchange.caller, exchange.origin);
   if (outcome.kind === "notLeading") throw new NotLeading();
@@ -35,7 +35,7 @@ export async function operatorCall(exchange: Exchange, services: MasterServices)
 const writeParts = partsWriter(Response, ResponseType, responseLists);
 
 /** Resolves when the response starts, which happens once the snapshot is complete. */
-function subscribe(exchange: Exchange, form: MessageForm, { mesosOperator, log }: MasterServices): Promise<void> {
+function subscribe(exchange: Exchange, form: MessageFormat, { mesosOperator, log }: MasterServices): Promise<void> {
   exchange.claimStream();
   const snapshot = form === JSON_TYPE ? new JsonSnapshot() : new ProtobufSnapshot();
   return new Promise((onStarted, onRejected) => {

@@ -9,9 +9,9 @@ import { SteppedReader } from "../../wire/protobuf-steps.ts";
 import { EventStream } from "../event-stream.ts";
 import type { Exchange } from "../exchange.ts";
 import type { MasterServices } from "../master-door.ts";
-import { formOfAnswer, formOfBody, JSON_TYPE } from "../media-types.ts";
+import { acceptedFormat, bodyFormat, JSON_TYPE } from "../media-types.ts";
 import { decodeMessage } from "../messages.ts";
-import { NotLeading, Refusal } from "../refusal.ts";
+import { NotLeading, HttpError } from "../refusal.ts";
 
 /** Names the subscription that a call belongs to. */
 const STREAM_ID = "mesos-stream-id";
@@ -26,7 +26,7 @@ export async function schedulerCall(exchange: Exchange, services: MasterServices
   if (answer.kind === "notLeading") throw new NotLeading();
   if (answer.kind === "status") exchange.answer(answer.code, answer.message, replyHeader(exchange, answer, events));
   // Drop the connection as if the leader had crashed, because the call may have taken effect (3.7).
-  else exchange.breakOff();
+  else exchange.abort();
 }
 
 interface CallResult {
@@ -40,13 +40,13 @@ async function dispatch(exchange: Exchange, services: MasterServices): Promise<C
   let result: Promise<CallResult>;
   {
     using turn = exchange.takeTurn();
-    const form = formOfBody(exchange.header("content-type"));
+    const form = bodyFormat(exchange.header("content-type"));
     const subscription = exchange.header(STREAM_ID);
     // Backpressure: the body is not read while the leader's queue is full (3.18).
     if (subscription !== undefined) await services.schedulers.room([subscription]);
     const body = await exchange.body();
     const call = await decodeMessage(exchange, Call, form, body, form === JSON_TYPE ? undefined : elementLimit(body));
-    await turn.comes;
+    await turn.ready;
     if (call.type === Call_Type.SUBSCRIBE) return subscribe(exchange, call, body.length, services).then(() => undefined);
     const named = { call, subscription, ...exchange.origin };
     const { schedulers } = services;
@@ -80,9 +80,9 @@ function elementLimit(body: Uint8Array): number {
 /** Resolves when the response starts, which happens with the first event. */
 function subscribe(exchange: Exchange, call: Call, bytes: number, { schedulers, log }: MasterServices): Promise<void> {
   const malformed = callError(call, exchange.caller.principal);
-  if (malformed !== undefined) throw new Refusal(400, malformed);
-  const form = formOfAnswer(exchange.header("accept"));
-  if (exchange.header(STREAM_ID) !== undefined) throw new Refusal(400, "SUBSCRIBE begins a stream, so it must not have a 'Mesos-Stream-Id' header");
+  if (malformed !== undefined) throw new HttpError(400, malformed);
+  const form = acceptedFormat(exchange.header("accept"));
+  if (exchange.header(STREAM_ID) !== undefined) throw new HttpError(400, "SUBSCRIBE begins a stream, so it must not have a 'Mesos-Stream-Id' header");
   const { epoch, told } = callMetadata(exchange);
   exchange.claimStream();
   // The closures below live as long as the stream, so none of them refers to the call, which may be large.
@@ -119,7 +119,7 @@ function callMetadata(exchange: Exchange): Partial<NumberedCall> {
   try {
     return NumberedCall.decode(Buffer.from(text, "base64"));
   } catch {
-    throw new Refusal(400, `The header '${CALL_HEADER}' cannot be read`);
+    throw new HttpError(400, `The header '${CALL_HEADER}' cannot be read`);
   }
 }
 

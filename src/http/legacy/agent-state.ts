@@ -11,8 +11,8 @@ import {
 import { double, quote } from "../../wire/json/index.ts";
 import { flags } from "../endpoints/daemon-routes.ts";
 import type { Exchange } from "../exchange.ts";
-import { Refusal } from "../refusal.ts";
-import { answerJson, array, type Members, object } from "./json.ts";
+import { HttpError } from "../refusal.ts";
+import { sendJson, array, type Members, object } from "./json.ts";
 import * as write from "./messages.ts";
 import { byReservation, full, unreserved } from "./reservations.ts";
 
@@ -45,7 +45,7 @@ export function agentState(exchange: Exchange, facts: AgentFacts): void {
     ["frameworks", array(present, framework)],
     ["completed_frameworks", array(over, framework)],
   ]);
-  answerJson(exchange, state);
+  sendJson(exchange, state);
 }
 
 function frameworkJson({ info, executors, completedExecutors }: FrameworkOnAgent, facts: AgentFacts): string {
@@ -67,7 +67,7 @@ function frameworkJson({ info, executors, completedExecutors }: FrameworkOnAgent
 
 function executorJson({ info, containerId, resources, role, tasks }: ExecutorOnAgent, directory: string): string {
   const types = new Map<number | undefined, string>(Object.entries(ExecutorType).map(([name, type]) => [type, name]));
-  const tasksIn = (...wanted: string[]): typeof tasks => tasks.filter((task) => wanted.includes(task.standing));
+  const tasksIn = (...wanted: string[]): typeof tasks => tasks.filter((task) => wanted.includes(task.category));
   return object([
     ["id", quote(info.executorId?.value ?? "")],
     ["name", quote(info.name ?? "")],
@@ -86,8 +86,8 @@ function executorJson({ info, containerId, resources, role, tasks }: ExecutorOnA
 
 export async function containers(exchange: Exchange, facts: AgentFacts): Promise<void> {
   const [container, framework, executor] = ["container_id", "framework_id", "executor_id"].map((name) => exchange.target.query.get(name));
-  if (container !== null && (framework !== null || executor !== null)) throw new Refusal(400, FILTERS);
-  if (executor !== null && framework === null) throw new Refusal(400, FILTERS);
+  if (container !== null && (framework !== null || executor !== null)) throw new HttpError(400, FILTERS);
+  if (executor !== null && framework === null) throw new HttpError(400, FILTERS);
   const matches = (wanted: string | null | undefined, actual: string | undefined): boolean => wanted == null || wanted === actual;
   const alive = facts.containers().filter((each) => {
     const matchesOwner = matches(container, each.containerId) && matches(framework, each.framework.id?.value);
@@ -101,7 +101,7 @@ export async function containers(exchange: Exchange, facts: AgentFacts): Promise
       ["status", write.message(ContainerStatus, each.containerStatus)],
       ["statistics", write.message(ResourceStatistics, usage.get(each.containerId))],
     ]);
-  answerJson(exchange, array(alive, entry));
+  sendJson(exchange, array(alive, entry));
 }
 
 const FILTERS = "Supported query parameters are container_id only, framework_id only, or executor_id and framework_id only";
@@ -110,7 +110,7 @@ export async function statistics(exchange: Exchange, facts: AgentFacts): Promise
   const alive = facts.containers();
   const usage = await facts.usage(alive);
   const known = alive.filter(({ containerId }) => usage.has(containerId));
-  answerJson(
+  sendJson(
     exchange,
     array(known, (each) => object([...namesOf(each), ["statistics", write.message(ResourceStatistics, usage.get(each.containerId))]])),
   );

@@ -90,7 +90,7 @@ export function frameworkMembers(framework: Framework): Members {
 }
 
 /** The members that follow a framework's tasks. */
-export function frameworkRest({ offers, frameworkInfo: info, offerConstraints }: Framework, executors: readonly Executor[]): Members {
+export function frameworkTrailingMembers({ offers, frameworkInfo: info, offerConstraints }: Framework, executors: readonly Executor[]): Members {
   return [
     ["offers", array(offers, offer)],
     ["executors", array(executors, executor)],

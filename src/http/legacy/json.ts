@@ -2,7 +2,7 @@
 import { quote } from "../../wire/json/index.ts";
 import type { Exchange } from "../exchange.ts";
 import { JSON_TYPE } from "../media-types.ts";
-import { Refusal } from "../refusal.ts";
+import { HttpError } from "../refusal.ts";
 
 /** Members without a value are left out. */
 export type Members = readonly (readonly [name: string, value: string | undefined])[];
@@ -22,13 +22,13 @@ const FUNCTION = /^[A-Za-z_$][\w$]*(\.[A-Za-z_$][\w$]*)*$/;
 const MAX_CALLBACK_LENGTH = 256;
 
 /** Sends a JSON response, or JSONP if the `jsonp` parameter names a callback. */
-export function answerJson(exchange: Exchange, json: string): void {
+export function sendJson(exchange: Exchange, json: string): void {
   const { headers, before, after } = wrapping(exchange);
   exchange.answer(200, `${before}${json}${after}`, headers);
 }
 
 /** Like `sendJson`, for JSON that is generated as the client reads it. */
-export function answerLongJson(exchange: Exchange, parts: AsyncIterable<string>): Promise<void> {
+export function sendJsonStream(exchange: Exchange, parts: AsyncIterable<string>): Promise<void> {
   const { headers, before, after } = wrapping(exchange);
   return exchange.parts(headers, enclose(before, parts, after));
 }
@@ -49,6 +49,6 @@ function wrapping({ target }: Exchange): Wrapping {
   const callback = target.query.get("jsonp");
   if (callback === null) return { headers: { "Content-Type": JSON_TYPE }, before: "", after: "" };
   if (callback.length > MAX_CALLBACK_LENGTH || !FUNCTION.test(callback))
-    throw new Refusal(400, "jsonp: expected the name of a function, such as angular.callbacks._0");
+    throw new HttpError(400, "jsonp: expected the name of a function, such as angular.callbacks._0");
   return { headers: { "Content-Type": "text/javascript", "X-Content-Type-Options": "nosniff" }, before: `${callback}(`, after: ");" };
 }

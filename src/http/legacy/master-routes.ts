@@ -5,7 +5,7 @@ import type { Exchange } from "../exchange.ts";
 import type { MasterRoute, MasterServices } from "../master-door.ts";
 import { JSON_TYPE } from "../media-types.ts";
 import { decodeMessage } from "../messages.ts";
-import { NotLeading, Refusal } from "../refusal.ts";
+import { NotLeading, HttpError } from "../refusal.ts";
 import * as show from "./master-state.ts";
 import { pools } from "../../model/pools.ts";
 
@@ -21,7 +21,7 @@ export const legacyRoutes: readonly MasterRoute[] = [
   // These features are not supported: reads return an empty result, and writes are rejected.
   { path: "/quota", by: "leader", answer: readOnly(CallType.SET_QUOTA) },
   { path: "/maintenance/schedule", by: "leader", answer: readOnly(CallType.UPDATE_MAINTENANCE_SCHEDULE) },
-  { path: "/maintenance/status", by: "leader", answer: show.nothing },
+  { path: "/maintenance/status", by: "leader", answer: show.emptyObject },
   { path: "/machine/down", by: "leader", methods: ["POST"], answer: notImplemented(CallType.START_MAINTENANCE) },
   { path: "/machine/up", by: "leader", methods: ["POST"], answer: notImplemented(CallType.STOP_MAINTENANCE) },
   { path: "/reserve", by: "leader", methods: ["POST"], answer: notImplemented(CallType.RESERVE_RESOURCES) },
@@ -32,19 +32,19 @@ export const legacyRoutes: readonly MasterRoute[] = [
 
 function notImplemented(type: number): () => never {
   return () => {
-    throw new Refusal(501, unsupported(type)!);
+    throw new HttpError(501, unsupported(type)!);
   };
 }
 
 function readOnly(callType: number): MasterRoute["answer"] {
   return (exchange, services) =>
-    exchange.method === "GET" || exchange.method === "HEAD" ? show.nothing(exchange, services) : notImplemented(callType)();
+    exchange.method === "GET" || exchange.method === "HEAD" ? show.emptyObject(exchange, services) : notImplemented(callType)();
 }
 
 async function teardown(exchange: Exchange, services: MasterServices): Promise<void> {
   const form = new URLSearchParams((await exchange.body(pools.smallRequestBytes)).toString());
   const value = form.get("frameworkId");
-  if (!value) throw new Refusal(400, "Expecting frameworkId=ID in the body");
+  if (!value) throw new HttpError(400, "Expecting frameworkId=ID in the body");
   await runCommand(exchange, services, { type: CallType.TEARDOWN, teardown: { frameworkId: { value } } });
 }
 

@@ -9,8 +9,8 @@ import { double, quote } from "../../wire/json/index.ts";
 import { flags } from "../endpoints/daemon-routes.ts";
 import type { Exchange } from "../exchange.ts";
 import type { MasterServices } from "../master-door.ts";
-import { agentMembers, frameworkMembers, frameworkRest, frameworkSummary, fullAgent, role } from "./cluster.ts";
-import { answerJson, answerLongJson, type Members, object } from "./json.ts";
+import { agentMembers, frameworkMembers, frameworkTrailingMembers, frameworkSummary, fullAgent, role } from "./cluster.ts";
+import { sendJson, sendJsonStream, type Members, object } from "./json.ts";
 import * as write from "./messages.ts";
 
 type Services = Pick<MasterServices, "mesosOperator">;
@@ -56,7 +56,7 @@ export async function state(exchange: Exchange, { mesosOperator }: Services): Pr
     yield* withTasks(rows, true);
     yield ',"orphan_tasks":[],"unregistered_frameworks":[]}';
   }
-  await answerLongJson(exchange, parts());
+  await sendJsonStream(exchange, parts());
 }
 
 export async function frameworks(exchange: Exchange, { mesosOperator }: Services): Promise<void> {
@@ -67,14 +67,14 @@ export async function frameworks(exchange: Exchange, { mesosOperator }: Services
     yield* withTasks(rows);
     yield ',"unregistered_frameworks":[]}';
   }
-  await answerLongJson(exchange, parts());
+  await sendJsonStream(exchange, parts());
 }
 
 export async function agents(exchange: Exchange, { mesosOperator }: Services): Promise<void> {
   const wanted = exchange.target.query.get("slave_id");
   const rows = await mesosOperator.rows({ about: "agents" }, exchange.caller);
   const one: TextOf<"agents"> = (agent) => (wanted === null || agent.agentInfo?.id?.value === wanted ? fullAgent(agent) : "");
-  await answerLongJson(exchange, within('{"slaves":[', listed(rows, "agents", one), '],"recovered_slaves":[]}'));
+  await sendJsonStream(exchange, within('{"slaves":[', listed(rows, "agents", one), '],"recovered_slaves":[]}'));
 }
 
 /** The default limit, as in Mesos. */
@@ -101,7 +101,7 @@ export async function tasks(exchange: Exchange, { mesosOperator }: Services): Pr
       }
     }
   }
-  await answerLongJson(exchange, within('{"tasks":[', all(), "]}"));
+  await sendJsonStream(exchange, within('{"tasks":[', all(), "]}"));
 }
 
 /** A negative value means no limit. A value that is not a number is treated as absent. */
@@ -113,7 +113,7 @@ function numberIn(query: URLSearchParams, name: string, fallback: number): numbe
 
 export async function roles(exchange: Exchange, { mesosOperator }: Services): Promise<void> {
   const rows = await mesosOperator.rows({ about: "roles" }, exchange.caller);
-  await answerLongJson(exchange, within('{"roles":[', listed(rows, "roles", role), "]}"));
+  await sendJsonStream(exchange, within('{"roles":[', listed(rows, "roles", role), "]}"));
 }
 
 export async function weights(exchange: Exchange, { mesosOperator }: Services): Promise<void> {
@@ -123,7 +123,7 @@ export async function weights(exchange: Exchange, { mesosOperator }: Services): 
       ["role", quote(name)],
       ["weight", double(weight)],
     ]);
-  await answerLongJson(exchange, within("[", listed(rows, "weights", one), "]"));
+  await sendJsonStream(exchange, within("[", listed(rows, "weights", one), "]"));
 }
 
 /** `/state-summary`: agents and frameworks, with their task counts by state and the ids that link them. */
@@ -151,7 +151,7 @@ export async function summary(exchange: Exchange, { mesosOperator }: Services): 
     });
     yield "]}";
   }
-  await answerLongJson(exchange, parts());
+  await sendJsonStream(exchange, parts());
 }
 
 /** Returns a flag's value as JSON, or undefined if the flag is not set. */
@@ -181,9 +181,9 @@ function ids(counts: readonly TaskCounts[], name: "frameworkId" | "agentId"): st
   return `[${counts.map((each) => quote(each[name])).join(",")}]`;
 }
 
-export function nothing(exchange: Exchange, { mesosOperator }: Services): void {
+export function emptyObject(exchange: Exchange, { mesosOperator }: Services): void {
   mesosOperator.admitViewer(exchange.caller);
-  answerJson(exchange, "{}");
+  sendJson(exchange, "{}");
 }
 
 type TextOf<L extends keyof ListOf> = (value: ListOf[L]) => string;
@@ -232,7 +232,7 @@ async function* withTasks(rows: Rows, hasAgents = false): AsyncGenerator<string,
   };
   const close = (): string => {
     if (open === undefined) return "";
-    const out = `${goTo(TASK_NAMES.length - 1)}],${object(frameworkRest(open.framework, open.executors)).slice(1)}`;
+    const out = `${goTo(TASK_NAMES.length - 1)}],${object(frameworkTrailingMembers(open.framework, open.executors)).slice(1)}`;
     open = undefined;
     return out;
   };

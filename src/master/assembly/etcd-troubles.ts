@@ -1,6 +1,6 @@
 /** What stands between a master and its store, by what came back from each etcd member lately. */
 import type { Clock } from "../../async/clock.ts";
-import { connectionTrouble } from "../../base/connection-trouble.ts";
+import { describeConnectionError } from "../../base/connection-trouble.ts";
 import type { StoreUnavailable } from "../../ports/store-errors.ts";
 
 /** A member in trouble is tried again sooner than this. */
@@ -39,5 +39,5 @@ export class EtcdTroubles {
 
 /** In words that stay the same from one attempt to the next. */
 function meaningOf(details: string): string {
-  return connectionTrouble(details) ?? `fails (${details})`;
+  return describeConnectionError(details) ?? `fails (${details})`;
 }

@@ -5,7 +5,7 @@ import { systemRandom } from "../../async/system-random.ts";
 import type { ZooKeeperAccess } from "../../model/zookeeper-url.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
-import { Publisher, type Standing } from "../../zookeeper/publisher.ts";
+import { Publisher, type PublisherView } from "../../zookeeper/publisher.ts";
 
 export interface Publication {
   /** Publishes at `url` from now on, and removes this master from the previous location. */
@@ -16,10 +16,10 @@ export interface Publication {
 
 /** `self` is the address of this master's HTTP API. */
 export function publishLeader(first: ZooKeeperAccess, self: Address, views: LeaderViews, log: Logger): Publication {
-  let leaderStatus: Standing = { clusterId: "" };
+  let leaderStatus: PublisherView = { clusterId: "" };
   const publishAt = (url: ZooKeeperAccess) => {
     const publisher = new Publisher({ url, self, clock: systemClock, random: systemRandom, log });
-    publisher.know(leaderStatus);
+    publisher.update(leaderStatus);
     const stopping = new AbortController();
     const done = publisher.run(stopping.signal);
     return { publisher, stop: () => (stopping.abort(), done) };
@@ -30,7 +30,7 @@ export function publishLeader(first: ZooKeeperAccess, self: Address, views: Lead
     send: ({ clusterId, leading }) => {
       const { epoch, http } = views.leader ?? {};
       leaderStatus = { clusterId, leader: epoch && http && { epoch, http, isSelf: leading } };
-      current.publisher.know(leaderStatus);
+      current.publisher.update(leaderStatus);
     },
   });
   return {

@@ -1,11 +1,11 @@
 import type { ClusterAuthority } from "../../identity/cluster-authority.ts";
 import type { Revocations } from "../../model/revocations.ts";
-import type { DoorSecurity, TlsMaterial } from "../../ports/door-security.ts";
+import type { ServerSecurity, TlsMaterial } from "../../ports/door-security.ts";
 import type { TaskSeal } from "../../ports/task-seal.ts";
 
 /** How a master authenticates itself and its callers. The command line builds it from the options. */
 export interface MasterSecurity extends Disposable {
-  readonly door: DoorSecurity;
+  readonly server: ServerSecurity;
   /** The certificate that it presents to other masters. Undefined if connections do not use TLS. */
   readonly material: (() => TlsMaterial | undefined) | undefined;
   readonly isRequired: boolean;

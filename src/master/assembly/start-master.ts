@@ -12,15 +12,15 @@ import { Master } from "../../master/master.ts";
 import type { OwnFacts } from "../../master/reporting/mesos-report.ts";
 import type { MasterOptions } from "../../master/options.ts";
 import { hostPort, splitListenAddress } from "../../model/host-port.ts";
-import type { DoorSecurity } from "../../ports/door-security.ts";
-import { identityCredentials, toMaster } from "../../identity/channel-credentials.ts";
+import type { ServerSecurity } from "../../ports/door-security.ts";
+import { identityCredentials, masterTlsOptions } from "../../identity/channel-credentials.ts";
 import type { MasterSecurity } from "./security.ts";
 import type { ZooKeeperAccess } from "../../model/zookeeper-url.ts";
 import type { StoreUnavailable } from "../../ports/store-errors.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { EtcdTroubles } from "./etcd-troubles.ts";
 import { audited } from "../../identity/audit-log.ts";
-import { openOnPort, type WantedPort } from "../../http/open-on-port.ts";
+import { openOnPort, type PortRequest } from "../../http/open-on-port.ts";
 import { publishLeader } from "./publish-leader.ts";
 import { useAuthority } from "./use-authority.ts";
 
@@ -32,7 +32,7 @@ export interface MasterProcessOptions {
   /** The host:port of the gRPC server. Port 0 picks a free port. */
   readonly listen: string;
   /** If absent, the HTTP API is disabled. */
-  readonly http?: WantedPort & {
+  readonly http?: PortRequest & {
     /** The hostname and IP address advertised for the HTTP API, with the port that it listens on. */
     readonly hostname: string;
     readonly ip: string;
@@ -43,7 +43,7 @@ export interface MasterProcessOptions {
   /** If absent, connections use neither TLS nor authentication. */
   readonly security?: MasterSecurity | undefined;
   /** Records changes and denied requests. If absent, nothing is audited. */
-  readonly audit?: DoorSecurity["audit"];
+  readonly audit?: ServerSecurity["audit"];
   /** The ZooKeeper location at which the leader is published for Mesos clients, if any. Requires `http`. */
   readonly zooKeeper?: ZooKeeperAccess | undefined;
   /** Whether operators may crash or hang this process in a drill. Default false. */
@@ -58,14 +58,14 @@ export interface RunningMaster {
   readonly httpPort: number | undefined;
   readonly master: Master;
   /** Probes this master's advertised address. Resolves with a description if it leads to a different server. */
-  whoElseAnswers(signal: AbortSignal): Promise<string | undefined>;
+  probeAdvertisedAddress(signal: AbortSignal): Promise<string | undefined>;
   /** Rejects if the master fails fatally. */
   readonly done: Promise<void>;
   renewTls(tls: EtcdTls): void;
   /** Publishes the leader at this ZooKeeper location from now on. */
   publishAt(url: ZooKeeperAccess): void;
   /** How each etcd member last failed. */
-  readonly etcdTroubles: EtcdTroubles;
+  readonly etcdErrors: EtcdTroubles;
   /** Hands over the leadership, then stops. */
   stop(): Promise<void>;
 }
@@ -80,7 +80,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   };
   const store = connectStore({ ...options.etcd, onTrouble: onStoreError });
   const { security, audit } = options;
-  const serverSecurity = audited(security?.door, audit);
+  const serverSecurity = audited(security?.server, audit);
   const credentials = security?.material && identityCredentials({ log: telemetry.log, material: security.material, server: "master", isOptional: () => !security.isRequired });
   const peers = new GrpcPeerLinks(systemClock, credentials, telemetry.log);
   let master: Master | undefined;
@@ -99,7 +99,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
         relay: wanted.relay,
         log: telemetry.log,
         security: serverSecurity,
-        toMaster: security?.material && toMaster(security.material),
+        toMaster: security?.material && masterTlsOptions(security.material),
         services: () => master,
       };
       servers.push(await openOnPort(wanted, (listen) => openMasterHttp({ ...httpOptions, listen }), telemetry.log));
@@ -127,12 +127,12 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
     address,
     httpPort: http?.port,
     master,
-    whoElseAnswers: async (signal) => {
+    probeAdvertisedAddress: async (signal) => {
       await security?.authority?.ready;
       return whoElseAnswers(address, options.master.name, signal, credentials);
     },
     done: master.done,
-    etcdTroubles: etcdErrors,
+    etcdErrors,
     renewTls: (tls) => store.renewTls(tls),
     publishAt: (url) => publication?.moveTo(url),
     async stop() {

@@ -19,7 +19,7 @@ export function useAuthority(authority: ClusterAuthority, master: Master, creden
       await master.operators.call({ allowStale: false, call: { $case: "setAuthorities", value: { authorities, before } } }, ITSELF);
     },
   });
-  const refresh = (): void => authority.look();
+  const refresh = (): void => authority.check();
   master.onAuthorities(refresh);
   let wasLeading = false;
   master.views.follow({

@@ -3,7 +3,7 @@
  */
 import type { Clock } from "../../async/clock.ts";
 import { anySignal, delay } from "../../async/abort.ts";
-import { Nudge } from "../../async/nudge.ts";
+import { Wakeup } from "../../async/nudge.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Candidate, Fence, Store } from "../../ports/registry.ts";
@@ -63,7 +63,7 @@ const STUCK_PROOF_MS = 300;
 export class Campaign {
   readonly #options: CampaignOptions;
   readonly #fence: Fence;
-  readonly #news: Nudge;
+  readonly #news: Wakeup;
   #lost = false;
   /** The candidate that was first when this one last looked: who led. */
   #leader: KnownCandidate | undefined;
@@ -80,7 +80,7 @@ export class Campaign {
   constructor(options: CampaignOptions, fence: Fence) {
     this.#options = options;
     this.#queuedAt = options.clock.now();
-    this.#news = new Nudge(options.clock);
+    this.#news = new Wakeup(options.clock);
     this.#fence = fence;
     this.#heads = [options.follower.headModRevision, options.follower.headModRevision];
   }
@@ -88,7 +88,7 @@ export class Campaign {
   /** Something changed: candidates, verdicts or the fold. */
   poke(): void {
     if (this.#deposing?.accused.some((one) => this.#isHeardAgain(one))) this.#deposing.over.abort();
-    this.#news.give();
+    this.#news.notify();
   }
 
   #isHeardAgain({ key }: KnownCandidate): boolean {

@@ -23,7 +23,7 @@ import { encoded } from "../../wire/encoded.ts";
 import { encodeChange } from "../../wire/registry-codec.ts";
 import { HeadRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { AllocationTimes } from "../reporting/allocation-times.ts";
-import { tellCommit } from "../reporting/commit-telemetry.ts";
+import { reportCommit } from "../reporting/commit-telemetry.ts";
 import { FenceProof } from "./fence-proof.ts";
 import { FullStore } from "./full-store.ts";
 import { Inbox } from "./inbox.ts";
@@ -309,7 +309,7 @@ export class LeaderLoop {
         this.commitTimes.add(clock.now() - sentAt);
         this.#bytesCommitted += batch.bytes;
         this.#options.follower.tables.head = head;
-        tellCommit(
+        reportCommit(
           this.#options.telemetry,
           batch.writes,
           { from: head.wallMs!, to: clock.wall(), revision: result.revision, epoch: this.epoch },

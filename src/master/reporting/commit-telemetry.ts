@@ -18,7 +18,7 @@ export interface Commit {
 }
 
 /** Without exporters and without debug logging, this only checks the kind of each row. */
-export function tellCommit(telemetry: Telemetry, writes: readonly Change[], commit: Commit, updates: UpdateTraces | undefined): void {
+export function reportCommit(telemetry: Telemetry, writes: readonly Change[], commit: Commit, updates: UpdateTraces | undefined): void {
   const debugging = telemetry.log.level === "debug";
   const traces = new Set<string>();
   let launches = 0;

@@ -1,7 +1,7 @@
 /** Mesos' metrics of individual frameworks and roles. A caller gets only those of the frameworks and roles that it may see. */
 import type { MasterState } from "../../core/master/state/state.ts";
 import { FrameworkTraffic } from "../../core/master/state/traffic.ts";
-import { sightOf } from "../../core/views/sight.ts";
+import { viewFilterFor } from "../../core/views/sight.ts";
 import type { Caller } from "../../model/caller.ts";
 import { rolesOf } from "../../model/framework-info.ts";
 import { Offer_Operation_Type as OperationType, TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -16,7 +16,7 @@ const MAX_ROLES_PER_FRAMEWORK = 16;
 const MAX_NAME_LENGTH = 128;
 
 export function* frameworkMetrics(state: Readonly<MasterState>, caller: Caller): Metrics {
-  const filter = sightOf(state.tables, state.policy, caller);
+  const filter = viewFilterFor(state.tables, state.policy, caller);
   for (const id of state.tables.frameworks.present.keys().take(MAX_FRAMEWORKS)) {
     if (filter.framework(id)) yield* metricsOf(state, id);
   }

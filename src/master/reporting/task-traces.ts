@@ -86,7 +86,7 @@ interface InFlightUpdate {
   readonly receivedAt: number;
   repeats: number;
   durableAt: number | undefined;
-  givenAt: number | undefined;
+  sentAt: number | undefined;
 }
 
 /**
@@ -118,7 +118,7 @@ export class UpdateTraces {
     if (row === undefined || isExecutor(row)) return;
     const attributes = { ...idAttributes(row), "mesarch.epoch": this.#epoch, "mesos.task.state": stateName(update.status?.state) };
     const { traceparent: parent } = update;
-    this.#inFlight.set(uuid, { parent, attributes, receivedAt: this.#wall(), repeats: 0, durableAt: undefined, givenAt: undefined });
+    this.#inFlight.set(uuid, { parent, attributes, receivedAt: this.#wall(), repeats: 0, durableAt: undefined, sentAt: undefined });
     if (this.#inFlight.size <= MAX_UPDATES) return;
     const [oldest] = this.#inFlight.keys();
     this.#endSpan(oldest!, false);
@@ -134,7 +134,7 @@ export class UpdateTraces {
   said(output: Output): void {
     if (output.kind === "event" && output.event.update !== undefined) {
       const update = this.#inFlight.get(keyOf(output.event.update.status?.uuid));
-      if (update !== undefined) update.givenAt ??= this.#wall();
+      if (update !== undefined) update.sentAt ??= this.#wall();
     } else if (output.kind === "agent" && output.message.body?.$case === "acknowledge") {
       this.#endSpan(keyOf(output.message.body.value.uuid), true);
     }
@@ -149,7 +149,7 @@ export class UpdateTraces {
     const inFlight = this.#inFlight.get(uuid);
     if (inFlight === undefined) return;
     this.#inFlight.delete(uuid);
-    const { parent, attributes, receivedAt, repeats, durableAt, givenAt: sentAt } = inFlight;
+    const { parent, attributes, receivedAt, repeats, durableAt, sentAt } = inFlight;
     const span = this.#telemetry.startSpan("mesarch.update", {
       parent,
       startTime: receivedAt,

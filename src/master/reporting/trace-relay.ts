@@ -16,7 +16,7 @@ import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { timesOf, TOLD_AFTER_MS } from "./failover-record.ts";
 import type { LeaderLoop } from "../leading/leader-loop.ts";
 import { traceEnd } from "./task-traces.ts";
-import { tellCallAgain } from "./traced-step.ts";
+import { retraceCall } from "./traced-step.ts";
 
 export interface TraceRelayOptions {
   readonly telemetry: Telemetry;
@@ -105,7 +105,7 @@ export class TraceRelay {
       if (at >= this.#from && at <= this.#until) lookAtEnd(task);
     });
     const tellings = [
-      ...[...calls.values()].map((task) => () => tellCallAgain(telemetry, task)),
+      ...[...calls.values()].map((task) => () => retraceCall(telemetry, task)),
       ...ended.map((task) => () => traceEnd(telemetry, task)),
     ];
     for (const [index, tell] of tellings.entries()) {

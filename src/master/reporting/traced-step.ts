@@ -50,7 +50,7 @@ function tracedAccept(telemetry: Telemetry, machine: MasterMachine, input: Extra
     const reply = step.words.find((output) => output.kind === "reply" && output.token === token);
     if (reply?.kind === "reply" && reply.code >= FIRST_ERROR_STATUS) {
       span.set(attributes);
-      refuse(span, reply.code, reply.message, decidedAt(callSpan));
+      failCallSpan(span, reply.code, reply.message, decidedAt(callSpan));
     } else {
       end(telemetry, span, traceparent, callSpan, attributes);
     }
@@ -64,7 +64,7 @@ function tracedAccept(telemetry: Telemetry, machine: MasterMachine, input: Extra
 }
 
 /** Writes the spans of the call that launched this task again, identical to those of the leader that decided it. */
-export function tellCallAgain(telemetry: Telemetry, { frameworkId, traceparent, call, agentId, info }: TaskRecord): void {
+export function retraceCall(telemetry: Telemetry, { frameworkId, traceparent, call, agentId, info }: TaskRecord): void {
   const context = parseTraceparent(traceparent);
   if (call === undefined || context === undefined) return;
   const parent = call.parentId === "" ? undefined : formatTraceparent({ ...context, spanId: call.parentId });
@@ -74,7 +74,7 @@ export function tellCallAgain(telemetry: Telemetry, { frameworkId, traceparent, 
 }
 
 /** Ends the span of a rejected call, whichever layer rejected it. */
-export function refuse(span: Span, code: number, message: string, at?: number): void {
+export function failCallSpan(span: Span, code: number, message: string, at?: number): void {
   span.set({ "http.response.status_code": code });
   span.fail(failure(String(code), message), at);
 }

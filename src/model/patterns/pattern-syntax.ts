@@ -5,12 +5,12 @@
 import { type CharSet, PERL_SETS, POSIX_SETS, caseless, inverse, range, unicodeSet, union } from "./char-sets.ts";
 
 /** A zero-width assertion about two adjacent characters. The code -1 means the start or the end of the string. */
-export type Edge = (before: number, after: number) => boolean;
+export type Assertion = (before: number, after: number) => boolean;
 
 /** The syntax tree of a pattern. */
 export type Syntax =
   | { readonly kind: "char"; readonly set: CharSet }
-  | { readonly kind: "edge"; readonly edge: Edge }
+  | { readonly kind: "edge"; readonly edge: Assertion }
   | { readonly kind: "all" | "any"; readonly parts: readonly Syntax[] }
   | { readonly kind: "repeat"; readonly part: Syntax; readonly least: number; readonly most: number };
 
@@ -31,7 +31,7 @@ const ASSERTIONS = {
   "\\B": (before, after) => isWord(before) === isWord(after),
   "^": (before) => before === -1 || before === NEWLINE,
   $: (_, after) => after === -1 || after === NEWLINE,
-} satisfies Record<string, Edge>;
+} satisfies Record<string, Assertion>;
 
 /** Without the flag `m`, these anchors match only at the start and the end of the string. */
 const WHOLE_TEXT: ReadonlyMap<string, keyof typeof ASSERTIONS> = new Map([

@@ -5,7 +5,7 @@
 import type { CharSet } from "./char-sets.ts";
 import { type Checked, accept, refuse } from "../checked.ts";
 import { limits } from "../limits.ts";
-import { type Edge, type Syntax, PatternError, parsePattern } from "./pattern-syntax.ts";
+import { type Assertion, type Syntax, PatternError, parsePattern } from "./pattern-syntax.ts";
 
 export interface Pattern {
   /** Whether the pattern matches the whole string. A string longer than `limits.matchedText` never matches. */
@@ -18,11 +18,11 @@ export interface Pattern {
 class State {
   readonly next: State[];
   readonly set: CharSet | undefined;
-  readonly edge: Edge | undefined;
+  readonly edge: Assertion | undefined;
   /** The last step in which this state was visited. */
   turn = 0;
 
-  constructor(next: State[], set?: CharSet, edge?: Edge) {
+  constructor(next: State[], set?: CharSet, edge?: Assertion) {
     this.next = next;
     this.set = set;
     this.edge = edge;

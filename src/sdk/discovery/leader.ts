@@ -16,7 +16,7 @@ import { Channels } from "../transport/channels.ts";
 import { GrpcTransport } from "../transport/grpc-transport.ts";
 import { parseMasters } from "./masters.ts";
 import { MastersMemory } from "./memory.ts";
-import { newPauses } from "../transport/pauses.ts";
+import { connectBackoff } from "../transport/pauses.ts";
 import type { Outside, Transport } from "../transport/transport.ts";
 
 /** One leadership, as seen from outside. */
@@ -268,7 +268,7 @@ class MasterWatch implements Disposable {
 
   constructor(options: MasterWatchOptions) {
     this.#options = options;
-    this.#pauses = newPauses(options.random);
+    this.#pauses = connectBackoff(options.random);
     this.#open();
   }
 
@@ -292,7 +292,7 @@ class MasterWatch implements Disposable {
     this.#cancelStream = transport.watch(address, {
       onItem: (view) => {
         if (this.#disposed) return;
-        this.#pauses = newPauses(random);
+        this.#pauses = connectBackoff(random);
         this.refusal = undefined;
         tried(see(view));
       },

@@ -28,14 +28,14 @@ export class MesosLeaders {
 
   /** Polls the master at `host:port` and reports its state until the signal aborts. Rejects if the master does not respond. */
   async follow(address: string, onView: (view: LeaderView) => void, signal: AbortSignal): Promise<never> {
-    const get = (path: string) => this.#client.ask(address, { path, silenceMs: IDLE_TIMEOUT_MS, signal });
+    const get = (path: string) => this.#client.request(address, { path, silenceMs: IDLE_TIMEOUT_MS, signal });
     let leadership: ObservedLeadership | undefined;
     let leads = false;
     for (;;) {
       // A master checks its leadership before it validates a request, so only the leader rejects this GET with 405.
-      const { status, text, elsewhere } = await get("/api/v1/scheduler");
+      const { status, text, redirectAddress: elsewhere } = await get("/api/v1/scheduler");
       if (status !== 405 && status !== 307 && status !== 503) throw httpRefusal(status, text, address) ?? new Error(`${status}: ${text}`);
-      if (status === 405 && !leads) leadership = this.#begin((await get("/redirect")).elsewhere ?? address);
+      if (status === 405 && !leads) leadership = this.#begin((await get("/redirect")).redirectAddress ?? address);
       leads = status === 405;
       const own = { master: leadership?.name ?? address, epoch: leadership?.epoch };
       const masters = elsewhere === undefined ? [] : [{ name: elsewhere, address: elsewhere }];

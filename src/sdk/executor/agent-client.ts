@@ -4,7 +4,7 @@
  */
 import type { ClientRequest } from "node:http";
 import { readAuthorities } from "../../files/authorities-file.ts";
-import { HttpClient, type HttpAnswer, type Question } from "../transport/http-client.ts";
+import { HttpClient, type HttpResponse, type HttpRequestOptions } from "../transport/http-client.ts";
 
 export class AgentClient implements Disposable {
   readonly #sandbox: string | undefined;
@@ -18,12 +18,12 @@ export class AgentClient implements Disposable {
     this.#sandbox = sandbox;
   }
 
-  open(address: string, options: Question): ClientRequest {
+  open(address: string, options: HttpRequestOptions): ClientRequest {
     return this.#clientFor(address).open(address, options);
   }
 
-  ask(address: string, options: Question): Promise<HttpAnswer> {
-    return this.#clientFor(address).ask(address, options);
+  request(address: string, options: HttpRequestOptions): Promise<HttpResponse> {
+    return this.#clientFor(address).request(address, options);
   }
 
   [Symbol.dispose](): void {

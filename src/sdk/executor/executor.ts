@@ -14,7 +14,7 @@ import { completeMessage } from "../messages.ts";
 import { AgentClient } from "./agent-client.ts";
 import { EventQueue } from "../scheduler/event-queue.ts";
 import { type ExecutorEvent, executorEvents } from "./executor-events.ts";
-import { type HttpAnswer, httpTrouble, readAnswer } from "../transport/http-client.ts";
+import { type HttpResponse, describeHttpError, readResponse } from "../transport/http-client.ts";
 import { onRecords } from "../transport/http-records.ts";
 
 export interface ExecutorOptions {
@@ -152,7 +152,7 @@ export class ExecutorSession implements AsyncDisposable {
     });
     request.on("response", (response: IncomingMessage) => {
       if (response.statusCode !== 200)
-        return void readAnswer(response)
+        return void readResponse(response)
           .then(
             (refusal) => this.#refused(refusal),
             () => {},
@@ -168,7 +168,7 @@ export class ExecutorSession implements AsyncDisposable {
   }
 
   /** A 5xx status is retried, because a starting agent has not recovered its executors yet. */
-  #refused({ status, text }: HttpAnswer): void {
+  #refused({ status, text }: HttpResponse): void {
     if (status < 500) this.#end(`the agent refused this executor: ${text}`);
   }
 
@@ -202,11 +202,11 @@ export class ExecutorSession implements AsyncDisposable {
     const sent = this.#last.then(async () => {
       if (this.#closed.signal.aborted) return;
       const request = { path: PATH, body: this.#encode(call), headers: this.#headers, silenceMs: CALL_IDLE_TIMEOUT_MS, signal: this.#closed.signal };
-      const { status, text } = await this.#client.ask(this.#addresses[0]!, request);
+      const { status, text } = await this.#client.request(this.#addresses[0]!, request);
       if (status !== 202) throw new Error(text);
     });
     // A failed call closes the stream. The next subscription resends all unacknowledged updates.
-    this.#last = sent.catch((error: Error) => void this.#stream?.destroy(new Error(httpTrouble(error))));
+    this.#last = sent.catch((error: Error) => void this.#stream?.destroy(new Error(describeHttpError(error))));
     return this.#last as Promise<void>;
   }
 

@@ -21,7 +21,7 @@ import {
   ContainerInfo_Type as ContainerType,
   type TTYInfo_WindowSize as WindowSize,
 } from "../../wire/gen/mesos/v1/mesos.ts";
-import { HttpClient, type HttpClientOptions, httpTrouble, readAnswer } from "../transport/http-client.ts";
+import { HttpClient, type HttpClientOptions, describeHttpError, readResponse } from "../transport/http-client.ts";
 
 const PATH = "/api/v1";
 const PROTOBUF = "application/x-protobuf";
@@ -46,7 +46,7 @@ export interface InputStream {
   /** Signals the end of input, if the container has no terminal. */
   end(): void;
   /** Resolves when the agent stops accepting input because the container has exited. Rejects with the agent's error otherwise. */
-  readonly over: Promise<void>;
+  readonly closed: Promise<void>;
   /** Detaches from the container. */
   detach(): void;
 }
@@ -94,7 +94,7 @@ export class AgentContainers implements Disposable {
 
   input(containerId: ContainerID): InputStream {
     const headers = { "Content-Type": RECORDS, "Message-Content-Type": PROTOBUF, Accept: PROTOBUF };
-    const request = this.#http.pour(this.#address, { path: PATH, headers, silenceMs: 0 });
+    const request = this.#http.openUpload(this.#address, { path: PATH, headers, silenceMs: 0 });
     const send = (attachContainerInput: AttachInput): boolean =>
       request.write(encodeRecord(Call.encode({ type: CallType.ATTACH_CONTAINER_INPUT, attachContainerInput }).finish()));
     const io = (processIo: ProcessIO): boolean => send({ type: InputType.PROCESS_IO, processIo });
@@ -113,7 +113,7 @@ export class AgentContainers implements Disposable {
       },
       resize: (windowSize) => void io({ type: ProcessIOType.CONTROL, control: { type: ControlType.TTY_INFO, ttyInfo: { windowSize } } }),
       end: () => void data(new Uint8Array()),
-      over: this.#awaitResponse(request).then(async (response) => void (await readAnswer(response))),
+      closed: this.#awaitResponse(request).then(async (response) => void (await readResponse(response))),
       detach: () => void request.end(),
     };
   }
@@ -184,11 +184,11 @@ export class AgentContainers implements Disposable {
   async #awaitResponse(request: ClientRequest): Promise<IncomingMessage> {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     request.on("response", resolve).on("error", (error) => {
-      reject(new MesarchError("unavailable", `the agent at ${this.#address} ${httpTrouble(error)}`, { cause: error }));
+      reject(new MesarchError("unavailable", `the agent at ${this.#address} ${describeHttpError(error)}`, { cause: error }));
     });
     const response = await promise;
     if (response.statusCode === 200) return response;
-    const { status, text } = await readAnswer(response);
+    const { status, text } = await readResponse(response);
     throw new MesarchError(codes[status] ?? "unavailable", text);
   }
 }

@@ -7,7 +7,7 @@ import { AgentOperatorServiceClient, type LogChunk } from "../../wire/gen/mesarc
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Channels } from "../transport/channels.ts";
 import { grpcError } from "../errors.ts";
-import { newAgentPauses } from "../transport/pauses.ts";
+import { agentConnectBackoff } from "../transport/pauses.ts";
 
 export interface LogOptions {
   /** Default "stdout". */
@@ -47,13 +47,13 @@ export interface LogReading {
 export async function* readLog(reading: LogReading): AsyncGenerator<LogPart, undefined> {
   const { clock, timeoutMs, options } = reading;
   let offset = options.offset ?? 0;
-  let pauses = newAgentPauses();
+  let pauses = agentConnectBackoff();
   let endless = options.follow ?? false;
   /** Undefined while the agent answers. */
   let giveUpAt: number | undefined;
   const answered = (): void => {
     giveUpAt = undefined;
-    pauses = newAgentPauses();
+    pauses = agentConnectBackoff();
   };
   for (;;) {
     giveUpAt ??= clock.now() + timeoutMs;

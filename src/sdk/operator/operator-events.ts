@@ -13,7 +13,7 @@ import {
 import type { Channels } from "../transport/channels.ts";
 import { grpcRefusal } from "../errors.ts";
 import type { Leader, LeaderTracker } from "../discovery/leader.ts";
-import { newPauses } from "../transport/pauses.ts";
+import { connectBackoff } from "../transport/pauses.ts";
 
 interface At {
   readonly epoch: Epoch;
@@ -43,7 +43,7 @@ export async function* watchEvents(
   masters: Channels,
   options: EventOptions,
 ): AsyncGenerator<OperatorNews, undefined> {
-  let pauses = newPauses();
+  let pauses = connectBackoff();
   for (let resumed = false; ; ) {
     // Whoever was let in once waits to be let in again.
     const leader = await tracker.next(NO_EPOCH, options.signal, resumed);
@@ -59,7 +59,7 @@ export async function* watchEvents(
       for await (const batch of stream as AsyncIterable<OperatorEvents>) {
         if (!connected) yield { type: "connected", leader, resumed };
         connected = resumed = true;
-        pauses = newPauses();
+        pauses = connectBackoff();
         yield* news(batch);
       }
     } catch (error) {

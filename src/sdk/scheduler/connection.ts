@@ -21,7 +21,7 @@ import { type FrameworkChanges, frameworkInfo, type FrameworkOptions } from "./f
 import { launchedBy, LaunchingTasks } from "./launching.ts";
 import { LeaderTracker, type Leader } from "../discovery/leader.ts";
 import { constraintsMessage } from "./offer-constraints.ts";
-import { newPauses } from "../transport/pauses.ts";
+import { connectBackoff } from "../transport/pauses.ts";
 import { PendingCalls, type CallOptions } from "./pending-calls.ts";
 import { Subscription } from "./subscription.ts";
 import { type CallTrace, traceCall, type TraceHeaders, UpdateTraces } from "../tracing.ts";
@@ -240,12 +240,12 @@ export class SchedulerConnection {
   async #run(): Promise<void> {
     const { signal } = this.#over;
     const { random } = this.#options;
-    let pauses = newPauses(random);
+    let pauses = connectBackoff(random);
     try {
       for (;;) {
         // Whoever was let in once waits to be let in again.
         const leader = await this.#tracker.next(NO_EPOCH, signal, this.#lastLeader !== undefined);
-        if (await this.#serve(leader)) pauses = newPauses(random);
+        if (await this.#serve(leader)) pauses = connectBackoff(random);
         await this.#untilRead();
         await this.#tracker.pause(pauses.next().value, leader.epoch, signal);
       }

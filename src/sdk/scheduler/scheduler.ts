@@ -8,7 +8,7 @@ import { systemRandom } from "../../async/system-random.ts";
 import { MesarchError } from "../../base/errors.ts";
 import type { Offer, Offer_Operation, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ChannelCredentials } from "@grpc/grpc-js";
-import { KeptIdentity } from "../../identity/kept-identity.ts";
+import { StoredIdentity } from "../../identity/kept-identity.ts";
 import { defaultPorts, hostOf, hostPort } from "../../model/host-port.ts";
 import { idOf, invalidArgument, listOf, numberOf, objectOf, optionsOf, stringOf, stringsOf } from "../arguments.ts";
 import type { DeepPartial } from "../messages.ts";
@@ -102,7 +102,7 @@ export async function connectScheduler(options: SchedulerOptions): Promise<Sched
   if (identity !== undefined && !isSecure) throw misplaced("the identity option requires TLS, but the masters' addresses begin with http://");
   // Certificates are given out over gRPC only.
   const renewedBy = addresses.map((address) => hostPort(hostOf(address), defaultPorts.master));
-  const material = identity === undefined ? undefined : new KeptIdentity({ path: stringOf("identity", identity), masters: () => renewedBy }).material;
+  const material = identity === undefined ? undefined : new StoredIdentity({ path: stringOf("identity", identity), masters: () => renewedBy }).material;
   const transport = new HttpTransport({ server: isSecure ? "master" : undefined, material, authorization });
   return openSession({ ...options, masters: addresses }, { transport, random: systemRandom });
 }

@@ -2,7 +2,7 @@
 import { connectivityState, status, type ServiceError } from "@grpc/grpc-js";
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Outbox } from "../../async/outbox.ts";
-import { connectionTrouble } from "../../base/connection-trouble.ts";
+import { describeConnectionError } from "../../base/connection-trouble.ts";
 import { ClusterServiceClient, type LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import { SchedulerEvents, SchedulerServiceClient, SchedulerServiceService, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import type { Channels } from "./channels.ts";
@@ -104,5 +104,5 @@ function once(end: (ending: Ending) => void): (ending: Ending) => void {
 
 function describe(error: ServiceError): string {
   if (error.code !== status.UNAVAILABLE) return `answers with an error (${error.details})`;
-  return connectionTrouble(error.details) ?? `cannot be reached (${error.details})`;
+  return describeConnectionError(error.details) ?? `cannot be reached (${error.details})`;
 }

@@ -2,14 +2,14 @@
 import { Agent, type ClientRequest, type IncomingHttpHeaders, type IncomingMessage, request } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import type { ConnectionOptions } from "node:tls";
-import { connectionTrouble } from "../../base/connection-trouble.ts";
+import { describeConnectionError } from "../../base/connection-trouble.ts";
 import { expectServer } from "../../identity/certificate-grants.ts";
 import type { Kind } from "../../model/caller.ts";
 import { parseHostPort } from "../../model/host-port.ts";
 import type { TlsMaterial } from "../../ports/door-security.ts";
 import { ATTEMPT_MS } from "../../wire/channel.ts";
 
-export interface Question {
+export interface HttpRequestOptions {
   readonly path: string;
   /** A request with a body is a POST; one without is a GET. */
   readonly body?: Uint8Array;
@@ -28,13 +28,13 @@ export interface HttpClientOptions {
   readonly authorization?: string | undefined;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   /** A human-readable message: the body, or the status line if the body is empty. */
   readonly text: string;
   readonly headers: IncomingHttpHeaders;
   /** The host:port to which a 307 response redirects. */
-  readonly elsewhere: string | undefined;
+  readonly redirectAddress: string | undefined;
 }
 
 /** The size limit of a non-streaming response body. */
@@ -52,18 +52,18 @@ export class HttpClient implements Disposable {
   }
 
   /** Sends a request whose streaming response the caller must read or destroy. Errors are human-readable. `address` may be a socket path. */
-  open(address: string, options: Question): ClientRequest {
+  open(address: string, options: HttpRequestOptions): ClientRequest {
     return this.#begin(address, options.body === undefined ? "GET" : "POST", options).end(options.body);
   }
 
   /** Starts a POST with a streaming body, which the caller must write and end. */
-  pour(address: string, options: Omit<Question, "body">): ClientRequest {
+  openUpload(address: string, options: Omit<HttpRequestOptions, "body">): ClientRequest {
     const sent = this.#begin(address, "POST", options);
     sent.flushHeaders();
     return sent;
   }
 
-  #begin(address: string, method: string, { path, headers = {}, silenceMs, signal }: Question): ClientRequest {
+  #begin(address: string, method: string, { path, headers = {}, silenceMs, signal }: HttpRequestOptions): ClientRequest {
     // An invalid address fails like an unreachable one.
     const target = address.startsWith("/") ? { socketPath: address } : (parseHostPort(address) ?? { host: "invalid.invalid", port: 1 });
     const tls = tlsOf(this.options);
@@ -72,7 +72,7 @@ export class HttpClient implements Disposable {
       ...target,
       path,
       method,
-      headers: { ...ownHeaders(this.options), ...headers },
+      headers: { ...defaultHeaders(this.options), ...headers },
       ...(signal && { signal }),
     };
     const sent = tls === undefined ? request(requestOptions) : secureRequest({ ...requestOptions, ...tls });
@@ -86,16 +86,17 @@ export class HttpClient implements Disposable {
   }
 
   /** Sends a request and reads its short response in full. Rejects if no response arrives. */
-  async ask(address: string, options: Question): Promise<HttpAnswer> {
+  async request(address: string, options: HttpRequestOptions): Promise<HttpResponse> {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     this.open(address, options).on("response", resolve).on("error", reject);
-    return readAnswer(await promise);
+    return readResponse(await promise);
   }
 
   /** Like `request`, but follows 307 redirects. */
-  async follow(address: string, options: Question): Promise<HttpAnswer> {
-    let response = await this.ask(address, options);
-    for (let i = 0; i < MAX_REDIRECTS && response.elsewhere !== undefined; i += 1) response = await this.ask(response.elsewhere, options);
+  async follow(address: string, options: HttpRequestOptions): Promise<HttpResponse> {
+    let response = await this.request(address, options);
+    for (let i = 0; i < MAX_REDIRECTS && response.redirectAddress !== undefined; i += 1)
+      response = await this.request(response.redirectAddress, options);
     return response;
   }
 
@@ -114,11 +115,11 @@ export function tlsOf({ server, material }: HttpClientOptions): ConnectionOption
 }
 
 /** Returns the headers that a client adds to every request. */
-export function ownHeaders({ authorization }: HttpClientOptions): Readonly<Record<string, string>> {
+export function defaultHeaders({ authorization }: HttpClientOptions): Readonly<Record<string, string>> {
   return authorization === undefined ? {} : { authorization };
 }
 
-export async function readAnswer(response: IncomingMessage): Promise<HttpAnswer> {
+export async function readResponse(response: IncomingMessage): Promise<HttpResponse> {
   const { statusCode: status = 0, statusMessage, headers } = response;
   const chunks: Buffer[] = [];
   let length = 0;
@@ -127,12 +128,12 @@ export async function readAnswer(response: IncomingMessage): Promise<HttpAnswer>
     if (length > MAX_TEXT_BYTES) break; // leaving the loop closes the connection
     chunks.push(chunk);
   }
-  return httpAnswer(status, statusMessage ?? "", headers, Buffer.concat(chunks));
+  return buildHttpResponse(status, statusMessage ?? "", headers, Buffer.concat(chunks));
 }
 
-export function httpAnswer(status: number, message: string, headers: IncomingHttpHeaders, body: Buffer): HttpAnswer {
+export function buildHttpResponse(status: number, message: string, headers: IncomingHttpHeaders, body: Buffer): HttpResponse {
   const text = body.toString().trim() || `${status} ${message}`.trim();
-  return { status, text, headers, elsewhere: status === 307 ? redirectTarget(headers.location) : undefined };
+  return { status, text, headers, redirectAddress: status === 307 ? redirectTarget(headers.location) : undefined };
 }
 
 /** Masters redirect to `//host:port/path`, without a scheme. */
@@ -142,12 +143,12 @@ function redirectTarget(location: string | undefined): string | undefined {
 }
 
 /** Describes a failed request, as a phrase that follows the server's name in a message. */
-export function httpTrouble(error: Error & { readonly code?: unknown }): string {
+export function describeHttpError(error: Error & { readonly code?: unknown }): string {
   if (/^HPE_/.test(String(error.code))) return "uses another protocol (is this the port of the HTTP API?)";
   // A response that ends without its last chunk has only "aborted" as its message.
   return (
-    connectionTrouble(error.message) ??
-    (error.code === "ECONNRESET" ? connectionTrouble(error.code) : undefined) ??
+    describeConnectionError(error.message) ??
+    (error.code === "ECONNRESET" ? describeConnectionError(error.code) : undefined) ??
     `cannot be reached (${error.message})`
   );
 }

@@ -7,7 +7,7 @@ import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import { isIp, parseHostPort } from "../../model/host-port.ts";
 import { ATTEMPT_MS } from "../../wire/channel.ts";
-import { type HttpAnswer, httpAnswer, type HttpClientOptions, ownHeaders, type Question, tlsOf } from "./http-client.ts";
+import { type HttpResponse, buildHttpResponse, type HttpClientOptions, defaultHeaders, type HttpRequestOptions, tlsOf } from "./http-client.ts";
 
 /** Masters close a connection that has more than 100 pending requests. */
 const MAX_IN_FLIGHT = 64;
@@ -16,7 +16,7 @@ const MAX_RESPONSE_BYTES = 256 * 1024;
 
 interface Request {
   readonly bytes: Buffer;
-  readonly answered: (answer: HttpAnswer) => void;
+  readonly answered: (answer: HttpResponse) => void;
   readonly failed: (error: Error) => void;
 }
 
@@ -41,9 +41,9 @@ export class HttpPipeline implements Disposable {
   }
 
   /** Rejects when the connection is lost, with an error whose `syscall` is "connect" if the request was not sent. */
-  ask({ path, body = new Uint8Array(), headers = {} }: Pick<Question, "path" | "body" | "headers">): Promise<HttpAnswer> {
-    const { promise, resolve, reject } = Promise.withResolvers<HttpAnswer>();
-    const all = { ...ownHeaders(this.#options), ...headers, Host: this.#address, "Content-Length": String(body.length) };
+  request({ path, body = new Uint8Array(), headers = {} }: Pick<HttpRequestOptions, "path" | "body" | "headers">): Promise<HttpResponse> {
+    const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
+    const all = { ...defaultHeaders(this.#options), ...headers, Host: this.#address, "Content-Length": String(body.length) };
     const lines = Object.entries(all).map(([name, value]) => {
       validateHeaderValue(name, value);
       return `${name}: ${value}\r\n`;
@@ -125,7 +125,7 @@ export class HttpPipeline implements Disposable {
 }
 
 /** Parses the first response in the buffer and returns it with its length. Returns undefined if it is still incomplete. */
-function parseResponse(bytes: Buffer): { readonly answer: HttpAnswer; readonly length: number } | undefined {
+function parseResponse(bytes: Buffer): { readonly answer: HttpResponse; readonly length: number } | undefined {
   const end = bytes.indexOf("\r\n\r\n");
   if (end === -1) return undefined;
   const [first = "", ...lines] = bytes.toString("latin1", 0, end).split("\r\n");
@@ -136,7 +136,7 @@ function parseResponse(bytes: Buffer): { readonly answer: HttpAnswer; readonly l
     ? readChunks(bytes, start)
     : { body: bytes.subarray(start, start + Number(headers["content-length"] ?? 0)), end: start + Number(headers["content-length"] ?? 0) };
   if (whole === undefined || whole.end > bytes.length) return undefined;
-  return { answer: httpAnswer(Number(status), message, headers, whole.body), length: whole.end };
+  return { answer: buildHttpResponse(Number(status), message, headers, whole.body), length: whole.end };
 }
 
 function readChunks(bytes: Buffer, start: number): { readonly body: Buffer; readonly end: number } | undefined {

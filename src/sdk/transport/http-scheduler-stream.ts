@@ -8,7 +8,7 @@ import { CALL_HEADER, REPLY_HEADER } from "../../model/sdk-http.ts";
 import { NumberedCall, Reply, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { Call, Call_Type, Event, Event_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { httpRefusal } from "../errors.ts";
-import { type HttpAnswer, type HttpClient, httpTrouble, MAX_REDIRECTS, type Question, readAnswer } from "./http-client.ts";
+import { type HttpResponse, type HttpClient, describeHttpError, MAX_REDIRECTS, type HttpRequestOptions, readResponse } from "./http-client.ts";
 import { HttpPipeline } from "./http-pipeline.ts";
 import { onRecords } from "./http-records.ts";
 import { headersOf } from "../tracing.ts";
@@ -78,7 +78,7 @@ export class HttpSchedulerStream implements SchedulerStream {
     this.#request.on("response", (response) => {
       if (response.statusCode === 200) this.#begin(response);
       else
-        readAnswer(response).then(
+        readResponse(response).then(
           (refusal) => this.#refused(refusal),
           (error: Error) => this.#fail(error),
         );
@@ -131,7 +131,7 @@ export class HttpSchedulerStream implements SchedulerStream {
   }
 
   /** Handles a SUBSCRIBE that was redirected or rejected. */
-  #refused({ status, text, elsewhere }: HttpAnswer): void {
+  #refused({ status, text, redirectAddress: elsewhere }: HttpResponse): void {
     if (this.#closed.signal.aborted) return;
     // Mesos answers 404 as it starts.
     if (status === 307 || status === 404 || status === 503) {
@@ -169,19 +169,19 @@ export class HttpSchedulerStream implements SchedulerStream {
     }
   }
 
-  async #sendPipelined(request: Question): Promise<HttpAnswer> {
-    let response = await this.#pipeline.ask(request);
+  async #sendPipelined(request: HttpRequestOptions): Promise<HttpResponse> {
+    let response = await this.#pipeline.request(request);
     // Only the first call can be redirected, because a master that loses leadership ends the subscription.
-    for (let i = 0; i < MAX_REDIRECTS && this.#inOrder.width === 1 && response.elsewhere !== undefined; i += 1) {
+    for (let i = 0; i < MAX_REDIRECTS && this.#inOrder.width === 1 && response.redirectAddress !== undefined; i += 1) {
       this.#pipeline[Symbol.dispose]();
-      this.#pipeline = new HttpPipeline(response.elsewhere, CALL_IDLE_TIMEOUT_MS, this.#client.options);
-      response = await this.#pipeline.ask(request);
+      this.#pipeline = new HttpPipeline(response.redirectAddress, CALL_IDLE_TIMEOUT_MS, this.#client.options);
+      response = await this.#pipeline.request(request);
     }
-    if (response.elsewhere === undefined) this.#inOrder.width = MAX_ORDERED_CALLS;
+    if (response.redirectAddress === undefined) this.#inOrder.width = MAX_ORDERED_CALLS;
     return response;
   }
 
-  #queueReply({ number }: NumberedCall, { status, text, headers }: HttpAnswer): void {
+  #queueReply({ number }: NumberedCall, { status, text, headers }: HttpResponse): void {
     const { epoch, revision = 0, mark, events } = replyIn(headers[REPLY_HEADER]);
     // A 307 that could not be followed comes from a master that does not know the leader yet.
     const code = status === 307 ? 503 : status;
@@ -203,7 +203,7 @@ export class HttpSchedulerStream implements SchedulerStream {
   }
 
   #fail(error: Error): void {
-    this.#end({ reason: httpTrouble(error), broke: true });
+    this.#end({ reason: describeHttpError(error), broke: true });
   }
 
   #end(ending: Ending): void {
@@ -235,7 +235,7 @@ function toRequest({
   traceparent,
   traceBaggage,
   ...metadata
-}: NumberedCall): Pick<Question, "path" | "body"> & { readonly headers: Record<string, string> } {
+}: NumberedCall): Pick<HttpRequestOptions, "path" | "body"> & { readonly headers: Record<string, string> } {
   const header = NumberedCall.encode({ ...metadata, call: undefined, traceparent: "" }).finish();
   return {
     path: PATH,

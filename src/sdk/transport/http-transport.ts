@@ -8,7 +8,7 @@ import { LEADER_PATH } from "../../model/sdk-http.ts";
 import { LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import type { SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { httpRefusal } from "../errors.ts";
-import { HttpClient, type HttpClientOptions, httpTrouble, readAnswer } from "./http-client.ts";
+import { HttpClient, type HttpClientOptions, describeHttpError, readResponse } from "./http-client.ts";
 import { onRecords } from "./http-records.ts";
 import { HttpSchedulerStream } from "./http-scheduler-stream.ts";
 import { MesosLeaders } from "../discovery/mesos-leaders.ts";
@@ -38,10 +38,10 @@ export class HttpTransport implements Transport {
       handlers.onEnd(ending);
     };
     const request = this.#client.open(address, { path: LEADER_PATH, silenceMs: IDLE_TIMEOUT_MS, signal: closed.signal });
-    request.on("error", (error) => end({ reason: httpTrouble(error), broke: true }));
+    request.on("error", (error) => end({ reason: describeHttpError(error), broke: true }));
     request.on("response", (response) => {
       if (response.statusCode === 200) return onRecords(response, (record) => handlers.onItem(LeaderView.decode(record)), end);
-      readAnswer(response)
+      readResponse(response)
         .then(({ status, text }) => {
           const refusal = httpRefusal(status, text, address);
           if (refusal !== undefined) throw refusal;
@@ -51,7 +51,7 @@ export class HttpTransport implements Transport {
         })
         .catch((error: Error) => {
           const refusal = error instanceof MesarchError ? error : undefined;
-          end({ reason: refusal === undefined ? httpTrouble(error) : `answers with an error (${refusal.message})`, broke: true, refusal });
+          end({ reason: refusal === undefined ? describeHttpError(error) : `answers with an error (${refusal.message})`, broke: true, refusal });
         });
     });
     return () => closed.abort();

@@ -2,7 +2,7 @@
 import { connect } from "node:tls";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { identityCredentials } from "../../identity/channel-credentials.ts";
-import { KeptIdentity } from "../../identity/kept-identity.ts";
+import { StoredIdentity } from "../../identity/kept-identity.ts";
 import { hostOf, parseHostPort } from "../../model/host-port.ts";
 import { ATTEMPT_MS } from "../../wire/channel.ts";
 import type { HttpClientOptions } from "./http-client.ts";
@@ -31,7 +31,7 @@ export function ownCredentials({ masters, identity, credentials }: CredentialOpt
   const certified = new Set<string>();
   if (identity === undefined || credentials !== undefined)
     return { certified, toMasters: credentials, toAgents: credentials, settled: async () => {} };
-  const stored = new KeptIdentity({ path: stringOf("identity", identity), masters: () => parseMasters(masters) });
+  const stored = new StoredIdentity({ path: stringOf("identity", identity), masters: () => parseMasters(masters) });
   const { material } = stored;
   return {
     certified,

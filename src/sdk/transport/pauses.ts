@@ -3,11 +3,11 @@ import { backoff } from "../../async/backoff.ts";
 import type { Random } from "../../base/random.ts";
 
 /** The delays are short, because they add to the duration of a failover as clients see it. */
-export function newPauses(random?: Pick<Random, "uniform">): Generator<number, never, void> {
+export function connectBackoff(random?: Pick<Random, "uniform">): Generator<number, never, void> {
   return backoff({ baseMs: 10, maxMs: 100, minMs: 5, random: () => random?.uniform() ?? Math.random() });
 }
 
 /** The delays are longer, because an agent may be gone permanently and each attempt queries the leader for its address. */
-export function newAgentPauses(): Generator<number, never, void> {
+export function agentConnectBackoff(): Generator<number, never, void> {
   return backoff({ baseMs: 50, maxMs: 1_000, minMs: 20, random: Math.random });
 }

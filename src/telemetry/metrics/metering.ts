@@ -2,7 +2,7 @@
 
 import type { Attributes, Meter, ObservableResult } from "@opentelemetry/api";
 
-import { type Metric, Reading, Spread } from "./metrics.ts";
+import { type Metric, ObservedMetric, HistogramMetric } from "./metrics.ts";
 
 export function exportMetrics(meter: Meter, metrics: readonly Metric[]): void {
   for (const metric of metrics) exportMetric(meter, metric);
@@ -10,10 +10,10 @@ export function exportMetrics(meter: Meter, metrics: readonly Metric[]): void {
 
 function exportMetric(meter: Meter, metric: Metric): void {
   const { name, unit, description, kind, boundaries = [] } = metric.declaration;
-  if (metric instanceof Spread) {
+  if (metric instanceof HistogramMetric) {
     const histogram = meter.createHistogram(name, { unit, description, advice: { explicitBucketBoundaries: [...boundaries] } });
     metric.listener = (value, attributes) => histogram.record(value, attributes);
-  } else if (metric instanceof Reading) {
+  } else if (metric instanceof ObservedMetric) {
     const create = { total: "createObservableCounter", updowncounter: "createObservableUpDownCounter", gauge: "createObservableGauge" } as const;
     const observable = meter[create[kind as keyof typeof create]](name, { unit, description });
     observable.addCallback((result: ObservableResult) => metric.read((value: number, attributes?: Attributes) => result.observe(value, attributes)));

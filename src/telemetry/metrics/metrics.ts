@@ -18,7 +18,7 @@ export interface Distribution {
   readonly sum: number;
 }
 
-export type Metric = Tally | Reading | Spread;
+export type Metric = CounterMetric | ObservedMetric | HistogramMetric;
 
 export class Metrics {
   readonly instruments: Instruments;
@@ -39,11 +39,11 @@ export class Metrics {
 function create(declaration: Declaration): Metric {
   switch (declaration.kind) {
     case "counter":
-      return new Tally(declaration);
+      return new CounterMetric(declaration);
     case "histogram":
-      return new Spread(declaration);
+      return new HistogramMetric(declaration);
     default:
-      return new Reading(declaration);
+      return new ObservedMetric(declaration);
   }
 }
 
@@ -79,7 +79,7 @@ function combinations([first, ...rest]: [key: string, values: readonly string[]]
   return combinations(rest).flatMap((others) => values.map((value) => ({ [key]: value, ...others })));
 }
 
-export class Tally implements Counter<string> {
+export class CounterMetric implements Counter<string> {
   readonly declaration: Declaration;
   readonly #series: Series<{ readonly attributes: Attributes; value: number }>;
 
@@ -97,7 +97,7 @@ export class Tally implements Counter<string> {
   }
 }
 
-export class Spread implements Histogram<string> {
+export class HistogramMetric implements Histogram<string> {
   readonly declaration: Declaration;
   /** Also receives every measurement, for an exporter that does its own aggregation. */
   listener: ((value: number, attributes?: Attributes) => void) | undefined;
@@ -126,7 +126,7 @@ export class Spread implements Histogram<string> {
 
 type Read = Parameters<Gauge<string>["observe"]>[0];
 
-export class Reading implements Gauge<string> {
+export class ObservedMetric implements Gauge<string> {
   readonly declaration: Declaration;
   readonly #reads = new Set<Read>();
 

@@ -5,7 +5,7 @@ import type { SamplerConfiguration } from "../configuration.ts";
 import { isAlwaysSampled, type SpanName } from "./spans.ts";
 import type { TraceContext } from "./traceparent.ts";
 
-export interface Sampled {
+export interface SamplingInput {
   readonly name: SpanName;
   readonly traceId: string;
   readonly parent: TraceContext | undefined;
@@ -14,7 +14,7 @@ export interface Sampled {
 }
 
 /** Decides whether a span is sampled. */
-export type Sampler = (span: Sampled) => boolean;
+export type Sampler = (span: SamplingInput) => boolean;
 
 /** Returns the configured sampler. A ratio sampler also keeps every failover, every handover, and spans that another process sampled. */
 export function createSampler({ root, parentBased, ratio }: SamplerConfiguration): Sampler {

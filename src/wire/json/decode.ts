@@ -89,13 +89,13 @@ function readField(message: Message, { name, key, label, read }: FieldReader, in
     if (input.null()) message[key] = undefined;
     else if (label === "repeated") readElements((message[key] = []), read, input);
     else if (label === "map") readEntries((message[key] = newMap()), read, input);
-    else message[key] = known(read(input), label);
+    else message[key] = requireKnown(read(input), label);
   } catch (error) {
     throw within(error, name);
   }
 }
 
-export function known(value: unknown, label: Field["label"]): unknown {
+export function requireKnown(value: unknown, label: Field["label"]): unknown {
   if (value === undefined && label === "required") throw new JsonError("unknown enum value");
   return value;
 }
@@ -148,7 +148,7 @@ export function newMap(): Message {
 /** Numbers and booleans may be in quotes. */
 function quotable(read: Read): Read {
   return (input) => {
-    if (!input.isText()) return read(input);
+    if (!input.isString()) return read(input);
     const inner = new JsonInput(input.text(), 1);
     const value = read(inner);
     inner.end();
@@ -157,7 +157,7 @@ function quotable(read: Read): Read {
 }
 
 function double(input: JsonInput): number {
-  if (!input.isText()) return finite(input.number());
+  if (!input.isString()) return finite(input.number());
   const text = input.text();
   if (text === "Infinity" || text === "-Infinity" || text === "NaN") return Number(text);
   const inner = new JsonInput(text, 1);

@@ -99,7 +99,7 @@ const LONG_BYTES = 512 * 1024;
 let omitted: Uint8Array[] | undefined;
 
 /** Encodes a message as ASCII JSON, split at its long `bytes` values. The Base64 of `long[i]` belongs between `texts[i]` and `texts[i + 1]`. */
-export function writeAround(type: string, message: unknown): { readonly texts: readonly string[]; readonly long: readonly Uint8Array[] } {
+export function encodeWithoutLongBytes(type: string, message: unknown): { readonly texts: readonly string[]; readonly long: readonly Uint8Array[] } {
   omitted = [];
   try {
     const text = writerOf(type)(message)!;

@@ -1,6 +1,6 @@
 /** Encodes and decodes the Mesos JSON format for every message of its API. No other module converts between JSON and messages. */
 import { readerOf } from "./decode.ts";
-import { writeAround, writerOf } from "./encode.ts";
+import { encodeWithoutLongBytes, writerOf } from "./encode.ts";
 import { JsonInput, STEP_BYTES } from "./input.ts";
 import { messageSteps } from "./steps.ts";
 
@@ -23,7 +23,7 @@ export function encodeJson<T>(type: MessageType<T>, message: T): string {
 
 /** Like `encodeJson`, but splits long `bytes` values into parts of a few KiB. Also returns the total length. Other messages are one part. */
 export function encodeJsonInParts<T>(type: MessageType<T>, message: T): { readonly length: number; readonly parts: Iterable<string> } {
-  const { texts, long } = writeAround(type.$type, message);
+  const { texts, long } = encodeWithoutLongBytes(type.$type, message);
   const length = texts.reduce((sum, text) => sum + text.length, 0) + long.reduce((sum, bytes) => sum + 4 * Math.ceil(bytes.length / 3), 0);
   return { length, parts: long.length === 0 ? texts : joined(texts, long) };
 }
@@ -59,6 +59,6 @@ export function* decodeJsonInSteps<T>(
   const input = new JsonInput(text, maxElements);
   const message = (text.length <= STEP_BYTES ? readerOf(type.$type)(input) : yield* messageSteps(type.$type, input)) as T;
   input.end();
-  onRead?.(input.wordsRead);
+  onRead?.(input.elementsRead);
   return message;
 }

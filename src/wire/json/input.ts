@@ -66,7 +66,7 @@ export class JsonInput {
   }
 
   /** The number of elements that were read. */
-  get wordsRead(): number {
+  get elementsRead(): number {
     return this.#maxElements - this.#left;
   }
 
@@ -78,7 +78,7 @@ export class JsonInput {
     return true;
   }
 
-  isText(): boolean {
+  isString(): boolean {
     return this.#next() === QUOTE;
   }
 

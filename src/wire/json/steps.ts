@@ -1,5 +1,5 @@
 /** An incremental version of `decode.ts` that yields every few milliseconds. It is slower, so it is used only for long inputs. */
-import { complete, digitsOf, type FieldReader, known, mapKey, type Message, newMap, shapeOf } from "./decode.ts";
+import { complete, digitsOf, type FieldReader, requireKnown, mapKey, type Message, newMap, shapeOf } from "./decode.ts";
 import { within } from "./error.ts";
 import type { JsonInput } from "./input.ts";
 import { isMessage } from "./schema.ts";
@@ -26,7 +26,7 @@ function* fieldSteps(message: Message, field: FieldReader, input: JsonInput): St
     if (input.null()) message[key] = undefined;
     else if (label === "repeated") yield* elementSteps((message[key] = []), field, input);
     else if (label === "map") yield* entrySteps((message[key] = newMap()), field, input);
-    else message[key] = known(yield* valueSteps(field, input), label);
+    else message[key] = requireKnown(yield* valueSteps(field, input), label);
   } catch (error) {
     throw within(error, name);
   }

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { etcdAccess } from "../../../src/cli/daemons/etcd-access.ts";
-import { givenTls } from "../../../src/cli/security/given-tls.ts";
+import { loadTlsFiles } from "../../../src/cli/security/given-tls.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "mesarch-tls-"));
 const file = (name: string): string => join(folder, name);
@@ -45,7 +45,7 @@ for (const [ca, certificate, key, problems] of [
 }
 
 const given = (ca: string, certificate: string, key: string) =>
-  givenTls({ tlsCa: file(ca), tlsCert: file(certificate), tlsKey: file(key) }, { log: { info: () => {}, warn: () => {} }, onHangup: () => {} });
+  loadTlsFiles({ tlsCa: file(ca), tlsCert: file(certificate), tlsKey: file(key) }, { log: { info: () => {}, warn: () => {} }, onHangup: () => {} });
 
 test("a process's own certificate is read by the same rules", async (t) => {
   t.is((await given("b.pem", "a.pem", "a.key"))?.().key, readFileSync(file("a.key"), "utf8"));

@@ -1,6 +1,6 @@
 import test from "ava";
 import { ManualClock } from "../../../src/async/manual-clock.ts";
-import { readAgain } from "../../../src/cli/daemons/read-again.ts";
+import { watchFiles } from "../../../src/cli/daemons/read-again.ts";
 import { Collector } from "../../support/collector.ts";
 
 /** A fake daemon with a manual clock and one reloadable file. */
@@ -20,7 +20,7 @@ function daemon() {
 
 test("a changed file is reloaded after ten seconds or on SIGHUP", async (t) => {
   const { lines, clock, file, read, reader, hangUp } = daemon();
-  const current = await readAgain({ what: "the files", read }, reader);
+  const current = await watchFiles({ what: "the files", read }, reader);
   file.text = "b";
   hangUp();
   await lines.until("the first reload", ({ length }) => length === 1);
@@ -35,7 +35,7 @@ test("a changed file is reloaded after ten seconds or on SIGHUP", async (t) => {
 test("an unusable file is logged once, and the previous value stays in effect", async (t) => {
   const { lines, file, read, reader, hangUp } = daemon();
   const changes = new Collector<string>();
-  const current = await readAgain({ what: "the files", read, known: { text: "a" }, onChange: ({ text }) => changes.add(text) }, reader);
+  const current = await watchFiles({ what: "the files", read, known: { text: "a" }, onChange: ({ text }) => changes.add(text) }, reader);
   t.is(file.reads, 0, "the initial value was provided, so the file is not read");
   file.text = new Error("they are empty");
   for (let i = 0; i < 3; i += 1) hangUp();

@@ -9,7 +9,7 @@ import { workPaths } from "../../../src/checkpoint/paths.ts";
 import { agentOptions } from "../../../src/config/agent-options.ts";
 import { compile } from "../../../src/config/compile.ts";
 import { saveIdentity } from "../../../src/identity/identity-file.ts";
-import { issued } from "../../support/issued.ts";
+import { issueCertificate } from "../../support/issued.ts";
 
 test("a join token can be given inline, or in a file by an absolute or relative path", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "token-"));
@@ -29,7 +29,7 @@ test("an agent that has already joined starts without its token file", async (t)
   const { values } = compile(agentOptions, { flags: { workDir, joinToken: join(workDir, "none") } });
   const reloadContext = { log: { info: () => {}, warn: () => {} }, onHangup: () => {} };
   await t.throwsAsync(agentSecurity(values, reloadContext), { message: /none cannot be read/ });
-  const { key, cert: chain, ca: authorities } = await issued({ kind: "agent", principal: "a1" });
+  const { key, cert: chain, ca: authorities } = await issueCertificate({ kind: "agent", principal: "a1" });
   await saveIdentity(workPaths(workDir).identity, { key, chain, authorities });
   using security = await agentSecurity(values, reloadContext);
   t.is(security?.material?.()?.cert, chain);
@@ -38,7 +38,7 @@ test("an agent that has already joined starts without its token file", async (t)
 test("an agent reports a warning when its certificate expires soon", async (t) => {
   const workDir = mkdtempSync(join(tmpdir(), "agent-"));
   t.teardown(() => rmSync(workDir, { recursive: true }));
-  const { key, cert, ca } = await issued({ kind: "agent", principal: "a1" }, Date.now() - 27 * 86_400_000);
+  const { key, cert, ca } = await issueCertificate({ kind: "agent", principal: "a1" }, Date.now() - 27 * 86_400_000);
   const files = { tlsKey: key, tlsCert: cert, tlsCa: ca };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(workDir, name), text);
   const flags = Object.fromEntries(Object.keys(files).map((name) => [name, join(workDir, name)]));

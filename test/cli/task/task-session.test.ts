@@ -1,9 +1,9 @@
 import test from "ava";
-import { execIn, placeOf } from "../../../src/cli/task/task-session.ts";
+import { execIn, locateTask } from "../../../src/cli/task/task-session.ts";
 import { freePorts } from "../../../src/dev/free-ports.ts";
 import type { AgentView, OperatorClient, TaskView } from "../../../src/sdk/index.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { commandHere } from "../../support/command-here.ts";
+import { runCliInProcess } from "../../support/command-here.ts";
 import { memoryIo } from "../../support/memory-io.ts";
 
 const containerId = { value: "c1" };
@@ -17,27 +17,27 @@ function operator(task: Partial<TaskView>, port?: number): OperatorClient {
 
 test("a task is located at its agent's HTTP port, which older masters report only in the agent list", async (t) => {
   const location = { taskId: "web-1", agent: "10.0.0.7:5052", containerId };
-  t.deepEqual(await placeOf(operator({ agentHttpPort: 5052 }), "web"), location);
-  t.deepEqual(await placeOf(operator({}, 5052), "web"), location);
+  t.deepEqual(await locateTask(operator({ agentHttpPort: 5052 }), "web"), location);
+  t.deepEqual(await locateTask(operator({}, 5052), "web"), location);
 });
 
 test("locating an unreachable task fails with the reason", async (t) => {
-  await t.throwsAsync(placeOf(operator({ shownState: TaskState.TASK_FAILED }), "web"), { message: "task web-1 has ended (TASK_FAILED)" });
-  await t.throwsAsync(placeOf(operator({ agentAddress: "" }), "web"), { message: /is not running yet/ });
-  await t.throwsAsync(placeOf(operator({ agentHttpPort: 0 }), "web"), { message: /agent S1 has its HTTP API disabled/ });
+  await t.throwsAsync(locateTask(operator({ shownState: TaskState.TASK_FAILED }), "web"), { message: "task web-1 has ended (TASK_FAILED)" });
+  await t.throwsAsync(locateTask(operator({ agentAddress: "" }), "web"), { message: /is not running yet/ });
+  await t.throwsAsync(locateTask(operator({ agentHttpPort: 0 }), "web"), { message: /agent S1 has its HTTP API disabled/ });
 });
 
 test("exec -t fails before anything runs if standard input is not a terminal", async (t) => {
   const location = { taskId: "web-1", agent: "invalid.invalid:1", containerId };
   await t.throwsAsync(
-    execIn(location, async () => t.fail() as never, { words: ["sh"], interactive: true, tty: true }, memoryIo()),
+    execIn(location, async () => t.fail() as never, { argv: ["sh"], interactive: true, tty: true }, memoryIo()),
     { message: /requires standard input to be a terminal/ },
   );
 });
 
 test("an option after the task id is rejected instead of being run as the command under the default identity", async (t) => {
   const [port] = await freePorts(1);
-  const { code, err } = await commandHere([`127.0.0.1:${port}`], "task", "exec", "web-1", "--identity", "bob.pem", "--", "id");
+  const { code, err } = await runCliInProcess([`127.0.0.1:${port}`], "task", "exec", "web-1", "--identity", "bob.pem", "--", "id");
   t.is(code, 64);
   t.regex(err, /"--identity" would be run as the command: put options of mesarch before the task's id/);
 });

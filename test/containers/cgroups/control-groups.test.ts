@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, readFile, rm, rmdir, writeFile } from "node:fs/promises
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ControlGroups, numbersIn } from "../../../src/containers/cgroups/control-groups.ts";
-import { groupPath, openInOwn, waysToHierarchies } from "../../../src/containers/cgroups/hierarchies.ts";
+import { groupPath, openBelowOwnGroup, hierarchyStrategies } from "../../../src/containers/cgroups/hierarchies.ts";
 import { identify } from "../../../src/containers/host/process-identity.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
@@ -216,7 +216,7 @@ test("version 2: the processes of the agent's own group move to a leaf, so that 
   const own = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(own, { recursive: true }));
   await writeFile(join(own, "cgroup.procs"), "17\n0\n");
-  const [hierarchy] = await openInOwn(own, "tasks", true);
+  const [hierarchy] = await openBelowOwnGroup(own, "tasks", true);
   t.is(await readFile(join(own, "tasks-agent/cgroup.procs"), "utf8"), "17");
   t.is(await readFile(join(own, "cgroup.subtree_control"), "utf8"), "+cpu +memory +pids");
   t.is(hierarchy!.parent, join(own, "tasks"));
@@ -226,7 +226,7 @@ test("version 2: the processes of the agent's own group move to a leaf, so that 
   t.deepEqual(hierarchy!.limitFiles({ cpuLimit: Infinity }), [["cpu.max", "max 100000"]]);
   // The next agent starts in the leaf that this one has moved to.
   await writeFile(join(own, "tasks/memory.swap.max"), "max");
-  const [next] = await openInOwn(join(own, "tasks-agent"), "tasks", false);
+  const [next] = await openBelowOwnGroup(join(own, "tasks-agent"), "tasks", false);
   t.is(next!.parent, join(own, "tasks"));
   t.deepEqual(next!.limitFiles(limits), [...files.slice(0, 4), ["memory.swap.max", 0]]);
 });
@@ -234,7 +234,7 @@ test("version 2: the processes of the agent's own group move to a leaf, so that 
 test("version 2: memory usage is reported under the Mesos field names, with the stall time", async (t) => {
   const own = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(own, { recursive: true }));
-  const [hierarchy] = await openInOwn(own, "tasks", true);
+  const [hierarchy] = await openBelowOwnGroup(own, "tasks", true);
   const files = {
     "memory.current": "5242880\n",
     "memory.swap.current": "1048576\n",
@@ -257,7 +257,7 @@ test("version 2: the I/O weight is proportional to the requested CPUs", async (t
   t.teardown(() => rm(own, { recursive: true }));
   await mkdir(join(own, "tasks"));
   for (const file of ["io.weight", "io.bfq.weight"]) await writeFile(join(own, "tasks", file), "default 100\n");
-  const [hierarchy] = await openInOwn(own, "tasks", true);
+  const [hierarchy] = await openBelowOwnGroup(own, "tasks", true);
   t.deepEqual(hierarchy!.limitFiles({ cpus: 2 }), [["cpu.weight", 200], ["io.weight", 200], ["io.bfq.weight", 200]]);
   t.deepEqual(hierarchy!.limitFiles({ cpus: 0.01 }).slice(1, 2), [["io.weight", 10]]);
 });
@@ -269,13 +269,13 @@ test("version 1: the I/O weight is written to whichever weight file the host has
     await mkdir(join(root, controller, PARENT), { recursive: true });
     await writeFile(join(root, controller, "cgroup.procs"), "");
   }
-  const files = async () => (await waysToHierarchies(root, PARENT)[0]!()).flatMap(({ limitFiles }) => limitFiles({ cpus: 50 }));
+  const files = async () => (await hierarchyStrategies(root, PARENT)[0]!()).flatMap(({ limitFiles }) => limitFiles({ cpus: 50 }));
   t.deepEqual(await files(), [["cpu.shares", 51200]]);
   for (const file of ["blkio.weight", "blkio.bfq.weight"]) {
     await writeFile(join(root, "blkio", PARENT, file), "100\n");
     t.deepEqual(await files(), [["cpu.shares", 51200], [file, 1000]]);
   }
-  t.is(waysToHierarchies(root, PARENT).length, 2);
+  t.is(hierarchyStrategies(root, PARENT).length, 2);
 });
 
 test("version 1: a task's memory request becomes its soft limit, which is reported as enforced only if the kernel supports it", async (t) => {
@@ -302,7 +302,7 @@ test("version 1: soft limits are written only if the kernel stores them, and the
     await writeFile(join(root, controller, "cgroup.procs"), "");
   }
   const soft = join(root, "memory", PARENT, "memory.soft_limit_in_bytes");
-  const written = async () => (await waysToHierarchies(root, PARENT)[0]!())[1]!.limitFiles({ keptMemoryBytes: 4096 });
+  const written = async () => (await hierarchyStrategies(root, PARENT)[0]!())[1]!.limitFiles({ keptMemoryBytes: 4096 });
   t.deepEqual(await written(), []);
   for (const before of ["9223372036854771712\n", "8192\n"]) {
     await writeFile(soft, before);
@@ -314,7 +314,7 @@ test("version 1: soft limits are written only if the kernel stores them, and the
 test("an OOM kill counts as exceeding the limit only if the group reached its limit", async (t) => {
   const own = await mkdtemp(join(tmpdir(), "mesarch-cgroup-"));
   t.teardown(() => rm(own, { recursive: true }));
-  const [hierarchy] = await openInOwn(own, "tasks", true);
+  const [hierarchy] = await openBelowOwnGroup(own, "tasks", true);
   const isExceeded = (oom: number, killed: number): boolean =>
     hierarchy!.memory!.isExceeded(() => new Map([["max", 9], ["oom", oom], ["oom_kill", killed]]));
   t.deepEqual([isExceeded(1, 1), isExceeded(0, 1), isExceeded(1, 0)], [true, false, false]);
@@ -330,8 +330,8 @@ test("version 2: the group of a systemd service itself is left alone, because li
   t.teardown(() => rm(directory, { recursive: true }));
   const service = join(directory, "agent.service");
   await mkdir(join(service, "mesarch-agent"), { recursive: true });
-  await t.throwsAsync(openInOwn(service, "mesarch", true), { code: "refused", message: /would keep systemd from restarting/ });
+  await t.throwsAsync(openBelowOwnGroup(service, "mesarch", true), { code: "refused", message: /would keep systemd from restarting/ });
   t.false(existsSync(join(service, "cgroup.subtree_control")));
-  const [hierarchy] = await openInOwn(join(service, "mesarch-agent"), "mesarch", true);
+  const [hierarchy] = await openBelowOwnGroup(join(service, "mesarch-agent"), "mesarch", true);
   t.is(hierarchy.parent, join(service, "mesarch"));
 });

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ManualClock } from "../../../src/async/manual-clock.ts";
 import { DiskUse } from "../../../src/containers/disk/disk-use.ts";
-import { limitsKept } from "../../../src/containers/host/host-tools.ts";
+import { describeLimitEnforcement } from "../../../src/containers/host/host-tools.ts";
 import { Arrivals } from "../../support/arrivals.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
@@ -117,17 +117,24 @@ test("an unenforced disk limit kills nothing, and a limit is reported only for a
 test("the summary of limits states which are enforced and which are only counted", (t) => {
   const disk = { intervalMs: 15_000, isEnforced: true };
   const all = ["cpu shares", "cpu limits", "memory", "soft memory limits", "processes"];
-  t.is(limitsKept(all, disk), "cpu shares, cpu limits, memory, soft memory limits, processes: enforced; disk: enforced by scanning every 15 s");
   t.is(
-    limitsKept(all.slice(0, 3), { ...disk, isEnforced: false }),
+    describeLimitEnforcement(all, disk),
+    "cpu shares, cpu limits, memory, soft memory limits, processes: enforced; disk: enforced by scanning every 15 s",
+  );
+  t.is(
+    describeLimitEnforcement(all.slice(0, 3), { ...disk, isEnforced: false }),
     "cpu shares, cpu limits, memory: enforced; soft memory limits, processes: counted, not enforced; disk: counted, not enforced",
   );
   t.is(
-    limitsKept(undefined, undefined),
+    describeLimitEnforcement(undefined, undefined),
     "cpu limits: refused; cpu shares, memory, processes: counted, not enforced; disk: not counted, because du cannot be run",
   );
   const limiter = { how: "enforced by project quotas", except: "what containers write to their images" };
   const rest = "disk of what containers write to their images";
-  t.true(limitsKept(all, disk, limiter).endsWith(`; disk of sandboxes: enforced by project quotas; ${rest}: enforced by scanning every 15 s`));
-  t.true(limitsKept(all, undefined, limiter).endsWith(`; ${rest}: not counted, because du cannot be run`));
+  t.true(
+    describeLimitEnforcement(all, disk, limiter).endsWith(
+      `; disk of sandboxes: enforced by project quotas; ${rest}: enforced by scanning every 15 s`,
+    ),
+  );
+  t.true(describeLimitEnforcement(all, undefined, limiter).endsWith(`; ${rest}: not counted, because du cannot be run`));
 });

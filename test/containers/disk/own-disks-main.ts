@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { OwnDisks } from "../../../src/containers/disk/own-disks.ts";
+import { LoopDisks } from "../../../src/containers/disk/own-disks.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const root = mkdtempSync(join(tmpdir(), "mesarch own-disks-"));
@@ -11,8 +11,8 @@ const directory = join(root, "disks");
 const sandbox = (runId: string): string => join(root, "sandboxes", runId);
 const [one, two] = ["a", "b"].map((digit) => digit.repeat(32)) as [string, string];
 const problems: string[] = [];
-const open = (isWanted = true): Promise<OwnDisks> =>
-  OwnDisks.open({ directory, sandbox, isWanted, onProblem: (problem) => problems.push((problem as Error).message) });
+const open = (isWanted = true): Promise<LoopDisks> =>
+  LoopDisks.open({ directory, sandbox, isWanted, onProblem: (problem) => problems.push((problem as Error).message) });
 const freeMebibytes = (runId: string): number => {
   const { bavail, bsize } = statfsSync(sandbox(runId));
   return (bavail * bsize) / MEBIBYTE;

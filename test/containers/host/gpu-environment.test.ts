@@ -23,7 +23,7 @@ test("without device isolation, a plain task gets its GPU in CUDA_VISIBLE_DEVICE
   await using host = await ProcessHost.make({ gpus });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
-  await gpus.give(RUN, join(standIns(t), RUN), 1);
+  await gpus.assign(RUN, join(standIns(t), RUN), 1);
   const spec = host.shell("echo $CUDA_DEVICE_ORDER $CUDA_VISIBLE_DEVICES", { limits: { gpus: 1 } });
   await containers.start(spec);
   await runs.until(spec.runId, "exited");
@@ -35,7 +35,7 @@ test("a GPU is identified by its driver's UUID, and no variable is set if the ot
   const uuid = "GPU-01234567-89ab-cdef-0123-456789abcdef";
   mkdirSync(join(dev, "driver/0000:00:04.0"), { recursive: true });
   writeFileSync(join(dev, "driver/0000:00:04.0/information"), `Model: \t\t X\nGPU UUID: \t ${uuid}\nDevice Minor: \t 3\n`);
-  const devices = await new Gpus(await findGpus(dev, join(dev, "driver"))).give(RUN, join(dev, RUN), 1);
+  const devices = await new Gpus(await findGpus(dev, join(dev, "driver"))).assign(RUN, join(dev, RUN), 1);
   t.deepEqual(gpuEnvironment(devices, false), { CUDA_VISIBLE_DEVICES: uuid });
   t.deepEqual(gpuEnvironment(devices, true), {});
 });
@@ -45,7 +45,7 @@ test("control devices that NVIDIA's programs create after the agent's start are 
   const gpus = new Gpus(await findGpus(dev), undefined, () => findGpus(dev));
   writeFileSync(join(dev, "nvidia-modprobe"), `#!/bin/sh\n[ "$*" = "-u -c 0" ] && /bin/ln -s /dev/full ${dev}/nvidia-uvm\n`, { mode: 0o755 });
   await createGpuDevices(dev);
-  const { own } = await gpus.give(RUN, join(dev, RUN), 1);
+  const { own } = await gpus.assign(RUN, join(dev, RUN), 1);
   t.deepEqual(
     own.map(({ name }) => name),
     ["nvidia0", "nvidia-uvm"],

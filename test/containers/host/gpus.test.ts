@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ControlGroups } from "../../../src/containers/cgroups/control-groups.ts";
 import { findGpus, Gpus } from "../../../src/containers/host/gpus.ts";
-import { gpusKept } from "../../../src/containers/host/host-tools.ts";
+import { describeGpuEnforcement } from "../../../src/containers/host/host-tools.ts";
 import { ContainerRuntime } from "../../../src/containers/oci/runtime.ts";
 import { ProcessContainers } from "../../../src/containers/process-containers.ts";
 import "../../support/host-programs.ts";
@@ -55,22 +55,22 @@ test("a GPU is assigned to one run at a time, also after an agent restart", asyn
   const [found, runs] = [await standIns(t), await directory(t)];
   const names = ({ own, withheld }) => [own, withheld].map((devices) => devices.map(({ name }) => name).join(" "));
   const gpus = new Gpus(found);
-  t.deepEqual(names(await gpus.give(A, join(runs, A), 1)), ["nvidia0 nvidiactl", "nvidia1"]);
-  t.deepEqual(names(await gpus.give(B, join(runs, B), 1)), ["nvidia1 nvidiactl", "nvidia0"]);
-  t.deepEqual(names(await gpus.give(A, join(runs, A), 1)), ["nvidia0 nvidiactl", "nvidia1"], "a repeated request returns the same GPU");
-  t.deepEqual(names(await gpus.give(C, join(runs, C), 0)), ["", "nvidia0 nvidia1"]);
-  await t.throwsAsync(gpus.give(C, join(runs, C), 1), { message: /needs 1 GPUs, but only 0/ });
+  t.deepEqual(names(await gpus.assign(A, join(runs, A), 1)), ["nvidia0 nvidiactl", "nvidia1"]);
+  t.deepEqual(names(await gpus.assign(B, join(runs, B), 1)), ["nvidia1 nvidiactl", "nvidia0"]);
+  t.deepEqual(names(await gpus.assign(A, join(runs, A), 1)), ["nvidia0 nvidiactl", "nvidia1"], "a repeated request returns the same GPU");
+  t.deepEqual(names(await gpus.assign(C, join(runs, C), 0)), ["", "nvidia0 nvidia1"]);
+  await t.throwsAsync(gpus.assign(C, join(runs, C), 1), { message: /needs 1 GPUs, but only 0/ });
   gpus.release(A);
   const next = new Gpus(found);
   t.deepEqual([await next.recover(B, join(runs, B)), await next.recover(C, join(runs, C))], [true, false]);
-  t.deepEqual(names(await next.give(C, join(runs, C), 1)), ["nvidia0 nvidiactl", "nvidia1"]);
+  t.deepEqual(names(await next.assign(C, join(runs, C), 1)), ["nvidia0 nvidiactl", "nvidia1"]);
 });
 
 test("the summary of limits describes how GPUs are enforced", (t) => {
-  t.is(gpusKept(false, ["gpus"], true), "counted, not enforced, because their devices are not found");
-  t.is(gpusKept(true, ["memory", "gpus"], true), undefined);
-  t.is(gpusKept(true, ["memory"], true), "enforced for containers, counted for other tasks");
-  t.is(gpusKept(true, undefined, false), "counted, not enforced");
+  t.is(describeGpuEnforcement(false, ["gpus"], true), "counted, not enforced, because their devices are not found");
+  t.is(describeGpuEnforcement(true, ["memory", "gpus"], true), undefined);
+  t.is(describeGpuEnforcement(true, ["memory"], true), "enforced for containers, counted for other tasks");
+  t.is(describeGpuEnforcement(true, undefined, false), "counted, not enforced");
 });
 
 test("with device isolation: a task can open only its own GPUs, which are released when it ends", async (t) => {

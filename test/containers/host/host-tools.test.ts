@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava";
 import { chmod, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { shortcomingsOf, tryTools } from "../../../src/containers/host/host-tools.ts";
+import { shortcomingsOf, probeTools } from "../../../src/containers/host/host-tools.ts";
 import { DEFAULT_PATH, launcher } from "../../../src/containers/monitor/launch-script.ts";
 import { ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
@@ -27,7 +27,7 @@ const SMALL = {
 };
 
 test("tools that know less are told by what they do, and done without", async (t) => {
-  const tools = await tryTools(await toolbox(t, SMALL));
+  const tools = await probeTools(await toolbox(t, SMALL));
   t.deepEqual(tools, { session: true, noNewPrivileges: true, emptyEnvironment: true, defaultSignals: false, ownNiceness: false, terminals: false, diskUse: tools.diskUse, envExpands: tools.envExpands, changeUser: false, envNames: false, bashNames: tools.bashNames, startTimes: false, jobGroups: false });
   t.deepEqual(launcher(undefined, tools), ["setsid", "env", "-i", "/bin/sh"]);
   t.is(shortcomingsOf(tools, false).length, 3);
@@ -45,7 +45,7 @@ test("tools that know less are told by what they do, and done without", async (t
 });
 
 test("a program is called by its first argument, in whichever way the host can do that", async (t) => {
-  const here = await tryTools(DEFAULT_PATH);
+  const here = await probeTools(DEFAULT_PATH);
   for (const tools of [here, { ...here, envNames: false }, { ...here, envNames: false, bashNames: false }]) {
     await using host = await ProcessHost.make({ tools });
     await using containers = await host.open();
@@ -62,11 +62,11 @@ test("a program is called by its first argument, in whichever way the host can d
 test("where no task can be started that is said at the start, with the tool's name", async (t) => {
   const { setsid, ...rest } = SMALL;
   t.truthy(setsid);
-  await t.throwsAsync(tryTools(await toolbox(t, rest)), { name: "MesarchError", code: "unavailable", message: /setsid cannot be run/ });
+  await t.throwsAsync(probeTools(await toolbox(t, rest)), { name: "MesarchError", code: "unavailable", message: /setsid cannot be run/ });
 });
 
 test("the tools of this host do all that is tried", async (t) => {
-  const tools = await tryTools(DEFAULT_PATH);
+  const tools = await probeTools(DEFAULT_PATH);
   t.true(tools.session && tools.emptyEnvironment);
   t.is(tools.defaultSignals, (await readFile("/usr/bin/env", "latin1")).includes("default-signal"));
 });

@@ -1,6 +1,6 @@
 /** Tests the input, output and terminals of interactive runs. */
 import test from "ava";
-import type { OpenRuns } from "../../../src/ports/open-runs.ts";
+import type { InteractiveRuns } from "../../../src/ports/open-runs.ts";
 import { Collector } from "../../support/collector.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
@@ -8,7 +8,7 @@ import { ProcessHost } from "../process-host.ts";
 const never = new AbortController().signal;
 
 /** Collects the output of a run. `ended` resolves when the output ends. */
-function listen(streams: OpenRuns, runId: string, signal = never) {
+function listen(streams: InteractiveRuns, runId: string, signal = never) {
   const received = new Collector<string>();
   const all = { stdout: "", stderr: "" };
   const ended = (async () => {

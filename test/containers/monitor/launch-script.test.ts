@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import test from "ava";
-import { tryTools } from "../../../src/containers/host/host-tools.ts";
+import { probeTools } from "../../../src/containers/host/host-tools.ts";
 import { DEFAULT_PATH, launchScript } from "../../../src/containers/monitor/launch-script.ts";
 
-const tools = await tryTools(DEFAULT_PATH);
+const tools = await probeTools(DEFAULT_PATH);
 const Host = { hasEnvExpansion: tools.envExpands };
 const command = { shell: false, value: "/usr/bin/env", arguments: ["/usr/bin/env", "-0"] } as const;
 const environment = { "a.b": "hunter2 'x' \"y\" ${HOME} \\_ #\n", "-i": "", UID: "hunter2", _M0: "kept" };

@@ -7,7 +7,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "no
 import { mkdir, open, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ControlGroups } from "../../../src/containers/cgroups/control-groups.ts";
-import { ContainerRuntime, inJson } from "../../../src/containers/oci/runtime.ts";
+import { ContainerRuntime, toRuntimeJson } from "../../../src/containers/oci/runtime.ts";
 import { hasProgram, Runc } from "../../support/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
@@ -24,7 +24,7 @@ test.after.always(async () => {
 });
 
 test("an infinite limit is serialized as 2^64 - 1, and strings are left unchanged", (t) => {
-  t.is(inJson({ soft: 2 ** 64, env: ["N=18446744073709552000"] }), '{"soft":18446744073709551615,"env":["N=18446744073709552000"]}');
+  t.is(toRuntimeJson({ soft: 2 ** 64, env: ["N=18446744073709552000"] }), '{"soft":18446744073709551615,"env":["N=18446744073709552000"]}');
 });
 
 async function start(t, changes = {}, container = {}, options = {}) {

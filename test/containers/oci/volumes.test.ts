@@ -4,7 +4,7 @@ import { mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { mountLine } from "../../../src/containers/oci/mount-line.ts";
-import { readyImages, readyVolumes } from "../../../src/containers/oci/volumes.ts";
+import { prepareImageVolumes, prepareVolumes } from "../../../src/containers/oci/volumes.ts";
 
 const user = { uid: process.getuid(), gid: process.getgid(), groups: [] };
 
@@ -17,7 +17,7 @@ async function directory(t) {
 test("with the host's root, a mount point must exist on the host or be inside the sandbox", async (t) => {
   const [host, sandbox] = [await directory(t), await directory(t)];
   const volume = (target) => ({ source: "own", target, isReadOnly: false });
-  const ready = (target, more = {}) => readyVolumes({ sandbox, workingDirectory: sandbox, volumes: [volume(target)], ...more }, sandbox, user);
+  const ready = (target, more = {}) => prepareVolumes({ sandbox, workingDirectory: sandbox, volumes: [volume(target)], ...more }, sandbox, user);
   t.deepEqual(await ready(host), [{ ...volume(host), source: join(sandbox, "own") }]);
   await ready("deep/er");
   t.true(existsSync(join(sandbox, "deep")));
@@ -33,7 +33,7 @@ test("a missing host path is created only on request", async (t) => {
   const [host, sandbox] = [await directory(t), await directory(t)];
   const source = join(host, "a/b");
   const ready = (more) =>
-    readyVolumes({ root: { mounts: [], layers: [] }, volumes: [{ source, target: "/data", isReadOnly: false, ...more }] }, sandbox, user);
+    prepareVolumes({ root: { mounts: [], layers: [] }, volumes: [{ source, target: "/data", isReadOnly: false, ...more }] }, sandbox, user);
   await ready({});
   t.false(existsSync(source));
   await ready({ isMade: true });
@@ -46,17 +46,17 @@ test("a sandbox path that leads through a file is an error of the task, not of t
   const sandbox = await directory(t);
   await writeFile(join(sandbox, "file"), "");
   const volume = { source: "file/x", target: "/data", isReadOnly: false };
-  const ready = readyVolumes({ root: { mounts: [], layers: [] }, volumes: [volume] }, sandbox, user);
+  const ready = prepareVolumes({ root: { mounts: [], layers: [] }, volumes: [volume] }, sandbox, user);
   await t.throwsAsync(ready, { code: "invalid", message: /a component of its path is a file/ });
 });
 
 test("an image volume is mounted like a root image, and that mount is the volume's source", async (t) => {
   const bundle = await directory(t);
   const mounts = [{ type: "overlay", source: "overlay", options: ["lowerdir=/layers/2/fs:/layers/1/fs"] }];
-  const ready = await readyImages([{ target: "/tool", mounts, isReadOnly: true }], join(bundle, "images"));
+  const ready = await prepareImageVolumes([{ target: "/tool", mounts, isReadOnly: true }], join(bundle, "images"));
   const [{ source }] = ready.volumes;
   t.deepEqual(ready, { volumes: [{ source, target: "/tool", isReadOnly: true }], lines: [mountLine(mounts[0], source)] });
   t.true(existsSync(source));
-  t.deepEqual(await readyImages(undefined, join(bundle, "none")), { volumes: [], lines: [] });
+  t.deepEqual(await prepareImageVolumes(undefined, join(bundle, "none")), { volumes: [], lines: [] });
   t.false(existsSync(join(bundle, "none")));
 });

@@ -1,6 +1,6 @@
 import test from "ava";
 import { stateName } from "../../../src/model/task-state.ts";
-import type { Finding } from "../../../src/ports/checks.ts";
+import type { ProbeResult } from "../../../src/ports/checks.ts";
 import {
   CheckInfo,
   CheckInfo_Type as CheckType,
@@ -20,8 +20,8 @@ const NAMES = new Map([
   [Reason.REASON_TASK_CHECK_STATUS_UPDATED, STATUS],
 ]);
 
-const PASSED: Finding = { kind: "exited", status: 0 };
-const FAILED: Finding = { kind: "exited", status: 1 };
+const PASSED: ProbeResult = { kind: "exited", status: 0 };
+const FAILED: ProbeResult = { kind: "exited", status: 1 };
 
 const healthCheck = (times: Partial<HealthCheck> = {}): HealthCheck =>
   HealthCheck.fromPartial({ type: HealthType.COMMAND, command: { value: "true" }, delaySeconds: 0, gracePeriodSeconds: 0, ...times } as object);
@@ -40,7 +40,7 @@ function running(task: Partial<TaskInfo>, framework = {}): { world: AgentWorld; 
 }
 
 /** Delivers a check result, acknowledges the resulting updates, and returns a summary of them. */
-function deliverResult(world: AgentWorld, link: FakeLink, which: "check" | "health", finding: Finding): string {
+function deliverResult(world: AgentWorld, link: FakeLink, which: "check" | "health", finding: ProbeResult): string {
   world.outputs = [];
   world.step({ kind: "checked", launchId: launchId(1), which, finding });
   const summaries = world.said("update").map((update) => {
@@ -80,8 +80,8 @@ test("7.7 the first success, every failure, and the first success after a failur
 });
 
 test("7.7 exit status 0, HTTP status 200 to 399, and a successful connection count as healthy", (t) => {
-  const healthy: Finding[] = [PASSED, { kind: "answered", code: 200 }, { kind: "answered", code: 399 }, { kind: "connected" }];
-  const unhealthy: Finding[] = [
+  const healthy: ProbeResult[] = [PASSED, { kind: "answered", code: 200 }, { kind: "answered", code: 399 }, { kind: "connected" }];
+  const unhealthy: ProbeResult[] = [
     FAILED,
     { kind: "answered", code: 199 },
     { kind: "answered", code: 400 },

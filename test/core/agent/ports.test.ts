@@ -1,5 +1,5 @@
 import test from "ava";
-import { portsNotHeld } from "../../../src/core/agent/ports.ts";
+import { unallocatedPorts } from "../../../src/core/agent/ports.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, exited, launchId, RUNNING } from "./agent-world.ts";
 
@@ -8,7 +8,7 @@ test("a task that listens on an unallocated port fails with that reason, even ac
   const link = world.confirmed();
   link.launch(1, { resources: "cpus:1;ports:[1000-1001]" });
   world.run(1, RUNNING);
-  t.deepEqual(portsNotHeld(world.machine.state.runs.get(launchId(1))!, [22, 1001, 1002]), [22, 1002]);
+  t.deepEqual(unallocatedPorts(world.machine.state.runs.get(launchId(1))!, [22, 1001, 1002]), [22, 1002]);
   world.take();
   world.step({ kind: "portsTaken", runId: launchId(1), ports: [22, 1002] });
   t.deepEqual(world.take(), ["kill 1 3000"]);

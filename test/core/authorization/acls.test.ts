@@ -2,7 +2,7 @@
 import test from "ava";
 import { type AclName, aclObjects, isAllowed } from "../../../src/core/authorization/acls.ts";
 import { readAcls } from "../../../src/core/authorization/read-acls.ts";
-import type { About } from "../../../src/core/authorization/policy.ts";
+import type { ActionTarget } from "../../../src/core/authorization/policy.ts";
 
 const some = (...values: string[]) => ({ values });
 const ANY = { type: "ANY" };
@@ -19,13 +19,13 @@ interface Example {
   readonly says: string;
   readonly acls: object;
   readonly name: AclName;
-  readonly yes: readonly (readonly [string, About])[];
-  readonly no: readonly (readonly [string, About])[];
+  readonly yes: readonly (readonly [string, ActionTarget])[];
+  readonly no: readonly (readonly [string, ActionTarget])[];
 }
 
-const role = (...roles: string[]): About => ({ roles });
-const user = (name: string): About => ({ user: name });
-const owner = (name: string): About => ({ owner: name });
+const role = (...roles: string[]): ActionTarget => ({ roles });
+const user = (name: string): ActionTarget => ({ user: name });
+const owner = (name: string): ActionTarget => ({ owner: name });
 
 const examples: readonly Example[] = [
   {

@@ -23,20 +23,20 @@ import { TaskStatus_Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type as Scheduler, Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { encodeJson } from "../../../src/wire/json/index.ts";
 import { accept, RawAgent, RawScheduler, task, until } from "../../hostile/rig.ts";
-import { agentRow, frameworkRow, type Heard, heardOf, type Person, Secured } from "../../support/secured.ts";
+import { agentRow, frameworkRow, type ApiResult, grpcErrorResult, type TestCaller, SecuredCluster } from "../../support/secured.ts";
 
 /**
  * Makes a call about what belongs to `name`. Resolves with true if it succeeded, false if it was denied, and undefined if the caller has
  * no such call. Any other result rejects.
  */
-type Try = (by: Person, name: string) => Promise<boolean | undefined>;
+type Try = (by: TestCaller, name: string) => Promise<boolean | undefined>;
 
 interface Tries {
   readonly grpc: Readonly<Record<string, Try>>;
   readonly http: Readonly<Record<string, Try>>;
 }
 
-let cluster: Secured;
+let cluster: SecuredCluster;
 /** The only subscribed framework, and an agent whose offers it receives. */
 let framework: RawScheduler;
 let agent: RawAgent;
@@ -52,7 +52,7 @@ test.before(async () => {
   const frameworks = [...KINDS, "anybody", "other"].flatMap((name) =>
     Array.from({ length: SPARE_FRAMEWORKS }, (_, i) => frameworkRow(`spare-${name}-${i}`, name)),
   );
-  cluster = await Secured.start({
+  cluster = await SecuredCluster.start({
     extraRows: [...frameworks, agentRow(GONE_AGENT, GONE_AGENT), agentRow(IDLE_AGENT, IDLE_AGENT)],
     drills: {
       crash: () => {
@@ -62,10 +62,10 @@ test.before(async () => {
     },
   });
   for (const { files } of [cluster.leader, cluster.standby]) files.attach("/master/log", import.meta.filename);
-  agent = new RawAgent(cluster.person("agent").at(cluster.leader), "agent", { starts: 2, nonce: "i2-agent" });
+  agent = new RawAgent(cluster.caller("agent").at(cluster.leader), "agent", { starts: 2, nonce: "i2-agent" });
   agent.agentId = "a-agent";
   agent.greet("a-agent");
-  framework = new RawScheduler(cluster.person("framework").at(cluster.leader), "f-framework");
+  framework = new RawScheduler(cluster.caller("framework").at(cluster.leader), "f-framework");
   framework.subscribe({ roles: ["framework"], user: "framework" });
   await until(() => framework.offers.length > 0 || framework.ended, "offers");
 });
@@ -75,7 +75,7 @@ const REFUSED =
   /may not |requires authentication|does not match the framework's principal|Changing framework's principal|only an authenticated admin/;
 
 /** True for a success and false for a denial. Any other response, such as 404 or 503, says nothing about the permission and throws. */
-function isAllowed({ code, text }: Heard): boolean {
+function isAllowed({ code, text }: ApiResult): boolean {
   if (code === 200 || code === 202) return true;
   // As in Mesos, a scheduler call with the wrong principal gets 400.
   if ([400, 401, 403].includes(code) && REFUSED.test(text)) return false;
@@ -88,22 +88,22 @@ function isAccepted(accepted: boolean, error: string): boolean {
   throw new Error(error);
 }
 
-const isShown = (response: Heard, value: string): boolean => isAllowed(response) && response.text.includes(`"${value}"`);
+const isShown = (response: ApiResult, value: string): boolean => isAllowed(response) && response.text.includes(`"${value}"`);
 
 /** Sends a scheduler call over gRPC. Resolves with its reply, or with the status that ended the stream. */
-async function schedulerGrpc(by: Person, call: object): Promise<Heard> {
+async function schedulerGrpc(by: TestCaller, call: object): Promise<ApiResult> {
   const raw = by.kind === "framework" ? framework : new RawScheduler(by.at(cluster.leader), "");
   const number = raw.call(call as never);
   await until(() => raw.ended || raw.reply(number) !== undefined, "an answer");
   const reply = raw.reply(number);
-  return reply === undefined ? heardOf({ code: raw.code!, details: raw.details }) : { code: reply.code, text: reply.message };
+  return reply === undefined ? grpcErrorResult({ code: raw.code!, details: raw.details }) : { code: reply.code, text: reply.message };
 }
 
-type Judge = (response: Heard, name: string) => boolean;
+type Judge = (response: ApiResult, name: string) => boolean;
 
 /** A call that does not depend on the target is sent once per caller, and its response is evaluated for both targets. */
-function cachedAttempt<Call>(callFor: (name: string) => Call, send: (by: Person, call: Call) => Promise<Heard>, judge: Judge): Try {
-  let last: { readonly by: Person; readonly call: Call; readonly heard: Heard } | undefined;
+function cachedAttempt<Call>(callFor: (name: string) => Call, send: (by: TestCaller, call: Call) => Promise<ApiResult>, judge: Judge): Try {
+  let last: { readonly by: TestCaller; readonly call: Call; readonly heard: ApiResult } | undefined;
   return async (by, name) => {
     const call = callFor(name);
     if (last?.by !== by || !isDeepStrictEqual(last.call, call)) last = { by, call, heard: await send(by, call) };
@@ -119,7 +119,11 @@ const unlessReferred =
 
 /** A command or a query of mesarch's own operator API. */
 const order = (callFor: (name: string) => object, judge: Judge = isAllowed, at: "leader" | "standby" = "leader"): Try =>
-  cachedAttempt(callFor, (by, call) => by.order(cluster[at], call as never, at === "standby"), at === "standby" ? unlessReferred(judge) : judge);
+  cachedAttempt(
+    callFor,
+    (by, call) => by.operatorCall(cluster[at], call as never, at === "standby"),
+    at === "standby" ? unlessReferred(judge) : judge,
+  );
 
 const get = (path: string, judge: Judge = isAllowed): Try =>
   cachedAttempt(
@@ -152,13 +156,13 @@ function scheduler(call: (name: string) => object): Tries {
   };
 }
 
-function schedulerHttp(by: Person, call: object, isStream = false): Promise<Heard> {
+function schedulerHttp(by: TestCaller, call: object, isStream = false): Promise<ApiResult> {
   const headers = isStream ? {} : { "Mesos-Stream-Id": framework.items.find(({ subscription }) => subscription !== undefined)!.subscription };
   return by.http(cluster.leader, "POST", "/api/v1/scheduler", encodeJson(Call, Call.fromPartial(call as never)), headers, isStream);
 }
 
 /** `id` returns the id of an existing framework, or a new id. */
-function subscribe(id: (by: Person, name: string) => string): Tries {
+function subscribe(id: (by: TestCaller, name: string) => string): Tries {
   const info = (name: string) => ({ user: name, name, roles: [name], failoverTimeout: 600, capabilities: [{ type: 6 }] });
   return {
     grpc: {
@@ -182,7 +186,7 @@ function subscribe(id: (by: Person, name: string) => string): Tries {
 }
 
 /** Only the subscribed framework has offers. Other callers are rejected before the offer is checked. */
-async function runsAs(by: Person, name: string, send: (call: object) => Promise<Heard>): Promise<boolean> {
+async function runsAs(by: TestCaller, name: string, send: (call: object) => Promise<ApiResult>): Promise<boolean> {
   if (by.kind !== "framework") return isAllowed(await send({ frameworkId: { value: `f-${by.name}` }, ...accept(["o"], [task("t", "a-agent")]) }));
   const taskId = `run-${framework.updates.length}-${agent.said("launch").length}-${name}`;
   const used = new Set(framework.events(Event_Type.RESCIND).map(({ rescind }) => rescind!.offerId!.value));
@@ -225,7 +229,7 @@ const usingUpSpare =
 const afterDeactivation =
   (attempt: Try): Try =>
   async (by, name) => {
-    isAllowed(await cluster.person("admin").order(cluster.leader, { $case: "setAgentActive", value: { agentId: IDLE_AGENT, active: false } }));
+    isAllowed(await cluster.caller("admin").operatorCall(cluster.leader, { $case: "setAgentActive", value: { agentId: IDLE_AGENT, active: false } }));
     return attempt(by, name);
   };
 
@@ -237,9 +241,9 @@ const unlessHidden =
 
 const shows =
   (letter: string) =>
-  (response: Heard, name: string): boolean =>
+  (response: ApiResult, name: string): boolean =>
     isShown(response, `${letter}-${name}`);
-const revealsSecrets = (response: Heard): boolean => isAllowed(response) && response.text.includes("secret-other");
+const revealsSecrets = (response: ApiResult): boolean => isAllowed(response) && response.text.includes("secret-other");
 const listTasks = { $case: "listTasks", value: { frameworkId: "", agentId: "", finished: false, limit: 0 } };
 const NOT_YET = "comes with its feature";
 const AGENTS = "is decided by agents: see test/api/agent-access.test.ts";
@@ -324,7 +328,7 @@ const tries: Readonly<Record<string, Tries | string>> = {
         "getTask of a standby": order((name) => ({ $case: "getTask", value: { id: `t-${name}` } }), unlessHidden(shows("t")), "standby"),
         // The error for an ambiguous prefix lists some of the matching tasks.
         "getTask by a part": async (by, name) => {
-          const { text } = await by.order(cluster.leader, { $case: "getTask", value: { id: "t-" } });
+          const { text } = await by.operatorCall(cluster.leader, { $case: "getTask", value: { id: "t-" } });
           return name === by.name ? undefined : new RegExp(`t-(?!${by.name}\\b)`).test(text);
         },
       },
@@ -447,14 +451,14 @@ const tries: Readonly<Record<string, Tries | string>> = {
   },
 };
 
-function isFlagged(response: Heard): boolean {
+function isFlagged(response: ApiResult): boolean {
   return isAllowed(response) && response.text.includes('"flags":');
 }
 
-function identities(by: Person, name: "createToken" | "changeAuthority", value: object): Promise<boolean> {
+function identities(by: TestCaller, name: "createToken" | "changeAuthority", value: object): Promise<boolean> {
   const { path, requestSerialize, responseDeserialize } = IdentityServiceService[name];
-  return new Promise<Heard>((resolve) => {
-    const answer = (error: ServiceError | null): void => resolve(error === null ? { code: 200, text: "" } : heardOf(error));
+  return new Promise<ApiResult>((resolve) => {
+    const answer = (error: ServiceError | null): void => resolve(error === null ? { code: 200, text: "" } : grpcErrorResult(error));
     by.at(cluster.leader)
       .client()
       .makeUnaryRequest(path, requestSerialize as never, responseDeserialize, value, answer);
@@ -463,9 +467,9 @@ function identities(by: Person, name: "createToken" | "changeAuthority", value: 
 
 /** Resolves to true if the stream delivers a message, or fails for a reason other than authorization. */
 function firstOf(stream: { on(event: string, listener: (value: never) => void): unknown; cancel(): void }): Promise<boolean> {
-  return new Promise<Heard>((resolve) => {
+  return new Promise<ApiResult>((resolve) => {
     stream.on("data", () => (resolve({ code: 200, text: "" }), stream.cancel()));
-    stream.on("error", (error: ServiceError) => resolve(heardOf(error)));
+    stream.on("error", (error: ServiceError) => resolve(grpcErrorResult(error)));
   }).then(isAllowed);
 }
 
@@ -475,11 +479,11 @@ test.serial("only a master that forwards a request may act on behalf of another 
   for (const claimed of ["mesarch:admin/admin", "mesarch:master/m1", ""]) {
     const headers = { "mesarch-caller": claimed };
     for (const rig of [cluster.leader, cluster.standby]) {
-      t.is((await cluster.person("viewer").http(rig, "PUT", path, body, headers)).code, 403, claimed);
-      t.is((await cluster.person("anybody").http(rig, "PUT", path, body, headers)).code, 401, claimed);
+      t.is((await cluster.caller("viewer").http(rig, "PUT", path, body, headers)).code, 403, claimed);
+      t.is((await cluster.caller("anybody").http(rig, "PUT", path, body, headers)).code, 401, claimed);
     }
   }
-  t.is((await cluster.person("admin").http(cluster.standby, "PUT", path, body)).code, 200);
+  t.is((await cluster.caller("admin").http(cluster.standby, "PUT", path, body)).code, 200);
 });
 
 test.serial("each change and each denial is audited once, on every API", async (t) => {
@@ -493,17 +497,17 @@ test.serial("each change and each denial is audited once, on every API", async (
       .map(({ principal, what, code }) => `${principal || "?"} ${what} ${code}`)
       .join(", ");
   };
-  const [viewer, admin, unauthenticated] = [cluster.person("viewer"), cluster.person("admin"), cluster.person("anybody")];
-  t.is(await auditEntries(admin.order(leader, { $case: "setWeight", value: { role: "r", weight: 2 } })), "admin setWeight 200");
-  t.is(await auditEntries(viewer.order(leader, { $case: "setWeight", value: { role: "r", weight: 2 } })), "viewer setWeight 403");
-  t.is(await auditEntries(viewer.order(leader, { $case: "getStatus", value: {} })), "");
+  const [viewer, admin, unauthenticated] = [cluster.caller("viewer"), cluster.caller("admin"), cluster.caller("anybody")];
+  t.is(await auditEntries(admin.operatorCall(leader, { $case: "setWeight", value: { role: "r", weight: 2 } })), "admin setWeight 200");
+  t.is(await auditEntries(viewer.operatorCall(leader, { $case: "setWeight", value: { role: "r", weight: 2 } })), "viewer setWeight 403");
+  t.is(await auditEntries(viewer.operatorCall(leader, { $case: "getStatus", value: {} })), "");
   for (const way of ["mesos", "mesosHttp"] as const) {
     t.is(await auditEntries(admin[way](leader, { type: Mesos.UPDATE_WEIGHTS, ...weights("r") })), "admin UPDATE_WEIGHTS 200");
     t.is(await auditEntries(viewer[way](leader, { type: Mesos.UPDATE_WEIGHTS, ...weights("r") })), "viewer UPDATE_WEIGHTS 403");
   }
   t.is(await auditEntries(unauthenticated.http(leader, "GET", "/state")), "? GET /state 401");
-  t.is(await auditEntries(cluster.person("framework").http(leader, "GET", "/flags")), "framework GET /flags 403");
-  t.is(await auditEntries(unauthenticated.order(leader, { $case: "getStatus", value: {} })), "? /mesarch.v1.OperatorService/Call 401");
+  t.is(await auditEntries(cluster.caller("framework").http(leader, "GET", "/flags")), "framework GET /flags 403");
+  t.is(await auditEntries(unauthenticated.operatorCall(leader, { $case: "getStatus", value: {} })), "? /mesarch.v1.OperatorService/Call 401");
   const kill = { frameworkId: { value: "f-other" }, type: Scheduler.KILL, kill: { taskId: { value: "t-other" } } };
   t.is(await auditEntries(schedulerHttp(viewer, kill)), "viewer KILL 400");
   t.regex(audited.at(-1)!.from, /^127\.0\.0\.1:\d+$/);
@@ -512,14 +516,14 @@ test.serial("each change and each denial is audited once, on every API", async (
 
 test.serial("cross-site script requests with credentials are rejected", async (t) => {
   const page = { "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": "script" };
-  const { code, text } = await cluster.person("viewer").http(cluster.leader, "GET", "/state?jsonp=f", "", page);
+  const { code, text } = await cluster.caller("viewer").http(cluster.leader, "GET", "/state?jsonp=f", "", page);
   t.is(code, 403);
   t.notRegex(text, /f-other/);
 });
 
 test.serial("a certificate is issued only for the caller's own identity, and only to eligible callers", async (t) => {
   const { request } = await makeRequest();
-  for (const by of cluster.people.values()) {
+  for (const by of cluster.callers.values()) {
     const { path, requestSerialize, responseDeserialize } = IdentityServiceService.enroll;
     const answered = Promise.withResolvers<string | undefined>();
     const answer = (_: ServiceError | null, value?: EnrollResponse): void => answered.resolve(value?.certificates);
@@ -545,9 +549,9 @@ for (const action of [...actions, ...LAST]) {
     if (typeof given === "string") return void t.pass(given);
     const { may }: Rule = rules[action];
     const missed: string[] = [];
-    const scopeOf = ({ kind }: Person): Scope | undefined => (kind === "anybody" ? undefined : may[kind]);
+    const scopeOf = ({ kind }: TestCaller): Scope | undefined => (kind === "anybody" ? undefined : may[kind]);
     // Denied callers go first, because an allowed call may destroy the target.
-    for (const by of [...cluster.people.values()].sort((a, b) => Number(scopeOf(a) !== undefined) - Number(scopeOf(b) !== undefined))) {
+    for (const by of [...cluster.callers.values()].sort((a, b) => Number(scopeOf(a) !== undefined) - Number(scopeOf(b) !== undefined))) {
       const scope = scopeOf(by);
       for (const name of ["other", by.name]) {
         const expected = scope === "any" || (scope !== undefined && name === by.name);

@@ -1,11 +1,11 @@
 /** Authorization by the masters' options in a cluster without authentication (Mesos 20). */
 import test from "ava";
 import { readAcls } from "../../../src/core/authorization/read-acls.ts";
-import type { Question } from "../../../src/core/views/mesos/questions.ts";
+import type { ClusterQuery } from "../../../src/core/views/mesos/questions.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as OrderType } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { type FrameworkDouble, task } from "./kit/framework-double.ts";
-import { ask, list } from "./operator/mesos-questions.ts";
+import { queryLeader, list } from "./operator/mesos-questions.ts";
 import { Scenario } from "./kit/scenario.ts";
 
 const errorOf = ({ events }: FrameworkDouble): string => events[0]?.error?.message ?? "";
@@ -56,11 +56,11 @@ test("Mesos 20.2: operators can run and see only what the ACLs grant their princ
   const [ops, anonymous] = ["ops", ""].map((principal) => ({ principal }));
 
   t.deepEqual(
-    list(ask(s, { about: "tasks" }, undefined, ops), "tasks").map(({ taskId }) => taskId?.value),
+    list(queryLeader(s, { about: "tasks" }, undefined, ops), "tasks").map(({ taskId }) => taskId?.value),
     ["shown"],
   );
-  t.deepEqual(ask(s, { about: "tasks" }, undefined, anonymous), []);
-  t.is(list(ask(s, { about: "frameworks" }, undefined, ops), "frameworks").length, 2);
+  t.deepEqual(queryLeader(s, { about: "tasks" }, undefined, anonymous), []);
+  t.is(list(queryLeader(s, { about: "frameworks" }, undefined, ops), "frameworks").length, 2);
   const order = (caller = anonymous!, call: object): number | undefined => {
     const response = s.step({ kind: "mesosOrder", token: s.token(), caller, call: call as never }).find((output) => output.kind === "mesosAnswer");
     return response?.code;
@@ -86,8 +86,8 @@ test("Mesos 20.2: a hidden framework's tasks are hidden too, and do not count fo
   s.advance(1_000);
   s.settle();
   ads!.accept([task("other", agent.id)]);
-  const names = (question: Question): unknown[] =>
-    ask(s, question, undefined, { principal: "web" }).map(({ list: name, value }) => ("taskId" in value ? value.taskId?.value : name));
+  const names = (question: ClusterQuery): unknown[] =>
+    queryLeader(s, question, undefined, { principal: "web" }).map(({ list: name, value }) => ("taskId" in value ? value.taskId?.value : name));
   t.deepEqual(names({ about: "tasksByFramework" }), ["frameworks", "first", "second"]);
   t.deepEqual(names({ about: "tasks" }), ["first", "second"]);
   t.deepEqual(names({ about: "launches", isOldestFirst: false, offset: 0, limit: 1 }).length, 1);

@@ -8,7 +8,7 @@ import { FrameworkInfo_Capability_Type as Capability, TaskState } from "../../..
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { AgentDouble } from "./kit/agent-double.ts";
 import { type FrameworkDouble, task } from "./kit/framework-double.ts";
-import { newcomer } from "./operator/mesos-questions.ts";
+import { newSubscriber } from "./operator/mesos-questions.ts";
 import { Scenario } from "./kit/scenario.ts";
 
 const SEEDS = 4;
@@ -205,11 +205,11 @@ for (let seed = 91; seed <= 95; seed++) {
     const { s } = walk;
     let leader = s.machine;
     let heard = s.words.length;
-    let subscriber = newcomer(s);
+    let subscriber = newSubscriber(s);
     for (let step = 0; step < STEPS; step++) {
       walk.step();
-      for (const word of s.words.slice(heard)) if (word.kind === "mesosEvent" && s.machine === leader) subscriber.hear(word.event);
-      const now = newcomer(s);
+      for (const word of s.words.slice(heard)) if (word.kind === "mesosEvent" && s.machine === leader) subscriber.receive(word.event);
+      const now = newSubscriber(s);
       heard = s.words.length;
       if (s.machine === leader) t.deepEqual(subscriber.known, now.known, `after step ${step}`);
       // With its leader the stream ends, and whoever subscribes to the next one begins with a snapshot.

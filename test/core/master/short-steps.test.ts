@@ -6,7 +6,7 @@
 import test, { type ExecutionContext } from "ava";
 import { seededRandom } from "../../../src/base/random.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
-import type { Question } from "../../../src/core/views/mesos/questions.ts";
+import type { ClusterQuery } from "../../../src/core/views/mesos/questions.ts";
 import { limits } from "../../../src/model/limits.ts";
 import type { OperatorRequest } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
@@ -184,7 +184,7 @@ test.serial("13.9 no answer costs what the cluster costs", (t) => {
 });
 
 /** Questions of Mesos' operator API: answered in many steps. */
-const wholes: readonly Question[] = [
+const wholes: readonly ClusterQuery[] = [
   { about: "state" },
   { about: "roles" },
   { about: "tasksByFramework", withAgents: true },

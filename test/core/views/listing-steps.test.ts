@@ -1,7 +1,7 @@
 /** The leader examines a bounded number of tasks in one step of a listing, whatever state the tasks are in (13.9). */
 import test from "ava";
-import { answerTo } from "../../../src/core/views/mesos/questions.ts";
-import { WHOLE } from "../../../src/core/views/sight.ts";
+import { runQuery } from "../../../src/core/views/mesos/questions.ts";
+import { UNFILTERED } from "../../../src/core/views/sight.ts";
 import { fillTasksPage } from "../../../src/core/views/task-list.ts";
 import type { Tasks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { HistoryRecord, TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
@@ -32,7 +32,7 @@ for (const [standing, list] of [
   for (const about of ["state", "snapshot", "tasks", "tasksByFramework"] as const) {
     test(`13.9 the listing "${about}" yields for each task that it defers to ${list}`, (t) => {
       const s = withLostAgent(standing);
-      const lists = [...answerTo(s.tables, s.state, { about })].map((row) => row?.list);
+      const lists = [...runQuery(s.tables, s.state, { about })].map((row) => row?.list);
       t.is(lists.filter((each) => each === list).length, TASKS);
       t.true(lists.indexOf(list) >= TASKS);
     });
@@ -65,7 +65,7 @@ for (const byAgent of [false, true]) {
       moved += 1;
     };
     finishOne();
-    for (const _ of fillTasksPage(page, tables, request, WHOLE)) finishOne();
+    for (const _ of fillTasksPage(page, tables, request, UNFILTERED)) finishOne();
     t.is(moved, TASKS);
     t.deepEqual(
       page.tasks.map(({ record }) => record!.launchedAt),

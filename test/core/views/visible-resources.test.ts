@@ -1,6 +1,6 @@
 import test from "ava";
 import { visible } from "../../../src/core/views/mesos/visible.ts";
-import { WHOLE } from "../../../src/core/views/sight.ts";
+import { UNFILTERED } from "../../../src/core/views/sight.ts";
 import { Response_GetAgents_Agent as Agent } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 
 test("an agent is shown without the resources of roles that the caller may not view", (t) => {
@@ -17,7 +17,7 @@ test("an agent is shown without the resources of roles that the caller may not v
     allocatedResources: resources,
     offeredResources: resources,
   });
-  const [row] = visible([{ list: "agents", value }].values() as never, { ...WHOLE, isWhole: false, role: (name) => name === "ads" });
+  const [row] = visible([{ list: "agents", value }].values() as never, { ...UNFILTERED, isWhole: false, role: (name) => name === "ads" });
   const { agentInfo, totalResources, allocatedResources, offeredResources } = row!.value as Agent;
   for (const list of [agentInfo!.resources, totalResources, allocatedResources, offeredResources]) {
     t.is(list.map(({ name }) => name).join(), "free,own");

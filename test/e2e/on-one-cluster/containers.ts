@@ -1,12 +1,12 @@
 /** Container tasks on real agents. Requires root, control groups and runc. */
 import test from "ava";
 import { commandTask, exitStatus } from "../../../src/sdk/index.ts";
-import { buildImage, lacking, shellLayer, TestRegistry } from "../../images/image-world.ts";
+import { buildImage, missingPrerequisite, shellLayer, TestRegistry } from "../../images/image-world.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Runc } from "../../support/host-programs.ts";
 import { shared } from "./cluster.ts";
 
-const Images = { possible: Runc.possible && lacking === undefined };
+const Images = { possible: Runc.possible && missingPrerequisite === undefined };
 
 async function run(...args) {
   const { code, out } = await shared().command("run", "--quiet", ...args);

@@ -51,7 +51,7 @@ test.serial.runIf(Clients.possible)("mesos-framework runs each task once while t
     ids.map((id) => cluster.witnesses.starts(id).length),
     [1, 1, 1, 1],
   );
-  t.deepEqual(operator.known.surprises, []);
+  t.deepEqual(operator.known.inconsistencies, []);
   t.is(operator.subscriptions, 3);
 });
 
@@ -118,7 +118,7 @@ function followState(url) {
         followed.known = new MesosSubscriber();
         followed.subscriptions += 1;
       }
-      followed.known.hear(event);
+      followed.known.receive(event);
     };
     subscription = stream({ type: "SUBSCRIBE" }, url).subscribe(onRecord, follow, follow);
   };

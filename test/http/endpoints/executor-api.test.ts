@@ -6,23 +6,23 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { ManualClock } from "../../../src/async/manual-clock.ts";
 import { AgentAuthorities } from "../../../src/checkpoint/agent-authorities.ts";
-import { makeSocketPlace } from "../../../src/checkpoint/socket-place.ts";
+import { prepareSocketPath } from "../../../src/checkpoint/socket-place.ts";
 import { ExecutorSessions } from "../../../src/api/executor-sessions.ts";
 import { executorKey } from "../../../src/core/agent/state.ts";
 import type { Input } from "../../../src/core/agent/input.ts";
 import { openAgentHttp, openExecutorSocket } from "../../../src/http/agent-door.ts";
 import type { HttpServer } from "../../../src/http/server.ts";
 import type { Authority } from "../../../src/identity/authority.ts";
-import { isKnownAsAgent } from "../../../src/identity/known-as-agent.ts";
+import { isTrustedAsAgent } from "../../../src/identity/known-as-agent.ts";
 import { ExecutorTokens } from "../../../src/identity/executor-tokens.ts";
 import { ANONYMOUS, STRANGER } from "../../../src/model/caller.ts";
-import type { DoorSecurity, TlsMaterial } from "../../../src/ports/door-security.ts";
+import type { ServerSecurity, TlsMaterial } from "../../../src/ports/door-security.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { connectExecutor, TaskState } from "../../../src/sdk/index.ts";
 import { AgentWorld, launchId, RUNNING } from "../../core/agent/agent-world.ts";
 import { eventually } from "../../support/eventually.ts";
-import { issued, newAuthority } from "../../support/issued.ts";
-import { ask, RawClient } from "../raw-client.ts";
+import { issueCertificate, newAuthority } from "../../support/issued.ts";
+import { rawRequest, RawClient } from "../raw-client.ts";
 
 const PATH = "POST /api/v1/executor";
 const IDS = { executor_id: { value: "e" }, framework_id: { value: "framework-1" } };
@@ -32,7 +32,7 @@ const JSON_FORM = "Content-Type: application/json\r\nAccept: application/json\r\
 /** An agent with a running executor and a task for it. */
 async function serve(
   t: ExecutionContext,
-  security?: DoorSecurity,
+  security?: ServerSecurity,
   givesTokens = false,
 ): Promise<{ world: AgentWorld; port: number; openSocket: (path: string) => Promise<HttpServer>; shutDown: () => void; stop: () => void }> {
   const world = new AgentWorld();
@@ -70,14 +70,14 @@ async function serve(
   return {
     world,
     port,
-    openSocket: (path) => makeSocketPlace(path).then(() => openExecutorSocket(path, { log, security, executors })),
+    openSocket: (path) => prepareSocketPath(path).then(() => openExecutorSocket(path, { log, security, executors })),
     stop: () => sessions.end(),
     shutDown: () => forwardOutputs(() => link.kill(9, 5_000)),
   };
 }
 
 /** The security settings of an agent that requires authentication. */
-function requiringAuthentication(tokens: ExecutorTokens): DoorSecurity {
+function requiringAuthentication(tokens: ExecutorTokens): ServerSecurity {
   return {
     callerOf: ({ authorization }) =>
       tokens.grantOf(authorization) ?? (authorization === "operator" ? { principal: "o", kind: "operator" } : STRANGER),
@@ -86,13 +86,13 @@ function requiringAuthentication(tokens: ExecutorTokens): DoorSecurity {
 
 function call(port: number, body: object | string, headers = JSON_FORM): Promise<string> {
   const text = typeof body === "string" ? body : JSON.stringify({ ...IDS, ...body });
-  return ask(port, PATH, `${headers}Content-Length: ${Buffer.byteLength(text)}\r\n`, text);
+  return rawRequest(port, PATH, `${headers}Content-Length: ${Buffer.byteLength(text)}\r\n`, text);
 }
 
 function subscribe(port: number, more: object = {}): RawClient {
   const client = new RawClient(port);
   const body = JSON.stringify({ ...IDS, type: "SUBSCRIBE", subscribe: more });
-  client.say(`${PATH} HTTP/1.1\r\nHost: 127.0.0.1\r\n${JSON_FORM}Content-Length: ${body.length}\r\n\r\n${body}`);
+  client.send(`${PATH} HTTP/1.1\r\nHost: 127.0.0.1\r\n${JSON_FORM}Content-Length: ${body.length}\r\n\r\n${body}`);
   return client;
 }
 
@@ -146,7 +146,7 @@ test("Mesos 11.1 calls on one connection take effect in order, including large o
     return `${PATH} HTTP/1.1\r\nHost: 127.0.0.1\r\n${JSON_FORM}Content-Length: ${body.length}\r\n\r\n${body}`;
   });
   // Pipeline the calls, as libmesos does.
-  caller.say(requests.join(""));
+  caller.send(requests.join(""));
   await caller.until(/ 202 [^]* 202 /);
   const { updates } = world.machine.state.tasks.get(launchId(1))!;
   t.deepEqual(
@@ -211,7 +211,7 @@ test("Mesos 15.1 an executor must present the token of its own container, and no
 test("an executor uses TLS if the agent has a certificate, and adapts when the agent changes its CA or disables TLS", async (t) => {
   const sandbox = await mkdtemp(join(tmpdir(), "mesarch-sandbox-"));
   t.teardown(() => rm(sandbox, { recursive: true }));
-  const certificate = (by?: Authority): Promise<TlsMaterial> => issued({ kind: "agent", principal: "a" }, Date.now(), by);
+  const certificate = (by?: Authority): Promise<TlsMaterial> => issueCertificate({ kind: "agent", principal: "a" }, Date.now(), by);
   let material: TlsMaterial | undefined = await certificate();
   const tls = {
     material: () => material,
@@ -221,12 +221,12 @@ test("an executor uses TLS if the agent has a certificate, and adapts when the a
   };
   const { port } = await serve(t, { callerOf: () => ANONYMOUS, tls });
   const clock = new ManualClock();
-  const isKnownBy = (ca: string): Promise<boolean> => isKnownAsAgent({ host: "127.0.0.1", port }, ca);
+  const isKnownBy = (ca: string): Promise<boolean> => isTrustedAsAgent({ host: "127.0.0.1", port }, ca);
   const onProblem = (_: string, error: unknown): void => t.fail(String(error));
   const authorities = new AgentAuthorities({ material: () => material, isKnownBy, sandboxes: () => [sandbox], clock, onProblem });
   const plain = { MESOS_AGENT_ENDPOINT: `127.0.0.1:${port}`, MESOS_FRAMEWORK_ID: "framework-1", MESOS_EXECUTOR_ID: "e" };
   const env = { ...plain, MESOS_SANDBOX: sandbox, MESOS_CHECKPOINT: "1", MESOS_SUBSCRIPTION_BACKOFF_MAX: "10ms" };
-  await authorities.give(sandbox);
+  await authorities.install(sandbox);
   await t.throwsAsync(connectExecutor({ env: plain }), { message: /takes HTTPS only/ });
   {
     await using session = await connectExecutor({ env });
@@ -234,7 +234,7 @@ test("an executor uses TLS if the agent has a certificate, and adapts when the a
   }
 
   const ending = new AbortController();
-  const refreshing = t.throwsAsync(authorities.keep(ending.signal), { name: "AbortError" });
+  const refreshing = t.throwsAsync(authorities.keepCurrent(ending.signal), { name: "AbortError" });
   for (const next of [await certificate(await newAuthority()), undefined]) {
     await eventually("the next poll to be scheduled", () => clock.nextDue() !== undefined);
     material = next;
@@ -293,7 +293,7 @@ test("an executor that was started before tokens were enabled keeps working with
 test("Mesos 11.1 invalid calls are rejected with the right status codes", async (t) => {
   const { port } = await serve(t);
   const status = async (response: Promise<string>): Promise<string> => (await response).slice(9, 12);
-  t.is(await status(ask(port, "GET /api/v1/executor")), "405");
+  t.is(await status(rawRequest(port, "GET /api/v1/executor")), "405");
   t.is(await status(call(port, update, "")), "400");
   t.is(await status(call(port, update, "Content-Type: text/plain\r\n")), "415");
   t.is(await status(call(port, "{")), "400");

@@ -27,7 +27,7 @@ class Issuers extends Masters {
       const authority = new ClusterAuthority({ keyFile: "a key file", master: name, hosts: [], policy: {}, clock: systemClock, log });
       this.authorities.set(name, authority);
       useAuthority(authority, this.node(name).master);
-      authority.look();
+      authority.check();
     }
   }
 
@@ -107,7 +107,7 @@ test("no certificate is issued by a CA that is not in the store yet", async (t) 
   masters.node("m1").store.link = "hung";
   const replaced = authority.change(ADMIN, Change.CHANGE_REPLACE);
   await masters.answer(sent);
-  authority.look();
+  authority.check();
   const { request } = await makeRequest();
   const { authorities } = await masters.answer(authority.enroll(ADMIN, request, ""));
   t.is(authorities, ca);

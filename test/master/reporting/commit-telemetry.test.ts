@@ -1,7 +1,7 @@
 /** Tests the telemetry for a committed batch. */
 import test from "ava";
 import type { Change } from "../../../src/core/registry/change.ts";
-import { tellCommit } from "../../../src/master/reporting/commit-telemetry.ts";
+import { reportCommit } from "../../../src/master/reporting/commit-telemetry.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
@@ -13,7 +13,7 @@ test("the launch metric counts tasks but not their executors", (t) => {
     const launchId = String(i).padStart(32, "0");
     return { table: "tasks", id: launchId, record: TaskRecord.fromPartial({ launchId, info, state: TaskState.TASK_STAGING }) };
   });
-  tellCommit(telemetry, writes, { from: 1, to: 2, revision: 3, epoch: { generation: 1, revision: 2 } }, undefined);
+  reportCommit(telemetry, writes, { from: 1, to: 2, revision: 3, epoch: { generation: 1, revision: 2 } }, undefined);
   t.like(telemetry.measurements, [{ name: "mesarch.launches", value: 1 }]);
 });
 
@@ -30,7 +30,7 @@ test("4.1 the run span of a task whose agent is gone is recorded when the task m
       runningSince: 10,
     });
     const writes: Change[] = [{ table: "history", id: "f/0", record: { task, at: 0, number: 0 } }];
-    tellCommit(telemetry, writes, { from: 1, to: 2, revision: 3, epoch: { generation: 1, revision: 2 } }, undefined);
+    reportCommit(telemetry, writes, { from: 1, to: 2, revision: 3, epoch: { generation: 1, revision: 2 } }, undefined);
   };
   commitToHistory(TaskState.TASK_FINISHED);
   t.deepEqual(telemetry.spans, [], "the span of a finished task was already recorded from its task row");

@@ -5,7 +5,7 @@ import type { Input } from "../../../src/core/master/step/input.ts";
 import type { MasterMachine } from "../../../src/core/master/machine.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
 import type { LeaderLoop } from "../../../src/master/leading/leader-loop.ts";
-import { tellCallAgain, tracedStep } from "../../../src/master/reporting/traced-step.ts";
+import { retraceCall, tracedStep } from "../../../src/master/reporting/traced-step.ts";
 import { TraceRelay } from "../../../src/master/reporting/trace-relay.ts";
 import { type RecordedSpan, TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { formatTraceparent, parseTraceparent } from "../../../src/telemetry/traces/traceparent.ts";
@@ -39,7 +39,7 @@ for (const [whose, traceparent] of [["of the framework's trace", `00-${"a".repea
   test(`5.7 the spans of a call ${whose} can be written from the row alone, by anybody, and are the same`, (t) => {
     const [first, next] = [new TelemetryRecorder(), new TelemetryRecorder()];
     const row = decide(first, traceparent);
-    tellCallAgain(next, row);
+    retraceCall(next, row);
     t.deepEqual(next.spans, first.spans);
     const [call, accept] = first.spans as [RecordedSpan, RecordedSpan];
     t.is(call.parent, traceparent || undefined);
@@ -56,7 +56,7 @@ test("5.7 of a trace that is not kept nothing is kept for others", (t) => {
   t.is(row.call, undefined);
   t.false(parseTraceparent(row.traceparent)!.sampled);
   const { length } = telemetry.spans;
-  tellCallAgain(telemetry, row);
+  retraceCall(telemetry, row);
   t.is(telemetry.spans.length, length);
 });
 

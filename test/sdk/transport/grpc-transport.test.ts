@@ -7,19 +7,19 @@ import { openMasterDoors } from "../../../src/grpc/master-doors.ts";
 import { GrpcPeerLinks } from "../../../src/grpc/peer-links.ts";
 import { authentication } from "../../../src/identity/authentication.ts";
 import { identityCredentials } from "../../../src/identity/channel-credentials.ts";
-import type { DoorSecurity } from "../../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../../src/ports/door-security.ts";
 import { Channels } from "../../../src/sdk/transport/channels.ts";
 import { GrpcTransport } from "../../../src/sdk/transport/grpc-transport.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { ScriptedApi, type ServingMaster, transportContract, type TransportWorld } from "../../contracts/transport-contract.ts";
-import { issued } from "../../support/issued.ts";
+import { issueCertificate } from "../../support/issued.ts";
 
 class GrpcWorld implements TransportWorld {
   readonly transport: GrpcTransport;
-  readonly #security: DoorSecurity | undefined;
+  readonly #security: ServerSecurity | undefined;
   readonly #servers: BoundServer[] = [];
 
-  constructor(credentials?: ChannelCredentials, security?: DoorSecurity) {
+  constructor(credentials?: ChannelCredentials, security?: ServerSecurity) {
     this.transport = new GrpcTransport(new Channels(credentials));
     this.#security = security;
   }
@@ -39,8 +39,8 @@ class GrpcWorld implements TransportWorld {
   }
 }
 
-const master = await issued({ kind: "master", principal: "m1" });
-const framework = await issued({ kind: "framework", principal: "ads" });
+const master = await issueCertificate({ kind: "master", principal: "m1" });
+const framework = await issueCertificate({ kind: "framework", principal: "ads" });
 const security = { tls: { material: () => master, isOptional: false }, callerOf: authentication({ isRequired: true }) };
 
 transportContract(test, "gRPC", () => new GrpcWorld());

@@ -4,23 +4,23 @@ import { openMasterHttp } from "../../../src/http/master-door.ts";
 import type { HttpServer } from "../../../src/http/server.ts";
 import { authentication } from "../../../src/identity/authentication.ts";
 import { parseHostPort } from "../../../src/model/host-port.ts";
-import type { DoorSecurity } from "../../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../../src/ports/door-security.ts";
 import type { HttpClientOptions } from "../../../src/sdk/transport/http-client.ts";
 import { HttpTransport } from "../../../src/sdk/transport/http-transport.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { ScriptedApi, type ServingMaster, transportContract, type TransportWorld } from "../../contracts/transport-contract.ts";
-import { issued } from "../../support/issued.ts";
+import { issueCertificate } from "../../support/issued.ts";
 
-const master = await issued({ kind: "master", principal: "m1" });
-const framework = await issued({ kind: "framework", principal: "ads" });
+const master = await issueCertificate({ kind: "master", principal: "m1" });
+const framework = await issueCertificate({ kind: "framework", principal: "ads" });
 const password = { principal: "web", secret: "hidden" };
 
 class HttpWorld implements TransportWorld {
   readonly transport: HttpTransport;
-  readonly #security: DoorSecurity | undefined;
+  readonly #security: ServerSecurity | undefined;
   readonly #servers: HttpServer[] = [];
 
-  constructor(options: HttpClientOptions = {}, security?: DoorSecurity) {
+  constructor(options: HttpClientOptions = {}, security?: ServerSecurity) {
     this.transport = new HttpTransport(options);
     this.#security = security;
   }

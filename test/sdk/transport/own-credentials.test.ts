@@ -9,15 +9,15 @@ import { saveIdentity } from "../../../src/identity/identity-file.ts";
 import { HttpClient } from "../../../src/sdk/transport/http-client.ts";
 import { agentHttp, ownCredentials } from "../../../src/sdk/transport/own-credentials.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
-import { issued } from "../../support/issued.ts";
+import { issueCertificate } from "../../support/issued.ts";
 
 test("a client authenticates to an agent over HTTPS with its loaded identity, even after the file is deleted", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "own-"));
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   const identity = join(folder, "identity.pem");
-  const { key, cert: chain, ca: authorities } = await issued({ kind: "operator", principal: "bob" });
+  const { key, cert: chain, ca: authorities } = await issueCertificate({ kind: "operator", principal: "bob" });
   await saveIdentity(identity, { key, chain, authorities });
-  const agent = await issued({ kind: "agent", principal: "a1" });
+  const agent = await issueCertificate({ kind: "agent", principal: "a1" });
   const { port, close } = await openHttpServer({
     listen: { host: "127.0.0.1", port: 0 },
     hostname: "127.0.0.1",
@@ -31,5 +31,5 @@ test("a client authenticates to an agent over HTTPS with its loaded identity, ev
   rmSync(folder, { recursive: true });
   const address = `127.0.0.1:${port}`;
   using client = new HttpClient(await agentHttp(address, own));
-  t.is((await client.ask(address, { path: "/who", silenceMs: 10_000 })).text, "bob");
+  t.is((await client.request(address, { path: "/who", silenceMs: 10_000 })).text, "bob");
 });

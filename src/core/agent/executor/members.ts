@@ -5,13 +5,13 @@ import { type AgentState, type AgentTask, hasProcess, isExecutor, isMember, late
 import { makeUpdate } from "../status-stream.ts";
 import { dropped, HOST_RESTARTED, RUNNING, type Verdict } from "../statuses.ts";
 import type { Step } from "../step.ts";
-import { awaitExecutor, give, groupOf, isMissed, isNew, isUnused } from "./session.ts";
+import { awaitExecutor, deliverTasks, groupOf, mustSubscribe, isNew, isUnused } from "./session.ts";
 
 /** A timer that fires this late indicates that the process or the host was paused, not merely busy. */
 const PAUSE_THRESHOLD_MS = 5_000;
 
 /** Adds an accepted launch to its executor, if it has one, and starts or delivers it when it is ready. */
-export function join(state: AgentState, step: Step, task: AgentTask, killTask: (task: AgentTask) => void): void {
+export function addLaunch(state: AgentState, step: Step, task: AgentTask, killTask: (task: AgentTask) => void): void {
   const { accepted, host, run } = task;
   if (accepted.runId !== undefined && !acceptsTasks(host)) return makeUpdate(state, step, task, rejectionStatus(host));
   if (host !== undefined && (host.connection !== undefined || !hasProcess(host))) state.deadlines.clear(`executor/${host.id}`);
@@ -19,17 +19,17 @@ export function join(state: AgentState, step: Step, task: AgentTask, killTask: (
     // This agent process accepted the task, so the executor cannot have it yet.
     task.given = false;
     resize(step, run);
-    return give(state, step, run, [task]);
+    return deliverTasks(state, step, run, [task]);
   }
   if (isExecutor(task) && !hasProcess(run)) {
     makeUpdate(state, step, task, RUNNING(undefined));
     awaitExecutor(state, step, run);
   }
-  clear(state, step, task, killTask);
+  allowStart(state, step, task, killTask);
 }
 
 /** Records the leader's permission to start a task, and starts its group once all members have it. Ignores tasks of custom executors. */
-export function clear(state: AgentState, step: Step, task: AgentTask, killTask: (task: AgentTask) => void): void {
+export function allowStart(state: AgentState, step: Step, task: AgentTask, killTask: (task: AgentTask) => void): void {
   task.cleared = true;
   const { run, accepted } = task;
   if (isMember(task)) return;
@@ -50,7 +50,7 @@ export function shutDown(state: AgentState, step: Step, run: Run, killTask: (tas
 }
 
 /** Propagates the terminations of this step to groups and executors, including the terminations that this causes in turn. */
-export function endOthers(state: AgentState, step: Step, killTask: (task: AgentTask) => void): void {
+export function propagateTerminations(state: AgentState, step: Step, killTask: (task: AgentTask) => void): void {
   for (const { task, state: finalState } of step.ended) {
     const { host } = task;
     const executor = host?.executor;
@@ -97,7 +97,7 @@ export function executorDue(state: AgentState, step: Step, runId: string, killTa
   const { until, isSecondHalf } = run.awaited;
   if (step.now > until + PAUSE_THRESHOLD_MS) return awaitExecutor(state, step, run);
   if (!isSecondHalf) return awaitExecutor(state, step, run, true);
-  if (!hasProcess(run) || !isMissed(state, run)) {
+  if (!hasProcess(run) || !mustSubscribe(state, run)) {
     if (isUnused(run)) killTask(executor);
     return;
   }

@@ -63,7 +63,7 @@ export function subscribed(state: AgentState, step: Step, { connection, call }: 
   if (isUnused(run)) awaitExecutor(state, step, run);
   for (const member of run.members.values())
     if (!member.ended && member.given === true && member.killGraceMs !== undefined) sendKill(step, run, member);
-  give(state, step, run);
+  deliverTasks(state, step, run);
 }
 
 /** Stores the first updates of a SUBSCRIBE, and defers the rest to later steps. */
@@ -115,7 +115,7 @@ export function awaitExecutor(state: AgentState, step: Step, run: Run, isSecondH
  * Whether the executor must be subscribed but is not. As in Mesos, an executor that has subscribed once may run without a stream. So may
  * one that was given an address that the agent no longer has. Both must subscribe when one of their tasks is to be killed.
  */
-export function isMissed({ settings }: AgentState, { phase, connection, listenedOnce, executor, livingMembers }: Run): boolean {
+export function mustSubscribe({ settings }: AgentState, { phase, connection, listenedOnce, executor, livingMembers }: Run): boolean {
   if (phase !== "running" || connection !== undefined) return false;
   const here = agentAddresses(settings);
   const isExpected = !listenedOnce && executor?.accepted.agentAddresses.every((address) => here.includes(address)) === true;
@@ -133,7 +133,7 @@ export function isNew({ settings }: AgentState, { executor, listenedOnce }: Run)
 }
 
 /** Handles UPDATE and MESSAGE. The reply is sent once the update is stored. */
-export function called(state: AgentState, step: Step, { token, call }: Of<"executorCall">): void {
+export function handleExecutorCall(state: AgentState, step: Step, { token, call }: Of<"executorCall">): void {
   const run = runOf(state, call);
   const reply = (code: number, message = ""): void => step.output({ kind: "executorReply", token, code, message });
   if (run === undefined) return reply(400, UNKNOWN);
@@ -160,17 +160,17 @@ export function closed(state: AgentState, step: Step, { connection }: Of<"execut
   state.connections.delete(connection);
   if (run?.connection !== connection) return;
   run.connection = undefined;
-  awaitMissed(state, step, run);
+  awaitSubscriptionIfNeeded(state, step, run);
 }
 
 /** Starts the subscription timeout if needed. An executor that is shutting down has its own deadline. */
-export function awaitMissed(state: AgentState, step: Step, run: Run): void {
+export function awaitSubscriptionIfNeeded(state: AgentState, step: Step, run: Run): void {
   const isEnding = run.executor?.killGraceMs !== undefined;
-  if (!isEnding && !state.deadlines.has(`executor/${run.id}`) && isMissed(state, run)) awaitExecutor(state, step, run);
+  if (!isEnding && !state.deadlines.has(`executor/${run.id}`) && mustSubscribe(state, run)) awaitExecutor(state, step, run);
 }
 
 /** Delivers a framework's message to its executor. Best effort: the message is dropped if the executor is not subscribed. */
-export function messageFor(
+export function deliverFrameworkMessage(
   state: AgentState,
   step: Step,
   { frameworkId, executorId, data: piece, part }: ExecutorMessage,
@@ -202,7 +202,7 @@ function joined(pieces: readonly Uint8Array[]): Uint8Array {
  * Sends a subscribed executor the tasks that it lacks, and groups only when they are complete. A task that was launched before the agent
  * became unreachable, or before a restore, never starts (6.2). The agent cannot know this until it is confirmed, so it sends nothing before.
  */
-export function give(state: AgentState, step: Step, run: Run, candidates: Iterable<AgentTask> = [...run.members.values()]): void {
+export function deliverTasks(state: AgentState, step: Step, run: Run, candidates: Iterable<AgentTask> = [...run.members.values()]): void {
   const term = state.leader?.term;
   if (run.connection === undefined || term === undefined) return;
   for (const task of candidates) {
@@ -233,11 +233,11 @@ export function groupOf(task: AgentTask): AgentTask[] {
 export function killMember(state: AgentState, step: Step, task: AgentTask): void {
   if (task.given === false) return makeUpdate(state, step, task, KILLED_DURING_LAUNCH);
   sendKill(step, task.run, task);
-  awaitMissed(state, step, task.run);
+  awaitSubscriptionIfNeeded(state, step, task.run);
 }
 
 /** Sends SHUTDOWN. Returns false if the executor is not subscribed. */
-export function askToShutDown(step: Step, run: Run): boolean {
+export function sendShutdown(step: Step, run: Run): boolean {
   return send(step, run, { type: EventType.SHUTDOWN });
 }
 

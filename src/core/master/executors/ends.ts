@@ -8,7 +8,7 @@ import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 
 /** Sends FAILURE with an exit status in the format of wait(2). `status` is undefined if the agent did not report how the executor ended. */
-export function tellEnd(state: MasterState, tx: Tx, record: TaskRecord, status?: TaskStatus): void {
+export function reportExecutorEnd(state: MasterState, tx: Tx, record: TaskRecord, status?: TaskStatus): void {
   const { frameworkId, agentId } = record;
   const exit = exitStatusOf(status);
   const failure = {
@@ -20,7 +20,7 @@ export function tellEnd(state: MasterState, tx: Tx, record: TaskRecord, status?:
 }
 
 /** Call when an executor's row is deleted. Its staging tasks are checked immediately, instead of at their next launch retry. */
-export function lookAtItsTasks({ tables, deadlines }: MasterState, tx: Tx, { agentId, launchId: runId }: TaskRecord): void {
+export function recheckStagingTasks({ tables, deadlines }: MasterState, tx: Tx, { agentId, launchId: runId }: TaskRecord): void {
   for (const { launchId, latestState } of tables.tasksOf(agentId, runId)) {
     if (latestState === TaskState.TASK_STAGING) deadlines.setEarlier(`launch/${launchId}`, tx.now);
   }

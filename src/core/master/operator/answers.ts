@@ -1,8 +1,8 @@
 /** Streams long responses to operators. Each part is produced on demand, in its own step (13.9). */
 import { contentSize } from "../../../base/content-size.ts";
-import { answerTo, type Row } from "../../views/mesos/questions.ts";
+import { runQuery, type Row } from "../../views/mesos/questions.ts";
 import { visible } from "../../views/mesos/visible.ts";
-import { sightOf } from "../../views/sight.ts";
+import { viewFilterFor } from "../../views/sight.ts";
 import type { Input, Token } from "../step/input.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
@@ -15,12 +15,12 @@ const BYTES = 128 * 1024;
 const MAX_SCANNED = 1_000;
 
 export function begin(state: MasterState, tx: Tx, { token, caller, question }: Extract<Input, { kind: "rowsWanted" }>): void {
-  const filter = sightOf(state.tables, state.policy, caller);
-  state.answers.set(token, visible(answerTo(state.tables, state, question, filter), filter));
+  const filter = viewFilterFor(state.tables, state.policy, caller);
+  state.answers.set(token, visible(runQuery(state.tables, state, question, filter), filter));
   sendNextPart(state, tx, token, FIRST_ROWS);
 }
 
-export function goOn(state: MasterState, tx: Tx, { token, isEnough }: Extract<Input, { kind: "rowsTaken" }>): void {
+export function continueResponse(state: MasterState, tx: Tx, { token, isEnough }: Extract<Input, { kind: "rowsTaken" }>): void {
   if (isEnough) state.answers.delete(token);
   else sendNextPart(state, tx, token, ROWS);
 }

@@ -3,7 +3,7 @@ import { cleanText } from "../../../base/clean-text.ts";
 import { sameContent } from "../../../base/same-content.ts";
 import * as agents from "../agents/sessions.ts";
 import { denial } from "../../authorization/policy.ts";
-import { sightOf } from "../../views/sight.ts";
+import { viewFilterFor } from "../../views/sight.ts";
 import { fillTasksPage } from "../../views/task-list.ts";
 import { afterwards, inSteps } from "../state/in-steps.ts";
 import * as lifetime from "../frameworks/lifetime.ts";
@@ -15,7 +15,7 @@ import { type MasterState, wallClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import type { KillTask, Tasks } from "../../../wire/gen/mesarch/v1/operator.ts";
 import { type Asker, type OperatorAnswer, type OperatorCall, type Refusal, EMPTY_ID, notFound, read, snapshotEvents } from "../../views/queries.ts";
-import { orderDenial } from "./permission.ts";
+import { commandDenial } from "./permission.ts";
 import { explainOffers } from "./explain-offers.ts";
 import { isWeight, setWeights, weightedRoleError } from "./weights.ts";
 import * as credentials from "./credentials.ts";
@@ -29,7 +29,7 @@ export function call(state: MasterState, tx: Tx, input: Extract<Input, { kind: "
   const asked = request.call;
   if (asked?.$case === "listTasks" && denial(state.policy, caller, "viewCluster") === undefined) {
     const page: Tasks = { tasks: [], truncated: false };
-    inSteps(state, tx, fillTasksPage(page, state.tables, asked.value, sightOf(state.tables, state.policy, caller)), () => {});
+    inSteps(state, tx, fillTasksPage(page, state.tables, asked.value, viewFilterFor(state.tables, state.policy, caller)), () => {});
     return afterwards(state, tx, (last) => respond(state, last, token, { $case: "tasks", value: page }));
   }
   const outcome: OperatorAnswer | Refusal | undefined =
@@ -66,7 +66,7 @@ function answerTo(
   asker: Asker,
   traceparent: string | undefined,
 ): OperatorAnswer | Refusal | undefined {
-  const denied = orderDenial(state.tables, asked, asker);
+  const denied = commandDenial(state.tables, asked, asker);
   if (denied !== undefined) return { refused: "refused", message: denied };
   const known = read(state.tables, asked, asker, state);
   if (known !== undefined && "$case" in known && known.$case === "status") {

@@ -8,13 +8,13 @@ import type { Input } from "../step/input.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Answer } from "../step/output.ts";
 import type { Tx } from "../step/tx.ts";
-import { mesosOrderDenial } from "./permission.ts";
+import { mesosCommandDenial } from "./permission.ts";
 import { isWeight, setWeights, weightedRoleError } from "./weights.ts";
 
 const DONE: Answer = { code: 200, message: "" };
 
 export function call(state: MasterState, tx: Tx, { token, caller, call: command }: Extract<Input, { kind: "mesosOrder" }>): void {
-  const denied = mesosOrderDenial(state.tables, command, { policy: state.policy, caller });
+  const denied = mesosCommandDenial(state.tables, command, { policy: state.policy, caller });
   const { code, message } =
     denied !== undefined
       ? { code: 403, message: denied }

@@ -9,14 +9,14 @@ import type { TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { agentMessage } from "../../views/mesos/agent.ts";
 import { frameworkMessage } from "../../views/mesos/framework.ts";
 import { liveTask, statusNow } from "../../views/mesos/task.ts";
-import { type Seen, seenFramework, seenTask } from "../../views/sight.ts";
+import { type ViewTarget, frameworkViewTarget, taskViewTarget } from "../../views/sight.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { type AgentRows, isSettled, mayRun, shownState } from "../../registry/task-view.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 
 /** Called at the end of each step. */
-export function tellChanges(state: MasterState, tx: Tx): void {
+export function emitChanges(state: MasterState, tx: Tx): void {
   if (!state.watched.mesos) return;
   const rowsBefore = agentsBefore(state, tx);
   for (const [before, { table, id, record }] of tx.changes()) {
@@ -32,7 +32,7 @@ export function taskAdded(state: MasterState, tx: Tx, record: TaskRecord): void 
     emit(
       tx,
       { type: EventType.TASK_ADDED, taskAdded: { task: liveTask(state.tables, record, state).task } },
-      seenTask(state.tables, record.frameworkId, record.info),
+      taskViewTarget(state.tables, record.frameworkId, record.info),
     );
 }
 
@@ -46,7 +46,7 @@ export function taskUpdated(state: MasterState, tx: Tx, record: TaskRecord): voi
   emit(
     tx,
     { type: EventType.TASK_UPDATED, taskUpdated: { frameworkId: { value: frameworkId }, status, state: latest } },
-    seenTask(state.tables, frameworkId, info),
+    taskViewTarget(state.tables, frameworkId, info),
   );
 }
 
@@ -57,7 +57,7 @@ export function frameworkUpdated(state: MasterState, tx: Tx, id: string): void {
   emit(
     tx,
     { type: EventType.FRAMEWORK_UPDATED, frameworkUpdated: { framework: frameworkMessage(state.tables, id, record, state) } },
-    seenFramework(state.tables, id),
+    frameworkViewTarget(state.tables, id),
   );
 }
 
@@ -90,12 +90,13 @@ function agent(state: MasterState, tx: Tx, id: string, before: AgentRecord | und
 
 function framework(state: MasterState, tx: Tx, id: string, before: FrameworkRecord | undefined, record: FrameworkRecord | undefined): void {
   const [was, is] = [isPresent(before), isPresent(record)];
-  if (was && !is) emit(tx, { type: EventType.FRAMEWORK_REMOVED, frameworkRemoved: { frameworkInfo: before!.info } }, seenFramework(state.tables, id));
+  if (was && !is)
+    emit(tx, { type: EventType.FRAMEWORK_REMOVED, frameworkRemoved: { frameworkInfo: before!.info } }, frameworkViewTarget(state.tables, id));
   if (!was && is)
     emit(
       tx,
       { type: EventType.FRAMEWORK_ADDED, frameworkAdded: { framework: frameworkMessage(state.tables, id, record!, state) } },
-      seenFramework(state.tables, id),
+      frameworkViewTarget(state.tables, id),
     );
 }
 
@@ -103,6 +104,6 @@ function isPresent(record: FrameworkRecord | undefined): boolean {
   return record !== undefined && record.standing?.$case !== "removedAt";
 }
 
-function emit(tx: Tx, event: Event, target?: Seen): void {
+function emit(tx: Tx, event: Event, target?: ViewTarget): void {
   tx.say({ kind: "mesosEvent", event, seen: target });
 }

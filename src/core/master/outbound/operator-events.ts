@@ -8,7 +8,7 @@ import type { Input } from "../step/input.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import { isExecutor } from "../../registry/tables.ts";
-import { type Seen, seenFramework, seenTask } from "../../views/sight.ts";
+import { type ViewTarget, frameworkViewTarget, taskViewTarget } from "../../views/sight.ts";
 import * as view from "../../views/queries.ts";
 
 export function watched(state: MasterState, _tx: Tx, { on, mesos = false }: Extract<Input, { kind: "watched" }>): void {
@@ -17,7 +17,7 @@ export function watched(state: MasterState, _tx: Tx, { on, mesos = false }: Extr
 
 export function task(state: MasterState, tx: Tx, record: TaskRecord): void {
   if (state.watched.own && !isExecutor(record))
-    say(state, tx, { $case: "task", value: view.taskView(state.tables, record) }, seenTask(state.tables, record.frameworkId, record.info));
+    say(state, tx, { $case: "task", value: view.taskView(state.tables, record) }, taskViewTarget(state.tables, record.frameworkId, record.info));
 }
 
 export function agent(state: MasterState, tx: Tx, agentId: string): void {
@@ -32,7 +32,7 @@ export function framework(state: MasterState, tx: Tx, frameworkId: string): void
     state,
     tx,
     { $case: "framework", value: view.frameworkView(state.tables, frameworkId, record, state) },
-    seenFramework(state.tables, frameworkId),
+    frameworkViewTarget(state.tables, frameworkId),
   );
 }
 
@@ -42,6 +42,6 @@ export function leader(state: MasterState, tx: Tx, record: LeaderRecord): void {
 
 type Body = Extract<Parameters<Tx["say"]>[0], { kind: "notice" }>["event"]["event"];
 
-function say(state: MasterState, tx: Tx, event: Body, seen?: Seen): void {
+function say(state: MasterState, tx: Tx, event: Body, seen?: ViewTarget): void {
   tx.say({ kind: "notice", event: { epoch: state.epoch, revision: 0, event }, seen });
 }

@@ -1,22 +1,22 @@
 /** Tasks that a master ended and reported to their framework. Their rows stay until the report has surely arrived (4.5). */
 import type { SubscriptionId } from "../step/input.ts";
 
-export interface Telling {
+export interface EndingReport {
   readonly subscription: SubscriptionId;
   /** In listening time. */
   readonly at: number;
 }
 
-export class EndingsTold {
-  readonly #waiting = new Map<string, Telling>();
+export class ReportedEndings {
+  readonly #waiting = new Map<string, EndingReport>();
 
   /** By launch id, oldest first. */
-  get waiting(): ReadonlyMap<string, Telling> {
+  get waiting(): ReadonlyMap<string, EndingReport> {
     return this.#waiting;
   }
 
   /** Only the first report on a stream counts. Otherwise a framework that reconciles often would keep the row forever. */
-  note(launchId: string, subscription: SubscriptionId, at: number): void {
+  record(launchId: string, subscription: SubscriptionId, at: number): void {
     if (this.#waiting.get(launchId)?.subscription === subscription) return;
     // Deleting first moves it to the end.
     this.#waiting.delete(launchId);

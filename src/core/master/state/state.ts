@@ -15,9 +15,9 @@ import type { Deadlines } from "../../deadlines.ts";
 import type { Tables } from "../../registry/tables.ts";
 import type { AgentStream, AgentStreams } from "./agent-streams.ts";
 import type { DeadlineKey } from "./deadline-keys.ts";
-import type { EndingsTold } from "./endings-told.ts";
+import type { ReportedEndings } from "./endings-told.ts";
 import type { Unfinished } from "./in-steps.ts";
-import type { Answer as MesosAnswer } from "../../views/mesos/questions.ts";
+import type { QueryRows as MesosAnswer } from "../../views/mesos/questions.ts";
 import type { SessionId, SubscriptionId, Token } from "../step/input.ts";
 import type { ListeningTime } from "./listening-time.ts";
 import type { Milestones } from "./milestones.ts";
@@ -122,7 +122,7 @@ export interface MasterState {
   /** Listening times at which agents were declared unreachable in the last minute, oldest first (5.5). */
   losses: readonly number[];
   readonly unaccounted: UnaccountedTasks;
-  readonly endingsTold: EndingsTold;
+  readonly endingsTold: ReportedEndings;
   /** Agents still to be asked for updates again, by framework. */
   readonly toResend: Map<string, string[]>;
   /** Launches that were forgotten while the registry took no writes, and the stream that said so. */

@@ -12,7 +12,7 @@ import type { Call } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Call as MesosOrder } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { Acls } from "../../authorization/acls.ts";
 import type { TaskPrivileges } from "../../authorization/task-privileges.ts";
-import type { Question } from "../../views/mesos/questions.ts";
+import type { ClusterQuery } from "../../views/mesos/questions.ts";
 import type { SnapshotCursor } from "../../views/queries.ts";
 import type { Output } from "./output.ts";
 import type { Compatibility } from "./settings.ts";
@@ -125,7 +125,7 @@ export type Input =
   /** An order by Mesos' operator API. */
   | { readonly kind: "mesosOrder"; readonly token: Token; readonly caller: PlainCaller; readonly call: MesosOrder }
   /** A question about the whole cluster, answered by `rows`. For each `rowsTaken` comes one more part. */
-  | { readonly kind: "rowsWanted"; readonly token: Token; readonly caller: PlainCaller; readonly question: Question }
+  | { readonly kind: "rowsWanted"; readonly token: Token; readonly caller: PlainCaller; readonly question: ClusterQuery }
   | { readonly kind: "rowsTaken"; readonly token: Token; readonly isEnough: boolean }
   /** The clock reached `nextDeadline()`. */
   | { readonly kind: "deadline" }

@@ -1,5 +1,5 @@
 /** Everything a leading master can ask its shell to say. Said in order, once what it rests on is durable. */
-import type { Seen } from "../../views/sight.ts";
+import type { ViewTarget } from "../../views/sight.ts";
 import type { MasterMessage } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { OperatorEvent, OperatorResponse } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
@@ -28,7 +28,7 @@ export type Output =
   | { readonly kind: "whenRead"; readonly session: SessionId }
   | { readonly kind: "closeAgent"; readonly session: SessionId; readonly reason: string }
   /** For the operators' event stream. `seen`: what it is about, where not everybody may see that. */
-  | { readonly kind: "notice"; readonly event: OperatorEvent; readonly seen?: Seen | undefined }
+  | { readonly kind: "notice"; readonly event: OperatorEvent; readonly seen?: ViewTarget | undefined }
   /** A page of a snapshot for one subscriber; `next`: where that one goes on, if there is more. */
   | {
       readonly kind: "snapshot";
@@ -37,7 +37,7 @@ export type Output =
       readonly next: SnapshotCursor | undefined;
     }
   /** For subscribers of Mesos' operator API; `seen` as above. */
-  | { readonly kind: "mesosEvent"; readonly event: MesosEvent; readonly seen?: Seen | undefined }
+  | { readonly kind: "mesosEvent"; readonly event: MesosEvent; readonly seen?: ViewTarget | undefined }
   /** The outcome of an order by that API, as an HTTP status. */
   | ({ readonly kind: "mesosAnswer"; readonly token: Token } & Answer)
   /** The next rows of an answer; `isAll`: there are no more. */

@@ -49,7 +49,7 @@ export const EXECUTOR_ENDED: Ending = {
 export function end(state: MasterState, tx: Tx, before: TaskRecord, ending: Ending): void {
   if (isExecutor(before)) {
     if (!isTerminal(before.latestState)) allocation.taskFreed(state, tx, before);
-    executors.tellEnd(state, tx, before);
+    executors.reportExecutorEnd(state, tx, before);
     return history.retire(state, tx, before);
   }
   // Where it ran stays known: clients read the container of the newest status.
@@ -80,7 +80,7 @@ export function told(state: MasterState, tx: Tx, record: TaskRecord): void {
   if (!isEndedByMaster(state.tables, record)) return;
   const subscription = state.subscriptions.byFramework.get(record.frameworkId)?.id;
   if (subscription === undefined) return;
-  state.endingsTold.note(record.launchId, subscription, state.listening.at(tx.now));
+  state.endingsTold.record(record.launchId, subscription, state.listening.at(tx.now));
   state.deadlines.setEarlier("told", tx.now + RECEIVED_AFTER_MS);
 }
 

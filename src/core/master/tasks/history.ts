@@ -20,7 +20,7 @@ export function retire(state: MasterState, tx: Tx, last: TaskRecord): void {
   state.endingsTold.forget(last.launchId);
   if (isExecutor(last)) {
     tx.put({ table: "tasks", id: last.launchId, record: undefined });
-    return executors.lookAtItsTasks(state, tx, last);
+    return executors.recheckStagingTasks(state, tx, last);
   }
   const number = state.tables.frameworkIndex(last.frameworkId).nextHistory;
   const entry: Change = {

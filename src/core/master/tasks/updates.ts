@@ -65,7 +65,7 @@ export function received(state: MasterState, tx: Tx, { session, update }: Of<"ag
   }
   if (isExecutor(record)) {
     // No framework acknowledges it. Only the end is news to it, and only once.
-    if (record !== row && isTerminal(next)) executors.tellEnd(state, tx, record, status);
+    if (record !== row && isTerminal(next)) executors.reportExecutorEnd(state, tx, record, status);
     return acknowledgeHere(tx, stream, row.launchId, status);
   }
   if (isFrameworkRemoved(state.tables, row.frameworkId)) return acknowledgeHere(tx, stream, row.launchId, status);

@@ -17,12 +17,12 @@ import { rolesOf } from "../../../model/framework-info.ts";
 import { isTerminal } from "../../../model/task-state.ts";
 import { totalOf } from "../../registry/agent-total.ts";
 import { count } from "../../registry/count.ts";
-import { type FrameworkThen, Moment } from "../../registry/moment.ts";
+import { type FrameworkSnapshot, TablesSnapshot } from "../../registry/moment.ts";
 import { isExecutor, type Tables } from "../../registry/tables.ts";
 import { standingOf } from "../../registry/tables/agents.ts";
 import { launchesInOrder } from "../launch-order.ts";
 import type { LiveFacts } from "../live-facts.ts";
-import { type Sight, userOf, WHOLE } from "../sight.ts";
+import { type ViewFilter, userOf, UNFILTERED } from "../sight.ts";
 import { agentMessage } from "./agent.ts";
 import { frameworkMessage } from "./framework.ts";
 import { offerMessage } from "./offer.ts";
@@ -63,7 +63,7 @@ export interface TaskCounts {
 export type Row = { [L in keyof ListOf]: { readonly list: L; readonly value: ListOf[L] } }[keyof ListOf];
 
 /** `state` returns tasks, frameworks and agents from one snapshot. `snapshot` is the same, for subscribers to the events that follow it. */
-export type Question =
+export type ClusterQuery =
   | { readonly about: "state" | "snapshot" | "tasks" | "executors" | "frameworks" | "agents" | "roles" | "weights" | "taskCounts" }
   /** Returns no rows. The response proves that this master is the leader. */
   | { readonly about: "leadership" }
@@ -85,22 +85,22 @@ export type Question =
   | { readonly about: "tasksByFramework"; readonly frameworkId?: string | undefined; readonly withAgents?: boolean };
 
 /** Yields once for each row that it examines, so that the caller can end its step: undefined if the row is skipped or deferred. */
-export type Answer = Generator<Row | undefined, void>;
+export type QueryRows = Generator<Row | undefined, void>;
 
 /** `filter` is applied here only to `launches`, so that paging counts visible rows. The caller filters all other results. */
-export function answerTo(tables: Tables, live: LiveFacts, query: Question, filter = WHOLE): Answer {
+export function runQuery(tables: Tables, live: LiveFacts, query: ClusterQuery, filter = UNFILTERED): QueryRows {
   switch (query.about) {
     case "state":
     case "snapshot":
       return state(tables, live);
     case "tasks":
-      return tasks(new Moment(tables), live);
+      return tasks(new TablesSnapshot(tables), live);
     case "executors":
-      return executors(new Moment(tables).launches);
+      return executors(new TablesSnapshot(tables).launches);
     case "frameworks":
-      return frameworks(tables, new Moment(tables, false), live);
+      return frameworks(tables, new TablesSnapshot(tables, false), live);
     case "agents":
-      return agents(tables, new Moment(tables, false), live);
+      return agents(tables, new TablesSnapshot(tables, false), live);
     case "roles":
       return roles(tables, live);
     case "weights":
@@ -118,8 +118,8 @@ export function answerTo(tables: Tables, live: LiveFacts, query: Question, filte
   }
 }
 
-function* state(tables: Tables, live: LiveFacts): Answer {
-  const snapshot = new Moment(tables);
+function* state(tables: Tables, live: LiveFacts): QueryRows {
+  const snapshot = new TablesSnapshot(tables);
   yield* tasks(snapshot, live);
   yield* executors(snapshot.launches);
   yield* frameworks(tables, snapshot, live);
@@ -127,7 +127,7 @@ function* state(tables: Tables, live: LiveFacts): Answer {
 }
 
 /** Unreachable and completed tasks are deferred until the active ones are listed. */
-function* tasks(snapshot: Moment, live: LiveFacts): Answer {
+function* tasks(snapshot: TablesSnapshot, live: LiveFacts): QueryRows {
   const deferred: Record<Exclude<TaskList, "tasks">, TaskRecord[]> = { unreachableTasks: [], completedTasks: [] };
   const toRow = (record: TaskRecord): Row => rowOf(liveTask(snapshot, record, live));
   for (const record of snapshot.launches) {
@@ -143,16 +143,16 @@ function* tasks(snapshot: Moment, live: LiveFacts): Answer {
   for (const record of deferred.completedTasks) yield toRow(record);
 }
 
-function* executors(rows: Iterable<TaskRecord>): Answer {
+function* executors(rows: Iterable<TaskRecord>): QueryRows {
   for (const record of rows) yield isExecutor(record) ? { list: "executors", value: executorMessage(record) } : undefined;
 }
 
-function* frameworks(tables: Tables, snapshot: Moment, live: LiveFacts): Answer {
+function* frameworks(tables: Tables, snapshot: TablesSnapshot, live: LiveFacts): QueryRows {
   for (const framework of snapshot.frameworks) yield* frameworkRow(tables, "frameworks", framework, live);
   for (const framework of snapshot.removed) yield* frameworkRow(tables, "completedFrameworks", framework, live);
 }
 
-function* frameworkRow(tables: Tables, list: "frameworks" | "completedFrameworks", { id, record }: FrameworkThen, live: LiveFacts): Answer {
+function* frameworkRow(tables: Tables, list: "frameworks" | "completedFrameworks", { id, record }: FrameworkSnapshot, live: LiveFacts): QueryRows {
   const offers: Offer[] = [];
   for (const row of offersOf(tables, live, id, limits.offersShown)) {
     if (row?.list === "offers") offers.push(row.value);
@@ -161,7 +161,7 @@ function* frameworkRow(tables: Tables, list: "frameworks" | "completedFrameworks
   yield { list, value: frameworkMessage(tables, id, record, live, offers) };
 }
 
-function* offersOf(tables: Tables, live: LiveFacts, frameworkId: string, maxOffers = Infinity): Answer {
+function* offersOf(tables: Tables, live: LiveFacts, frameworkId: string, maxOffers = Infinity): QueryRows {
   for (const id of [...(live.subscriptions.byFramework.get(frameworkId)?.offers ?? [])].slice(0, maxOffers)) {
     const offer = live.offers.get(id);
     if (offer === undefined) continue;
@@ -170,15 +170,15 @@ function* offersOf(tables: Tables, live: LiveFacts, frameworkId: string, maxOffe
   }
 }
 
-function* agents(tables: Tables, snapshot: Moment, live: LiveFacts): Answer {
+function* agents(tables: Tables, snapshot: TablesSnapshot, live: LiveFacts): QueryRows {
   for (const [id, record] of snapshot.agents) {
     yield record.standing?.$case === "in" ? { list: "agents", value: agentMessage(tables, id, record, live) } : undefined;
   }
 }
 
-function* tasksByFramework(tables: Tables, live: LiveFacts, query: Extract<Question, { about: "tasksByFramework" }>): Answer {
+function* tasksByFramework(tables: Tables, live: LiveFacts, query: Extract<ClusterQuery, { about: "tasksByFramework" }>): QueryRows {
   const { frameworkId: only, withAgents = false } = query;
-  const snapshot = new Moment(tables, false);
+  const snapshot = new TablesSnapshot(tables, false);
   if (withAgents) yield* agents(tables, snapshot, live);
   for (const [list, all] of [
     ["frameworks", snapshot.frameworks],
@@ -193,7 +193,7 @@ function* tasksByFramework(tables: Tables, live: LiveFacts, query: Extract<Quest
   }
 }
 
-function* launches(tables: Tables, live: LiveFacts, query: Extract<Question, { about: "launches" }>, filter: Sight): Answer {
+function* launches(tables: Tables, live: LiveFacts, query: Extract<ClusterQuery, { about: "launches" }>, filter: ViewFilter): QueryRows {
   const { taskId, offset, limit } = query;
   let passed = 0;
   for (const launchId of taskId === undefined
@@ -220,7 +220,7 @@ function* launchesByTaskId(tables: Tables, taskId: string, frameworkId: string |
 }
 
 /** Iterates over launch ids, so a task that ends meanwhile is found in the history. `shown` has the agent rows that the response reports. */
-function* tasksOf(tables: Tables, snapshot: Moment, shown: AgentRows, framework: FrameworkThen, live: LiveFacts): Answer {
+function* tasksOf(tables: Tables, snapshot: TablesSnapshot, shown: AgentRows, framework: FrameworkSnapshot, live: LiveFacts): QueryRows {
   const isOnNewAgent = ({ agentId }: TaskRecord): boolean => shown.agents.get(agentId) === undefined && tables.agents.has(agentId);
   const others: Row[] = [];
   const ended: Row[] = [];
@@ -242,7 +242,7 @@ function* tasksOf(tables: Tables, snapshot: Moment, shown: AgentRows, framework:
 }
 
 /** Lists the roles that have a framework, a weight or a reservation. The amounts include descendant roles. */
-function* roles(tables: Tables, live: LiveFacts): Answer {
+function* roles(tables: Tables, live: LiveFacts): QueryRows {
   const frameworks = new Map<string, Set<string>>();
   const totals = { allocated: new Map(), offered: new Map(), reserved: new Map() } satisfies Record<string, Amounts>;
   const addRole = (role: string): void => {
@@ -288,7 +288,7 @@ function add(amounts: Amounts, role: string, more: ReadonlyMap<string, number>):
 }
 
 /** Reads the counters of the tables. For a removed framework, only the tasks that remain to be killed are counted. */
-function* taskCounts(tables: Tables): Answer {
+function* taskCounts(tables: Tables): QueryRows {
   for (const frameworkId of [...tables.frameworksWithTasks]) {
     const isRemoved = isFrameworkRemoved(tables, frameworkId);
     for (const [agentId, counts] of [...tables.frameworkIndex(frameworkId).tasksOn]) {
@@ -300,11 +300,11 @@ function* taskCounts(tables: Tables): Answer {
   }
 }
 
-function* weights(tables: Tables): Answer {
+function* weights(tables: Tables): QueryRows {
   for (const [role, weight] of [...tables.weights].sort(([a], [b]) => (a < b ? -1 : 1))) yield { list: "weights", value: { role, weight } };
 }
 
-function* nothing(): Answer {}
+function* nothing(): QueryRows {}
 
 function rowOf({ list, task }: ReturnType<typeof liveTask>): Row {
   return { list, value: task };

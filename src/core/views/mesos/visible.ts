@@ -1,20 +1,20 @@
 /** Filters a response down to the rows that the caller may see. */
-import type { Sight } from "../sight.ts";
+import type { ViewFilter } from "../sight.ts";
 import { withVisibleResources } from "../visible-resources.ts";
-import type { Answer, Row } from "./questions.ts";
+import type { QueryRows, Row } from "./questions.ts";
 
-export function visible(rows: Answer, filter: Sight): Answer {
+export function visible(rows: QueryRows, filter: ViewFilter): QueryRows {
   return filter.isWhole ? rows : filtered(rows, filter);
 }
 
-function* filtered(rows: Answer, filter: Sight): Answer {
+function* filtered(rows: QueryRows, filter: ViewFilter): QueryRows {
   for (const row of rows) {
     if (row?.list === "agents") yield { ...row, value: withVisibleResources(row.value, filter) };
     else yield row !== undefined && isVisible(row, filter) ? row : undefined;
   }
 }
 
-function isVisible({ list, value }: Row, filter: Sight): boolean {
+function isVisible({ list, value }: Row, filter: ViewFilter): boolean {
   switch (list) {
     case "tasks":
     case "unreachableTasks":

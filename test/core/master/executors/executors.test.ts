@@ -17,7 +17,7 @@ import { Call_Type, Event_Type } from "../../../../src/wire/gen/mesos/v1/schedul
 import { operationsOf } from "../../../support/operations.ts";
 import type { AgentDouble } from "../kit/agent-double.ts";
 import { type FrameworkDouble, scalar, task } from "../kit/framework-double.ts";
-import { ask, list } from "../operator/mesos-questions.ts";
+import { queryLeader, list } from "../operator/mesos-questions.ts";
 import { Scenario } from "../kit/scenario.ts";
 
 const command = { value: "./run", uris: [], arguments: [] };
@@ -72,7 +72,7 @@ test("the operator API reports an executor's resources and their role", (t) => {
   const s = new Scenario();
   const agent = s.agent({ protocol: 4, resources: RESOURCES });
   s.subscribe({ role: "web" }).accept([executorTask("a", agent.id)]);
-  const [executor] = list(ask(s, { about: "executors" }), "executors");
+  const [executor] = list(queryLeader(s, { about: "executors" }), "executors");
   t.like(executor, { agentId: { value: agent.id }, executorInfo: { executorId: { value: "e" } } });
   t.deepEqual(
     executor!.executorInfo!.resources.map(({ name, scalar: amount, allocationInfo }) => [name, amount?.value, allocationInfo?.role]),
@@ -431,7 +431,7 @@ test("operators and frameworks see executors, and task lists exclude them", (t) 
   agent.update(undefined, TaskState.TASK_RUNNING);
   s.advance(1_000);
   t.deepEqual(framework.offer().executorIds, [{ value: "e" }]);
-  const rows = ask(s, { about: "state" });
+  const rows = queryLeader(s, { about: "state" });
   t.deepEqual(list(rows, "executors").map(({ executorInfo, agentId }) => [executorInfo!.executorId!.value, agentId!.value]), [["e", agent.id]]);
   t.deepEqual(list(rows, "tasks").map(({ taskId }) => taskId!.value), ["a"]);
 });

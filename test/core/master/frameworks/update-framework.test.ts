@@ -5,7 +5,7 @@ import {
   Event_Type,
   type OfferConstraints,
 } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { ask, list } from "../operator/mesos-questions.ts";
+import { queryLeader, list } from "../operator/mesos-questions.ts";
 import { Scenario } from "../kit/scenario.ts";
 
 const inRole = (...roles: string[]): Partial<FrameworkInfo> => ({ capabilities: [{ type: Capability.MULTI_ROLE }], roles });
@@ -105,7 +105,7 @@ test("offer constraints come with SUBSCRIBE and change with UPDATE_FRAMEWORK", (
   framework.decline(3_600);
   t.is(framework.updateInfo({}, { offerConstraints: ssd("a", { notExists: {} }) }).code, 200);
   t.deepEqual(agents(), [plain.id]);
-  const [shown] = list(ask(s, { about: "frameworks" }), "frameworks");
+  const [shown] = list(queryLeader(s, { about: "frameworks" }), "frameworks");
   t.deepEqual(shown?.offerConstraints, ssd("a", { notExists: {} }));
   const refused = framework.updateInfo({ roles: ["b"] }, { offerConstraints: ssd("a", { exists: {} }) });
   t.is(refused.code, 400);

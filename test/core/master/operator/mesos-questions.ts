@@ -1,12 +1,12 @@
 /** Runs queries of the Mesos operator API against a scenario's leader. */
-import type { ListOf, Question, Row } from "../../../../src/core/views/mesos/questions.ts";
+import type { ListOf, ClusterQuery, Row } from "../../../../src/core/views/mesos/questions.ts";
 import { responseOf } from "../../../../src/api/mesos-responses.ts";
 import { ANONYMOUS, type Caller } from "../../../../src/model/caller.ts";
 import { MesosSubscriber } from "../../../support/mesos-subscriber.ts";
 import type { Scenario } from "../kit/scenario.ts";
 
 /** Returns all rows of the response, and calls `between` between its parts. */
-export function ask(s: Scenario, query: Question, between: () => void = () => {}, caller: Caller = ANONYMOUS): Row[] {
+export function queryLeader(s: Scenario, query: ClusterQuery, between: () => void = () => {}, caller: Caller = ANONYMOUS): Row[] {
   const token = s.token();
   const rows: Row[] = [];
   let input: Parameters<Scenario["step"]>[0] = { kind: "rowsWanted", token, caller, question: query };
@@ -24,8 +24,8 @@ export function list<L extends keyof ListOf>(rows: readonly Row[], name: L): Lis
 }
 
 /** Returns a new subscriber that has received the current snapshot. */
-export function newcomer(s: Scenario): MesosSubscriber {
+export function newSubscriber(s: Scenario): MesosSubscriber {
   const subscriber = new MesosSubscriber();
-  subscriber.snapshot(responseOf("state", ask(s, { about: "snapshot" })).getState!);
+  subscriber.snapshot(responseOf("state", queryLeader(s, { about: "snapshot" })).getState!);
   return subscriber;
 }

@@ -1,14 +1,14 @@
 /** The responses and events of the Mesos operator API, tested on the leader's state machine. */
 import test from "ava";
 import { responseOf } from "../../../../src/api/mesos-responses.ts";
-import { answerTo, type Question, type Row } from "../../../../src/core/views/mesos/questions.ts";
+import { runQuery, type ClusterQuery, type Row } from "../../../../src/core/views/mesos/questions.ts";
 import { FrameworkInfo_Capability_Type as Capability, TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { MesosSubscriber } from "../../../support/mesos-subscriber.ts";
 import { operationsOf } from "../../../support/operations.ts";
 import type { AgentDouble } from "../kit/agent-double.ts";
 import { type FrameworkDouble, task } from "../kit/framework-double.ts";
-import { ask, list, newcomer } from "./mesos-questions.ts";
+import { queryLeader, list, newSubscriber } from "./mesos-questions.ts";
 import { Scenario } from "../kit/scenario.ts";
 
 const namesOf = (tasks: readonly { taskId?: { value?: string | undefined } | undefined }[]) => tasks.map(({ taskId }) => taskId!.value!);
@@ -45,7 +45,7 @@ test("13.15 each task appears in the right Mesos list, with the states that it w
   end(framework, near, "over");
   far.disconnect();
   s.advance(80_000);
-  const rows = ask(s, { about: "tasks" });
+  const rows = queryLeader(s, { about: "tasks" });
   t.deepEqual(namesOf(list(rows, "tasks")), ["here"]);
   t.deepEqual(namesOf(list(rows, "unreachableTasks")), ["lost"]);
   t.deepEqual(namesOf(list(rows, "completedTasks")), ["over"]);
@@ -59,7 +59,7 @@ test("13.15 each task appears in the right Mesos list, with the states that it w
   const [lost] = list(rows, "unreachableTasks");
   t.like(lost!.statuses.at(-1), { state: TaskState.TASK_UNREACHABLE, agentId: { value: far.id } });
   s.operator({ $case: "markAgentGone", value: { agentId: near.id } });
-  const [gone] = list(ask(s, { about: "tasks" }), "completedTasks").filter(({ taskId }) => taskId!.value === "here");
+  const [gone] = list(queryLeader(s, { about: "tasks" }), "completedTasks").filter(({ taskId }) => taskId!.value === "here");
   t.is(gone!.state, TaskState.TASK_GONE_BY_OPERATOR);
 });
 
@@ -71,11 +71,11 @@ test("13.15 a snapshot read in parts shows the state at its start, and later cha
   for (const [n, agent] of agents.entries()) launch(framework, agent, ...Array.from({ length: 200 }, (_, i) => `${n}-${i}`));
   for (const agent of agents) agent.update(`${agents.indexOf(agent)}-0`, TaskState.TASK_RUNNING);
   s.advance(2_000);
-  const before = newcomer(s).known;
+  const before = newSubscriber(s).known;
   const subscriber = new MesosSubscriber();
   let parts = 0;
   const start = s.words.length;
-  const rows = ask(s, { about: "snapshot" }, () => {
+  const rows = queryLeader(s, { about: "snapshot" }, () => {
     parts += 1;
     end(framework, agents[0]!, `0-${parts}`);
     if (parts === 1) launch(framework, agents[1]!, "new");
@@ -93,8 +93,8 @@ test("13.15 a snapshot read in parts shows the state at its start, and later cha
   t.true(parts >= 3);
   subscriber.snapshot(responseOf("state", rows).getState!);
   t.deepEqual(subscriber.known, before);
-  for (const output of s.words.slice(start)) if (output.kind === "mesosEvent") subscriber.hear(output.event);
-  t.deepEqual(subscriber.known, newcomer(s).known);
+  for (const output of s.words.slice(start)) if (output.kind === "mesosEvent") subscriber.receive(output.event);
+  t.deepEqual(subscriber.known, newSubscriber(s).known);
 });
 
 test("13.15 after a failover all agents are listed immediately, and a framework is recovered until it resubscribes", (t) => {
@@ -102,16 +102,16 @@ test("13.15 after a failover all agents are listed immediately, and a framework 
   const agent = s.agent();
   const framework = s.subscribe(partitionAware);
   s.failover({ leaderlessMs: 100 });
-  const [first] = list(ask(s, { about: "agents" }), "agents");
+  const [first] = list(queryLeader(s, { about: "agents" }), "agents");
   t.like(first, { active: true, agentInfo: { id: { value: agent.id } } });
-  t.like(list(ask(s, { about: "frameworks" }), "frameworks")[0], { active: false, connected: false, recovered: true });
+  t.like(list(queryLeader(s, { about: "frameworks" }), "frameworks")[0], { active: false, connected: false, recovered: true });
   agent.connect();
   framework.subscribe();
-  const [back] = list(ask(s, { about: "agents" }), "agents");
+  const [back] = list(queryLeader(s, { about: "agents" }), "agents");
   t.true(back!.reregisteredTime!.nanoseconds! >= back!.registeredTime!.nanoseconds!);
-  t.like(list(ask(s, { about: "frameworks" }), "frameworks")[0], { active: true, connected: true, recovered: false });
+  t.like(list(queryLeader(s, { about: "frameworks" }), "frameworks")[0], { active: true, connected: true, recovered: false });
   agent.disconnect();
-  t.false(list(ask(s, { about: "agents" }), "agents")[0]!.active);
+  t.false(list(queryLeader(s, { about: "agents" }), "agents")[0]!.active);
 });
 
 test("labels and discovery of a task, and labels of its statuses, are shown as they were given", (t) => {
@@ -128,7 +128,7 @@ test("labels and discovery of a task, and labels of its statuses, are shown as t
   framework.accept([task("t1", agent.id, { labels, discovery })]);
   agent.update("t1", TaskState.TASK_RUNNING, { labels });
   t.deepEqual(framework.update().labels, labels);
-  const [shown] = list(ask(s, { about: "tasks" }), "tasks");
+  const [shown] = list(queryLeader(s, { about: "tasks" }), "tasks");
   t.deepEqual([shown!.labels, shown!.discovery, shown!.statuses.at(-1)!.labels], [labels, discovery, labels]);
 });
 
@@ -139,12 +139,12 @@ test("13.15 a task of a torn-down framework is listed in its actual state until 
   launch(framework, agent, "t1");
   agent.update("t1", TaskState.TASK_RUNNING);
   s.operator({ $case: "teardownFramework", value: { frameworkId: framework.id } });
-  const rows = ask(s, { about: "state" });
+  const rows = queryLeader(s, { about: "state" });
   t.is(list(rows, "completedFrameworks")[0]!.frameworkInfo!.id!.value, framework.id);
   t.is(list(rows, "tasks")[0]!.state, TaskState.TASK_RUNNING);
   agent.update("t1", TaskState.TASK_KILLED);
   t.deepEqual(
-    list(ask(s, { about: "state" }), "completedTasks").map(({ state }) => state),
+    list(queryLeader(s, { about: "state" }), "completedTasks").map(({ state }) => state),
     [TaskState.TASK_KILLED],
   );
 });
@@ -156,7 +156,7 @@ test("13.15 a health change causes an event although the state is unchanged", (t
   launch(framework, agent, "t1");
   agent.update("t1", TaskState.TASK_RUNNING);
   framework.acknowledge();
-  newcomer(s);
+  newSubscriber(s);
   const start = s.words.length;
   agent.update("t1", TaskState.TASK_RUNNING, { healthy: false });
   const updates = s.words.slice(start).flatMap((output) => (output.kind === "mesosEvent" ? output.event.taskUpdated : []));
@@ -174,13 +174,13 @@ test("13.15 no event is sent for an already completed task when its agent return
   agent.update("t1", TaskState.TASK_RUNNING, {}, TaskState.TASK_FINISHED);
   agent.disconnect();
   s.advance(80_000);
-  const subscriber = newcomer(s);
+  const subscriber = newSubscriber(s);
   const start = s.words.length;
   agent.held.clear();
   agent.connect();
-  for (const output of s.words.slice(start)) if (output.kind === "mesosEvent") subscriber.hear(output.event);
-  t.deepEqual(subscriber.known, newcomer(s).known);
-  t.is(list(ask(s, { about: "tasks" }), "completedTasks")[0]!.state, TaskState.TASK_FINISHED);
+  for (const output of s.words.slice(start)) if (output.kind === "mesosEvent") subscriber.receive(output.event);
+  t.deepEqual(subscriber.known, newSubscriber(s).known);
+  t.is(list(queryLeader(s, { about: "tasks" }), "completedTasks")[0]!.state, TaskState.TASK_FINISHED);
 });
 
 test("roles come from frameworks, weights and reservations, and include the resources of their descendants", (t) => {
@@ -190,7 +190,7 @@ test("roles come from frameworks, weights and reservations, and include the reso
   s.operator({ $case: "setWeight", value: { role: "eng", weight: 2 } });
   s.settle();
   launch(framework, agent, "t1");
-  const roles = list(ask(s, { about: "roles" }), "roles").map(({ role }) => role);
+  const roles = list(queryLeader(s, { about: "roles" }), "roles").map(({ role }) => role);
   t.deepEqual(
     roles.map(({ name, weight }) => [name, weight]),
     [
@@ -223,8 +223,8 @@ test("launches in any state are listed in launch order, from any offset", (t) =>
   one.disconnect();
   const two = s.subscribe({ ...partitionAware, name: "two" });
   run(two, launches.slice(8));
-  const page = (more: Partial<Extract<Question, { about: "launches" }>>, between?: () => void) =>
-    shown(ask(s, { about: "launches", isOldestFirst: false, offset: 0, limit: Infinity, ...more }, between));
+  const page = (more: Partial<Extract<ClusterQuery, { about: "launches" }>>, between?: () => void) =>
+    shown(queryLeader(s, { about: "launches", isOldestFirst: false, offset: 0, limit: Infinity, ...more }, between));
   t.deepEqual(page({}), launches.toReversed());
   t.deepEqual(page({ isOldestFirst: true }), launches);
   t.deepEqual(page({ offset: 3, limit: 4 }), launches.toReversed().slice(3, 7));
@@ -242,11 +242,12 @@ test("each framework is followed by its tasks, and can be selected by id", (t) =
   end(one, agent, "a");
   const two = s.subscribe({ ...partitionAware, name: "two" });
   const order = (rows: readonly Row[]) => rows.map(({ list: name }) => name);
-  t.deepEqual(order(ask(s, { about: "tasksByFramework" })), ["frameworks", "tasks", "completedTasks", "frameworks"]);
-  t.deepEqual(order(ask(s, { about: "tasksByFramework", frameworkId: two.id })), ["frameworks"]);
+  t.deepEqual(order(queryLeader(s, { about: "tasksByFramework" })), ["frameworks", "tasks", "completedTasks", "frameworks"]);
+  t.deepEqual(order(queryLeader(s, { about: "tasksByFramework", frameworkId: two.id })), ["frameworks"]);
   s.settle();
   const offered =
-    list(ask(s, { about: "offers", frameworkId: one.id }), "offers").length + list(ask(s, { about: "offers", frameworkId: two.id }), "offers").length;
+    list(queryLeader(s, { about: "offers", frameworkId: one.id }), "offers").length +
+    list(queryLeader(s, { about: "offers", frameworkId: two.id }), "offers").length;
   t.is(offered, s.state.offers.size);
 });
 
@@ -262,7 +263,7 @@ test("Mesos 14.4: tasks are consistent with the agents in the same response, eve
   far.disconnect();
   s.advance(80_000);
   let late: AgentDouble | undefined;
-  const rows = ask(s, { about: "tasksByFramework", withAgents: true }, () => {
+  const rows = queryLeader(s, { about: "tasksByFramework", withAgents: true }, () => {
     if (late !== undefined) return;
     far.connect();
     late = s.agent();
@@ -275,7 +276,7 @@ test("Mesos 14.4: tasks are consistent with the agents in the same response, eve
   );
   t.is(list(rows, "tasks").length, 300);
   t.deepEqual(namesOf(list(rows, "unreachableTasks")), ["lost"]);
-  t.deepEqual(namesOf(list(ask(s, { about: "tasksByFramework", frameworkId: two.id }), "tasks")), ["lost", "new"]);
+  t.deepEqual(namesOf(list(queryLeader(s, { about: "tasksByFramework", frameworkId: two.id }), "tasks")), ["lost", "new"]);
 });
 
 test("Mesos 14.3: task counts per framework and agent are computed without scanning the tasks", (t) => {
@@ -291,14 +292,14 @@ test("Mesos 14.3: task counts per framework and agent are computed without scann
   launch(framework, far, "lost");
   far.disconnect();
   s.advance(80_000);
-  const operations = operationsOf(() => void [...answerTo(s.state.tables, s.state, { about: "taskCounts" })]);
+  const operations = operationsOf(() => void [...runQuery(s.state.tables, s.state, { about: "taskCounts" })]);
   t.true(operations < many.length, `${operations} operations`);
-  const counts = list(ask(s, { about: "taskCounts" }), "taskCounts").map(({ agentId, states }) => [agentId, Object.fromEntries(states)]);
+  const counts = list(queryLeader(s, { about: "taskCounts" }), "taskCounts").map(({ agentId, states }) => [agentId, Object.fromEntries(states)]);
   t.deepEqual(Object.fromEntries(counts), {
     [near.id]: { [TaskState.TASK_STAGING]: many.length - 2, [TaskState.TASK_FINISHED]: 2 },
     [far.id]: { [TaskState.TASK_UNREACHABLE]: 1 },
   });
   framework.call({ type: Call_Type.TEARDOWN });
-  const left = list(ask(s, { about: "taskCounts" }), "taskCounts").filter(({ agentId }) => agentId === near.id);
+  const left = list(queryLeader(s, { about: "taskCounts" }), "taskCounts").filter(({ agentId }) => agentId === near.id);
   t.deepEqual([...left[0]!.states], [[TaskState.TASK_STAGING, many.length - 2]]);
 });

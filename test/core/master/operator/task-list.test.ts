@@ -1,4 +1,4 @@
-import { WHOLE } from "../../../../src/core/views/sight.ts";
+import { UNFILTERED } from "../../../../src/core/views/sight.ts";
 import test from "ava";
 import { seededRandom } from "../../../../src/base/random.ts";
 import { agentView } from "../../../../src/core/views/records.ts";
@@ -28,10 +28,10 @@ for (const agentId of ["", "a1"]) {
     const wanted = all.filter((one) => agentId === "" || one.agentId === agentId);
     for (const finished of [true, false]) {
       const expected = wanted.filter(({ past }) => finished || !past).map(({ launchedAt }) => launchedAt);
-      const { tasks, truncated } = tasksPage(tables, { frameworkId: "", agentId, finished, limit: 8 }, WHOLE);
+      const { tasks, truncated } = tasksPage(tables, { frameworkId: "", agentId, finished, limit: 8 }, UNFILTERED);
       t.deepEqual(tasks.map(({ record }) => record!.launchedAt), expected.slice(0, 8));
       t.true(truncated);
-      t.is(tasksPage(tables, { frameworkId: "", agentId, finished, limit: 0 }, WHOLE).tasks.length, expected.length);
+      t.is(tasksPage(tables, { frameworkId: "", agentId, finished, limit: 0 }, UNFILTERED).tasks.length, expected.length);
     }
   });
 }
@@ -46,7 +46,7 @@ test("an executor is none of the tasks of its agent, neither listed nor counted"
     tables.apply({ table: "tasks", id: launchId, record });
   }
   for (const agentId of ["", "a"]) {
-    const { tasks } = tasksPage(tables, { frameworkId: "", agentId, finished: false, limit: 0 }, WHOLE);
+    const { tasks } = tasksPage(tables, { frameworkId: "", agentId, finished: false, limit: 0 }, UNFILTERED);
     t.deepEqual(tasks.map(({ record }) => record!.info!.taskId?.value), ["t"], agentId);
   }
   t.is(agentView(tables, "a", agent).tasks, 1);
@@ -66,7 +66,7 @@ for (const owner of ["frameworkId", "agentId"] as const) {
     for (const past of [true, false]) launch("small", 1, past);
     let listed = 0;
     const asked = { frameworkId: "", agentId: "", [owner]: "small", finished: true, limit: 0 };
-    const operations = operationsOf(() => (listed = tasksPage(tables, asked, WHOLE).tasks.length));
+    const operations = operationsOf(() => (listed = tasksPage(tables, asked, UNFILTERED).tasks.length));
     t.is(listed, 2);
     t.true(operations < 100, `${operations}`);
   });
