@@ -23,6 +23,8 @@ export interface VolumeDirectories {
 
 /** An image chooses the number, and each takes a few processes. */
 const MAX_ANONYMOUS_VOLUMES = 256;
+/** `test -L` cannot examine a path of this length, but `mkdir -p` would follow a symbolic link in it, possibly out of the root. */
+const PATH_MAX = 4_096;
 
 /**
  * `in_root ROOT PATH` sets `found` to where PATH leads, following symbolic links as the container would. `copy_found DIRECTORY` creates
@@ -35,8 +37,10 @@ const FUNCTIONS = `in_root() {
     name=\${rest%%/*}
     case $rest in */*) rest=\${rest#*/} ;; *) rest= ;; esac
     case $name in '' | .) continue ;; ..) found=\${found%/*}; continue ;; esac
-    [ -L "$1$found/$name" ] || { found=$found/$name; continue; }
-    link=$(readlink "$1$found/$name" && echo .) || return
+    path=$1$found/$name
+    [ \${#path} -lt ${PATH_MAX} ] || { printf 'volume %.200s: the path is too long\\n' "$2" >&2; return 1; }
+    [ -L "$path" ] || { found=$found/$name; continue; }
+    link=$(readlink "$path" && echo .) || return
     case $link in /*) found= ;; esac
     rest=\${link%??}/$rest
   done
@@ -89,7 +93,8 @@ function anonymousVolumeLines({ anonymousVolumes = [], isPrivileged }: RunContai
   const copies = join(bundle, "anonymous");
   return targets.map((target, at) => {
     const copy = quote(join(copies, String(at)));
-    const mount = isPrivileged === true ? `mkdir -p ${quote(copies)} && copy_found ${copy} && mount --bind ${copy}` : 'mount --rbind "$found"';
+    // A recursive bind would double the number of mounts for each volume that is above the earlier ones.
+    const mount = isPrivileged === true ? `mkdir -p ${quote(copies)} && copy_found ${copy} && mount --bind ${copy}` : 'mount --bind "$found"';
     // A file stays part of the root, as does the root itself.
     const isSkipped = `[ "$found" = ${quote(root)} ] || { [ -e "$found" ] && [ ! -d "$found" ]; }`;
     return `in_root ${quote(root)} ${quote(target)} && { ${isSkipped} || { (umask 022 && mkdir -p "$found") && ${mount} "$found"; }; }`;
