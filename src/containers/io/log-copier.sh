@@ -35,6 +35,10 @@ supervise() {
   exec 5<> "$1/$2.pipe" < "$1/$2.pipe" 5>&-
   read_process self
   supervisor="$process_id $process_start"
+  # Root is exempt from the quotas of ext4 and may fill its reserved blocks, so it does not write the log of another user. No account
+  # has this uid, and the real uid stays 0, so that no task can signal or trace the copier.
+  unprivileged="setpriv --euid=65535"
+  [ ! -O /proc/self/fd/1 ] && command eval '$unprivileged true' || unprivileged=
   # A cat that cannot write exits with 1 and drops what it has read, so a full disk does not block the task.
   until command eval '(become_copier)'; do
     case $? in 2 | 126 | 127) command eval 'sleep 1' ;; esac
@@ -45,7 +49,7 @@ supervise() {
 become_copier() {
   read_process self
   echo "$supervisor $process_id $process_start" 1<> "$record"
-  exec cat -u
+  exec $unprivileged cat -u
 }
 
 # Sets process_id, process_state and process_start of process $1. False if it has ended, or did not start at time $2.
@@ -72,7 +76,8 @@ is_copied() {
   read -r supervisor supervisor_start copier copier_start < "$run/$stream.copier" || return 0
   [ -n "$copier_start" ] || return 1
   if read_process "$copier" "$copier_start"; then
-    # The copier only sleeps when its pipe is empty.
+    case $process_stat in *"(setpriv) S"*) return 1 ;; esac
+    # Once it has started, the copier only sleeps when its pipe is empty.
     [ "$process_state" != S ] || return 0
     # The agent that paused it for a rotation has died or hangs.
     [ "$process_state" != T ] || [ "$polls" -lt 2000 ] || kill -s CONT "$copier"

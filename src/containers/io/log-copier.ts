@@ -83,7 +83,9 @@ export async function repairCopier(runDirectory: string, stream: LogStream): Pro
   if (isStopped(record.copier)) signalProcess(record.copier, "SIGCONT");
   if (!hasEnded(record)) return;
   const sandbox = join(runDirectory, "sandbox");
-  const { uid, gid } = await stat(sandbox);
+  const { uid, gid } = (await stat(sandbox).catch(unlessMissing)) ?? {};
+  // The run was removed meanwhile.
+  if (uid === undefined || gid === undefined) return;
   // If the task has replaced its log with something else, its output is discarded: the task must not block.
   await using log = await openOutput(sandbox, stream, { name: String(uid), uid, gid }).catch((error: unknown) => {
     if (error instanceof MesarchError) return undefined;

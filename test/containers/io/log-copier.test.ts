@@ -2,14 +2,14 @@ import test from "ava";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { chmod, readdir, readFile, writeFile } from "node:fs/promises";
+import { chmod, readdir, readFile, stat, unlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { systemClock } from "../../../src/async/clock.ts";
 import { SandboxLogs } from "../../../src/checkpoint/sandbox-logs.ts";
 import { isRunning, type ProcessIdentity, signalProcess } from "../../../src/containers/host/process-identity.ts";
 import { processTable } from "../../../src/containers/host/process-table.ts";
-import { pauseCopier, readRecord } from "../../../src/containers/io/log-copier.ts";
+import { pauseCopier, readRecord, repairCopier } from "../../../src/containers/io/log-copier.ts";
 import type { RunSpec } from "../../../src/ports/containers.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
@@ -55,7 +55,8 @@ for (const shell of SHELLS) {
   }
 
   test(`the exit is recorded only after all output is in the log, and then no copier remains, under ${shell}`, async (t) => {
-    await using host = await ProcessHost.make({ shell });
+    // A check of the logs would resume the copier.
+    await using host = await ProcessHost.make({ shell, logs: { bytes: 2 ** 30, kept: 1, checkMs: 3_600_000 } });
     await using containers = await host.open();
     const runs = new ObservedRuns(containers);
     const spec = host.shell(`echo ready; ${awaitFile("go")}; seq 1000`);
@@ -86,6 +87,40 @@ for (const shell of SHELLS) {
     t.is(await host.output(spec.runId), `ready\n${numbers(1000)}`);
   });
 }
+
+test.runIf(OtherUsers.possible)(
+  "the log of another user is written without root's exemption from quotas, and the task cannot signal the copier",
+  async (t) => {
+    await using host = await ProcessHost.make();
+    await chmod(host.directory, 0o755);
+    await using containers = await host.open();
+    const runs = new ObservedRuns(containers);
+    const spec = host.shell(`echo ready; ${awaitFile("go")}; kill -s STOP "$(cat copier)" || echo denied`, { user: "nobody" });
+    await containers.start(spec);
+    const { copier } = await copierOf(host, spec);
+    const status = await readFile(`/proc/${copier.pid}/status`, "utf8");
+    t.regex(status, /^Uid:\t0\t65535\t65535\t65535$/m);
+    t.regex(status, /^CapEff:\t0+$/m);
+    await writeFile(join(spec.sandbox, "copier"), String(copier.pid));
+    await createFile(spec, "go");
+    await runs.until(spec.runId, "exited");
+    t.is(await host.output(spec.runId), "ready\ndenied\n");
+  },
+);
+
+test("the copier of a run that is being removed is not repaired", async (t) => {
+  await using host = await ProcessHost.make();
+  await using containers = await host.open();
+  const spec = host.shell(`echo ready; ${awaitFile("go")}`);
+  await containers.start(spec);
+  const before = await copierOf(host, spec);
+  await createFile(spec, "go");
+  await eventually(() => !isRunning(before.supervisor) && !isRunning(before.copier), "the end of the copier");
+  const runDirectory = join(host.runs, spec.runId);
+  await unlink(join(runDirectory, "sandbox"));
+  await repairCopier(runDirectory, "stdout");
+  t.deepEqual(await readRecord(runDirectory, "stdout"), before);
+});
 
 test.runIf(OtherUsers.possible)("a task that changes its user can still open its streams", async (t) => {
   await using host = await ProcessHost.make();
@@ -173,6 +208,18 @@ test.runIf(SmallDisk.possible)("on a full disk a task neither blocks nor fails, 
   await writeFile(step("free"), "");
   t.is((await runs.until(spec.runId, "exited")).status, 0);
   t.true((await readFile(join(spec.sandbox, "stdout"), "utf8")).endsWith("last\n"));
+});
+
+test.runIf(SmallDisk.canBeExt4)("the output of another user's task does not take the blocks that are reserved for root", async (t) => {
+  await using disk = await SmallDisk.mount(16, "ext4");
+  await using host = await ProcessHost.make();
+  await using containers = await host.open();
+  const runs = new ObservedRuns(containers);
+  const spec = host.shell("head -c 20000000 /dev/zero", { user: "nobody", sandbox: join(disk.directory, "sandbox") });
+  await containers.start(spec);
+  t.is((await runs.until(spec.runId, "exited")).status, 0);
+  t.true((await stat(join(spec.sandbox, "stdout"))).size > 8_000_000);
+  await t.notThrowsAsync(writeFile(join(disk.directory, "journal"), Buffer.alloc(400_000, 1)));
 });
 
 test.serial("a continuous writer loses nothing in rotations, neither in the files nor for readers that follow it", async (t) => {
