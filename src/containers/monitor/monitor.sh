@@ -72,10 +72,17 @@ find_strays() {
   done
 }
 
+# Sets stat to the last line of the status of process $1; false if it is gone. Earlier lines are part of its name, which the task chooses.
+read_stat() {
+  stat=
+  while read -r line; do stat=$line; done < "/proc/$1/stat"
+  [ -n "$stat" ]
+}
+
 # Also adds the process to awaited if it is in the session of the task's first process.
 add_stray() {
   pid=$1
-  read -r stat < "/proc/$pid/stat" || return
+  read_stat "$pid" || return
   set -- ${stat##*) }
   [ "$4" != "$child" ] || awaited="$awaited $pid"
   [ "$pid" = "$child" ] || [ "$3" = "$child" ] || strays="$strays $pid"
@@ -112,7 +119,7 @@ set_grace() {
 await_session() {
   [ "$status" = 143 ] && [ -n "$grace" ] || return 0
   for pid in $awaited; do
-    while read -r stat < "/proc/$pid/stat"; do
+    while read_stat "$pid"; do
       set -- ${stat##*) }
       [ "$4" = "$child" ] && { [ "$1" != Z ] || [ "${18}" -gt 1 ]; } || break
       find_last kill

@@ -30,9 +30,11 @@ list_members() {
   for inner in "$1"/*/; do [ ! -d "$inner" ] || list_members "\${inner%/}"; done
 }
 
-# Sets session for process $1. False if it has exited.
+# Sets session for process $1. False if it has exited. A process can put line breaks into its name, so only the last line counts.
 is_running() {
-  read -r stat < "/proc/$1/stat" || return
+  stat=
+  while read -r line; do stat=$line; done < "/proc/$1/stat"
+  [ -n "$stat" ] || return
   set -- \${stat##*) }
   session=$4
   [ "$1" != Z ] || [ "\${18}" -gt 1 ]

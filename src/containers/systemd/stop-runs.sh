@@ -22,7 +22,11 @@ read_ledger() {
 
 # Whether the process $1, given as "pid start-time", is running and not a zombie.
 is_running() {
-  [ -n "$1" ] && read -r stat < "/proc/${1% *}/stat" || return 1
+  [ -n "$1" ] || return 1
+  # The name of a process can contain line breaks.
+  stat=
+  while read -r line; do stat=$line; done < "/proc/${1% *}/stat"
+  [ -n "$stat" ] || return 1
   set -- "${1#* }" ${stat##*) }
   [ "$2" != Z ] && [ "${21}" = "$1" ]
 }

@@ -54,6 +54,16 @@ for (const [kind, container] of Object.entries(KINDS)) {
     t.true((await rig.exited(spec)).killed);
   });
 
+  test.serial.runIf(Containers.possible)(`a server with a line break in its process name keeps its grace period in ${kind}`, async (t) => {
+    const rig = await ContainerRig.open(t);
+    const renamed = server().replace("echo ready", 'printf "a) *\\\\nb" > /proc/self/comm; echo ready');
+    const spec = await rig.start(`${renamed}; echo continued`, container);
+    await rig.printed(spec, "ready");
+    await rig.containers.kill(spec.runId, LONG_GRACE_MS);
+    t.like(await rig.exited(spec), { status: 143, killed: true });
+    t.is(await rig.host.output(spec.runId), "ready\ndrained\n");
+  });
+
   if (container === undefined) continue;
 
   test.serial.runIf(Containers.possible)(`a new agent stops the server gracefully after the monitor has died in ${kind}`, async (t) => {
