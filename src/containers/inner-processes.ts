@@ -14,12 +14,13 @@ import type { HostTools } from "./host/host-tools.ts";
 import { DEFAULT_PATH, joinGroupsPrefix, launcher, launchScript } from "./monitor/launch-script.ts";
 import { openLogPipe } from "./io/log-copier.ts";
 import { withAgentMarker } from "./left-commands.ts";
+import { readLedger } from "./monitor/ledger.ts";
 import { openOutput } from "./monitor/prepare-run.ts";
 import { findRuntimeFailure } from "./oci/launch-failure.ts";
 import type { ContainerRuntime } from "./oci/runtime.ts";
-import { runtimeFiles } from "./oci/runtime-files.ts";
+import { readFirstPid, runtimeFiles } from "./oci/runtime-files.ts";
 import { afterProgramEnds, killMembers } from "./oci/visitors.ts";
-import { identify, signalRemains, signalTree } from "./host/process-identity.ts";
+import { identify, isExiting, isRunning, signalRemains, signalTree } from "./host/process-identity.ts";
 
 export class InnerProcesses {
   readonly #tools: HostTools;
@@ -66,6 +67,8 @@ export class InnerProcesses {
     try {
       if (child.exitCode === null && child.signalCode === null) await once(child, "exit");
       either.signal.throwIfAborted();
+      // The end of a run is recorded only after its output is in the log. A failure until then is no finding about the task.
+      if (child.exitCode !== 0 && (await hasProgramEnded(join(this.#directory, runId)))) throw endedError(runId);
       const failure = inside !== undefined && child.exitCode !== 0 ? await findRuntimeFailure(files) : undefined;
       return { status: failure?.status ?? child.exitCode ?? undefined, signal: child.signalCode ?? undefined };
     } finally {
@@ -79,7 +82,7 @@ export class InnerProcesses {
   /** Ends what is under way beside a run that has ended, also by an earlier process of the agent. */
   end(runId: string): void {
     this.#groups?.killInner(runId);
-    this.#runs.get(runId)?.abort(new MesarchError("cancelled", `run ${runId} has ended`));
+    this.#runs.get(runId)?.abort(endedError(runId));
     this.#runs.delete(runId);
   }
 
@@ -114,6 +117,17 @@ export class InnerProcesses {
     this.#runs.set(runId, end);
     return end.signal;
   }
+}
+
+function endedError(runId: string): MesarchError {
+  return new MesarchError("cancelled", `run ${runId} has ended`);
+}
+
+async function hasProgramEnded(runDirectory: string): Promise<boolean> {
+  const first = await readFirstPid(runtimeFiles(runDirectory));
+  if (first !== undefined) return isExiting(first);
+  const { child } = (await readLedger(runDirectory)) ?? {};
+  return typeof child === "object" && !isRunning(child);
 }
 
 /** A container's command has no `account`. The runtime gives its output file to the container's user, so that user must own it already. */

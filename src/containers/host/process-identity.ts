@@ -32,6 +32,14 @@ export function identityOf(pid: number, { state, threads = "1", startTime }: Pro
   return { pid, startTime };
 }
 
+const PF_EXITING = 0x4;
+
+/** Whether the process has ended, or has begun to. The first process of a PID namespace kills the others before it becomes a zombie. */
+export function isExiting(pid: number): boolean {
+  const fields = processTable.fieldsOf(pid);
+  return identityOf(pid, fields) === undefined || ((Number(fields.flags) & PF_EXITING) !== 0 && Number(fields.threads) <= 1);
+}
+
 const suspended = new SuspendedTime();
 let ownStartMs: number | undefined;
 

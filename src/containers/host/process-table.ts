@@ -9,6 +9,8 @@ export interface ProcessFields {
   readonly session?: string | undefined;
   /** Device number; told on Linux only. */
   readonly terminal?: string | undefined;
+  /** The kernel's PF_* flags, on Linux only. */
+  readonly flags?: string | undefined;
   readonly threads?: string | undefined;
   /** One word, which tells a process from others that had its pid. */
   readonly startTime?: string | undefined;
@@ -35,7 +37,15 @@ const TICK_MS = 1000 / TICKS_PER_SECOND;
 export function parseFields(stat: string): ProcessFields {
   // The name, field 2, may hold spaces and parentheses; the fields after it do not.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return { state: fields[0], group: fields[2], session: fields[3], terminal: fields[4], threads: fields[17], startTime: fields[19] };
+  return {
+    state: fields[0],
+    group: fields[2],
+    session: fields[3],
+    terminal: fields[4],
+    flags: fields[6],
+    threads: fields[17],
+    startTime: fields[19],
+  };
 }
 
 const processFiles: ProcessTable = {

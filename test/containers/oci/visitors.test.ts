@@ -1,5 +1,8 @@
 /** Sessions, nested containers and checks end with their command. Needs root, control groups, runc and BusyBox. */
 import test from "ava";
+import { join } from "node:path";
+import { isRunning } from "../../../src/containers/host/process-identity.ts";
+import { pauseCopier } from "../../../src/containers/io/log-copier.ts";
 import type { RunSpec } from "../../../src/ports/containers.ts";
 import { eventually } from "../observed-runs.ts";
 import { ContainerRig, Containers, removeControlGroups } from "./container-rig.ts";
@@ -43,6 +46,23 @@ for (const [kind, isContainer] of Object.entries({ "a plain run": false, "a cont
       const check = { runId, sandbox, name: "check", environment: {}, command: { shell: true, value: `${background} exit 5` } } as const;
       t.is((await rig.containers.execute(check, new AbortController().signal)).status, 5);
     }
+  });
+
+  test.serial.runIf(Containers.possible)(`a check in ${kind} whose program has ended is cancelled, and does not fail`, async (t) => {
+    const rig = await ContainerRig.open(t);
+    const spec = await rig.start("echo ready; until [ -e finish ]; do sleep 0.05; done", isContainer ? { init: "optional" } : undefined);
+    const { runId, sandbox } = spec;
+    await rig.printed(spec, "ready");
+    const { child } = await rig.host.ledger(runId);
+    {
+      // The monitor does not record the exit meanwhile.
+      using _ = await pauseCopier(join(rig.host.runs, runId), "stdout");
+      await rig.host.finish(runId, 0);
+      await eventually(() => typeof child === "object" && !isRunning(child), "the end of the program");
+      const check = { runId, sandbox, name: "check", environment: {}, command: { shell: true, value: "exit 5" } } as const;
+      await t.throwsAsync(rig.containers.execute(check, new AbortController().signal), { code: "cancelled" });
+    }
+    t.is((await rig.exited(spec)).status, 0);
   });
 }
 
