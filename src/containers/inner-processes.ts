@@ -1,4 +1,4 @@
-/** Commands beside those of a run, such as its checks: they have its limits, and with each goes all that it started. */
+/** Runs auxiliary commands, such as checks, within a run's limits. When a command ends, all processes that it started are killed. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { type FileHandle, rm, stat } from "node:fs/promises";
@@ -27,10 +27,10 @@ export class InnerProcesses {
   readonly #groups: ControlGroups | undefined;
   readonly #runtime: ContainerRuntime | undefined;
   readonly #directory: string;
-  /** Fires when the run ends; of runs that had such a command. */
+  /** A controller for each run that has had such a command. It is aborted when the run ends. */
   readonly #runs = new Map<string, AbortController>();
 
-  /** @param directory that of the runs. */
+  /** @param directory contains the directories of the runs. */
   constructor(directory: string, tools: HostTools, groups: ControlGroups | undefined, runtime?: ContainerRuntime) {
     this.#directory = directory;
     this.#runtime = runtime;
@@ -38,22 +38,22 @@ export class InnerProcesses {
     this.#groups = groups;
   }
 
-  /** As the port says; system errors come as they are. */
+  /** Implements `InnerCommands.execute`. System errors are passed on unchanged. */
   async execute(inner: InnerCommand, signal: AbortSignal): Promise<InnerEnd> {
     const { runId, name } = inner;
-    using either = anySignal([signal, this.#endOf(runId)]);
+    using either = anySignal([signal, this.#endSignal(runId)]);
     const files = runtimeFiles(join(this.#directory, runId), `runtime-${name}`);
     const group = this.#groups?.forExec(runId, name);
-    // Whoever runs the container is told there: its image may have named somebody whom the task did not.
+    // Use the container's own user, because the image may specify a user that the task did not.
     const inside = await this.#runtime?.enter(runId, { ...inner, user: undefined, group, files });
     if (inside !== undefined) await Promise.all([files.pid, files.log].map((file) => rm(file, { force: true })));
-    // In a container it is the runtime that changes the user.
+    // In a container, the runtime switches the user.
     const account = inside === undefined ? await findRunAccount(inner, this.#tools.changeUser) : undefined;
     const environment = { ...loginEnvironment(account ?? ownLogin(), inner.sandbox), ...inner.environment };
     const command = inside === undefined ? withAgentMarker({ ...inner, environment }, this.#directory) : { command: inside, environment: {} };
     const script = launchScript(command, this.#tools);
     const child = await this.#start(inner, account, inside === undefined && needsNoNewPrivileges(inner.grant), either.signal);
-    // While it waits for its script it is there to be identified.
+    // The shell cannot exit before it has received its script, so it can still be identified.
     const leader = identify(child.pid!);
     child.stdin!.on("error", () => {}).end(script);
     const endGroup = (): void => this.#groups?.killCommand(runId, name);
@@ -79,14 +79,14 @@ export class InnerProcesses {
     }
   }
 
-  /** Ends what is under way beside a run that has ended, also by an earlier process of the agent. */
+  /** Kills the auxiliary commands of a run that has ended, including those started by an earlier agent process. */
   end(runId: string): void {
     this.#groups?.killInner(runId);
     this.#runs.get(runId)?.abort(endedError(runId));
     this.#runs.delete(runId);
   }
 
-  /** A shell that waits for its script. */
+  /** Spawns a shell that waits for its script on stdin. */
   async #start(
     { runId, name, sandbox, grant }: InnerCommand,
     account: Account | undefined,
@@ -94,15 +94,15 @@ export class InnerProcesses {
     signal: AbortSignal,
   ): Promise<ChildProcess> {
     const groups = (await this.#groups?.createInner(runId, name)) ?? [];
-    // What an earlier process of the agent left there.
+    // Kill any processes that an earlier agent process left in this group.
     this.#groups?.killCommand(runId, name);
-    // Whatever its task has put in the place of its log, it is checked.
+    // The command runs even if the task has replaced its log file with something else.
     const pipe = await openLogPipe(join(this.#directory, runId), "stderr");
     await using output = pipe ?? (await openLog(sandbox, account, grant !== undefined).catch(() => undefined));
     const log = output?.fd ?? "ignore";
     signal.throwIfAborted();
-    const [program, ...words] = [...joinGroupsPrefix(groups), ...launcher(account, this.#tools, true, noNewPrivileges)];
-    const child = spawn(program!, words, {
+    const [program, ...args] = [...joinGroupsPrefix(groups), ...launcher(account, this.#tools, true, noNewPrivileges)];
+    const child = spawn(program!, args, {
       cwd: sandbox,
       detached: true,
       env: { PATH: DEFAULT_PATH },
@@ -112,7 +112,7 @@ export class InnerProcesses {
     return child;
   }
 
-  #endOf(runId: string): AbortSignal {
+  #endSignal(runId: string): AbortSignal {
     const end = this.#runs.get(runId) ?? new AbortController();
     this.#runs.set(runId, end);
     return end.signal;

@@ -1,35 +1,35 @@
-/** What a host tells of its processes: Linux in files, whose reads never wait for a disk; others by ps(1). */
+/** Reads the host's process table: on Linux from /proc, whose reads never block on a disk, and elsewhere with ps(1). */
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 
-/** As text; nothing of a process that is not there. */
+/** The unparsed fields of a process. All are absent if the process does not exist. */
 export interface ProcessFields {
   readonly state?: string | undefined;
   readonly group?: string | undefined;
   readonly session?: string | undefined;
-  /** Device number; told on Linux only. */
+  /** The device number. Available only on Linux. */
   readonly terminal?: string | undefined;
   /** The kernel's PF_* flags, on Linux only. */
   readonly flags?: string | undefined;
   readonly threads?: string | undefined;
-  /** One word, which tells a process from others that had its pid. */
+  /** A token without spaces that distinguishes the process from others that had the same pid. */
   readonly startTime?: string | undefined;
 }
 
 interface ProcessTable {
-  /** Name of the time since the host started. */
+  /** Returns an id that changes with every boot. */
   bootId(): string;
   fieldsOf(pid: number): ProcessFields;
-  /** Empty for a process that is not there. */
+  /** Returns an empty list if the process does not exist. */
   childrenOf(pid: number): number[];
-  /** Whether any process is of the session and group `id`. */
+  /** Whether any process belongs to the session and process group `id`. */
   hasMember(id: string): boolean;
-  /** Milliseconds to a start time from a moment that is the same for all. */
+  /** Converts a start time to milliseconds since an origin that is the same for all processes. */
   startMs(startTime: string): number;
 }
 
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
-/** The kernel's unit for times of processes, the same on every Linux. */
+/** The kernel's unit for process times (USER_HZ), the same on every Linux. */
 export const TICKS_PER_SECOND = 100;
 const TICK_MS = 1000 / TICKS_PER_SECOND;
 
@@ -81,22 +81,22 @@ function childrenOfThread(pid: number, thread: string): number[] {
   }
 }
 
-/** macOS and FreeBSD have a random name. Others have a first process; where it is hidden, the starts of processes have to do. */
+/** macOS and FreeBSD have a random boot id. Others use the start time of pid 1. If that is hidden, process start times must suffice. */
 const BOOT = "sysctl -n kern.bootsessionuuid || sysctl -n kern.boot_id || ps -o lstart= -p 1 || echo unknown";
-/** How ps(1) is to tell times, wherever the host is. */
+/** The environment that makes ps(1) print times independently of the host's locale and time zone. */
 export const PS_ENVIRONMENT = { LC_ALL: "C", TZ: "UTC0" };
-/** For so long a list tells who bears a pid: no system gives it to another process that soon. */
+/** How long a cached process list is valid. No system reuses a pid that quickly. */
 const FRESH_MS = 1_000;
 
-/** By ps(1), which costs milliseconds: one list is for all who ask at that time. */
+/** Uses ps(1). A call takes milliseconds, so its result is cached briefly. */
 class ProcessList implements ProcessTable {
   #boot: string | undefined;
   #listed = new Map<number, ProcessFields & { readonly parent: number }>();
   #listedAt = -Infinity;
 
-  /** Kept, as some kernels tell all starts anew when the clock is set. */
+  /** Cached, because some kernels shift all start times when the clock is set. */
   bootId(): string {
-    return (this.#boot ??= wordsOf("/bin/sh", "-c", BOOT).flat().join("_"));
+    return (this.#boot ??= outputFields("/bin/sh", "-c", BOOT).flat().join("_"));
   }
 
   fieldsOf(pid: number): ProcessFields {
@@ -109,7 +109,7 @@ class ProcessList implements ProcessTable {
     return [...this.#list()].flatMap(([child, { parent }]) => (parent === pid ? [child] : []));
   }
 
-  /** Sessions are not told everywhere, nor as numbers. */
+  /** Checks only the process group, because not every ps reports sessions as numbers, or at all. */
   hasMember(id: string): boolean {
     return [...this.#list().values()].some(({ group }) => group === id);
   }
@@ -119,7 +119,7 @@ class ProcessList implements ProcessTable {
   }
 
   #list(): ReadonlyMap<number, ProcessFields & { readonly parent: number }> {
-    const lines = wordsOf("ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid=", "-o", "stat=", "-o", "lstart=");
+    const lines = outputFields("ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid=", "-o", "stat=", "-o", "lstart=");
     this.#listed = new Map(
       lines.map(([pid, parent, group, state, ...start]) => [
         Number(pid),
@@ -131,8 +131,8 @@ class ProcessList implements ProcessTable {
   }
 }
 
-/** Of each line that a program writes. Throws where it fails: a process that cannot be seen now is not gone. */
-function wordsOf(program: string, ...options: string[]): string[][] {
+/** Runs a program and splits each output line into fields. Throws if it fails, so that processes are not mistaken for gone. */
+function outputFields(program: string, ...options: string[]): string[][] {
   const text = execFileSync(program, options, {
     encoding: "latin1",
     stdio: ["ignore", "pipe", "ignore"],
@@ -142,7 +142,7 @@ function wordsOf(program: string, ...options: string[]): string[][] {
   return text.split("\n").flatMap((line) => (line.trim() === "" ? [] : [line.trim().split(/\s+/)]));
 }
 
-/** Whether any process has this pid, be it a zombie. */
+/** Whether a process with this pid exists, including a zombie. */
 export function exists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
@@ -151,6 +151,6 @@ export function exists(pid: number): boolean {
   }
 }
 
-/** Whether this host is a Linux with its /proc. */
+/** Whether this host runs Linux with /proc mounted. */
 export const hasProcfs = existsSync(BOOT_ID);
 export const processTable = hasProcfs ? processFiles : new ProcessList();
