@@ -15,7 +15,7 @@ export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/core/master/state/newcomers.ts": ["whyNoRoom"],
   "src/core/master/state/set-back.ts": ["isShown"],
   "src/core/views/records.ts": ["agentJwtWarning"],
-  "src/etcd/expiry.ts": ["expiryDoubts"],
+  "src/etcd/expiry.ts": ["expiryWarnings"],
   "src/etcd/membership.ts": ["doubtsOf"],
   "src/master/reporting/master-report.ts": ["#outage"],
   "src/master/election/watchtower.ts": ["doubts"],

@@ -7,9 +7,9 @@ import { AgentWorld } from "../core/agent/agent-world.ts";
 
 const MEBIBYTE = 1024n * 1024n;
 const mem = (value) => [{ name: "mem", scalar: { value } }];
-const task = (standing, requested, limit) => {
+const task = (category, requested, limit) => {
   const limits = limit === undefined ? {} : { mem: { value: limit } };
-  return { standing, info: { resources: mem(requested), limits } };
+  return { category, info: { resources: mem(requested), limits } };
 };
 
 test("an executor's limit includes its own resources and the limits of its active tasks", async (t) => {

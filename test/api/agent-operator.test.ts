@@ -5,7 +5,7 @@ import type { ContainerStatus } from "../../src/wire/gen/mesos/v1/mesos.ts";
 
 test("Mesos 13.2: GET_CONTAINERS lists the containers of a group's tasks when show_nested is set", async (t) => {
   const statusOf = (value: string): ContainerStatus => ({ containerId: { value, parent: { value: "pod" } }, networkInfos: [], executorPid: 7 });
-  const task = (value: string): object => ({ standing: "launched", task: { statuses: [{ containerStatus: statusOf(value) }], resources: [] } });
+  const task = (value: string): object => ({ category: "launched", task: { statuses: [{ containerStatus: statusOf(value) }], resources: [] } });
   const pod = { isAlive: true, framework: {}, info: {}, containerId: "pod", containerStatus: statusOf("b"), tasks: ["a", "b"].map(task) };
   const facts = { containers: () => [pod as unknown as ExecutorOnAgent], usage: async () => new Map() } as unknown as AgentFacts;
   const listContainers = async (showNested: boolean, info = {}): Promise<unknown> => {

@@ -21,9 +21,10 @@ interface Chunk {
 export async function* followOutput(path: string, isRunning: () => Promise<boolean>, signal: AbortSignal): AsyncGenerator<RunOutput, void> {
   // Before the first await: the client may send input as soon as it is attached, and expects the response to that.
   const { size } = lstatSync(path);
+  // In the same step, so that no rotation can move the start past output that follows the request.
+  let position = await inTurn(async () => (await movedParts(path)).end + size);
   await using log = await openOwn(path);
   if (log === undefined) return;
-  let position = await inTurn(async () => (await movedParts(path)).end + size);
   const next = async (): Promise<Uint8Array> => {
     const chunk = await inTurn(() => readAt(path, log, position));
     position = chunk.end;
