@@ -126,9 +126,9 @@ export class AgentHost {
       (agent) => {
         if (!process.alive) return;
         this.#agent = agent;
-        const isWanted = (runId: string): boolean =>
+        const hasPendingEvents = (runId: string): boolean =>
           [...(agent.state.runs.get(runId)?.members.values() ?? [])].some(({ ended, given, killGraceMs }) => !ended && (given === false || killGraceMs !== undefined));
-        this.host.door = { process, sessions: agent.executors, hasPendingEvents: isWanted };
+        this.host.door = { process, sessions: agent.executors, hasPendingEvents };
         process.onDeath(() => (this.host.door = undefined));
         agent.done.then(
           () => process.alive && this.#ended(agent),

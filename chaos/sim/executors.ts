@@ -79,7 +79,7 @@ export class SimExecutor {
   #avoidedUntil = 0;
 
   constructor(world: ExecutorWorld) {
-    const { chance, disconnectChance: moods, mayFail } = world;
+    const { chance, disconnectChance, mayFail } = world;
     this.#world = world;
     const has = (fault: keyof typeof FAULTS): boolean => chance.happens(FAULTS[fault]) && mayFail;
     const [dies, neverSubscribes] = [has("dies"), has("mute")];
@@ -88,7 +88,7 @@ export class SimExecutor {
     this.#exitsWhenIdle = chance.happens(EXITS_WHEN_IDLE);
     if (dies) this.#after(chance.between(0, 2) * LIFE_MS, () => this.#exit(FAILED));
     if (!neverSubscribes) this.#after(chance.tailed(BEGIN_MS), () => this.#subscribe());
-    if (moods.happens(DISCONNECTS) && mayFail) this.#after(moods.between(0, 0.5) * LIFE_MS, () => this.#disconnect());
+    if (disconnectChance.happens(DISCONNECTS) && mayFail) this.#after(disconnectChance.between(0, 0.5) * LIFE_MS, () => this.#disconnect());
   }
 
   /** The ids of the running tasks. */
@@ -154,9 +154,9 @@ export class SimExecutor {
   }
 
   /** The executor reconnects when it has an update or the agent has an event for it. Otherwise it would be killed with all of its tasks. */
-  #avoids({ process, hasPendingEvents: isWanted }: ExecutorEndpoint): boolean {
+  #avoids({ process, hasPendingEvents }: ExecutorEndpoint): boolean {
     const { run, time } = this.#world;
-    return process === this.#avoided && time.now < this.#avoidedUntil && this.#updates.size === 0 && !isWanted(run);
+    return process === this.#avoided && time.now < this.#avoidedUntil && this.#updates.size === 0 && !hasPendingEvents(run);
   }
 
   #subscribeLater(): void {

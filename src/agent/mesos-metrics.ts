@@ -66,7 +66,7 @@ export interface AgentMetricSources {
 }
 
 export function agentMetrics({ state, executors, counts, host, sandboxKeepMs, fetches, activity }: AgentMetricSources): Map<string, number> {
-  const present = executors.filter(({ isCompleted: isOver }) => !isOver);
+  const present = executors.filter(({ isCompleted }) => !isCompleted);
   const tasks = present.flatMap((executor) => executor.tasks.map(({ task }) => task.state));
   const countInState = (wanted: TaskState): number => tasks.filter((each) => each === wanted).length;
   // A task in a group has its own run, which does not count as an executor.

@@ -208,7 +208,7 @@ export class MesosReport implements AgentFacts {
   /** The combined limits of an executor and its tasks. An infinite limit is capped at the agent's total. */
   #limitsOf({ resources, tasks }: ExecutorOnAgent): Partial<ResourceStatistics> {
     const { settings } = this.#options.state;
-    const active = tasks.filter(({ category: standing }) => standing === "queued" || standing === "launched");
+    const active = tasks.filter(({ category }) => category === "queued" || category === "launched");
     const requested = (name: string): number => amountOf(resources, name);
     const excess = (name: string): number =>
       active.reduce((sum, { info }) => {

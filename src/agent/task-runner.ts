@@ -70,13 +70,13 @@ export class TaskRunner {
    *
    * @param beforeSpawn writes what the process expects in its sandbox. Never rejects.
    */
-  start(runId: string, spec: RunSpec, wish: ContainerRequest, beforeSpawn?: () => Promise<void>): void {
+  start(runId: string, spec: RunSpec, containerRequest: ContainerRequest, beforeSpawn?: () => Promise<void>): void {
     const cancellation = new AbortController();
     this.#preparations.set(runId, cancellation);
     this.#enqueue(runId, async () => {
       using either = anySignal([cancellation.signal, this.#options.signal]);
       try {
-        const result = await runSteps(this.#steps, { spec, containerRequest: wish }, either.signal);
+        const result = await runSteps(this.#steps, { spec, containerRequest }, either.signal);
         if (result.kind === "failed") this.#options.deliver(result.failure);
         if (result.kind === "ready") await this.#spawn(result.preparation, either.signal, beforeSpawn);
       } finally {

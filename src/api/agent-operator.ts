@@ -142,7 +142,7 @@ export class AgentOperator {
 
 function tasks(executors: readonly ExecutorOnAgent[]): Tasks {
   const all = executors.flatMap((executor) => executor.tasks);
-  const inCategory = (wanted: TaskCategory): Task[] => all.flatMap(({ category: standing, task }) => (standing === wanted ? [task] : []));
+  const inCategory = (wanted: TaskCategory): Task[] => all.flatMap(({ category, task }) => (category === wanted ? [task] : []));
   return {
     pendingTasks: [],
     queuedTasks: inCategory("queued"),
@@ -209,7 +209,7 @@ function groupContainers(executor: ExecutorOnAgent): ExecutorOnAgent[] {
 
 /** Splits executors into active and completed ones. */
 function partitionByCompletion(executors: readonly ExecutorOnAgent[]): readonly [ExecutorOnAgent[], ExecutorOnAgent[]] {
-  return [executors.filter(({ isCompleted: isOver }) => !isOver), executors.filter(({ isCompleted: isOver }) => isOver)];
+  return [executors.filter(({ isCompleted }) => !isCompleted), executors.filter(({ isCompleted }) => isCompleted)];
 }
 
 export interface FrameworkOnAgent {

@@ -187,10 +187,10 @@ export class SandboxFetcher implements Fetcher {
       if (!signal.aborted && error instanceof MesarchError) return { transfer: parseTransfer(""), error };
       throw error;
     }
-    const { status, stderr: complaint } = outcome;
+    const { status, stderr } = outcome;
     const transfer = parseTransfer(outcome.report);
     if (status === 0) return { transfer, error: undefined };
-    const lines = complaint.split("\n").map((line) => printable(line).trim());
+    const lines = stderr.split("\n").map((line) => printable(line).trim());
     const why = lines
       .filter((line) => line !== "")
       .slice(0, MAX_LINES)

@@ -12,22 +12,22 @@ export interface PortRequest {
 
 /** Opens the server and, unless the port is fixed, falls back to a free port, so that several daemons can share a host by default. */
 export async function openOnPort(
-  { listen, isPortFixed, previousPort: before = listen.port }: PortRequest,
+  { listen, isPortFixed, previousPort: previousPort = listen.port }: PortRequest,
   open: (listen: HostPort) => Promise<HttpServer>,
   log: Logger,
 ): Promise<HttpServer> {
   if (isPortFixed) return open(listen);
-  for (const port of new Set([before, listen.port])) {
+  for (const port of new Set([previousPort, listen.port])) {
     try {
       const server = await open({ ...listen, port });
-      if (port !== before) warnPortChanged(log, before, port);
+      if (port !== previousPort) warnPortChanged(log, previousPort, port);
       return server;
     } catch (error) {
       if ((error as { readonly cause?: NodeJS.ErrnoException }).cause?.code !== "EADDRINUSE") throw error;
     }
   }
   const server = await open({ ...listen, port: 0 });
-  warnPortChanged(log, before, server.port);
+  warnPortChanged(log, previousPort, server.port);
   return server;
 }
 

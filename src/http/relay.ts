@@ -71,17 +71,17 @@ export class Relay {
 
   /** `withCertificate` presents this master's certificate, which makes the leader trust the caller header. */
   async #connectToLeader(host: string, port: number, withCertificate: boolean): Promise<Socket> {
-    const { toMaster, allowsPlaintext: isPlainEnough = true } = this.#options;
+    const { toMaster, allowsPlaintext: allowsPlaintext = true } = this.#options;
     const tls = toMaster?.(withCertificate);
     if (tls === undefined) {
-      if (!isPlainEnough) throw new HttpError(503, "This master has no certificate yet; try again");
+      if (!allowsPlaintext) throw new HttpError(503, "This master has no certificate yet; try again");
       return openSocket(host, port);
     }
     try {
       return await openSocket(host, port, tls);
     } catch (error) {
       // Fall back only if the leader responded with something other than TLS.
-      if (!isPlainEnough || !/^(EPROTO|ERR_SSL_)/.test(String((error as HttpError).cause))) throw error;
+      if (!allowsPlaintext || !/^(EPROTO|ERR_SSL_)/.test(String((error as HttpError).cause))) throw error;
       return openSocket(host, port);
     }
   }

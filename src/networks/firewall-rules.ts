@@ -80,8 +80,8 @@ export async function restoreMasquerading(runId: string, attachment: Attachment,
   for (const [at, address] of addresses.entries()) {
     const multicast = address.includes(":") ? "ff00::/8" : "224.0.0.0/4";
     const args = [programFor(address), chain, prefixes[at]!, address, multicast, comment];
-    const { status, stderr: complaint } = await runExclusively(runOptions, "sh", "-c", MASQUERADE, "sh", ...args);
-    if (status !== 0) throw new MesarchError("unavailable", `cannot masquerade ${address}: ${printable(complaint.trim())}`);
+    const { status, stderr } = await runExclusively(runOptions, "sh", "-c", MASQUERADE, "sh", ...args);
+    if (status !== 0) throw new MesarchError("unavailable", `cannot masquerade ${address}: ${printable(stderr.trim())}`);
   }
 }
 

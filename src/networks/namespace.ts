@@ -19,9 +19,9 @@ export async function makeNamespace(path: string, runOptions: ExclusiveRunOption
     throw new MesarchError("refused", "container networks require the agent to run as root", { remedy: "Use the host's network." });
   }
   await writeFile(path, "");
-  const { status, stderr: complaint } = await runExclusively(runOptions, "unshare", `--net=${path}`, "sh", "-c", PREPARE);
+  const { status, stderr } = await runExclusively(runOptions, "unshare", `--net=${path}`, "sh", "-c", PREPARE);
   if (status === 0) return;
-  throw new MesarchError("unavailable", `a network namespace cannot be created: ${printable(complaint.trim())}`, {
+  throw new MesarchError("unavailable", `a network namespace cannot be created: ${printable(stderr.trim())}`, {
     remedy:
       "Install util-linux (unshare) and iproute2 (ip) on the agent's host. If the agent runs in a container, it also needs the capabilities SYS_ADMIN and NET_ADMIN.",
   });
@@ -33,7 +33,7 @@ export async function isNamespace(path: string): Promise<boolean> {
 
 /** Unmounts the namespace. It continues to exist until its last process exits. */
 export async function releaseNamespace(path: string, runOptions: ExclusiveRunOptions): Promise<void> {
-  const { stderr: complaint } = await runExclusively(runOptions, "umount", "--lazy", path);
+  const { stderr } = await runExclusively(runOptions, "umount", "--lazy", path);
   if (!(await isNamespace(path))) return;
-  throw new MesarchError("unavailable", `the network namespace ${path} cannot be unmounted: ${printable(complaint.trim())}`);
+  throw new MesarchError("unavailable", `the network namespace ${path} cannot be unmounted: ${printable(stderr.trim())}`);
 }

@@ -129,13 +129,13 @@ export class HostNetworks implements Networks {
     return planned;
   }
 
-  async #find(name: string, { networks, errors: troubles }: Configurations): Promise<NetworkConfiguration> {
+  async #find(name: string, { networks, errors }: Configurations): Promise<NetworkConfiguration> {
     const network = networks.get(name);
     if (network !== undefined) return network;
     if (name === BRIDGE) return bridgeNetwork();
     const known = [...new Set([...networks.keys(), BRIDGE])].map(quoted).join(", ");
     const where = this.#configurations ?? "a directory set with --network-cni-config-dir";
-    throw new MesarchError("invalid", [`this agent has no network ${quoted(name)}; available networks: ${known}`, ...troubles].join("; "), {
+    throw new MesarchError("invalid", [`this agent has no network ${quoted(name)}; available networks: ${known}`, ...errors].join("; "), {
       remedy: `Configure it in ${where}, on every agent that needs it.`,
     });
   }

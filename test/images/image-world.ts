@@ -150,13 +150,13 @@ export class ImageWorld implements AsyncDisposable {
 
   private constructor(directory: string, options: Partial<ImagesOptions>) {
     this.directory = directory;
-    const onProblem = (error: unknown): unknown => this.problems.push(error);
+    const onPruneError = (error: unknown): unknown => this.problems.push(error);
     this.options = {
       directory: join(directory, "containerd"),
       hostSocket: join(directory, "none"),
       stallMs: 10_000,
       freeShare: 0,
-      onPruneError: onProblem,
+      onPruneError,
       ...options,
     };
     this.images = openImages(this.options);

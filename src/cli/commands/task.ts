@@ -153,9 +153,9 @@ the command's. The command is terminated when the task, the task's agent or this
         if (first !== "--" && first.startsWith("-")) {
           throw new UsageError(`"${first}" would be run as the command: put options of mesarch before the task's id`);
         }
-        const words = first === "--" ? given.slice(1) : given;
-        if (isBlank(words)) throw new UsageError("the command is empty (was a variable not set?)");
-        throw new Exit(await execIn(await locateTask(operator, id), (address) => operator.containersAt(address), { argv: words, interactive, tty }, io));
+        const argv = first === "--" ? given.slice(1) : given;
+        if (isBlank(argv)) throw new UsageError("the command is empty (was a variable not set?)");
+        throw new Exit(await execIn(await locateTask(operator, id), (address) => operator.containersAt(address), { argv, interactive, tty }, io));
       }),
     );
 

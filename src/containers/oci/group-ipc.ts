@@ -43,6 +43,6 @@ export class MountedGroupIpc implements GroupIpc {
 }
 
 async function runScript(action: string, script: string, group: string, ...more: readonly string[]): Promise<void> {
-  const { status, stderr: complaint } = await runExclusively({ lock: group, limitMs: LIMIT_MS }, "sh", "-c", script, "sh", group, ...more);
-  if (status !== 0) throw new MesarchError("unavailable", `the shared memory of the task group cannot be ${action}: ${printable(complaint.trim())}`);
+  const { status, stderr } = await runExclusively({ lock: group, limitMs: LIMIT_MS }, "sh", "-c", script, "sh", group, ...more);
+  if (status !== 0) throw new MesarchError("unavailable", `the shared memory of the task group cannot be ${action}: ${printable(stderr.trim())}`);
 }

@@ -33,12 +33,12 @@ export class MesosLeaders {
     let leads = false;
     for (;;) {
       // A master checks its leadership before it validates a request, so only the leader rejects this GET with 405.
-      const { status, text, redirectAddress: elsewhere } = await get("/api/v1/scheduler");
+      const { status, text, redirectAddress } = await get("/api/v1/scheduler");
       if (status !== 405 && status !== 307 && status !== 503) throw httpRefusal(status, text, address) ?? new Error(`${status}: ${text}`);
       if (status === 405 && !leads) leadership = this.#begin((await get("/redirect")).redirectAddress ?? address);
       leads = status === 405;
       const own = { master: leadership?.name ?? address, epoch: leadership?.epoch };
-      const masters = elsewhere === undefined ? [] : [{ name: elsewhere, address: elsewhere }];
+      const masters = redirectAddress === undefined ? [] : [{ name: redirectAddress, address: redirectAddress }];
       onView({ clusterId: "", ...own, leading: leads, leader: leads ? own.master : "", leaderAddress: leads ? address : "", masters });
       await delay(POLL_INTERVAL_MS, signal);
     }

@@ -131,11 +131,11 @@ export class HttpSchedulerStream implements SchedulerStream {
   }
 
   /** Handles a SUBSCRIBE that was redirected or rejected. */
-  #refused({ status, text, redirectAddress: elsewhere }: HttpResponse): void {
+  #refused({ status, text, redirectAddress }: HttpResponse): void {
     if (this.#closed.signal.aborted) return;
     // Mesos answers 404 as it starts.
     if (status === 307 || status === 404 || status === 503) {
-      this.#handlers.onItem({ item: { $case: "notLeading", value: { leaderAddress: elsewhere ?? "" } } });
+      this.#handlers.onItem({ item: { $case: "notLeading", value: { leaderAddress: redirectAddress ?? "" } } });
     } else if (status < 500 && status !== 401) this.#event({ type: Event_Type.ERROR, error: { message: text } });
     // A 401 may be temporary: this master may soon know the credentials, or the next leader may.
     const refusal = status === 401 ? httpRefusal(status, text, this.#address) : undefined;

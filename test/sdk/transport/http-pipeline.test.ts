@@ -43,7 +43,7 @@ test("all requests are sent before any response, and responses are matched in or
     "HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\nX: 1\r\n\r\nHTTP/1.1 400 Bad Request\r\nContent-Length: 3\r\n\r\nbad" +
     "HTTP/1.1 503 Service Unavailable\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nlate\r\n1\r\nr\r\n0\r\n\r\nHTTP/1.1 307 Temporary Redirect\r\nLocation: //h:1/d\r\n\r\n";
   for (const letter of text) socket.write(letter);
-  const results = (await responses).map(({ status, text: body, redirectAddress: elsewhere }) => [status, body, elsewhere]);
+  const results = (await responses).map(({ status, text: body, redirectAddress }) => [status, body, redirectAddress]);
   t.deepEqual(results, [
     [202, "202 Accepted", undefined],
     [400, "bad", undefined],
