@@ -1,7 +1,7 @@
 /** One run: quiet, faults by the seed, healing, rest, last readings. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Wants } from "./actors/player.ts";
-import { LAUNCH_MODES } from "./actors/ways.ts";
+import { LAUNCH_MODES } from "./actors/launch-modes.ts";
 import { IMPATIENT, pacesOf } from "./expectations.ts";
 import { findFakeTime } from "./host/tools.ts";
 import { monotonicMs } from "./monotonic.ts";

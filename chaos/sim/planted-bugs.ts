@@ -315,7 +315,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "offer constraints are not looked at",
     inRotation: true,
-    file: "src/core/allocator/wishes.ts",
+    file: "src/core/allocator/offer-requirements.ts",
     find: "(constraints?.admits(facts) ?? true)",
     replace: "(constraints?.admits(facts) || true)",
     breaks: ["complaints"],

@@ -6,7 +6,7 @@ import { authentication } from "../../src/identity/authentication.ts";
 import { Authority } from "../../src/identity/authority.ts";
 import { makeRequest } from "../../src/identity/certificates.ts";
 import { saveIdentity } from "../../src/identity/identity-file.ts";
-import { StoredIdentity } from "../../src/identity/kept-identity.ts";
+import { StoredIdentity } from "../../src/identity/stored-identity.ts";
 import type { Grant } from "../../src/model/caller.ts";
 
 const grants = {

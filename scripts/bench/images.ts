@@ -14,7 +14,7 @@ import type { RunSpec } from "../../src/ports/containers.ts";
 import { CommandInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { spread, summarize } from "./samples.ts";
-import { StartPipe } from "./words.ts";
+import { StartPipe } from "./start-pipe.ts";
 
 const run = promisify(execFile);
 const ROUNDS = 20;

@@ -8,7 +8,7 @@ import { AGENTS, BenchCluster } from "./cluster.ts";
 import { kindsOf, PER_GROUP, type Kind } from "./kinds-of-tasks.ts";
 import { descendants, processorSecondsOfAll, residentMb } from "./processes.ts";
 import { round, spread, summarize, type Summary } from "./samples.ts";
-import { helperProcessesMb } from "./serving.ts";
+import { helperProcessesMb } from "./helper-processes.ts";
 
 const ROUNDS = 50;
 /** The number of tasks that one call launches in the throughput measurement. */

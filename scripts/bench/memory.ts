@@ -7,7 +7,7 @@ import { LoadFramework } from "./load-framework.ts";
 import { Prober } from "./prober.ts";
 import { commandLine, descendants, residentMb } from "./processes.ts";
 import { round } from "./samples.ts";
-import { helperProcessesMb } from "./serving.ts";
+import { helperProcessesMb } from "./helper-processes.ts";
 import { Simulated } from "./simulated.ts";
 
 const GOAL_MASTER_MB = 500;

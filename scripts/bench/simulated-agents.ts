@@ -19,7 +19,7 @@ import type { Output } from "../../src/core/agent/output.ts";
 import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
 import { Deadlines } from "../../src/core/deadlines.ts";
 import { identityCredentials } from "../../src/identity/channel-credentials.ts";
-import { StoredIdentity } from "../../src/identity/kept-identity.ts";
+import { StoredIdentity } from "../../src/identity/stored-identity.ts";
 import { GrpcMasterDialer } from "../../src/grpc/agent-link.ts";
 import { Resources } from "../../src/model/resources/resources.ts";
 import type { RunState } from "../../src/ports/containers.ts";

@@ -9,7 +9,7 @@ import { ProcessContainers } from "../../src/containers/process-containers.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { processorSecondsOfAll } from "./processes.ts";
 import { spread, summarize } from "./samples.ts";
-import { StartPipe } from "./words.ts";
+import { StartPipe } from "./start-pipe.ts";
 
 const ROUNDS = 200;
 const GOAL_LATENCY_RATIO = 5;

@@ -4,7 +4,7 @@
  */
 import { ExecutorSessions } from "../api/executor-sessions.ts";
 import type { Clock } from "../async/clock.ts";
-import { retryWithBackoff } from "../async/insist.ts";
+import { retryWithBackoff } from "../async/retry-with-backoff.ts";
 import { Mailbox } from "../async/mailbox.ts";
 import { type Component, Scope } from "../async/scope.ts";
 import { Timer } from "../async/timer.ts";
@@ -28,7 +28,7 @@ import type { Sandboxes } from "../ports/sandboxes.ts";
 import type { AgentMessage } from "../wire/gen/mesarch/v1/agents.ts";
 import type { TaskAccepted } from "../wire/gen/mesarch/v1/checkpoint.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
-import { runLogFields } from "./about-run.ts";
+import { runLogFields } from "./run-log-fields.ts";
 import { Durability } from "./durability.ts";
 import { MasterLinks } from "./links.ts";
 import { MesosReport, type AgentProcessInfo } from "./mesos-report.ts";
@@ -42,7 +42,7 @@ import { type ContainerRequest, Provisioner } from "./provisioner.ts";
 import { sharedGroupOf, sharedLimitsOf } from "./shared-limits.ts";
 import { endWithoutProcess, taskContainerOf } from "./task-container.ts";
 import { TaskRunner } from "./task-runner.ts";
-import { observeTaskUsage } from "./task-use.ts";
+import { observeTaskUsage } from "./task-usage.ts";
 import { exporterVariables, telemetryEnvironment } from "./telemetry-environment.ts";
 
 /** What an agent works with; the owner disposes of it after the agent. */

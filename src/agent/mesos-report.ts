@@ -17,7 +17,7 @@ import { Verbosity } from "../telemetry/logs/verbosity.ts";
 import type { AgentInfo, Metric, Resource, ResourceStatistics, VersionInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { EndedTasks } from "./ended-tasks.ts";
 import { agentMetrics, type FetchReport, type HostActivity, UpdateCounts } from "./mesos-metrics.ts";
-import { PodUsage } from "./pod-use.ts";
+import { PodUsage } from "./pod-usage.ts";
 import { ownerBehind } from "./run-spec.ts";
 import type { SandboxNames, SandboxPaths } from "./sandbox-paths.ts";
 

@@ -3,7 +3,7 @@ import type { Clock } from "../async/clock.ts";
 import type { Input } from "../core/agent/input.ts";
 import { unallocatedPorts } from "../core/agent/ports.ts";
 import type { AgentState } from "../core/agent/state.ts";
-import { runLogFields } from "./about-run.ts";
+import { runLogFields } from "./run-log-fields.ts";
 import type { Containers } from "../ports/containers.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 

@@ -4,8 +4,8 @@
  */
 import { anySignal, delay } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
-import { retryWithBackoff } from "../async/insist.ts";
-import { Semaphore } from "../async/places.ts";
+import { retryWithBackoff } from "../async/retry-with-backoff.ts";
+import { Semaphore } from "../async/semaphore.ts";
 import { toMesarchError } from "../base/errors.ts";
 import type { Random } from "../base/random.ts";
 import type { Input } from "../core/agent/input.ts";

@@ -5,7 +5,7 @@ import { type ErrorCode, errorTable, MesarchError, toMesarchError } from "../bas
 import { containerCall, type ContainerCall } from "../core/validation/container-call.ts";
 import { containerName } from "../model/container-ids.ts";
 import type { ContainerInput, ContainerLaunchRequest, LaunchedContainers } from "../ports/launched-containers.ts";
-import type { RunOutput } from "../ports/open-runs.ts";
+import type { RunOutput } from "../ports/interactive-runs.ts";
 import {
   type Call,
   Call_AttachContainerInput_Type as InputType,

@@ -4,8 +4,8 @@ import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import type { Token } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
-import type { ClusterQuery, Row } from "../core/views/mesos/questions.ts";
-import { canView } from "../core/views/sight.ts";
+import type { ClusterQuery, Row } from "../core/views/mesos/queries.ts";
+import { canView } from "../core/views/view-filter.ts";
 import { operatorCallError } from "../core/validation/operator-call.ts";
 import { type Caller, type EdgeCaller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
@@ -23,7 +23,7 @@ import type { Telemetry } from "../telemetry/telemetry.ts";
 import { beginCall, endCall, NO_ORIGIN, type Origin } from "./call-traces.ts";
 import { type DaemonFacts, daemonCalls, setVerbosity } from "./daemon-calls.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
-import { SharedResponses } from "./long-answers.ts";
+import { SharedResponses } from "./shared-responses.ts";
 import { requirePermission, throwIfDenied, eventFor } from "./permission.ts";
 import { type PermissionCheck, PermittedDaemon } from "./permitted-daemon.ts";
 import { type QueryKind, responseOf } from "./mesos-responses.ts";
@@ -32,7 +32,7 @@ import { Groups } from "../base/groups.ts";
 import { type Consumer, Shares } from "../base/shares.ts";
 import { consumerOf } from "../model/consumer.ts";
 
-export type { ListOf, ClusterQuery as Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/questions.ts";
+export type { ListOf, ClusterQuery as Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/queries.ts";
 
 /** Information about the master that its process provides to the API. */
 export interface MesosFacts extends DaemonFacts {

@@ -1,6 +1,6 @@
 /** Converts rows to a `Response` of the Mesos operator API. The responses for the parts of one query merge into the full response. */
 import { memoized } from "../base/memoized.ts";
-import type { ListOf, Row } from "../core/views/mesos/questions.ts";
+import type { ListOf, Row } from "../core/views/mesos/queries.ts";
 import { Response_Type as ResponseType, type Response } from "../wire/gen/mesos/v1/master/master.ts";
 
 export type QueryKind = "state" | "tasks" | "executors" | "frameworks" | "agents" | "roles" | "weights";

@@ -5,7 +5,7 @@ import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import type { Output } from "../core/master/step/output.ts";
 import type { RefusalCode, SnapshotCursor } from "../core/views/queries.ts";
-import { canView } from "../core/views/sight.ts";
+import { canView } from "../core/views/view-filter.ts";
 import type { Token } from "../core/master/step/input.ts";
 import { type Caller, type EdgeCaller, plainCaller } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";

@@ -6,7 +6,7 @@ import type { Action } from "../core/authorization/rules.ts";
 import { withVisibleResources } from "../core/views/visible-resources.ts";
 import { withoutSecrets } from "../core/views/without-secrets.ts";
 import type { Caller, EdgeCaller } from "../model/caller.ts";
-import { AUTHENTICATION_REQUIRED } from "../model/nameless.ts";
+import { AUTHENTICATION_REQUIRED } from "../model/authentication-required.ts";
 
 /** The caller lacks a permission. */
 export class Denied extends MesarchError {

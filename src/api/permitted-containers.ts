@@ -11,7 +11,7 @@ import type {
   LaunchedContainers,
   ContainerLocation,
 } from "../ports/launched-containers.ts";
-import type { RunOutput } from "../ports/open-runs.ts";
+import type { RunOutput } from "../ports/interactive-runs.ts";
 import { requirePermission } from "./permission.ts";
 
 interface CallerContext {

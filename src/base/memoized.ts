@@ -1,4 +1,4 @@
-import { HiddenProperty } from "./kept-with.ts";
+import { HiddenProperty } from "./hidden-property.ts";
 
 /** Caches the result of `make` for each object, for the lifetime of that object. */
 export function memoized<K extends object, V extends NonNullable<unknown>>(make: (key: K) => V): (key: K) => V {

@@ -3,7 +3,7 @@ import { delay } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
 import { writeAuthorities } from "../files/authorities-file.ts";
 import { makeDirectory } from "../files/make-directory.ts";
-import type { TlsMaterial } from "../ports/door-security.ts";
+import type { TlsMaterial } from "../ports/server-security.ts";
 
 export interface AgentAuthoritiesOptions {
   /** Returns the agent's TLS material, or undefined if it does not serve TLS. The object stays the same until the material changes. */

@@ -7,7 +7,7 @@ import { lstat, lutimes, mkdir, opendir, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
-import { NoSpaceError, freeFraction } from "../files/free-room.ts";
+import { NoSpaceError, freeFraction } from "../files/free-space.ts";
 import { makeDirectory } from "../files/make-directory.ts";
 import { isLaunchId } from "../model/ids.ts";
 import type { DiskLimits } from "../ports/disk-limits.ts";

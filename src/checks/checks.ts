@@ -1,7 +1,7 @@
 /** Runs the checks of tasks on this host. */
 import { withDeadline } from "../async/abort.ts";
 import type { Clock } from "../async/clock.ts";
-import { Semaphore } from "../async/places.ts";
+import { Semaphore } from "../async/semaphore.ts";
 import { toMesarchError } from "../base/errors.ts";
 import type { Checks, ProbeResult, Probe, ProbedNetwork } from "../ports/checks.ts";
 import type { InnerCommand, InnerCommands } from "../ports/containers.ts";

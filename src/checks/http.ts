@@ -7,7 +7,7 @@ import { urlToHttpOptions } from "node:url";
 import { hostPort } from "../model/host-port.ts";
 import type { ProbeResult } from "../ports/checks.ts";
 import type { Connector } from "./connection.ts";
-import { rethrowHostError } from "./own-trouble.ts";
+import { rethrowHostError } from "./host-error.ts";
 
 const MAX_REDIRECTS = 50;
 const REDIRECTS: ReadonlySet<number | undefined> = new Set([301, 302, 303, 307, 308]);

@@ -1,6 +1,6 @@
 import type { ProbeResult } from "../ports/checks.ts";
 import type { Connector } from "./connection.ts";
-import { rethrowHostError } from "./own-trouble.ts";
+import { rethrowHostError } from "./host-error.ts";
 
 /** Checks whether the port accepts connections. Rejects when the signal fires or the error is this host's. */
 export async function probeTcp(host: string, port: number, connect: Connector, signal: AbortSignal): Promise<ProbeResult> {

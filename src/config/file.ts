@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { extname } from "node:path";
 import { visibleText } from "../base/clean-text.ts";
 import { fileTrouble } from "../base/file-errors.ts";
-import { decodeTextFile } from "../base/saved-text.ts";
+import { decodeTextFile } from "../base/decode-text-file.ts";
 import { valueLines } from "../base/value-lines.ts";
 import { accept, type Checked, refuse } from "../model/checked.ts";
 import type { ConfigFile } from "./compile.ts";

@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { cleanText } from "../base/clean-text.ts";
 import { fileTrouble } from "../base/file-errors.ts";
-import { decodeTextFile } from "../base/saved-text.ts";
+import { decodeTextFile } from "../base/decode-text-file.ts";
 import { valueLines } from "../base/value-lines.ts";
 import { givenValue, type Sources } from "./compile.ts";
 import { type Declarations, fromHome, type Option, type Read } from "./declare.ts";

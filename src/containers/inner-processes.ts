@@ -13,7 +13,7 @@ import type { ControlGroups } from "./cgroups/control-groups.ts";
 import type { HostTools } from "./host/host-tools.ts";
 import { DEFAULT_PATH, joinGroupsPrefix, launcher, launchScript } from "./monitor/launch-script.ts";
 import { openLogPipe } from "./io/log-copier.ts";
-import { withAgentMarker } from "./left-commands.ts";
+import { withAgentMarker } from "./orphaned-commands.ts";
 import { readLedger } from "./monitor/ledger.ts";
 import { openOutput } from "./monitor/prepare-run.ts";
 import { findRuntimeFailure } from "./oci/launch-failure.ts";

@@ -42,7 +42,7 @@ import { effectiveLimits } from "./oci/resource-overrides.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
 import { append, ledgerPath, readLedger } from "./monitor/ledger.ts";
 import { DEFAULT_PATH } from "./monitor/launch-script.ts";
-import { killOrphanedCommands } from "./left-commands.ts";
+import { killOrphanedCommands } from "./orphaned-commands.ts";
 import { Listeners } from "./statistics/listeners.ts";
 import { defaultLogBounds, LogRotation, type LogBounds } from "./io/log-rotation.ts";
 import { makeSandbox, prepareLedger, prepareRun } from "./monitor/prepare-run.ts";

@@ -1,6 +1,6 @@
 /** An agent's streams to masters over gRPC. */
 import { type ChannelCredentials, type Client, type ClientDuplexStream, type ServiceError, status } from "@grpc/grpc-js";
-import { certificateError } from "../base/connection-trouble.ts";
+import { certificateError } from "../base/connection-errors.ts";
 import type { MasterDialer, MasterLink } from "../ports/master-links.ts";
 import { ATTEMPT_MS, connected, openClient, type Probe, probe } from "../wire/channel.ts";
 import { encoded } from "../wire/encoded.ts";

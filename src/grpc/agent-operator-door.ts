@@ -4,7 +4,7 @@ import type { AgentAccess } from "../api/agent-access.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
 import { hostPort } from "../model/host-port.ts";
-import type { ServerSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/server-security.ts";
 import type { DrillFaults } from "../ports/drill-faults.ts";
 import type { TaskLogs } from "../ports/task-logs.ts";
 import {

@@ -11,9 +11,9 @@ import {
 import { accessWatch, forRequest } from "../api/access-watch.ts";
 import { assert } from "../base/assert.ts";
 import { errorTable, MesarchError } from "../base/errors.ts";
-import { AUTHENTICATION_REQUIRED } from "../model/nameless.ts";
+import { AUTHENTICATION_REQUIRED } from "../model/authentication-required.ts";
 import { type Audit, type EdgeCaller, STRANGER } from "../model/caller.ts";
-import type { ServerSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/server-security.ts";
 import type { AccessError } from "../model/access.ts";
 import { handshakeOf } from "../wire/handshake.ts";
 import type { SecurePort } from "../wire/secure-port.ts";

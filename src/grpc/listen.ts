@@ -4,7 +4,7 @@ import { MesarchError } from "../base/errors.ts";
 import { openFileLimit } from "../files/open-files.ts";
 import { ANONYMOUS } from "../model/caller.ts";
 import { splitListenAddress } from "../model/host-port.ts";
-import type { ServerSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/server-security.ts";
 import { openSecurePort, type SecurePort } from "../wire/secure-port.ts";
 import { limits } from "../model/limits.ts";
 import { authenticationInterceptor } from "./authentication.ts";

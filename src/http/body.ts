@@ -6,7 +6,7 @@ import { type Clock, systemClock } from "../async/clock.ts";
 import type { MemoryLease } from "../async/memory-pool.ts";
 import { limits } from "../model/limits.ts";
 import { headerValue } from "./headers.ts";
-import { HttpError, shareExceeded } from "./refusal.ts";
+import { HttpError, shareExceeded } from "./http-error.ts";
 
 const ENCODINGS: readonly string[] = ["identity", "gzip", "x-gzip"];
 /** The number of bytes that can be copied in a millisecond or two. */

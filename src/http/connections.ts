@@ -1,6 +1,6 @@
 /** Tracks the connections of a server and enforces the per-client limits. */
 import type { Socket } from "node:net";
-import { peerName } from "../files/silent-peers.ts";
+import { peerName } from "../files/dead-peers.ts";
 import { limits } from "../model/limits.ts";
 import { Groups } from "../base/groups.ts";
 import { type Consumer, POOL_FACTOR, Shares } from "../base/shares.ts";

@@ -2,7 +2,7 @@
  * Incrementally writes the JSON of a message that arrives as partial messages. The writer keeps the current list open and appends
  * to it. Lists are written in the order of their table, including empty ones, as in Mesos.
  */
-import { HiddenProperty } from "../base/kept-with.ts";
+import { HiddenProperty } from "../base/hidden-property.ts";
 import { encodeJson, type MessageType } from "../wire/json/index.ts";
 import {
   Response_GetAgents_Agent as Agent,

@@ -6,7 +6,7 @@ import { httpText } from "../model/host-port.ts";
 import { limits } from "../model/limits.ts";
 import type { LeaderView } from "../wire/gen/mesarch/v1/cluster.ts";
 import type { Exchange } from "./exchange.ts";
-import { HttpError } from "./refusal.ts";
+import { HttpError } from "./http-error.ts";
 import type { Relay } from "./relay.ts";
 import { type Consumer, Shares } from "../base/shares.ts";
 

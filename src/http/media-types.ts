@@ -1,5 +1,5 @@
 /** Content negotiation, with the same rules as in Mesos (Mesos 1.3). */
-import { HttpError } from "./refusal.ts";
+import { HttpError } from "./http-error.ts";
 
 export const JSON_TYPE = "application/json";
 export const PROTOBUF_TYPE = "application/x-protobuf";

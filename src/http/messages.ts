@@ -8,7 +8,7 @@ import { decodeJsonInSteps, encodeJson, type MessageType } from "../wire/json/in
 import { decodeAdaptively, SteppedReader } from "../wire/protobuf-steps.ts";
 import { encodeRecord } from "../wire/recordio.ts";
 import { JSON_TYPE, type MessageFormat } from "./media-types.ts";
-import { HttpError } from "./refusal.ts";
+import { HttpError } from "./http-error.ts";
 import { charge } from "./body.ts";
 import type { Exchange } from "./exchange.ts";
 

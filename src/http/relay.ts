@@ -8,11 +8,11 @@ import { type ConnectionOptions, connect as connectSecurely } from "node:tls";
 import { systemClock } from "../async/clock.ts";
 import { type Caller, grantText, KINDS } from "../model/caller.ts";
 import { limits } from "../model/limits.ts";
-import type { MasterTlsProvider } from "../ports/door-security.ts";
+import type { MasterTlsProvider } from "../ports/server-security.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 import { CALLER_HEADER, type Exchange } from "./exchange.ts";
-import { HttpError } from "./refusal.ts";
-import { withLastChunk } from "./whole-stream.ts";
+import { HttpError } from "./http-error.ts";
+import { withLastChunk } from "./last-chunk.ts";
 import { Shares } from "../base/shares.ts";
 
 /** Marks a relayed request in the `Via` header, so that it is not relayed again. */

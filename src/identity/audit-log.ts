@@ -1,6 +1,6 @@
 /** Audits changes and denied requests, as JSON lines in a dedicated file. Denials also go to the daemon's log. */
 import { ANONYMOUS } from "../model/caller.ts";
-import type { ServerSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/server-security.ts";
 import { LogFile } from "../telemetry/logs/log-file.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { Repeats } from "../telemetry/logs/repeats.ts";

@@ -3,7 +3,7 @@ import { type Clock, systemClock } from "../async/clock.ts";
 import { MesarchError } from "../base/errors.ts";
 import { ANONYMOUS, type EdgeCaller, STRANGER } from "../model/caller.ts";
 import { type Revocations, revokedReason } from "../model/revocations.ts";
-import type { ServerSecurity, PresentedCredentials } from "../ports/door-security.ts";
+import type { ServerSecurity, PresentedCredentials } from "../ports/server-security.ts";
 import { CertificateCallers, type CertificateChecks } from "./certificate-callers.ts";
 import { type Credential, passwordCaller } from "./password-callers.ts";
 import { type ReadToken, TokenCallers } from "./token-callers.ts";

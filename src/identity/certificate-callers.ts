@@ -3,7 +3,7 @@ import { MesarchError } from "../base/errors.ts";
 import { memoized } from "../base/memoized.ts";
 import type { AccessCheck, AccessError, CredentialInfo } from "../model/access.ts";
 import { type EdgeCaller, type Grant, grantText, readGrant } from "../model/caller.ts";
-import type { Handshake, PeerCertificate, TlsMaterial } from "../ports/door-security.ts";
+import type { Handshake, PeerCertificate, TlsMaterial } from "../ports/server-security.ts";
 import { grantOf } from "./certificate-grants.ts";
 import { certificateInfo, lineageUri, readLineage } from "./credential-info.ts";
 import { isStillTrusted, trustAnchor, trustStore } from "./trust-anchor.ts";

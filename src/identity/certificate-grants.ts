@@ -1,6 +1,6 @@
 /** Extracts a peer's identity from its certificate. */
 import { checkServerIdentity } from "node:tls";
-import type { PeerCertificate } from "../ports/door-security.ts";
+import type { PeerCertificate } from "../ports/server-security.ts";
 import { type Grant, type Kind, KINDS, readGrant, SCHEME } from "../model/caller.ts";
 
 /**

@@ -2,11 +2,11 @@
 import type { Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import { ChannelCredentials } from "@grpc/grpc-js";
-import { certificateError } from "../base/connection-trouble.ts";
+import { certificateError } from "../base/connection-errors.ts";
 import { memoized } from "../base/memoized.ts";
 import type { Kind } from "../model/caller.ts";
 import { isIp } from "../model/host-port.ts";
-import type { TlsMaterial, MasterTlsProvider } from "../ports/door-security.ts";
+import type { TlsMaterial, MasterTlsProvider } from "../ports/server-security.ts";
 import { expectServer } from "./certificate-grants.ts";
 
 export interface IdentityCredentials {

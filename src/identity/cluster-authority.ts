@@ -8,7 +8,7 @@ import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import { type Caller, type EdgeCaller, type Grant, type Kind, readGrant, TOKEN_LIFE_MS } from "../model/caller.ts";
 import type { Identities } from "../ports/identities.ts";
-import type { TlsMaterial } from "../ports/door-security.ts";
+import type { TlsMaterial } from "../ports/server-security.ts";
 import { ChangeAuthorityRequest_Change as Change, type EnrollResponse } from "../wire/gen/mesarch/v1/identity.ts";
 import type { Authorities } from "../wire/gen/mesarch/v1/registry.ts";
 import { Authority, certificatesOf, keyName, tokenInfo, TokenReader } from "./authority.ts";

@@ -1,7 +1,7 @@
 /** Reads and writes the part of a token or certificate that revocations refer to (1.8). */
 import { createHash, randomBytes } from "node:crypto";
 import type { CredentialInfo } from "../model/access.ts";
-import type { PeerCertificate } from "../ports/door-security.ts";
+import type { PeerCertificate } from "../ports/server-security.ts";
 import { urisIn } from "./certificate-grants.ts";
 
 /** The part that a renewed certificate inherits. */

@@ -2,7 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { connect, type DetailedPeerCertificate } from "node:tls";
 import { type Client, Metadata, type ServiceError } from "@grpc/grpc-js";
-import { certificateError } from "../base/connection-trouble.ts";
+import { certificateError } from "../base/connection-errors.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { parseHostPort } from "../model/host-port.ts";
 import { openClient } from "../wire/channel.ts";

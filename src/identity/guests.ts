@@ -2,7 +2,7 @@
 import { valueLines } from "../base/value-lines.ts";
 import { type Checked, refuse } from "../model/checked.ts";
 import type { Grant, Kind } from "../model/caller.ts";
-import { readConfigTree, type ConfigNode } from "../model/written.ts";
+import { readConfigTree, type ConfigNode } from "../model/config-node.ts";
 import type { Credential } from "./authentication.ts";
 
 /** Agents and masters cannot be guests: they authenticate with certificates. */

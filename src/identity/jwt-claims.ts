@@ -3,7 +3,7 @@ import { printable } from "../base/printable.ts";
 import type { Grant } from "../model/caller.ts";
 import { accept, type Checked, refuse } from "../model/checked.ts";
 import { newNameError } from "../model/ids.ts";
-import { readConfigTree, type ConfigNode } from "../model/written.ts";
+import { readConfigTree, type ConfigNode } from "../model/config-node.ts";
 import { guest, GUEST_MEMBERS } from "./guests.ts";
 
 export type Claims = Readonly<Record<string, unknown>>;

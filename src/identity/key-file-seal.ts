@@ -4,7 +4,7 @@ import type { TaskSeal } from "../ports/task-seal.ts";
 import { type TaskRecord, TaskSecrets } from "../wire/gen/mesarch/v1/registry.ts";
 import { Credential, type Secret, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { hasSecrets } from "../model/secrets.ts";
-import { mapFields } from "../model/with-fields.ts";
+import { mapFields } from "../model/map-fields.ts";
 import { decrypted, encrypted, deriveKey } from "./sealed.ts";
 
 /** The salt is fixed, not per cluster, because all masters need the same key before they have read the registry. */

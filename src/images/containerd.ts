@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { type Client, type ClientReadableStream, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { onAbort } from "../async/abort.ts";
 import { systemClock } from "../async/clock.ts";
-import { runWithPeriodicCheck } from "../async/while-holds.ts";
+import { runWithPeriodicCheck } from "../async/periodic-check.ts";
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { connected, openClient } from "../wire/channel.ts";

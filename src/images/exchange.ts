@@ -3,7 +3,7 @@ import { pipeline, type Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { onAbort } from "../async/abort.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
-import { certificateError, describeConnectionError } from "../base/connection-trouble.ts";
+import { certificateError, describeConnectionError } from "../base/connection-errors.ts";
 import { errorChain, MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { type IncomingResponse, type OutgoingRequest, ProxyError, sendRequest } from "../egress/send-request.ts";

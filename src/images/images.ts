@@ -2,11 +2,11 @@
 import { chmod, statfs } from "node:fs/promises";
 import { status } from "@grpc/grpc-js";
 import { type Clock, systemClock } from "../async/clock.ts";
-import { runWithPeriodicCheck } from "../async/while-holds.ts";
+import { runWithPeriodicCheck } from "../async/periodic-check.ts";
 import { MesarchError, toMesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
 import { trustHostAuthorities } from "../egress/host-trust.ts";
-import { checkFreeSpace, freeFraction } from "../files/free-room.ts";
+import { checkFreeSpace, freeFraction } from "../files/free-space.ts";
 import type { Images, RootFileSystem, ImageRequest } from "../ports/images.ts";
 import { ImagesService } from "../wire/gen/containerd/images.ts";
 import { type Info, SnapshotsService } from "../wire/gen/containerd/snapshots.ts";

@@ -2,7 +2,7 @@
 import { status } from "@grpc/grpc-js";
 import { anySignal } from "../async/abort.ts";
 import { type Clock, systemClock } from "../async/clock.ts";
-import { Semaphore } from "../async/places.ts";
+import { Semaphore } from "../async/semaphore.ts";
 import { MesarchError } from "../base/errors.ts";
 import { DiffService } from "../wire/gen/containerd/diff.ts";
 import { type Image, ImagesService } from "../wire/gen/containerd/images.ts";

@@ -1,5 +1,5 @@
 /** Opens the source of an image: an archive, or a registry with its mirrors and credentials. */
-import { Semaphore } from "../async/places.ts";
+import { Semaphore } from "../async/semaphore.ts";
 import type { Checked } from "../model/checked.ts";
 import type { UserIds } from "../model/run-user.ts";
 import { ArchiveSource } from "./archive.ts";

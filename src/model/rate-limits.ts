@@ -1,6 +1,6 @@
 /** Limits on framework calls per second, by principal, in the format of Mesos. */
 import type { Checked } from "./checked.ts";
-import { readConfigTree, type ConfigNode } from "./written.ts";
+import { readConfigTree, type ConfigNode } from "./config-node.ts";
 
 export interface Rate {
   readonly perSecond: number;

@@ -5,7 +5,7 @@ import { MesarchError } from "../base/errors.ts";
 import { BRIDGE } from "../model/networks.ts";
 import type { NetworkConfiguration } from "./configurations.ts";
 import type { Attachment } from "./plugins.ts";
-import { runExclusively, type ExclusiveRunOptions } from "../files/run-alone.ts";
+import { runExclusively, type ExclusiveRunOptions } from "../files/run-exclusively.ts";
 
 const DEVICE = "mesarch0";
 /** The candidate subnets, in order of preference. Each has 65,534 addresses. */

@@ -2,7 +2,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join } from "node:path";
 import { fileTrouble } from "../base/file-errors.ts";
-import { decodeTextFile } from "../base/saved-text.ts";
+import { decodeTextFile } from "../base/decode-text-file.ts";
 import { type Checked, accept, refuse } from "../model/checked.ts";
 import type { NetworkRequest } from "../ports/networks.ts";
 

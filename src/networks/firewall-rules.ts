@@ -10,7 +10,7 @@ import { printable } from "../base/printable.ts";
 import { publishesOnBridge } from "./bridge.ts";
 import type { PluginConfiguration } from "./configurations.ts";
 import { type Attachment, interfaceInfoOf } from "./plugins.ts";
-import { PATH, runExclusively, type ExclusiveRunOptions } from "../files/run-alone.ts";
+import { PATH, runExclusively, type ExclusiveRunOptions } from "../files/run-exclusively.ts";
 
 const MAX_CHAIN_NAME = 28;
 const LIST_TIMEOUT_MS = 30_000;

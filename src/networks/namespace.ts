@@ -2,7 +2,7 @@
 import { statfs, writeFile } from "node:fs/promises";
 import { MesarchError } from "../base/errors.ts";
 import { printable } from "../base/printable.ts";
-import { runExclusively, type ExclusiveRunOptions } from "../files/run-alone.ts";
+import { runExclusively, type ExclusiveRunOptions } from "../files/run-exclusively.ts";
 
 /** The statfs(2) type of the namespace file system. */
 const NSFS = 0x6e736673;

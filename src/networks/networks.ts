@@ -1,6 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { Semaphore } from "../async/places.ts";
+import { Semaphore } from "../async/semaphore.ts";
 import { MesarchError } from "../base/errors.ts";
 import { fileTrouble } from "../base/file-errors.ts";
 import { printable } from "../base/printable.ts";

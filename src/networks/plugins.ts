@@ -6,8 +6,8 @@ import { printable } from "../base/printable.ts";
 import type { DnsSettings } from "../model/container-dns.ts";
 import type { NetworkRequest } from "../ports/networks.ts";
 import type { NetworkConfiguration, PluginConfiguration } from "./configurations.ts";
-import { isAccessible } from "./is-there.ts";
-import { runExclusively } from "../files/run-alone.ts";
+import { isAccessible } from "./is-accessible.ts";
+import { runExclusively } from "../files/run-exclusively.ts";
 
 /** The stored record of a run's interface. It has everything that a later agent process needs to remove the interface. */
 export interface Attachment {

@@ -4,8 +4,8 @@ import { makeDirectory } from "../files/make-directory.ts";
 import type { JoinedNetworks } from "../ports/networks.ts";
 import { allowPublishedPorts } from "./bridge.ts";
 import { restoreMasquerading } from "./firewall-rules.ts";
-import { isAccessible } from "./is-there.ts";
-import { writeNetworkState, readNetworkState } from "./kept.ts";
+import { isAccessible } from "./is-accessible.ts";
+import { writeNetworkState, readNetworkState } from "./network-state.ts";
 import { isNamespace, makeNamespace, releaseNamespace } from "./namespace.ts";
 import {
   addAttachment,
@@ -16,7 +16,7 @@ import {
   type PluginsOptions,
   removeAttachments,
 } from "./plugins.ts";
-import type { ExclusiveRunOptions } from "../files/run-alone.ts";
+import type { ExclusiveRunOptions } from "../files/run-exclusively.ts";
 import type { PluginVersions } from "./versions.ts";
 
 export function namespaceIn(directory: string): string {

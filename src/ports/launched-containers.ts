@@ -3,7 +3,7 @@ import type { Consumer } from "../base/shares.ts";
 import type { Response_WaitContainer } from "../wire/gen/mesos/v1/agent/agent.ts";
 import type { CommandInfo, ContainerInfo, Resource, ResourceStatistics, Value_Scalar } from "../wire/gen/mesos/v1/mesos.ts";
 import type { WindowSize } from "./containers.ts";
-import type { RunOutput } from "./open-runs.ts";
+import type { RunOutput } from "./interactive-runs.ts";
 
 export interface ContainerLaunchRequest {
   /** See `containerName`. */

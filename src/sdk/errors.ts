@@ -1,6 +1,6 @@
 /** The errors of this SDK: every rejection is a `MesarchError` or the reason of the caller's own signal. */
 import { status, type ServiceError } from "@grpc/grpc-js";
-import { describeConnectionError } from "../base/connection-trouble.ts";
+import { describeConnectionError } from "../base/connection-errors.ts";
 import { MesarchError, type ErrorCode } from "../base/errors.ts";
 import { fromHeaderText } from "../base/header-text.ts";
 import { REMEDY_KEY } from "../model/metadata-keys.ts";

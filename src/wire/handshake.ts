@@ -1,5 +1,5 @@
 /** Keeps the facts of a TLS handshake with its socket, so that each request on the connection can check them again. */
-import type { Handshake } from "../ports/door-security.ts";
+import type { Handshake } from "../ports/server-security.ts";
 
 interface LinkedCertificate {
   readonly raw: Uint8Array;

@@ -7,7 +7,7 @@ import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import { PacedQueue } from "../base/paced-queue.ts";
 import { Groups } from "../base/groups.ts";
 import type { HostPort } from "../model/host-port.ts";
-import type { ServerSecurity } from "../ports/door-security.ts";
+import type { ServerSecurity } from "../ports/server-security.ts";
 import { recordHandshake } from "./handshake.ts";
 
 const HANDSHAKE = 0x16;

@@ -1,7 +1,7 @@
 /** The ZooKeeper path under which masters are published. Reads and changes its sequential nodes through one connection. */
 import { MesarchError } from "../base/errors.ts";
 import type { Connection } from "./connection.ts";
-import { epochOf, type Member, numbered } from "./order.ts";
+import { epochOf, type Member, numbered } from "./node-order.ts";
 import { type Access, create, getChildren, getNode, type Node, NO_NODE, NODE_EXISTS, remove, ZooKeeperRefusal } from "./protocol.ts";
 
 /** A cluster has only a few masters. A path with more nodes than this belongs to another application. */

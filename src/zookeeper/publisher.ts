@@ -5,7 +5,7 @@
 import { abortable, anySignal, delay, withDeadline } from "../async/abort.ts";
 import { backoff } from "../async/backoff.ts";
 import type { Clock } from "../async/clock.ts";
-import { Wakeup } from "../async/nudge.ts";
+import { Wakeup } from "../async/wakeup.ts";
 import { NO_EPOCH } from "../base/epoch.ts";
 import type { Random } from "../base/random.ts";
 import { masterInfo } from "../model/master-info.ts";
@@ -15,9 +15,9 @@ import { type Address, MasterInfo } from "../wire/gen/mesos/v1/mesos.ts";
 import { encodeJson } from "../wire/json/index.ts";
 import { Connection, SessionExpired } from "./connection.ts";
 import { Folder } from "./folder.ts";
-import { type Leader, memberId, nextAction } from "./order.ts";
+import { type Leader, memberId, nextAction } from "./node-order.ts";
 import type { Session } from "./protocol.ts";
-import { PublishErrorLog } from "./troubles.ts";
+import { PublishErrorLog } from "./publish-error-log.ts";
 
 export interface PublisherOptions {
   readonly url: ZooKeeperAccess;

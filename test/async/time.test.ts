@@ -4,7 +4,7 @@ import { anySignal, delay, onAbort, withDeadline } from "../../src/async/abort.t
 import { backoff } from "../../src/async/backoff.ts";
 import { systemClock } from "../../src/async/clock.ts";
 import { ManualClock } from "../../src/async/manual-clock.ts";
-import { Wakeup } from "../../src/async/nudge.ts";
+import { Wakeup } from "../../src/async/wakeup.ts";
 import { Timer } from "../../src/async/timer.ts";
 
 /** How many listeners a signal holds, counted at its own methods. */

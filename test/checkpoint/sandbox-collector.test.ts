@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import test from "ava";
 import { ManualClock } from "../../src/async/manual-clock.ts";
 import { type DiskLimiter, HostDiskLimits } from "../../src/containers/disk/host-disk-limits.ts";
-import { checkFreeSpace, NoSpaceError } from "../../src/files/free-room.ts";
+import { checkFreeSpace, NoSpaceError } from "../../src/files/free-space.ts";
 import { SandboxCollector } from "../../src/checkpoint/sandbox-collector.ts";
 import { SandboxOwners } from "../../src/checkpoint/sandbox-owners.ts";
 import { SmallDisk } from "../support/small-disk.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { probeHttp } from "../../src/checks/http.ts";
 import { connectorIn, RELAYS } from "../../src/checks/namespace-connector.ts";
 import { probeTcp } from "../../src/checks/tcp.ts";
-import { env } from "../networks/own-host.ts";
+import { env } from "../networks/isolated-host.ts";
 import { eventually } from "../support/eventually.ts";
 import { selfSigned } from "../support/self-signed.ts";
 

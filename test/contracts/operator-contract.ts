@@ -8,7 +8,7 @@ import { Call_Type as Type, type Event, Event_Type, Response_Type } from "../../
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { accept, pair, RawAgent, RawScheduler, Rig, task, until } from "../hostile/rig.ts";
 import { MesosSubscriber } from "../support/mesos-subscriber.ts";
-import type { OperatorResult, EventStream, OperatorTransport } from "./operator-ways.ts";
+import type { OperatorResult, EventStream, OperatorTransport } from "./operator-transports.ts";
 
 const statusLine = ({ code, message }: OperatorResult): string => `${code} ${message}`.trim();
 

@@ -4,7 +4,7 @@ import { type FrameworkInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos
 import { Call, Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { RawAgent, Rig, task, until } from "../hostile/rig.ts";
 import { ended, next, subscribe, subscription } from "../support/api-framework.ts";
-import type { SchedulerTransport } from "../support/scheduler-ways.ts";
+import type { SchedulerTransport } from "../support/scheduler-transports.ts";
 
 /** `name` distinguishes the transports that are tested in one file. */
 export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) => SchedulerTransport | Promise<SchedulerTransport>): void {

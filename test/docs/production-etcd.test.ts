@@ -10,7 +10,7 @@ import { masterFlags } from "../../src/dev/daemon-flags.ts";
 import { findEtcd } from "../../src/dev/etcd-binary.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { loadIdentity } from "../../src/identity/identity-file.ts";
-import { runCliInProcess } from "../support/command-here.ts";
+import { runCliInProcess } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
 import { MesarchProcess, thriftyMaster } from "../support/mesarch-process.ts";
 

@@ -14,7 +14,7 @@ import {
   type TaskStatus,
 } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../images/image-world.ts";
-import { IsolatedHost } from "../networks/own-host.ts";
+import { IsolatedHost } from "../networks/isolated-host.ts";
 import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { type DevProcess, PROCESSES_FILE } from "../../src/dev/dev-cluster.ts";
 import { freeBasePort } from "../../src/dev/free-ports.ts";
-import { runCliInProcess } from "../support/command-here.ts";
+import { runCliInProcess } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
 import { MesarchProcess, thriftyMasters } from "../support/mesarch-process.ts";
 

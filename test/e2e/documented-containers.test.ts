@@ -3,7 +3,7 @@ import test from "ava";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { missingPrerequisite } from "../images/image-world.ts";
-import { env, IsolatedHost, PLUGINS } from "../networks/own-host.ts";
+import { env, IsolatedHost, PLUGINS } from "../networks/isolated-host.ts";
 import { Runc } from "../support/host-programs.ts";
 
 const Containers = { possible: IsolatedHost.possible && missingPrerequisite === undefined && Runc.possible };

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from "ava";
 import { openServer } from "../../src/grpc/listen.ts";
 import { STRANGER } from "../../src/model/caller.ts";
 import { limits } from "../../src/model/limits.ts";
-import type { ServerSecurity } from "../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../src/ports/server-security.ts";
 import { OperatorServiceService } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { SchedulerServiceService } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Arrivals } from "../support/arrivals.ts";

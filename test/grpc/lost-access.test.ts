@@ -11,10 +11,10 @@ import { authentication } from "../../src/identity/authentication.ts";
 import { identityCredentials } from "../../src/identity/channel-credentials.ts";
 import { readCredentials } from "../../src/identity/guests.ts";
 import type { Checked } from "../../src/model/checked.ts";
-import type { ServerSecurity } from "../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../src/ports/server-security.ts";
 import { ClusterServiceClient, ClusterServiceService, LeaderView } from "../../src/wire/gen/mesarch/v1/cluster.ts";
 import { eventually } from "../support/eventually.ts";
-import { issueCertificate, newAuthority } from "../support/issued.ts";
+import { issueCertificate, newAuthority } from "../support/issue-certificate.ts";
 
 function valueOf<T>(checked: Checked<T>): T {
   if (!checked.ok) throw new Error(checked.error);

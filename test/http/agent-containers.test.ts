@@ -15,7 +15,7 @@ import { LaunchedSandboxLinks } from "../../src/checkpoint/launched-sandboxes.ts
 import type { ProcessContainers } from "../../src/containers/process-containers.ts";
 import { identify } from "../../src/containers/host/process-identity.ts";
 import type { HttpServer } from "../../src/http/server.ts";
-import { openAgentHttp } from "../../src/http/agent-door.ts";
+import { openAgentHttp } from "../../src/http/agent-server.ts";
 import { NO_FILES } from "../../src/api/daemon-calls.ts";
 import { Denied } from "../../src/api/permission.ts";
 import type { RunSpec, RunState } from "../../src/ports/containers.ts";

@@ -6,14 +6,14 @@ import test from "ava";
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { accessWatch } from "../../src/api/access-watch.ts";
 import { ManualClock } from "../../src/async/manual-clock.ts";
-import { loadExternalAuth } from "../../src/cli/security/given-guests.ts";
-import { openMasterHttp } from "../../src/http/master-door.ts";
+import { loadExternalAuth } from "../../src/cli/security/external-auth.ts";
+import { openMasterHttp } from "../../src/http/master-server.ts";
 import { authentication } from "../../src/identity/authentication.ts";
 import { connectScheduler } from "../../src/sdk/index.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Rig } from "../hostile/rig.ts";
 import { Collector } from "../support/collector.ts";
-import { overHttp } from "../support/scheduler-ways.ts";
+import { overHttp } from "../support/scheduler-transports.ts";
 
 const password = (principal: string, secret: string) => ({ authorization: `Basic ${Buffer.from(`${principal}:${secret}`).toString("base64")}` });
 

@@ -2,7 +2,7 @@
 import { gzipSync } from "node:zlib";
 import test, { type ExecutionContext } from "ava";
 import { ExecutorSessions } from "../../src/api/executor-sessions.ts";
-import { openAgentHttp } from "../../src/http/agent-door.ts";
+import { openAgentHttp } from "../../src/http/agent-server.ts";
 import type { Exchange } from "../../src/http/exchange.ts";
 import { openHttpServer } from "../../src/http/server.ts";
 import { STRANGER } from "../../src/model/caller.ts";

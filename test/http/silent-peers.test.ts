@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { endianness, tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { peerName, deadPeers } from "../../src/files/silent-peers.ts";
+import { peerName, deadPeers } from "../../src/files/dead-peers.ts";
 
 class Network {
   static readonly possible = spawnSync("unshare", ["--net", "sh", "-c", "ip link set lo up && nsenter --version"], { stdio: "ignore" }).status === 0;

@@ -9,7 +9,7 @@ import { Authority } from "../../src/identity/authority.ts";
 import { makeRequest } from "../../src/identity/certificates.ts";
 import { identityCredentials } from "../../src/identity/channel-credentials.ts";
 import type { Kind } from "../../src/model/caller.ts";
-import type { TlsMaterial } from "../../src/ports/door-security.ts";
+import type { TlsMaterial } from "../../src/ports/server-security.ts";
 import { OperatorClient } from "../../src/sdk/index.ts";
 import { ClusterServiceService } from "../../src/wire/gen/mesarch/v1/cluster.ts";
 import { Collector } from "../support/collector.ts";

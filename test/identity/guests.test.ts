@@ -2,7 +2,7 @@
 import test from "ava";
 import { authentication } from "../../src/identity/authentication.ts";
 import { readCredentialLines, readCredentials } from "../../src/identity/guests.ts";
-import type { PresentedCredentials } from "../../src/ports/door-security.ts";
+import type { PresentedCredentials } from "../../src/ports/server-security.ts";
 
 const presented = (authorization?: string): PresentedCredentials => ({ certificate: undefined, distrust: undefined, authorization });
 const basic = (text: string): PresentedCredentials => presented(`Basic ${Buffer.from(text).toString("base64")}`);

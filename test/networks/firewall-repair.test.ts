@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "../../src/async/clock.ts";
 import { type FirewallEvents, watchFirewall } from "../../src/networks/firewall-repair.ts";
-import { IsolatedHost } from "./own-host.ts";
+import { IsolatedHost } from "./isolated-host.ts";
 
 const [A, B] = ["a".repeat(32), "b".repeat(32)];
 const published = { name: "bridge", ports: [{ host: 31000, container: 80, protocol: "tcp" }] } as const;

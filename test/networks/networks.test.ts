@@ -1,5 +1,5 @@
 import test from "ava";
-import { IsolatedHost } from "./own-host.ts";
+import { IsolatedHost } from "./isolated-host.ts";
 
 const A = "a".repeat(32);
 const B = "b".repeat(32);

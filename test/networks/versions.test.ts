@@ -2,7 +2,7 @@ import test from "ava";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { chooseVersion } from "../../src/networks/versions.ts";
-import { IsolatedHost, PLUGINS } from "./own-host.ts";
+import { IsolatedHost, PLUGINS } from "./isolated-host.ts";
 
 const RUN = "a".repeat(32);
 const OLD = ["0.1.0", "0.2.0", "0.3.0", "0.3.1", "0.4.0"];

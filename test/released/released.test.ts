@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { runCliInProcess } from "../support/command-here.ts";
+import { runCliInProcess } from "../support/cli-in-process.ts";
 import { Reopened } from "./reopened.ts";
 
 type Row = Readonly<Record<string, string | boolean>>;

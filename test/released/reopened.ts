@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { freeBasePort, freePorts } from "../../src/dev/free-ports.ts";
 import { isTerminal, OperatorClient } from "../../src/sdk/index.ts";
-import type { CliResult } from "../support/command-here.ts";
+import type { CliResult } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
 import { MesarchProcess, thriftyMasters } from "../support/mesarch-process.ts";
 

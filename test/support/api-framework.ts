@@ -1,7 +1,7 @@
 /** A framework that uses the raw scheduler API over any transport. */
 import type { FrameworkInfo, TaskInfo, TaskState, TaskStatus } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, type Event, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import type { CallStatus, Stream, SchedulerTransport } from "./scheduler-ways.ts";
+import type { CallStatus, Stream, SchedulerTransport } from "./scheduler-transports.ts";
 
 /** A subscribed framework. */
 export class ApiFramework {

@@ -8,14 +8,14 @@ import { agentFlags, masterFlags } from "../../src/dev/daemon-flags.ts";
 import { EtcdCluster, type EtcdClusterOptions } from "../../src/dev/etcd-cluster.ts";
 import { freePorts } from "../../src/dev/free-ports.ts";
 import { OperatorClient } from "../../src/sdk/index.ts";
-import { runCliInProcess, type CliResult } from "./command-here.ts";
+import { runCliInProcess, type CliResult } from "./cli-in-process.ts";
 import { eventually } from "./eventually.ts";
 import { MesarchProcess, thriftyMaster } from "./mesarch-process.ts";
 import { TestScheduler, type TestSchedulerOptions } from "./test-scheduler.ts";
 import { unmountBelow } from "./unmount-below.ts";
 import { Witnesses } from "./witnesses.ts";
 
-export type { CliResult as Said } from "./command-here.ts";
+export type { CliResult as Said } from "./cli-in-process.ts";
 
 export interface ProcessClusterOptions {
   /** Default 3. */

@@ -15,7 +15,7 @@ import { expectServer } from "../../src/identity/certificate-grants.ts";
 import { identityCredentials, masterTlsOptions } from "../../src/identity/channel-credentials.ts";
 import { ClusterAuthority } from "../../src/identity/cluster-authority.ts";
 import { type Grant, KINDS } from "../../src/model/caller.ts";
-import type { ServerSecurity, TlsMaterial } from "../../src/ports/door-security.ts";
+import type { ServerSecurity, TlsMaterial } from "../../src/ports/server-security.ts";
 import type { DrillFaults } from "../../src/ports/drill-faults.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { openClient } from "../../src/wire/channel.ts";

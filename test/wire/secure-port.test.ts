@@ -13,7 +13,7 @@ import { identityCredentials } from "../../src/identity/channel-credentials.ts";
 import { openSecurePort } from "../../src/wire/secure-port.ts";
 import { IdentityServiceClient, IdentityServiceService } from "../../src/wire/gen/mesarch/v1/identity.ts";
 import { eventually } from "../support/eventually.ts";
-import { issueCertificate } from "../support/issued.ts";
+import { issueCertificate } from "../support/issue-certificate.ts";
 
 const master = await issueCertificate({ kind: "master", principal: "m1" });
 const admin = await issueCertificate({ kind: "admin", principal: "ann" });

@@ -12,7 +12,7 @@ import { imageFiles, mountedPrograms } from "../cluster/images.ts";
 import { WITNESS_CPUS } from "../cluster/programs.ts";
 import type { KnownTask } from "./recall.ts";
 import { type Framework, RecordedSession } from "./recorded-session.ts";
-import { prepareLaunch, EXECUTOR_RESOURCES, type LaunchMode } from "./ways.ts";
+import { prepareLaunch, EXECUTOR_RESOURCES, type LaunchMode } from "./launch-modes.ts";
 
 export interface Wants {
   readonly services: number;

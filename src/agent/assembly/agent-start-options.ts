@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import type { ServerSecurity, TlsMaterial } from "../../ports/door-security.ts";
+import type { ServerSecurity, TlsMaterial } from "../../ports/server-security.ts";
 import type { RevocationsFile } from "../../checkpoint/revocations-file.ts";
 import { resolve } from "node:path";
 import { MesarchError } from "../../base/errors.ts";

@@ -2,7 +2,7 @@
 import { MesarchError } from "../../base/errors.ts";
 import { type Consumer, Shares } from "../../base/shares.ts";
 import { limits } from "../../model/limits.ts";
-import type { ContainerRecord } from "./kept-container.ts";
+import type { ContainerRecord } from "./container-record.ts";
 
 export class ContainerShares {
   readonly #shares = new Shares(limits.launchedContainers);

@@ -23,13 +23,13 @@ import type {
   LaunchedContainers,
   ContainerLocation,
 } from "../../ports/launched-containers.ts";
-import type { InteractiveRuns, RunOutput } from "../../ports/open-runs.ts";
+import type { InteractiveRuns, RunOutput } from "../../ports/interactive-runs.ts";
 import type { LaunchedSandboxes } from "../../ports/sandboxes.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 import { commandOf, limitsOf, terminalOf } from "../run-spec.ts";
 import { ContainerShares } from "./container-shares.ts";
-import { ContainerHandle, isFinalRunState } from "./held.ts";
-import { type ContainerRecord, parseContainerRecord, placeholderRecord, waitStatus } from "./kept-container.ts";
+import { ContainerHandle, isFinalRunState } from "./container-handle.ts";
+import { type ContainerRecord, parseContainerRecord, placeholderRecord, waitStatus } from "./container-record.ts";
 
 /** The properties of a task's container that are needed to nest containers in it. */
 export interface TaskContainer extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant" | "terminal"> {

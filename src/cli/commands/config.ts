@@ -13,12 +13,12 @@ import type { Define } from "../commands.ts";
 import { readDockerConfig } from "../daemons/given-docker-config.ts";
 import { readToken } from "../security/join-token.ts";
 import { readEtcdTls } from "../daemons/etcd-access.ts";
-import { loadExternalAuth, type ExternalAuthOptions } from "../security/given-guests.ts";
-import { loadJsonOption } from "../daemons/given-json.ts";
-import { loadPolicy, type PolicyOptions } from "../security/given-policy.ts";
-import { loadTlsFiles, type TlsFileOptions } from "../security/given-tls.ts";
+import { loadExternalAuth, type ExternalAuthOptions } from "../security/external-auth.ts";
+import { loadJsonOption } from "../daemons/json-option.ts";
+import { loadPolicy, type PolicyOptions } from "../security/load-policy.ts";
+import { loadTlsFiles, type TlsFileOptions } from "../security/tls-files.ts";
 import { configFile } from "../options.ts";
-import type { ReloadContext } from "../daemons/read-again.ts";
+import type { ReloadContext } from "../daemons/watch-files.ts";
 import { pathProblems } from "../daemons/written-paths.ts";
 import { readZooKeeper, readZooKeeperTls } from "../daemons/zookeeper-access.ts";
 

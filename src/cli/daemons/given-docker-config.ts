@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { ConfigError } from "../../config/compile.ts";
 import { type DockerConfig, checkDockerConfig } from "../../images/docker-config.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import { loadJsonOption, optionPath } from "./given-json.ts";
+import { loadJsonOption, optionPath } from "./json-option.ts";
 
 /** Rejects with `ConfigError`. */
 export async function readDockerConfig(given: string): Promise<DockerConfig> {

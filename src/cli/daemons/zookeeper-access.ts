@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { cleanText } from "../../base/clean-text.ts";
 import { fileTrouble } from "../../base/file-errors.ts";
-import { decodeTextFile } from "../../base/saved-text.ts";
+import { decodeTextFile } from "../../base/decode-text-file.ts";
 import { valueLines } from "../../base/value-lines.ts";
 import { ConfigError } from "../../config/compile.ts";
 import { NO_VALUE } from "../../config/file.ts";

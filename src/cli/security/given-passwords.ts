@@ -4,7 +4,7 @@ import { isStructured, parseJson } from "../../config/file.ts";
 import type { Credential } from "../../identity/authentication.ts";
 import { readCredentialLines, readCredentials } from "../../identity/guests.ts";
 import type { Checked } from "../../model/checked.ts";
-import { loadFileOption } from "../daemons/given-json.ts";
+import { loadFileOption } from "../daemons/json-option.ts";
 
 type Passwords = ReadonlyMap<string, Credential>;
 

@@ -4,7 +4,7 @@ import { cleanText } from "../../base/clean-text.ts";
 import { valueLines } from "../../base/value-lines.ts";
 import { ConfigError } from "../../config/compile.ts";
 import { NO_VALUE } from "../../config/file.ts";
-import { loadFileOption } from "../daemons/given-json.ts";
+import { loadFileOption } from "../daemons/json-option.ts";
 
 /** The compact form of a JWT. */
 const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]+$/;

@@ -4,8 +4,8 @@ import { ConfigError } from "../../config/compile.ts";
 import { ForeignTokens } from "../../identity/foreign-tokens.ts";
 import { readClaimRules } from "../../identity/jwt-claims.ts";
 import { fetchKeys } from "../../identity/key-server.ts";
-import { loadFileOption, loadJsonOption } from "../daemons/given-json.ts";
-import { RELOAD_INTERVAL_MS, type ReloadContext } from "../daemons/read-again.ts";
+import { loadFileOption, loadJsonOption } from "../daemons/json-option.ts";
+import { RELOAD_INTERVAL_MS, type ReloadContext } from "../daemons/watch-files.ts";
 
 export interface JwtOptions {
   readonly jwtKeys?: string | undefined;

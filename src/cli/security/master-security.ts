@@ -10,10 +10,10 @@ import { authentication } from "../../identity/authentication.ts";
 import { ClusterAuthority } from "../../identity/cluster-authority.ts";
 import { KeyFileSeal } from "../../identity/key-file-seal.ts";
 import type { MasterSecurity } from "../../master/assembly/security.ts";
-import { loadExternalAuth } from "./given-guests.ts";
-import { tlsExpiryWarnings, loadTlsFiles } from "./given-tls.ts";
+import { loadExternalAuth } from "./external-auth.ts";
+import { tlsExpiryWarnings, loadTlsFiles } from "./tls-files.ts";
 import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
-import type { ReloadContext } from "../daemons/read-again.ts";
+import type { ReloadContext } from "../daemons/watch-files.ts";
 import type { Revocations } from "../../model/revocations.ts";
 import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
 

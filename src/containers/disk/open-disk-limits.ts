@@ -1,5 +1,5 @@
 import { HostDiskLimits, type LimitersOptions } from "./host-disk-limits.ts";
-import { LoopDisks } from "./own-disks.ts";
+import { LoopDisks } from "./loop-disks.ts";
 import { ProjectQuotas } from "./project-quotas.ts";
 
 /** How sandbox limits are enforced. `auto` uses project quotas if the disk has them, and `loop` uses a file system per sandbox. */

@@ -2,7 +2,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, readSync } from "node:fs";
 import { Socket } from "node:net";
-import type { RunOutput } from "../../ports/open-runs.ts";
+import type { RunOutput } from "../../ports/interactive-runs.ts";
 import { DEFAULT_PATH } from "../monitor/launch-script.ts";
 
 /**

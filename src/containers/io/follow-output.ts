@@ -4,7 +4,7 @@ import { type FileHandle, open, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { inTurn, movedParts } from "../../files/log-parts.ts";
 import { isOwnLog } from "../../ports/task-logs.ts";
-import type { RunOutput } from "../../ports/open-runs.ts";
+import type { RunOutput } from "../../ports/interactive-runs.ts";
 import { hasProcfs } from "../host/process-table.ts";
 
 const CHUNK_BYTES = 64 * 1024;

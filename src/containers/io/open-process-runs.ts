@@ -2,7 +2,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { WindowSize } from "../../ports/containers.ts";
-import type { InteractiveRuns, RunInput, RunOutput } from "../../ports/open-runs.ts";
+import type { InteractiveRuns, RunInput, RunOutput } from "../../ports/interactive-runs.ts";
 import type { AttendedRun } from "./attended-run.ts";
 import { followOutput } from "./follow-output.ts";
 import { PipeInput } from "./pipe-input.ts";

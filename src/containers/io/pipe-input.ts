@@ -1,7 +1,7 @@
 import { constants } from "node:fs";
 import { Socket } from "node:net";
 import { drained } from "../../async/drained.ts";
-import type { RunInput } from "../../ports/open-runs.ts";
+import type { RunInput } from "../../ports/interactive-runs.ts";
 import { openDescriptor } from "./run-files.ts";
 
 /** Writes to a named pipe that has a reader. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { MesarchError } from "../../base/errors.ts";
 import { printable } from "../../base/printable.ts";
 import { makeDirectory } from "../../files/make-directory.ts";
-import { runExclusively } from "../../files/run-alone.ts";
+import { runExclusively } from "../../files/run-exclusively.ts";
 import type { GroupIpc, SharedIpc } from "../../ports/group-ipc.ts";
 import { DEFAULT_SHM_BYTES } from "./filesystem.ts";
 

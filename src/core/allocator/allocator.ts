@@ -17,7 +17,7 @@ import type { Allocation, AllocatorAgent, AllocatorFramework, AllocatorSettings 
 import type { Explanation, Holding, RoleShare, Tally, Violation } from "./settings.ts";
 import { DEFAULT_SETTINGS } from "./settings.ts";
 import { Client, type ShareNode, ShareTree } from "./share-tree.ts";
-import { type OfferRequirements, acceptsSmallerOffers, mismatchReason, sameRequirements, suffices } from "./wishes.ts";
+import { type OfferRequirements, acceptsSmallerOffers, mismatchReason, sameRequirements, suffices } from "./offer-requirements.ts";
 
 /** What an offer costs, with the message that it becomes, in clients looked at; and the end of a refusal. */
 const OFFER_COST = 50;

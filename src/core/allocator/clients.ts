@@ -1,7 +1,7 @@
 /** All clients (a framework in one role) by framework and role; who wants offers, and for whom all agents are new. */
 import type { Filters } from "./filters.ts";
 import type { Client, ShareTree } from "./share-tree.ts";
-import { NO_REQUIREMENTS } from "./wishes.ts";
+import { NO_REQUIREMENTS } from "./offer-requirements.ts";
 
 export class Clients {
   readonly #tree: ShareTree;

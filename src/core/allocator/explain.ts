@@ -2,7 +2,7 @@ import type { AgentLedger } from "./agent-ledger.ts";
 import { refusedUntil } from "./filters.ts";
 import type { AllocatorSettings, Explanation } from "./settings.ts";
 import type { Client } from "./share-tree.ts";
-import { mismatchReason, suffices } from "./wishes.ts";
+import { mismatchReason, suffices } from "./offer-requirements.ts";
 
 /** The first thing in the way of offering this agent to this client, in the order in which a pass would meet it. */
 export function explain(

@@ -7,7 +7,7 @@ import { ancestorsOf } from "../../model/roles.ts";
 import type { Resources } from "../../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { Filter } from "./filters.ts";
-import { NO_REQUIREMENTS } from "./wishes.ts";
+import { NO_REQUIREMENTS } from "./offer-requirements.ts";
 import { type Amounts, type ResourceNames, dominantShare } from "./quantities.ts";
 
 const NEVER = -1;

@@ -2,7 +2,7 @@
 import { printable } from "../../base/printable.ts";
 import type { Checked } from "../../model/checked.ts";
 import { capabilityName, isKnownCapability, pathComponents, type Privilege, PRIVILEGES, type Privileges } from "../../model/privileges.ts";
-import { readConfigTree, type ConfigNode } from "../../model/written.ts";
+import { readConfigTree, type ConfigNode } from "../../model/config-node.ts";
 import type { HostPathGrant } from "../../wire/gen/mesarch/v1/registry.ts";
 
 /** The privileges of each principal. Those under `EVERY_PRINCIPAL` apply to all frameworks. */

@@ -13,7 +13,7 @@ import { leadershipDetails } from "./details.ts";
 import type { LiveFacts } from "./live-facts.ts";
 import { agentView, frameworkView, statusView, taskView } from "./records.ts";
 import * as find from "../registry/lookup.ts";
-import { viewFilterFor, userOf } from "./sight.ts";
+import { viewFilterFor, userOf } from "./view-filter.ts";
 import { withVisibleResources } from "./visible-resources.ts";
 import { tasksPage } from "./task-list.ts";
 

@@ -1,7 +1,7 @@
 /** Lists of tasks for operators, newest launch first: what a list costs does not grow with the cluster (13.9). */
 import type { ListTasks, Tasks } from "../../wire/gen/mesarch/v1/operator.ts";
 import { launchesInOrder } from "./launch-order.ts";
-import { type ViewFilter, userOf } from "./sight.ts";
+import { type ViewFilter, userOf } from "./view-filter.ts";
 import type { Tables } from "../registry/tables.ts";
 import { taskView } from "./records.ts";
 import { isSettled, shownState } from "../registry/task-view.ts";

@@ -1,6 +1,6 @@
 /** Hides the resources of roles that a caller may not view, as Mesos does. */
 import type { Resource } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { ViewFilter } from "./sight.ts";
+import type { ViewFilter } from "./view-filter.ts";
 
 /** The fields that lead from an event or a view of an agent to its lists of resources. */
 const PARENTS = ["event", "value", "agentAdded", "agent", "agentInfo", "record", "info"];

@@ -2,7 +2,7 @@
 import type { AgentOperator } from "../../api/agent-operator.ts";
 import type { AgentOutcome } from "../../api/agent-outcome.ts";
 import { type Clock, systemClock } from "../../async/clock.ts";
-import { withHeartbeats } from "../../async/with-beats.ts";
+import { withHeartbeats } from "../../async/with-heartbeats.ts";
 import { fromMilliseconds } from "../../model/duration.ts";
 import { limits } from "../../model/limits.ts";
 import {
@@ -23,12 +23,12 @@ import {
 } from "../../wire/gen/mesos/v1/agent/agent.ts";
 import { Operation, Task } from "../../wire/gen/mesos/v1/mesos.ts";
 import { RecordDecoder } from "../../wire/recordio.ts";
-import { partsWriter } from "../answer-parts.ts";
+import { partsWriter } from "../response-parts.ts";
 import type { Exchange } from "../exchange.ts";
 import { list, type ListField, within } from "../json-parts.ts";
 import { acceptedFormat, requestStreamFormat, responseStreamFormat, type MessageFormat, RECORDS_TYPE } from "../media-types.ts";
 import { decodeMessage, encodeRecordOf } from "../messages.ts";
-import { HttpError } from "../refusal.ts";
+import { HttpError } from "../http-error.ts";
 import { charge } from "../body.ts";
 
 const STREAMED: readonly (CallType | undefined)[] = [CallType.LAUNCH_NESTED_CONTAINER_SESSION, CallType.ATTACH_CONTAINER_OUTPUT];

@@ -6,7 +6,7 @@ import type { Exchange } from "../exchange.ts";
 import { fileRoutes } from "./files-api.ts";
 import { sendJson, object } from "../legacy/json.ts";
 import * as write from "../legacy/messages.ts";
-import { HttpError } from "../refusal.ts";
+import { HttpError } from "../http-error.ts";
 import type { Route } from "../server.ts";
 
 export interface DaemonRoute {

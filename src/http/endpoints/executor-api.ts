@@ -9,7 +9,7 @@ import { EventStream } from "../event-stream.ts";
 import type { Exchange } from "../exchange.ts";
 import { acceptedFormat, bodyFormat, type MessageFormat } from "../media-types.ts";
 import { decodeMessage } from "../messages.ts";
-import { HttpError } from "../refusal.ts";
+import { HttpError } from "../http-error.ts";
 
 /** The same long interval as in Mesos, because some executors exit on their first heartbeat. */
 const HEARTBEAT_MS = 30 * 60_000;

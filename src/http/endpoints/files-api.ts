@@ -4,7 +4,7 @@ import type { FileInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { double, quote } from "../../wire/json/index.ts";
 import type { Exchange } from "../exchange.ts";
 import { sendJson, array, object } from "../legacy/json.ts";
-import { HttpError } from "../refusal.ts";
+import { HttpError } from "../http-error.ts";
 
 type FileHandler = (exchange: Exchange, files: VirtualFiles) => void | Promise<void>;
 

@@ -9,14 +9,14 @@ import {
   Response,
   Response_Type as ResponseType,
 } from "../../wire/gen/mesos/v1/master/master.ts";
-import { partsWriter } from "../answer-parts.ts";
+import { partsWriter } from "../response-parts.ts";
 import type { Exchange } from "../exchange.ts";
 import { responseLists } from "../json-parts.ts";
-import type { MasterServices } from "../master-door.ts";
+import type { MasterServices } from "../master-server.ts";
 import { acceptedFormat, bodyFormat, JSON_TYPE, type MessageFormat, PROTOBUF_TYPE } from "../media-types.ts";
 import { decodeMessage, encodeRecordOf } from "../messages.ts";
 import type { RecordStream } from "../record-stream.ts";
-import { NotLeading, HttpError } from "../refusal.ts";
+import { NotLeading, HttpError } from "../http-error.ts";
 import { JsonSnapshot, ProtobufSnapshot } from "../snapshot.ts";
 import { pools } from "../../model/pools.ts";
 

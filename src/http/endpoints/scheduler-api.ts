@@ -8,10 +8,10 @@ import { Call, Call_Type, Event } from "../../wire/gen/mesos/v1/scheduler/schedu
 import { SteppedReader } from "../../wire/protobuf-steps.ts";
 import { EventStream } from "../event-stream.ts";
 import type { Exchange } from "../exchange.ts";
-import type { MasterServices } from "../master-door.ts";
+import type { MasterServices } from "../master-server.ts";
 import { acceptedFormat, bodyFormat, JSON_TYPE } from "../media-types.ts";
 import { decodeMessage } from "../messages.ts";
-import { NotLeading, HttpError } from "../refusal.ts";
+import { NotLeading, HttpError } from "../http-error.ts";
 
 /** Names the subscription that a call belongs to. */
 const STREAM_ID = "mesos-stream-id";

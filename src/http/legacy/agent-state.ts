@@ -11,7 +11,7 @@ import {
 import { double, quote } from "../../wire/json/index.ts";
 import { flags } from "../endpoints/daemon-routes.ts";
 import type { Exchange } from "../exchange.ts";
-import { HttpError } from "../refusal.ts";
+import { HttpError } from "../http-error.ts";
 import { sendJson, array, type Members, object } from "./json.ts";
 import * as write from "./messages.ts";
 import { byReservation, full, unreserved } from "./reservations.ts";

@@ -2,7 +2,7 @@
 import { quote } from "../../wire/json/index.ts";
 import type { Exchange } from "../exchange.ts";
 import { JSON_TYPE } from "../media-types.ts";
-import { HttpError } from "../refusal.ts";
+import { HttpError } from "../http-error.ts";
 
 /** Members without a value are left out. */
 export type Members = readonly (readonly [name: string, value: string | undefined])[];

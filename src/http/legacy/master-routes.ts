@@ -2,10 +2,10 @@
 import { unsupported } from "../../api/mesos-operator.ts";
 import { type Call, Call_Type as CallType, Call_UpdateWeights as UpdateWeights } from "../../wire/gen/mesos/v1/master/master.ts";
 import type { Exchange } from "../exchange.ts";
-import type { MasterRoute, MasterServices } from "../master-door.ts";
+import type { MasterRoute, MasterServices } from "../master-server.ts";
 import { JSON_TYPE } from "../media-types.ts";
 import { decodeMessage } from "../messages.ts";
-import { NotLeading, HttpError } from "../refusal.ts";
+import { NotLeading, HttpError } from "../http-error.ts";
 import * as show from "./master-state.ts";
 import { pools } from "../../model/pools.ts";
 

@@ -8,7 +8,7 @@ import { type Offer, TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { double, quote } from "../../wire/json/index.ts";
 import { flags } from "../endpoints/daemon-routes.ts";
 import type { Exchange } from "../exchange.ts";
-import type { MasterServices } from "../master-door.ts";
+import type { MasterServices } from "../master-server.ts";
 import { agentMembers, frameworkMembers, frameworkTrailingMembers, frameworkSummary, fullAgent, role } from "./cluster.ts";
 import { sendJson, sendJsonStream, type Members, object } from "./json.ts";
 import * as write from "./messages.ts";

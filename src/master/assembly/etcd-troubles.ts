@@ -1,6 +1,6 @@
 /** What stands between a master and its store, by what came back from each etcd member lately. */
 import type { Clock } from "../../async/clock.ts";
-import { describeConnectionError } from "../../base/connection-trouble.ts";
+import { describeConnectionError } from "../../base/connection-errors.ts";
 import type { StoreUnavailable } from "../../ports/store-errors.ts";
 
 /** A member in trouble is tried again sooner than this. */

@@ -1,6 +1,6 @@
 import type { ClusterAuthority } from "../../identity/cluster-authority.ts";
 import type { Revocations } from "../../model/revocations.ts";
-import type { ServerSecurity, TlsMaterial } from "../../ports/door-security.ts";
+import type { ServerSecurity, TlsMaterial } from "../../ports/server-security.ts";
 import type { TaskSeal } from "../../ports/task-seal.ts";
 
 /** How a master authenticates itself and its callers. The command line builds it from the options. */

@@ -3,7 +3,7 @@
  */
 import type { Clock } from "../../async/clock.ts";
 import { anySignal, delay } from "../../async/abort.ts";
-import { Wakeup } from "../../async/nudge.ts";
+import { Wakeup } from "../../async/wakeup.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Candidate, Fence, Store } from "../../ports/registry.ts";

@@ -1,7 +1,7 @@
 /** Mesos' metrics of individual frameworks and roles. A caller gets only those of the frameworks and roles that it may see. */
 import type { MasterState } from "../../core/master/state/state.ts";
 import { FrameworkTraffic } from "../../core/master/state/traffic.ts";
-import { viewFilterFor } from "../../core/views/sight.ts";
+import { viewFilterFor } from "../../core/views/view-filter.ts";
 import type { Caller } from "../../model/caller.ts";
 import { rolesOf } from "../../model/framework-info.ts";
 import { Offer_Operation_Type as OperationType, TaskState } from "../../wire/gen/mesos/v1/mesos.ts";

@@ -16,7 +16,7 @@ import { Channels } from "../transport/channels.ts";
 import { GrpcTransport } from "../transport/grpc-transport.ts";
 import { parseMasters } from "./masters.ts";
 import { MastersMemory } from "./memory.ts";
-import { connectBackoff } from "../transport/pauses.ts";
+import { connectBackoff } from "../transport/connect-backoff.ts";
 import type { Outside, Transport } from "../transport/transport.ts";
 
 /** One leadership, as seen from outside. */

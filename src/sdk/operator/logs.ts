@@ -7,7 +7,7 @@ import { AgentOperatorServiceClient, type LogChunk } from "../../wire/gen/mesarc
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Channels } from "../transport/channels.ts";
 import { grpcError } from "../errors.ts";
-import { agentConnectBackoff } from "../transport/pauses.ts";
+import { agentConnectBackoff } from "../transport/connect-backoff.ts";
 
 export interface LogOptions {
   /** Default "stdout". */

@@ -13,7 +13,7 @@ import {
 import type { Channels } from "../transport/channels.ts";
 import { grpcRefusal } from "../errors.ts";
 import type { Leader, LeaderTracker } from "../discovery/leader.ts";
-import { connectBackoff } from "../transport/pauses.ts";
+import { connectBackoff } from "../transport/connect-backoff.ts";
 
 interface At {
   readonly epoch: Epoch;

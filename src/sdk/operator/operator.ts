@@ -31,7 +31,7 @@ import { LeaderTracker, type Leader } from "../discovery/leader.ts";
 import { readLog, type LogOptions, type LogPart } from "./logs.ts";
 import { watchEvents, type EventOptions, type OperatorNews } from "./operator-events.ts";
 import { agentHttp, type OwnCredentials, ownCredentials } from "../transport/own-credentials.ts";
-import { connectBackoff } from "../transport/pauses.ts";
+import { connectBackoff } from "../transport/connect-backoff.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
 import { traceCall, type TraceHeaders } from "../tracing.ts";
 import { type CredentialList, listCredentials, type RevokeOptions } from "./credentials.ts";

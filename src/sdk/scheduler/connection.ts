@@ -21,7 +21,7 @@ import { type FrameworkChanges, frameworkInfo, type FrameworkOptions } from "./f
 import { launchedBy, LaunchingTasks } from "./launching.ts";
 import { LeaderTracker, type Leader } from "../discovery/leader.ts";
 import { constraintsMessage } from "./offer-constraints.ts";
-import { connectBackoff } from "../transport/pauses.ts";
+import { connectBackoff } from "../transport/connect-backoff.ts";
 import { PendingCalls, type CallOptions } from "./pending-calls.ts";
 import { Subscription } from "./subscription.ts";
 import { type CallTrace, traceCall, type TraceHeaders, UpdateTraces } from "../tracing.ts";

@@ -8,7 +8,7 @@ import { systemRandom } from "../../async/system-random.ts";
 import { MesarchError } from "../../base/errors.ts";
 import type { Offer, Offer_Operation, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ChannelCredentials } from "@grpc/grpc-js";
-import { StoredIdentity } from "../../identity/kept-identity.ts";
+import { StoredIdentity } from "../../identity/stored-identity.ts";
 import { defaultPorts, hostOf, hostPort } from "../../model/host-port.ts";
 import { idOf, invalidArgument, listOf, numberOf, objectOf, optionsOf, stringOf, stringsOf } from "../arguments.ts";
 import type { DeepPartial } from "../messages.ts";

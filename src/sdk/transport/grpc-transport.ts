@@ -2,7 +2,7 @@
 import { connectivityState, status, type ServiceError } from "@grpc/grpc-js";
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Outbox } from "../../async/outbox.ts";
-import { describeConnectionError } from "../../base/connection-trouble.ts";
+import { describeConnectionError } from "../../base/connection-errors.ts";
 import { ClusterServiceClient, type LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import { SchedulerEvents, SchedulerServiceClient, SchedulerServiceService, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import type { Channels } from "./channels.ts";

@@ -2,7 +2,7 @@
 import { connect } from "node:tls";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import { identityCredentials } from "../../identity/channel-credentials.ts";
-import { StoredIdentity } from "../../identity/kept-identity.ts";
+import { StoredIdentity } from "../../identity/stored-identity.ts";
 import { hostOf, parseHostPort } from "../../model/host-port.ts";
 import { ATTEMPT_MS } from "../../wire/channel.ts";
 import type { HttpClientOptions } from "./http-client.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { etcdAccess } from "../../../src/cli/daemons/etcd-access.ts";
-import { loadTlsFiles } from "../../../src/cli/security/given-tls.ts";
+import { loadTlsFiles } from "../../../src/cli/security/tls-files.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "mesarch-tls-"));
 const file = (name: string): string => join(folder, name);

@@ -9,7 +9,7 @@ import { workPaths } from "../../../src/checkpoint/paths.ts";
 import { agentOptions } from "../../../src/config/agent-options.ts";
 import { compile } from "../../../src/config/compile.ts";
 import { saveIdentity } from "../../../src/identity/identity-file.ts";
-import { issueCertificate } from "../../support/issued.ts";
+import { issueCertificate } from "../../support/issue-certificate.ts";
 
 test("a join token can be given inline, or in a file by an absolute or relative path", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "token-"));

@@ -3,7 +3,7 @@ import { execIn, locateTask } from "../../../src/cli/task/task-session.ts";
 import { freePorts } from "../../../src/dev/free-ports.ts";
 import type { AgentView, OperatorClient, TaskView } from "../../../src/sdk/index.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { runCliInProcess } from "../../support/command-here.ts";
+import { runCliInProcess } from "../../support/cli-in-process.ts";
 import { memoryIo } from "../../support/memory-io.ts";
 
 const containerId = { value: "c1" };

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LoopDisks } from "../../../src/containers/disk/own-disks.ts";
+import { LoopDisks } from "../../../src/containers/disk/loop-disks.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const root = mkdtempSync(join(tmpdir(), "mesarch own-disks-"));

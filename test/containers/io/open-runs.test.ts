@@ -1,6 +1,6 @@
 /** Tests the input, output and terminals of interactive runs. */
 import test from "ava";
-import type { InteractiveRuns } from "../../../src/ports/open-runs.ts";
+import type { InteractiveRuns } from "../../../src/ports/interactive-runs.ts";
 import { Collector } from "../../support/collector.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";

@@ -1,11 +1,11 @@
 /** Authorization by the masters' options in a cluster without authentication (Mesos 20). */
 import test from "ava";
 import { readAcls } from "../../../src/core/authorization/read-acls.ts";
-import type { ClusterQuery } from "../../../src/core/views/mesos/questions.ts";
+import type { ClusterQuery } from "../../../src/core/views/mesos/queries.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as OrderType } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { type FrameworkDouble, task } from "./kit/framework-double.ts";
-import { queryLeader, list } from "./operator/mesos-questions.ts";
+import { queryLeader, list } from "./operator/mesos-queries.ts";
 import { Scenario } from "./kit/scenario.ts";
 
 const errorOf = ({ events }: FrameworkDouble): string => events[0]?.error?.message ?? "";

@@ -8,7 +8,7 @@ import { FrameworkInfo_Capability_Type as Capability, TaskState } from "../../..
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { AgentDouble } from "./kit/agent-double.ts";
 import { type FrameworkDouble, task } from "./kit/framework-double.ts";
-import { newSubscriber } from "./operator/mesos-questions.ts";
+import { newSubscriber } from "./operator/mesos-queries.ts";
 import { Scenario } from "./kit/scenario.ts";
 
 const SEEDS = 4;

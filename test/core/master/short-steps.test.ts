@@ -6,7 +6,7 @@
 import test, { type ExecutionContext } from "ava";
 import { seededRandom } from "../../../src/base/random.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
-import type { ClusterQuery } from "../../../src/core/views/mesos/questions.ts";
+import type { ClusterQuery } from "../../../src/core/views/mesos/queries.ts";
 import { limits } from "../../../src/model/limits.ts";
 import type { OperatorRequest } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";

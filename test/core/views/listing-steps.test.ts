@@ -1,7 +1,7 @@
 /** The leader examines a bounded number of tasks in one step of a listing, whatever state the tasks are in (13.9). */
 import test from "ava";
-import { runQuery } from "../../../src/core/views/mesos/questions.ts";
-import { UNFILTERED } from "../../../src/core/views/sight.ts";
+import { runQuery } from "../../../src/core/views/mesos/queries.ts";
+import { UNFILTERED } from "../../../src/core/views/view-filter.ts";
 import { fillTasksPage } from "../../../src/core/views/task-list.ts";
 import type { Tasks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { HistoryRecord, TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";

@@ -1,6 +1,6 @@
 import test from "ava";
 import { visible } from "../../../src/core/views/mesos/visible.ts";
-import { UNFILTERED } from "../../../src/core/views/sight.ts";
+import { UNFILTERED } from "../../../src/core/views/view-filter.ts";
 import { Response_GetAgents_Agent as Agent } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 
 test("an agent is shown without the resources of roles that the caller may not view", (t) => {

@@ -7,12 +7,12 @@ import { openMasterDoors } from "../../../src/grpc/master-doors.ts";
 import { GrpcPeerLinks } from "../../../src/grpc/peer-links.ts";
 import { authentication } from "../../../src/identity/authentication.ts";
 import { identityCredentials } from "../../../src/identity/channel-credentials.ts";
-import type { ServerSecurity } from "../../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../../src/ports/server-security.ts";
 import { Channels } from "../../../src/sdk/transport/channels.ts";
 import { GrpcTransport } from "../../../src/sdk/transport/grpc-transport.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { ScriptedApi, type ServingMaster, transportContract, type TransportWorld } from "../../contracts/transport-contract.ts";
-import { issueCertificate } from "../../support/issued.ts";
+import { issueCertificate } from "../../support/issue-certificate.ts";
 
 class GrpcWorld implements TransportWorld {
   readonly transport: GrpcTransport;

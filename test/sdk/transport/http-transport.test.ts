@@ -1,15 +1,15 @@
 /** Runs the transport contract over HTTP, against a master's real HTTP server. */
 import test from "ava";
-import { openMasterHttp } from "../../../src/http/master-door.ts";
+import { openMasterHttp } from "../../../src/http/master-server.ts";
 import type { HttpServer } from "../../../src/http/server.ts";
 import { authentication } from "../../../src/identity/authentication.ts";
 import { parseHostPort } from "../../../src/model/host-port.ts";
-import type { ServerSecurity } from "../../../src/ports/door-security.ts";
+import type { ServerSecurity } from "../../../src/ports/server-security.ts";
 import type { HttpClientOptions } from "../../../src/sdk/transport/http-client.ts";
 import { HttpTransport } from "../../../src/sdk/transport/http-transport.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { ScriptedApi, type ServingMaster, transportContract, type TransportWorld } from "../../contracts/transport-contract.ts";
-import { issueCertificate } from "../../support/issued.ts";
+import { issueCertificate } from "../../support/issue-certificate.ts";
 
 const master = await issueCertificate({ kind: "master", principal: "m1" });
 const framework = await issueCertificate({ kind: "framework", principal: "ads" });

@@ -9,7 +9,7 @@ import { saveIdentity } from "../../../src/identity/identity-file.ts";
 import { HttpClient } from "../../../src/sdk/transport/http-client.ts";
 import { agentHttp, ownCredentials } from "../../../src/sdk/transport/own-credentials.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
-import { issueCertificate } from "../../support/issued.ts";
+import { issueCertificate } from "../../support/issue-certificate.ts";
 
 test("a client authenticates to an agent over HTTPS with its loaded identity, even after the file is deleted", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "own-"));

@@ -3,7 +3,7 @@ import { cleanText } from "../../../base/clean-text.ts";
 import { sameContent } from "../../../base/same-content.ts";
 import * as agents from "../agents/sessions.ts";
 import { denial } from "../../authorization/policy.ts";
-import { viewFilterFor } from "../../views/sight.ts";
+import { viewFilterFor } from "../../views/view-filter.ts";
 import { fillTasksPage } from "../../views/task-list.ts";
 import { afterwards, inSteps } from "../state/in-steps.ts";
 import * as lifetime from "../frameworks/lifetime.ts";

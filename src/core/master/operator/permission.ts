@@ -4,7 +4,7 @@ import type { Action } from "../../authorization/rules.ts";
 import { findKey, findTask } from "../../registry/lookup.ts";
 import type { Tables } from "../../registry/tables.ts";
 import type { Asker, OperatorCall } from "../../views/queries.ts";
-import { frameworkTarget } from "../../views/sight.ts";
+import { frameworkTarget } from "../../views/view-filter.ts";
 import { type Call as MesosCall, Call_Type as MesosType } from "../../../wire/gen/mesos/v1/master/master.ts";
 import { type CredentialCall, credentialCallDenial, isCredentialCall } from "./credentials.ts";
 

@@ -9,7 +9,7 @@ import type { TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { agentMessage } from "../../views/mesos/agent.ts";
 import { frameworkMessage } from "../../views/mesos/framework.ts";
 import { liveTask, statusNow } from "../../views/mesos/task.ts";
-import { type ViewTarget, frameworkViewTarget, taskViewTarget } from "../../views/sight.ts";
+import { type ViewTarget, frameworkViewTarget, taskViewTarget } from "../../views/view-filter.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { type AgentRows, isSettled, mayRun, shownState } from "../../registry/task-view.ts";
 import type { MasterState } from "../state/state.ts";

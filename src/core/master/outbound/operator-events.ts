@@ -8,7 +8,7 @@ import type { Input } from "../step/input.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import { isExecutor } from "../../registry/tables.ts";
-import { type ViewTarget, frameworkViewTarget, taskViewTarget } from "../../views/sight.ts";
+import { type ViewTarget, frameworkViewTarget, taskViewTarget } from "../../views/view-filter.ts";
 import * as view from "../../views/queries.ts";
 
 export function watched(state: MasterState, _tx: Tx, { on, mesos = false }: Extract<Input, { kind: "watched" }>): void {

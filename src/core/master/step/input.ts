@@ -12,7 +12,7 @@ import type { Call } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Call as MesosOrder } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { Acls } from "../../authorization/acls.ts";
 import type { TaskPrivileges } from "../../authorization/task-privileges.ts";
-import type { ClusterQuery } from "../../views/mesos/questions.ts";
+import type { ClusterQuery } from "../../views/mesos/queries.ts";
 import type { SnapshotCursor } from "../../views/queries.ts";
 import type { Output } from "./output.ts";
 import type { Compatibility } from "./settings.ts";

@@ -1,11 +1,11 @@
 /** Everything a leading master can ask its shell to say. Said in order, once what it rests on is durable. */
-import type { ViewTarget } from "../../views/sight.ts";
+import type { ViewTarget } from "../../views/view-filter.ts";
 import type { MasterMessage } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { OperatorEvent, OperatorResponse } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { Event_Type, type Event } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Event as MesosEvent } from "../../../wire/gen/mesos/v1/master/master.ts";
-import type { Row } from "../../views/mesos/questions.ts";
+import type { Row } from "../../views/mesos/queries.ts";
 import type { RefusalCode, SnapshotCursor } from "../../views/queries.ts";
 import type { SessionId, SubscriptionId, Token } from "./input.ts";
 

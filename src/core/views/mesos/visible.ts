@@ -1,7 +1,7 @@
 /** Filters a response down to the rows that the caller may see. */
-import type { ViewFilter } from "../sight.ts";
+import type { ViewFilter } from "../view-filter.ts";
 import { withVisibleResources } from "../visible-resources.ts";
-import type { QueryRows, Row } from "./questions.ts";
+import type { QueryRows, Row } from "./queries.ts";
 
 export function visible(rows: QueryRows, filter: ViewFilter): QueryRows {
   return filter.isWhole ? rows : filtered(rows, filter);

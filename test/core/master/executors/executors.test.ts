@@ -17,7 +17,7 @@ import { Call_Type, Event_Type } from "../../../../src/wire/gen/mesos/v1/schedul
 import { operationsOf } from "../../../support/operations.ts";
 import type { AgentDouble } from "../kit/agent-double.ts";
 import { type FrameworkDouble, scalar, task } from "../kit/framework-double.ts";
-import { queryLeader, list } from "../operator/mesos-questions.ts";
+import { queryLeader, list } from "../operator/mesos-queries.ts";
 import { Scenario } from "../kit/scenario.ts";
 
 const command = { value: "./run", uris: [], arguments: [] };

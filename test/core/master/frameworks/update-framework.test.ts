@@ -5,7 +5,7 @@ import {
   Event_Type,
   type OfferConstraints,
 } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { queryLeader, list } from "../operator/mesos-questions.ts";
+import { queryLeader, list } from "../operator/mesos-queries.ts";
 import { Scenario } from "../kit/scenario.ts";
 
 const inRole = (...roles: string[]): Partial<FrameworkInfo> => ({ capabilities: [{ type: Capability.MULTI_ROLE }], roles });

@@ -1,14 +1,14 @@
 /** The responses and events of the Mesos operator API, tested on the leader's state machine. */
 import test from "ava";
 import { responseOf } from "../../../../src/api/mesos-responses.ts";
-import { runQuery, type ClusterQuery, type Row } from "../../../../src/core/views/mesos/questions.ts";
+import { runQuery, type ClusterQuery, type Row } from "../../../../src/core/views/mesos/queries.ts";
 import { FrameworkInfo_Capability_Type as Capability, TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { MesosSubscriber } from "../../../support/mesos-subscriber.ts";
 import { operationsOf } from "../../../support/operations.ts";
 import type { AgentDouble } from "../kit/agent-double.ts";
 import { type FrameworkDouble, task } from "../kit/framework-double.ts";
-import { queryLeader, list, newSubscriber } from "./mesos-questions.ts";
+import { queryLeader, list, newSubscriber } from "./mesos-queries.ts";
 import { Scenario } from "../kit/scenario.ts";
 
 const namesOf = (tasks: readonly { taskId?: { value?: string | undefined } | undefined }[]) => tasks.map(({ taskId }) => taskId!.value!);

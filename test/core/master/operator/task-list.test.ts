@@ -1,4 +1,4 @@
-import { UNFILTERED } from "../../../../src/core/views/sight.ts";
+import { UNFILTERED } from "../../../../src/core/views/view-filter.ts";
 import test from "ava";
 import { seededRandom } from "../../../../src/base/random.ts";
 import { agentView } from "../../../../src/core/views/records.ts";

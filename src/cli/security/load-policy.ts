@@ -1,0 +1,27 @@
+/** Builds the authorization policy from the options of a master or agent. */
+import type { Policy } from "../../core/authorization/policy.ts";
+import { readAcls } from "../../core/authorization/read-acls.ts";
+import { readTaskPrivileges } from "../../core/authorization/task-privileges.ts";
+import { loadJsonOption } from "../daemons/json-option.ts";
+import { watchFiles, type ReloadContext } from "../daemons/watch-files.ts";
+
+export interface PolicyOptions {
+  readonly acls?: string | undefined;
+  readonly taskPrivileges?: string | undefined;
+  readonly requireMemoryLimit?: boolean;
+  readonly rootSubmissions?: boolean;
+  readonly publicLeader?: boolean;
+}
+
+/** The policy's ACLs and task privileges are reloaded when their files change. Rejects with `ConfigError` if they are invalid. */
+export async function loadPolicy(options: PolicyOptions, reloadContext: ReloadContext): Promise<Policy> {
+  const { acls, taskPrivileges, rootSubmissions = true, publicLeader: isLeaderPublic, requireMemoryLimit } = options;
+  const policy: Policy = { rootSubmissions, isLeaderPublic, ...(requireMemoryLimit === true && { requiresMemoryLimit: true }) };
+  const reloaded = async <K extends keyof Policy>(key: K, what: string, read: () => Promise<Policy[K]>): Promise<void> =>
+    void Object.defineProperty(policy, key, { enumerable: true, get: await watchFiles({ what, read }, reloadContext) });
+  if (acls !== undefined) await reloaded("acls", "the ACLs", () => loadJsonOption("acls", acls, readAcls));
+  if (taskPrivileges !== undefined) {
+    await reloaded("taskPrivileges", "the task privileges", () => loadJsonOption("task-privileges", taskPrivileges, readTaskPrivileges));
+  }
+  return policy;
+}
