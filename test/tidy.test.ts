@@ -3,17 +3,17 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import test from "ava";
-import { rooms } from "../scripts/check/layers.ts";
+import { layers } from "../scripts/check/layers.ts";
 import { anchorsIn, deadEnds, linksIn, pathsIn, unlinkedIn } from "../scripts/check/pages.ts";
 import { citedIn, readCitations, readRules, ruleIndex, ruleText, rulesIn } from "../scripts/check/rules-cited.ts";
 import { cruiseTree, filesIn, read } from "../scripts/check/source.ts";
 import { codecImports, disabledTests, enumsIn, impurities, testTitles, unseededProperties } from "../scripts/check/tidy.ts";
 import { root } from "../scripts/install/tools.ts";
 
-test("layers: each room comes after those it imports", (t) => {
+test("layers: each layer comes after those it imports", (t) => {
   const above = new Set<string>();
-  for (const { path, imports, types = [] } of rooms) {
-    for (const room of [...imports, ...types]) t.true(above.has(room), `${path} imports ${room}, which is not above it`);
+  for (const { path, imports, types = [] } of layers) {
+    for (const layer of [...imports, ...types]) t.true(above.has(layer), `${path} imports ${layer}, which is not above it`);
     above.add(path);
   }
 });
@@ -48,7 +48,7 @@ test("docs/protocol/README.md lists all rules", (t) => {
 
 test("ARCHITECTURE.md has a row for each layer and each kind of deadline", (t) => {
   const firstCells = [...read("ARCHITECTURE.md").matchAll(/^\| (`.*?) \|/gm)].flatMap(([, cell]) => [...cell!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!));
-  t.deepEqual(rooms.filter(({ path }) => ![path, join(dirname(path), "*")].some((name) => firstCells.includes(name))), []);
+  t.deepEqual(layers.filter(({ path }) => ![path, join(dirname(path), "*")].some((name) => firstCells.includes(name))), []);
   const kinds = filesIn("src").flatMap((file) => [...read(file).matchAll(/deadlines\.set(?:Earlier)?\(["`](\w+)/g)].map(([, kind]) => kind!));
   t.true(kinds.length > 10);
   t.deepEqual(kinds.filter((kind) => !firstCells.some((name) => name.split("/")[0] === kind)), []);
@@ -58,27 +58,27 @@ test("ARCHITECTURE.md has a row for each layer and each kind of deadline", (t) =
 
 /** File, what it imports, and the rule it breaks. */
 const badImports: readonly (readonly [file: string, text: string, rule: string])[] = [
-  ["src/base/a.ts", 'import "../model/a.ts";', "room base"],
-  ["src/model/a.ts", 'import "../core/registry/a.ts";', "room model"],
-  ["src/core/registry/a.ts", 'import type { X } from "../master/a.ts"; export const y = (x: X) => x;', "room core/registry"],
-  ["src/core/master/a.ts", 'import "../agent/a.ts";', "room core/master"],
-  ["src/core/agent/a.ts", 'import type { X } from "../master/a.ts"; export const y = (x: X) => x;', "room core/agent"],
-  ["src/core/master/ports.ts", 'import "../../ports/a.ts";', "room core/master, types only"],
-  ["src/core/pipeline.ts", 'import "./deadlines.ts";', "room core/pipeline"],
-  ["src/async/a.ts", 'import "../telemetry/a.ts";', "room async"],
-  ["src/telemetry/a.ts", 'import "../wire/gen/a.ts";', "room telemetry"],
-  ["src/ports/values.ts", 'import "../wire/gen/a.ts";', "room ports, types only"],
-  ["src/ports/gen.ts", 'import "../wire/a.ts";', "room ports"],
-  ["src/etcd/a.ts", 'import "../checkpoint/a.ts";', "room etcd"],
-  ["src/checkpoint/a.ts", 'import "../containers/a.ts";', "room checkpoint"],
-  ["src/containers/a.ts", 'import "../core/agent/b.ts";', "room containers"],
-  ["src/api/a.ts", 'import "../grpc/a.ts";', "room api"],
-  ["src/grpc/a.ts", 'import "../master/b.ts";', "room grpc"],
-  ["src/master/a.ts", 'import "../etcd/b.ts";', "room master"],
-  ["src/agent/a.ts", 'import "../containers/b.ts";', "room agent"],
-  ["src/sdk/a.ts", 'import "../api/b.ts";', "room sdk"],
-  ["src/config/a.ts", 'import "../master/b.ts";', "room config, types only"],
-  ["src/somewhere/a.ts", 'import "../base/b.ts";', "known-rooms"],
+  ["src/util/base/a.ts", 'import "../../core/model/a.ts";', "layer util/base"],
+  ["src/core/model/a.ts", 'import "../registry/a.ts";', "layer core/model"],
+  ["src/core/registry/a.ts", 'import type { X } from "../master/a.ts"; export const y = (x: X) => x;', "layer core/registry"],
+  ["src/core/master/a.ts", 'import "../agent/a.ts";', "layer core/master"],
+  ["src/core/agent/a.ts", 'import type { X } from "../master/a.ts"; export const y = (x: X) => x;', "layer core/agent"],
+  ["src/core/master/ports.ts", 'import "../interfaces/a.ts";', "layer core/master, types only"],
+  ["src/core/pipeline.ts", 'import "./deadlines.ts";', "layer core/pipeline"],
+  ["src/util/async/a.ts", 'import "../../telemetry/a.ts";', "layer util/async"],
+  ["src/telemetry/a.ts", 'import "../wire/gen/a.ts";', "layer telemetry"],
+  ["src/core/interfaces/values.ts", 'import "../../wire/gen/a.ts";', "layer core/interfaces, types only"],
+  ["src/core/interfaces/gen.ts", 'import "../../wire/a.ts";', "layer core/interfaces"],
+  ["src/master/etcd/a.ts", 'import "../../agent/checkpoint/a.ts";', "layer master/etcd"],
+  ["src/agent/checkpoint/a.ts", 'import "../containers/a.ts";', "layer agent/checkpoint"],
+  ["src/agent/containers/a.ts", 'import "../../core/agent/b.ts";', "layer agent/containers"],
+  ["src/api/a.ts", 'import "./grpc/a.ts";', "layer api"],
+  ["src/api/grpc/a.ts", 'import "../../master/b.ts";', "layer api/grpc"],
+  ["src/master/a.ts", 'import "./etcd/b.ts";', "layer master"],
+  ["src/agent/a.ts", 'import "./containers/b.ts";', "layer agent"],
+  ["src/sdk/a.ts", 'import "../api/b.ts";', "layer sdk"],
+  ["src/cli/config/a.ts", 'import "../../master/b.ts";', "layer cli/config, types only"],
+  ["src/somewhere/a.ts", 'import "../util/base/b.ts";', "known-layers"],
   ["src/master/stray.ts", 'import "../../test/a.ts";', "src-stands-alone"],
   ["src/master/client.ts", 'import "etcd3";', "only-in etcd-client"],
   ["src/api/client.ts", 'import { Server } from "@grpc/grpc-js"; export const s = Server;', "only-in grpc"],
@@ -86,17 +86,17 @@ const badImports: readonly (readonly [file: string, text: string, rule: string])
   ["src/master/files.ts", 'import { readFile } from "node:fs/promises"; export const s = readFile;', "only-in files"],
   ["src/agent/spawn.ts", 'import { spawn } from "node:child_process"; export const s = spawn;', "only-in processes"],
   ["src/core/agent/os.ts", 'import { hostname } from "node:os"; export const s = hostname;', "pure"],
-  ["src/grpc/one.ts", 'import { two } from "./two.ts"; export const one = () => two;', "no-cycles"],
-  ["src/grpc/none.ts", 'import "./nothing.ts";', "resolvable"],
+  ["src/api/grpc/one.ts", 'import { two } from "./two.ts"; export const one = () => two;', "no-cycles"],
+  ["src/api/grpc/none.ts", 'import "./nothing.ts";', "resolvable"],
   ["src/sdk/checks.ts", 'import "fast-check";', "declared-packages"],
 ];
 
 test("the lint rejects what is not allowed, by the rule's name", async (t) => {
   const tree = plant([
     ...badImports,
-    ["src/grpc/two.ts", 'import { one } from "./one.ts"; export const two = () => one;'],
+    ["src/api/grpc/two.ts", 'import { one } from "./one.ts"; export const two = () => one;'],
     // What is imported above and not itself in the list.
-    ...["base/b", "core/agent/b", "containers/b", "wire/a", "wire/gen/a", "api/b", "master/b", "etcd/b", "core/deadlines", "ports/a"].map(
+    ...["util/base/b", "core/agent/b", "agent/containers/b", "wire/a", "wire/gen/a", "api/b", "master/b", "master/etcd/b", "core/deadlines", "core/interfaces/a"].map(
       (name) => [`src/${name}.ts`, "export type X = number;"] as const,
     ),
     ["test/a.ts", "export {};"],
@@ -109,18 +109,18 @@ test("the lint rejects what is not allowed, by the rule's name", async (t) => {
   }
 });
 
-test("the lint allows what the rooms may do", async (t) => {
+test("the lint allows what the layers may do", async (t) => {
   const tree = plant([
-    ["src/base/a.ts", "export type X = number;"],
-    ["src/core/master/a.ts", 'import type { X } from "../../ports/a.ts"; export const y = (x: X) => x;'],
-    ["src/ports/a.ts", 'export type { X } from "../base/a.ts";'],
-    ["src/wire/a.ts", 'import "./gen/a.ts"; import "../base/a.ts";'],
+    ["src/util/base/a.ts", "export type X = number;"],
+    ["src/core/master/a.ts", 'import type { X } from "../interfaces/a.ts"; export const y = (x: X) => x;'],
+    ["src/core/interfaces/a.ts", 'export type { X } from "../../util/base/a.ts";'],
+    ["src/wire/a.ts", 'import "./gen/a.ts"; import "../util/base/a.ts";'],
     ["src/wire/gen/a.ts", "export {};"],
-    ["src/etcd/a.ts", 'import "etcd3"; import "../ports/a.ts";'],
-    ["src/cli/a.ts", 'import "../etcd/a.ts"; import "node:fs";'],
+    ["src/master/etcd/a.ts", 'import "etcd3"; import "../../core/interfaces/a.ts";'],
+    ["src/cli/a.ts", 'import "../master/etcd/a.ts"; import "node:fs";'],
     // Types may refer to each other.
-    ["src/grpc/one.ts", 'import type { Two } from "./two.ts"; export type One = Two | 1;'],
-    ["src/grpc/two.ts", 'import type { One } from "./one.ts"; export type Two = One | 2;'],
+    ["src/api/grpc/one.ts", 'import type { Two } from "./two.ts"; export type One = Two | 1;'],
+    ["src/api/grpc/two.ts", 'import type { One } from "./one.ts"; export type Two = One | 2;'],
   ]);
   t.teardown(() => rmSync(tree, { recursive: true }));
   const { summary } = await cruiseTree(tree);

@@ -1,5 +1,5 @@
 /** Epochs as the history writes them (rule 1.1). */
-import { compareEpochs, type Epoch } from "../../src/base/epoch.ts";
+import { compareEpochs, type Epoch } from "../../src/util/base/epoch.ts";
 
 export function parseEpoch(text: string): Epoch {
   const match = /^(\d+)-(\d+)$/.exec(text);

@@ -1,6 +1,6 @@
 /** I15: an offer is spent once, by whom it was made to, while its leader leads. */
-import { epochText } from "../../src/base/epoch.ts";
-import { parseIssuedId } from "../../src/model/ids.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
+import { parseIssuedId } from "../../src/core/model/ids.ts";
 import type { Call } from "../history/calls.ts";
 import type { Amounts, EventOf } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";

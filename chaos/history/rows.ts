@@ -1,7 +1,7 @@
 /** Registry rows as the history tells of them, whoever reads the registry. */
 import type { Change } from "../../src/core/registry/change.ts";
 import { isExecutor } from "../../src/core/registry/tables.ts";
-import { stateName } from "../../src/model/task-state.ts";
+import { stateName } from "../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
 import type { OperatorEvent } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import type { FrameworkRecord, TaskRecord, AgentRecord, HistoryRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";

@@ -7,8 +7,8 @@ import { rm, rmdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { ControlGroups } from "../../src/containers/cgroups/control-groups.ts";
-import { identify, isRunning, type ProcessIdentity } from "../../src/containers/host/process-identity.ts";
+import { ControlGroups } from "../../src/agent/containers/cgroups/control-groups.ts";
+import { identify, isRunning, type ProcessIdentity } from "../../src/agent/containers/host/process-identity.ts";
 import { endAll, endOne, tasksIn } from "./host/processes.ts";
 import { run } from "./host/tools.ts";
 

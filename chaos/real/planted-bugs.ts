@@ -9,7 +9,7 @@ export interface PlantedBug extends SourceBug {
 export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a container may take all memory of its host",
-    file: "src/agent/run-spec.ts",
+    file: "src/agent/runs/run-spec.ts",
     find: "...(isBound(mem) && { memoryBytes: Math.round(mem * MEBIBYTE) }),",
     replace: "",
     breaks: ["I36"],

@@ -1,9 +1,9 @@
 /** Agents: the product's own, over a simulated disk, host and network. A host's tasks and disk outlive its agents. */
 import { Agent } from "../../src/agent/agent.ts";
-import { type Epoch, epochText, NO_EPOCH } from "../../src/base/epoch.ts";
+import { type Epoch, epochText, NO_EPOCH } from "../../src/util/base/epoch.ts";
 import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
-import { Resources } from "../../src/model/resources/resources.ts";
-import { stateName } from "../../src/model/task-state.ts";
+import { Resources } from "../../src/core/model/resources/resources.ts";
+import { stateName } from "../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
 import type { JournalRecord, TaskAccepted } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { AgentInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";

@@ -1,5 +1,5 @@
 /** Chance by concern: each has a stream of its own, so that taking one fault out of a plan re-rolls nothing else. */
-import { type Random, seededRandom } from "../../src/base/random.ts";
+import { type Random, seededRandom } from "../../src/util/base/random.ts";
 
 export class Chance {
   readonly #random: Random;

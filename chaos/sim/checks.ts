@@ -1,6 +1,6 @@
 /** Simulates checks and health checks. The command line of a health check sets when its task turns unhealthy: see `healthOf`. */
-import type { Checks, ProbeResult, Probe } from "../../src/ports/checks.ts";
-import type { InnerCommand } from "../../src/ports/containers.ts";
+import type { Checks, ProbeResult, Probe } from "../../src/core/interfaces/checks.ts";
+import type { InnerCommand } from "../../src/core/interfaces/containers.ts";
 import type { Chance } from "./chance.ts";
 import type { SimHost } from "./containers.ts";
 import type { SimProcess, VirtualTime } from "./virtual-time.ts";

@@ -2,7 +2,7 @@
  * People at the command line: they give orders to whoever leads, and ask again until each is answered. What a restore
  * took back they order anew.
  */
-import { epochText } from "../../src/base/epoch.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
 import { encoded } from "../../src/wire/encoded.ts";
 import { OperatorRequest, OperatorResponse } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";

@@ -1,5 +1,5 @@
 /** What runs on a host. Tasks outlive the agent that started them, and tell of themselves like a witness would. */
-import type { Containers, RunListener, RunSpec, RunState } from "../../src/ports/containers.ts";
+import type { Containers, RunListener, RunSpec, RunState } from "../../src/core/interfaces/containers.ts";
 import type { Unrecorded } from "../history/event.ts";
 import { SimulatedHost } from "../twins/simulated-containers.ts";
 import { Chance } from "./chance.ts";

@@ -1,9 +1,9 @@
 /**
  * An agent's disk. A write takes time, and until it is done a crash may keep it, lose it, or keep the first part of it.
  */
-import { type Epoch, NO_EPOCH } from "../../src/base/epoch.ts";
-import { MesarchError } from "../../src/base/errors.ts";
-import type { Checkpoint } from "../../src/ports/checkpoint.ts";
+import { type Epoch, NO_EPOCH } from "../../src/util/base/epoch.ts";
+import { MesarchError } from "../../src/util/base/errors.ts";
+import type { Checkpoint } from "../../src/core/interfaces/checkpoint.ts";
 import { encoded } from "../../src/wire/encoded.ts";
 import { JournalRecord } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../src/wire/gen/mesarch/v1/registry.ts";

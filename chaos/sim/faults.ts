@@ -1,5 +1,5 @@
 /** What each fault does to the cluster, and how it is undone. A cluster with all faults undone is whole. */
-import { compareEpochs, NO_EPOCH } from "../../src/base/epoch.ts";
+import { compareEpochs, NO_EPOCH } from "../../src/util/base/epoch.ts";
 import { type BatchMark, HeadRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import type { ServerSnapshot } from "../twins/memory-store-server.ts";
 import type { SimCluster } from "./cluster.ts";

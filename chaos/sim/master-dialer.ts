@@ -1,7 +1,7 @@
 /** An agent's links to masters over the simulated network. */
-import { onAbort } from "../../src/async/abort.ts";
-import type { Epoch } from "../../src/base/epoch.ts";
-import type { MasterDialer, MasterLink } from "../../src/ports/master-links.ts";
+import { onAbort } from "../../src/util/async/abort.ts";
+import type { Epoch } from "../../src/util/base/epoch.ts";
+import type { MasterDialer, MasterLink } from "../../src/core/interfaces/master-links.ts";
 import { encoded } from "../../src/wire/encoded.ts";
 import { AgentMessage, MasterBatch } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { doorOf } from "./masters.ts";

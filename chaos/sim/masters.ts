@@ -1,7 +1,7 @@
 /** Masters: the product's own, over the simulated store and network. */
 import type { AgentStreamHandle } from "../../src/api/agent-sessions.ts";
-import { SchedulerStream } from "../../src/grpc/scheduler-stream.ts";
-import { ANONYMOUS } from "../../src/model/caller.ts";
+import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
+import { ANONYMOUS } from "../../src/core/model/caller.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";
 import { Master } from "../../src/master/master.ts";
 import { encoded } from "../../src/wire/encoded.ts";

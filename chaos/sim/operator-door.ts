@@ -1,7 +1,7 @@
 /** The operators' door of a master: calls with one answer each, and the stream of events, to whoever reads it how fast. */
-import { ANONYMOUS } from "../../src/model/caller.ts";
-import { Outbox } from "../../src/async/outbox.ts";
-import { type ErrorCode, MesarchError, toMesarchError } from "../../src/base/errors.ts";
+import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { Outbox } from "../../src/util/async/outbox.ts";
+import { type ErrorCode, MesarchError, toMesarchError } from "../../src/util/base/errors.ts";
 import type { Master } from "../../src/master/master.ts";
 import { encoded } from "../../src/wire/encoded.ts";
 import { EventsRequest, OperatorEvent, OperatorEvents, OperatorRequest, OperatorResponse } from "../../src/wire/gen/mesarch/v1/operator.ts";

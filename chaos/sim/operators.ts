@@ -1,6 +1,6 @@
 /** Operators that keep asking some master, leading or not, for the tasks there are. */
-import { epochText } from "../../src/base/epoch.ts";
-import { stateName } from "../../src/model/task-state.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
+import { stateName } from "../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
 import type { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { OperatorResponse } from "../../src/wire/gen/mesarch/v1/operator.ts";

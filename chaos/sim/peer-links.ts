@@ -1,8 +1,8 @@
 /** Peer links over the simulated network: each master dials the others, and hears on whatever connection there is. */
-import { type Random, seededRandom } from "../../src/base/random.ts";
-import type { PeerLinks, PeerListener } from "../../src/ports/peers.ts";
+import { type Random, seededRandom } from "../../src/util/base/random.ts";
+import type { PeerLinks, PeerListener } from "../../src/core/interfaces/peers.ts";
 import { PeerHeartbeat } from "../../src/wire/gen/mesarch/v1/peers.ts";
-import { PeerStream, unreached } from "../../src/wire/peer-stream.ts";
+import { PeerStream, unreached } from "../../src/api/grpc/peer-stream.ts";
 import type { Network, Wire } from "./network.ts";
 import type { SimProcess } from "./virtual-time.ts";
 

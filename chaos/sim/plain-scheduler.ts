@@ -3,7 +3,7 @@
  * the next stream what was not answered on the last. Some have a connection for events and one for calls, as over HTTP.
  */
 import { MesarchError, type Offer, type TaskInfo, type TaskStatus } from "../../src/sdk/index.ts";
-import { epochText } from "../../src/base/epoch.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
 import * as calls from "../../src/sdk/scheduler/calls.ts";
 import { replyError } from "../../src/sdk/errors.ts";
 import { schedulerEvent } from "../../src/sdk/scheduler/events.ts";

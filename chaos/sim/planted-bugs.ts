@@ -263,7 +263,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a store that says it is full is believed",
-    file: "src/ports/batch-fate.ts",
+    file: "src/master/etcd/batch-fate.ts",
     find: "if ((seen.head?.modRevision ?? 0) === after.modRevision) return undefined;",
     replace: "return undefined;",
     breaks: ["I3", "I6", "I24"],
@@ -358,7 +358,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a framework's executor is another one to the next leader",
-    file: "src/base/same-content.ts",
+    file: "src/util/base/same-content.ts",
     find: "(key === UNKNOWN_FIELDS && Object.keys(value as object).length === 0)",
     replace: "false",
     breaks: ["complaints"],

@@ -1,5 +1,5 @@
 /** A scheduler that leaves it all to a session of the SDK, as users do. */
-import { epochText } from "../../src/base/epoch.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
 import { FrameworkRemovedError, MesarchError, type Offer, type SchedulerEvent, type SchedulerSession, type TaskInfo, type TaskStatus } from "../../src/sdk/index.ts";
 import { openSession } from "../../src/sdk/scheduler/scheduler.ts";
 import type { ExecutorInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";

@@ -1,5 +1,5 @@
 /** The SDK's transport over the simulated network: one connection per master, to what it serves behind its gRPC doors. */
-import { epochText } from "../../src/base/epoch.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
 import type { SchedulerStream, StreamHandlers, Transport } from "../../src/sdk/transport/transport.ts";
 import { LeaderView } from "../../src/wire/gen/mesarch/v1/cluster.ts";
 import { SchedulerItem } from "../../src/wire/gen/mesarch/v1/scheduler.ts";

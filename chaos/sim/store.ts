@@ -1,8 +1,8 @@
 /** etcd as the simulation has it: the in-memory twin with time, leases that expire, and a log of every revision. */
 import { restoreRegistry } from "../../src/cli/restore-registry.ts";
-import type { Candidate, RestorePort, RevisionChanges, RowWrite, WatchEnd } from "../../src/ports/registry.ts";
-import { decodeRow } from "../../src/wire/registry-codec.ts";
-import { epochText } from "../../src/base/epoch.ts";
+import type { Candidate, RestorePort, RevisionChanges, RowWrite, WatchEnd } from "../../src/core/interfaces/registry.ts";
+import { decodeRow } from "../../src/master/registry-codec.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
 import { MemoryStore, type Link } from "../twins/memory-store.ts";
 import { CANDIDATES, MemoryStoreServer, type ServerSnapshot } from "../twins/memory-store-server.ts";
 import type { Unrecorded } from "../history/event.ts";

@@ -2,8 +2,8 @@
  * One clock for a whole cluster in one process. Nothing happens between events, and events of one moment happen in an
  * order that the seed decides, so a run is a function of its seed.
  */
-import type { Clock } from "../../src/async/clock.ts";
-import type { Random } from "../../src/base/random.ts";
+import type { Clock } from "../../src/util/async/clock.ts";
+import type { Random } from "../../src/util/base/random.ts";
 
 interface Entry {
   readonly due: number;

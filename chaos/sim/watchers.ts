@@ -2,7 +2,7 @@
  * Operators that follow the stream of events, each in its own way: from a snapshot on or not, at once or slowly. When a
  * stream ends, another begins, with whoever leads then.
  */
-import { epochText } from "../../src/base/epoch.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
 import { encoded } from "../../src/wire/encoded.ts";
 import { EventsRequest, OperatorEvents } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import type { Unrecorded } from "../history/event.ts";

@@ -1,5 +1,5 @@
 /** What a framework wants to run, what it knows of what it has, and so what it does next. */
-import { isTerminal, stateName } from "../../src/model/task-state.ts";
+import { isTerminal, stateName } from "../../src/core/model/task-state.ts";
 import {
   CheckInfo,
   CheckInfo_Type as CheckType,

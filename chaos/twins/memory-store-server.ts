@@ -1,4 +1,4 @@
-import type { Candidate, Fence, HeadPosition, Row, RowWrite } from "../../src/ports/registry.ts";
+import type { Candidate, Fence, HeadPosition, Row, RowWrite } from "../../src/core/interfaces/registry.ts";
 
 /** Runs a task soon, never at once: how requests, replies and watch events travel. A simulation brings its own. */
 export type Defer = (task: () => void) => void;

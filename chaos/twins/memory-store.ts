@@ -1,4 +1,4 @@
-import { fateOf } from "../../src/ports/batch-fate.ts";
+import { fateOf } from "../../src/master/etcd/batch-fate.ts";
 import type {
   BarrierResult,
   Batch,
@@ -11,8 +11,8 @@ import type {
   Row,
   Store,
   WatchEnd,
-} from "../../src/ports/registry.ts";
-import { LeaseLost, StoreCompacted, StoreFull, StoreUnavailable } from "../../src/ports/store-errors.ts";
+} from "../../src/core/interfaces/registry.ts";
+import { LeaseLost, StoreCompacted, StoreFull, StoreUnavailable } from "../../src/core/interfaces/store-errors.ts";
 import { CANDIDATES, type Defer, type MemoryStoreServer } from "./memory-store-server.ts";
 
 /**

@@ -1,6 +1,6 @@
-import { assert } from "../../src/base/assert.ts";
-import { systemClock, type Clock } from "../../src/async/clock.ts";
-import type { Containers, RunListener, RunSpec, RunState } from "../../src/ports/containers.ts";
+import { assert } from "../../src/util/base/assert.ts";
+import { systemClock, type Clock } from "../../src/util/async/clock.ts";
+import type { Containers, RunListener, RunSpec, RunState } from "../../src/core/interfaces/containers.ts";
 
 interface SimulatedRun {
   spec: RunSpec | undefined;

@@ -3,10 +3,10 @@ import { existsSync, mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { removeTree } from "../../src/files/remove-tree.ts";
+import { removeTree } from "../../src/util/files/remove-tree.ts";
 import { endAbandonedRuns } from "../../src/cli/abandoned-runs.ts";
-import { freeBasePort } from "../../src/dev/free-ports.ts";
-import { LocalProcess } from "../../src/dev/local-process.ts";
+import { freeBasePort } from "../../src/cli/dev/free-ports.ts";
+import { LocalProcess } from "../../src/cli/dev/local-process.ts";
 import { type Leader, OperatorClient } from "../../src/sdk/index.ts";
 
 interface Process {

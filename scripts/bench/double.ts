@@ -1,6 +1,6 @@
 /** The leading master and etcd's leader killed together, beside etcd's own election measured in the same way. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { EtcdCluster } from "../../src/dev/etcd-cluster.ts";
+import type { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { high, round, spread, summarize } from "./samples.ts";
 import { AGENTS, TASKS, breakdown, details, milliseconds, openScene, repeat, takeover } from "./takeovers.ts";

@@ -2,12 +2,12 @@
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import type { MasterSecurity } from "../../src/master/assembly/security.ts";
-import { authentication } from "../../src/identity/authentication.ts";
-import { Authority } from "../../src/identity/authority.ts";
-import { makeRequest } from "../../src/identity/certificates.ts";
-import { saveIdentity } from "../../src/identity/identity-file.ts";
-import { StoredIdentity } from "../../src/identity/stored-identity.ts";
-import type { Grant } from "../../src/model/caller.ts";
+import { authentication } from "../../src/security/authentication.ts";
+import { Authority } from "../../src/security/authority.ts";
+import { makeRequest } from "../../src/security/certificates.ts";
+import { saveIdentity } from "../../src/security/identity-file.ts";
+import { StoredIdentity } from "../../src/security/stored-identity.ts";
+import type { Grant } from "../../src/core/model/caller.ts";
 
 const grants = {
   master: { kind: "master", principal: "masters" },

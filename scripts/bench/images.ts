@@ -5,12 +5,12 @@ import { copyFile, mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promis
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { asContainer } from "../../src/agent/run-container.ts";
-import { ControlGroups } from "../../src/containers/cgroups/control-groups.ts";
-import { ContainerRuntime } from "../../src/containers/oci/runtime.ts";
-import { ProcessContainers } from "../../src/containers/process-containers.ts";
-import { openImages } from "../../src/images/images.ts";
-import type { RunSpec } from "../../src/ports/containers.ts";
+import { asContainer } from "../../src/agent/runs/run-container.ts";
+import { ControlGroups } from "../../src/agent/containers/cgroups/control-groups.ts";
+import { ContainerRuntime } from "../../src/agent/containers/oci/runtime.ts";
+import { ProcessContainers } from "../../src/agent/containers/process-containers.ts";
+import { openImages } from "../../src/agent/images/images.ts";
+import type { RunSpec } from "../../src/core/interfaces/containers.ts";
 import { CommandInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { spread, summarize } from "./samples.ts";

@@ -1,7 +1,7 @@
 /** Measures the cost per task of a plain process, of a member of a group of three, and of one of many tasks in an executor. */
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { amounts, connectScheduler, isTerminal, TaskState, type Offer, type SchedulerSession, type TaskStatus } from "../../src/sdk/index.ts";
 import type { Benchmark, Line } from "./benchmark.ts";
 import { AGENTS, BenchCluster } from "./cluster.ts";

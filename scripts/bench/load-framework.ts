@@ -1,5 +1,5 @@
 /** A framework that makes work for the cluster: as fast as it can, or a fixed number of tasks on each agent. */
-import { epochText } from "../../src/base/epoch.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
 import { commandTask, connectScheduler, isTerminal, TaskState, type Offer, type SchedulerSession, type TaskInfo, type TaskStatus } from "../../src/sdk/index.ts";
 
 /** Acknowledgements that may be on their way before the next event is read. */

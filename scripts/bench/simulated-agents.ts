@@ -9,20 +9,20 @@
  */
 import { parseArgs } from "node:util";
 import { MasterLinks } from "../../src/agent/links.ts";
-import { systemRandom } from "../../src/async/system-random.ts";
-import { systemClock } from "../../src/async/clock.ts";
-import { Timer } from "../../src/async/timer.ts";
-import { type Epoch, NO_EPOCH, epochText } from "../../src/base/epoch.ts";
+import { systemRandom } from "../../src/util/async/system-random.ts";
+import { systemClock } from "../../src/util/async/clock.ts";
+import { Timer } from "../../src/util/async/timer.ts";
+import { type Epoch, NO_EPOCH, epochText } from "../../src/util/base/epoch.ts";
 import type { Input } from "../../src/core/agent/input.ts";
 import { AgentMachine } from "../../src/core/agent/machine.ts";
 import type { Output } from "../../src/core/agent/output.ts";
 import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
 import { Deadlines } from "../../src/core/deadlines.ts";
-import { identityCredentials } from "../../src/identity/channel-credentials.ts";
-import { StoredIdentity } from "../../src/identity/stored-identity.ts";
-import { GrpcMasterDialer } from "../../src/grpc/agent-link.ts";
-import { Resources } from "../../src/model/resources/resources.ts";
-import type { RunState } from "../../src/ports/containers.ts";
+import { identityCredentials } from "../../src/security/channel-credentials.ts";
+import { StoredIdentity } from "../../src/security/stored-identity.ts";
+import { GrpcMasterDialer } from "../../src/api/grpc/agent-link.ts";
+import { Resources } from "../../src/core/model/resources/resources.ts";
+import type { RunState } from "../../src/core/interfaces/containers.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import type { TaskAccepted } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
 

@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { Child } from "./child.ts";
 import { LAUNCH_ONLY, measureRate, rateConditions } from "./launch-rate.ts";

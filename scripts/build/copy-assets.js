@@ -4,12 +4,12 @@ import { basename, dirname, join } from "node:path";
 
 const root = join(import.meta.dirname, "../..");
 const assets = [
-  "src/containers/monitor/monitor.sh",
-  "src/containers/monitor/posix-monitor.sh",
-  "src/containers/io/log-copier.sh",
-  "src/containers/systemd/keeper.sh",
-  "src/containers/systemd/stop-runs.sh",
-  "src/fetcher/fetch.sh",
+  "src/agent/containers/monitor/monitor.sh",
+  "src/agent/containers/monitor/posix-monitor.sh",
+  "src/agent/containers/io/log-copier.sh",
+  "src/agent/containers/systemd/keeper.sh",
+  "src/agent/containers/systemd/stop-runs.sh",
+  "src/agent/fetcher/fetch.sh",
 ];
 
 for (const asset of assets) {

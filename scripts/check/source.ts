@@ -2,7 +2,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";
-import { lintConfiguration, pureRooms, roomOf, rooms } from "./layers.ts";
+import { lintConfiguration } from "./layer-rules.ts";
+import { layerOf, layers, pureLayers } from "./layers.ts";
 import { codecImports, disabledTests, enumsIn, impurities, unseededProperties } from "./tidy.ts";
 import { root } from "../install/tools.ts";
 
@@ -11,19 +12,19 @@ const MODULES_MIN = 200;
 /** Started from outside: by people, by node, or by importers of the package. */
 const ENTRY_POINTS = ["src/cli/main.ts", "src/sdk/index.ts"];
 /** Parts of the product that only tests and simulations turn on. */
-const FOR_TESTS = ["src/async/manual-clock.ts", "src/core/agent/invariants.ts", "src/core/master/invariants.ts", "src/telemetry/recorder.ts"];
+const FOR_TESTS = ["src/core/agent/invariants.ts", "src/core/master/invariants.ts", "src/telemetry/recorder.ts"];
 const GENERATED = "src/wire/gen/";
 
 /** Each as `file: what is wrong`. */
 export async function sourceFindings(): Promise<string[]> {
   const sources = filesIn("src").filter((file) => !file.startsWith(GENERATED));
-  const pure = sources.filter((file) => pureRooms.includes(roomOf(file)?.path ?? ""));
+  const pure = sources.filter((file) => pureLayers.includes(layerOf(file)?.path ?? ""));
   const { modules, summary } = await cruiseTree(root);
   if (summary.totalCruised < MODULES_MIN)
     throw new Error(`dependency-cruiser read ${summary.totalCruised} modules only: does it know this TypeScript?`);
   const reached = new Set([...ENTRY_POINTS, ...FOR_TESTS, ...modules.flatMap(({ dependencies }) => dependencies.map(({ resolved }) => resolved))]);
   return [
-    ...rooms
+    ...layers
       .filter(({ path }) => !existsSync(join(root, "src", path)) && !existsSync(join(root, "src", `${path}.ts`)))
       .map(({ path }) => `scripts/check/layers.ts: there is no src/${path}`),
     ...summary.violations.map(({ rule, from, to }) => `${from}: imports ${to} (${rule.name}, see scripts/check/layers.ts)`),

@@ -5,12 +5,12 @@
  *     …
  *     <!-- end of table -->
  */
-import { agentOptions } from "../../src/config/agent-options.ts";
-import { clientOptions } from "../../src/config/client-options.ts";
-import { kebab, type Declarations, type Option } from "../../src/config/declare.ts";
-import { masterOptions } from "../../src/config/master-options.ts";
+import { agentOptions } from "../../src/cli/config/agent-options.ts";
+import { clientOptions } from "../../src/cli/config/client-options.ts";
+import { kebab, type Declarations, type Option } from "../../src/cli/config/declare.ts";
+import { masterOptions } from "../../src/cli/config/master-options.ts";
 import { type Rule, rules, type Scope } from "../../src/core/authorization/rules.ts";
-import { KINDS } from "../../src/model/caller.ts";
+import { KINDS } from "../../src/core/model/caller.ts";
 import { agentMetrics, daemonMetrics, type Declaration, masterMetrics, taskStates } from "../../src/telemetry/metrics/instruments.ts";
 import { prometheusName } from "../../src/telemetry/metrics/prometheus.ts";
 import { spanKinds } from "../../src/telemetry/traces/spans.ts";

@@ -8,15 +8,15 @@ const WARNS = new RegExp(`(${CALLS.source})$`, "i");
 export const speakers: Readonly<Record<string, readonly string[]>> = {
   "src/master/assembly/etcd-troubles.ts": ["describe"],
   "src/cli/security/jwt-verifier.ts": ["jwtWarning"],
-  "src/containers/host/host-tools.ts": ["shortcomingsOf"],
+  "src/agent/containers/host/host-tools.ts": ["shortcomingsOf"],
   "src/core/master/agents/sessions.ts": ["epochRefused"],
   "src/core/master/agents/settlement/impossible-list.ts": ["whyImpossible"],
   "src/core/master/agents/settlement/table.ts": ["vanished", "ranOn", "twice", "untold"],
   "src/core/master/state/newcomers.ts": ["whyNoRoom"],
   "src/core/master/state/set-back.ts": ["isShown"],
   "src/core/views/records.ts": ["agentJwtWarning"],
-  "src/etcd/expiry.ts": ["expiryWarnings"],
-  "src/etcd/membership.ts": ["doubtsOf"],
+  "src/master/etcd/expiry.ts": ["expiryWarnings"],
+  "src/master/etcd/membership.ts": ["doubtsOf"],
   "src/master/reporting/master-report.ts": ["#outage"],
   "src/master/election/watchtower.ts": ["doubts"],
 };

@@ -11,13 +11,13 @@ import { createInterface } from "node:readline";
 
 const root = join(import.meta.dirname, "../..");
 /** Files that need their own process: they leave global state behind, start whole clusters, measure CPU time, or modify the process. */
-const ISOLATED = /^test\/(chaos\/sim\/seeds|containers\/inheritance|core\/master\/short-steps|cost|e2e|hostile\/volume|released|sdk\/tracing)/;
+const ISOLATED = /^test\/(chaos\/sim\/seeds|agent\/containers\/inheritance|core\/master\/short-steps|cost|e2e|hostile\/volume|released|sdk\/tracing)/;
 /** Assigns the other files to shared processes, so that each uses about the same CPU time. The last pattern matches the remainder. */
 const GROUP_PATTERNS = [
-  /^test\/(containers|images|master|networks)\//,
-  /^test\/(agent|checkpoint|cli|examples|fetcher|identity|telemetry)\//,
-  /^test\/(etcd|hostile)\//,
-  /^test\/(chaos|core|grpc)\//,
+  /^test\/agent\/(containers|images|networks)\//,
+  /^test\/(agent|cli|examples|security|telemetry)\//,
+  /^test\/(master|hostile)\//,
+  /^test\/(chaos|core|api\/grpc)\//,
   /./,
 ];
 /** The entry file of each shared process, in the same order. */

@@ -6,15 +6,15 @@
  * it could be written anew, and what rests on the stored epoch alone is still said, so that the agent stays in. Where there
  * is no room for an epoch either, all waits: its leader is not obeyed before, and no other.
  */
-import { delay } from "../async/abort.ts";
-import type { Clock } from "../async/clock.ts";
-import { AssertionFailure } from "../base/assert.ts";
-import type { Epoch } from "../base/epoch.ts";
-import { MesarchError } from "../base/errors.ts";
+import { delay } from "../util/async/abort.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { AssertionFailure } from "../util/base/assert.ts";
+import type { Epoch } from "../util/base/epoch.ts";
+import { MesarchError } from "../util/base/errors.ts";
 import { needsNoJournal, isUnfenced, type Output } from "../core/agent/output.ts";
 import type { StepResult, Write } from "../core/agent/step.ts";
 import { Pipeline } from "../core/pipeline.ts";
-import type { Checkpoint, Storage } from "../ports/checkpoint.ts";
+import type { Checkpoint, Storage } from "../core/interfaces/checkpoint.ts";
 import type { JournalRecord } from "../wire/gen/mesarch/v1/checkpoint.ts";
 
 export interface DurabilityOptions {

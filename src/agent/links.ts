@@ -3,13 +3,13 @@
  * is dialled again at once, then with growing pauses. Masters tell of each other, so that one of them is enough to begin.
  */
 import { acceptOrigin } from "../api/call-traces.ts";
-import { abortable, delay, onAbort } from "../async/abort.ts";
-import { backoff } from "../async/backoff.ts";
-import type { Clock } from "../async/clock.ts";
-import type { Random } from "../base/random.ts";
+import { abortable, delay, onAbort } from "../util/async/abort.ts";
+import { backoff } from "../util/async/backoff.ts";
+import type { Clock } from "../util/async/clock.ts";
+import type { Random } from "../util/base/random.ts";
 import type { Input, LinkId } from "../core/agent/input.ts";
-import { MasterBook } from "../model/master-book.ts";
-import type { KnownMasters, MasterDialer, MasterLink } from "../ports/master-links.ts";
+import { MasterBook } from "../core/model/master-book.ts";
+import type { KnownMasters, MasterDialer, MasterLink } from "../core/interfaces/master-links.ts";
 import type { Logger } from "../telemetry/logs/logger.ts";
 import { acceptTraceparent } from "../telemetry/traces/traceparent.ts";
 import type { AgentMessage, MasterBatch, MasterList } from "../wire/gen/mesarch/v1/agents.ts";

@@ -1,6 +1,6 @@
 /** Keeps an agent's revocations up to date over its links to the masters. The agent's machine has no part in this (1.9). */
-import type { MasterDialer } from "../ports/master-links.ts";
-import type { RevocationStore } from "../ports/revocations.ts";
+import type { MasterDialer } from "../core/interfaces/master-links.ts";
+import type { RevocationStore } from "../core/interfaces/revocations.ts";
 import type { AgentMessage, MasterBatch } from "../wire/gen/mesarch/v1/agents.ts";
 
 /** Adds the store's version to each greeting, and applies the updates that masters send. `clusterId` is empty before the agent has joined. */

@@ -2,9 +2,9 @@
  * Ends open requests whose caller has lost access (1.7). Credentials expire, and files and revocations change in many places,
  * so the watch polls instead of subscribing to each of them.
  */
-import { backgroundClock, type Clock } from "../async/clock.ts";
-import type { AccessCheck, AccessError } from "../model/access.ts";
-import type { EdgeCaller } from "../model/caller.ts";
+import { backgroundClock, type Clock } from "../util/async/clock.ts";
+import type { AccessCheck, AccessError } from "../core/model/access.ts";
+import type { EdgeCaller } from "../core/model/caller.ts";
 
 const INTERVAL_MS = 1_000;
 /** A sweep yields to the event loop after this long, because a master has a stream for each agent. */

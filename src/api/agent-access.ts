@@ -1,8 +1,8 @@
 /** Authorizes calls to an agent, for both its HTTP server and its gRPC server. */
-import { MesarchError } from "../base/errors.ts";
+import { MesarchError } from "../util/base/errors.ts";
 import { ENDPOINTS } from "../core/authorization/acls.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
-import type { Caller } from "../model/caller.ts";
+import type { Caller } from "../core/model/caller.ts";
 import type { AgentFacts } from "./agent-operator.ts";
 import { requirePermission, throwIfDenied } from "./permission.ts";
 import { PermittedAgent } from "./permitted-agent.ts";

@@ -1,11 +1,11 @@
 /** Implements the agent's operator API, `mesos.v1.agent`, independently of the transport (Mesos 13). */
-import { errorTable, toMesarchError } from "../base/errors.ts";
+import { errorTable, toMesarchError } from "../util/base/errors.ts";
 import type { ExecutorOnAgent, TaskCategory } from "../core/agent/executors.ts";
 import type { ActionTarget } from "../core/authorization/policy.ts";
 import { agentCallError } from "../core/validation/agent-call.ts";
-import { containerIdOf } from "../model/container-ids.ts";
-import type { Images } from "../ports/images.ts";
-import type { LaunchedContainers } from "../ports/launched-containers.ts";
+import { containerIdOf } from "../core/model/container-ids.ts";
+import type { Images } from "../core/interfaces/images.ts";
+import type { LaunchedContainers } from "../core/interfaces/launched-containers.ts";
 import {
   type Call,
   type Call_GetContainers as GetContainers,

@@ -2,12 +2,12 @@
  * Agent streams, whatever carries them. An agent keeps one to every master; only the leader's says `lead`. Each
  * leadership gives each stream a new session number, so that words of an older one are dropped (12.1, 12.2).
  */
-import type { Epoch } from "../base/epoch.ts";
+import type { Epoch } from "../util/base/epoch.ts";
 import type { Input, SessionId } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
 import type { Policy } from "../core/authorization/policy.ts";
-import { type EdgeCaller, plainCaller } from "../model/caller.ts";
-import { limits } from "../model/limits.ts";
+import { type EdgeCaller, plainCaller } from "../core/model/caller.ts";
+import { limits } from "../core/model/limits.ts";
 import { acceptOrigin } from "./call-traces.ts";
 import type { AgentMessage, Greeting, MasterBatch, MasterList, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
 import { HeldParts } from "./held-parts.ts";

@@ -1,8 +1,8 @@
 /** Keeps answers to operators within one message: a list ends before it grows too large, and says so. */
-import type { Clock } from "../async/clock.ts";
-import { inTurns } from "../async/in-turns.ts";
-import { HiddenProperty } from "../base/hidden-property.ts";
-import { limits } from "../model/limits.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { inTurns } from "../util/async/in-turns.ts";
+import { HiddenProperty } from "../util/base/hidden-property.ts";
+import { limits } from "../core/model/limits.ts";
 import { encoded, type Encoder } from "../wire/encoded.ts";
 import {
   AgentView,

@@ -1,11 +1,11 @@
 /** The agent calls with which operators launch, wait for, kill, remove and attach to containers (Mesos 13.2). */
-import { onAbort, withDeadline } from "../async/abort.ts";
-import { type Clock, systemClock } from "../async/clock.ts";
-import { type ErrorCode, errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
+import { onAbort, withDeadline } from "../util/async/abort.ts";
+import { type Clock, systemClock } from "../util/async/clock.ts";
+import { type ErrorCode, errorTable, MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { containerCall, type ContainerCall } from "../core/validation/container-call.ts";
-import { containerName } from "../model/container-ids.ts";
-import type { ContainerInput, ContainerLaunchRequest, LaunchedContainers } from "../ports/launched-containers.ts";
-import type { RunOutput } from "../ports/interactive-runs.ts";
+import { containerName } from "../core/model/container-ids.ts";
+import type { ContainerInput, ContainerLaunchRequest, LaunchedContainers } from "../core/interfaces/launched-containers.ts";
+import type { RunOutput } from "../core/interfaces/interactive-runs.ts";
 import {
   type Call,
   Call_AttachContainerInput_Type as InputType,

@@ -1,7 +1,7 @@
 /** The calls of the Mesos operator API that masters and agents handle identically (Mesos 12.1, 13.2). */
-import { MesarchError } from "../base/errors.ts";
-import { exactMillisecondsOf } from "../model/duration.ts";
-import type { VirtualFiles } from "../ports/virtual-files.ts";
+import { MesarchError } from "../util/base/errors.ts";
+import { exactMillisecondsOf } from "../core/model/duration.ts";
+import type { VirtualFiles } from "../core/interfaces/virtual-files.ts";
 import type { Call, Response } from "../wire/gen/mesos/v1/master/master.ts";
 import type { Flag, Metric, VersionInfo } from "../wire/gen/mesos/v1/mesos.ts";
 

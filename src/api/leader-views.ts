@@ -1,8 +1,8 @@
 /** Tells every watcher who leads: at once, on each change, and every few seconds. */
-import type { Clock } from "../async/clock.ts";
-import { compareEpochs, NO_EPOCH } from "../base/epoch.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { compareEpochs, NO_EPOCH } from "../util/base/epoch.ts";
 import type { Policy } from "../core/authorization/policy.ts";
-import type { Caller } from "../model/caller.ts";
+import type { Caller } from "../core/model/caller.ts";
 import type { LeaderView, MasterAddress } from "../wire/gen/mesarch/v1/cluster.ts";
 import type { LeaderHint } from "./leadership.ts";
 import { admit } from "./permission.ts";

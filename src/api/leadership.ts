@@ -1,4 +1,4 @@
-import type { Epoch } from "../base/epoch.ts";
+import type { Epoch } from "../util/base/epoch.ts";
 import type { Input, SessionId, SubscriptionId } from "../core/master/step/input.ts";
 import type { BatchMark } from "../wire/gen/mesarch/v1/registry.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";

@@ -1,14 +1,14 @@
 /** Implements the Mesos operator API, `mesos.v1.master`, independently of the transport (Mesos 12). */
-import type { Clock } from "../async/clock.ts";
-import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { errorTable, MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import type { Token } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
 import type { ClusterQuery, Row } from "../core/views/mesos/queries.ts";
 import { canView } from "../core/views/view-filter.ts";
 import { operatorCallError } from "../core/validation/operator-call.ts";
-import { type Caller, type EdgeCaller, plainCaller } from "../model/caller.ts";
-import { limits } from "../model/limits.ts";
+import { type Caller, type EdgeCaller, plainCaller } from "../core/model/caller.ts";
+import { limits } from "../core/model/limits.ts";
 import {
   type Call,
   Call_Type as CallType,
@@ -28,9 +28,9 @@ import { requirePermission, throwIfDenied, eventFor } from "./permission.ts";
 import { type PermissionCheck, PermittedDaemon } from "./permitted-daemon.ts";
 import { type QueryKind, responseOf } from "./mesos-responses.ts";
 import { status, type StatusOutcome } from "./status.ts";
-import { Groups } from "../base/groups.ts";
-import { type Consumer, Shares } from "../base/shares.ts";
-import { consumerOf } from "../model/consumer.ts";
+import { Groups } from "../util/base/groups.ts";
+import { type Consumer, Shares } from "../util/base/shares.ts";
+import { consumerOf } from "../core/model/consumer.ts";
 
 export type { ListOf, ClusterQuery as Question, RoleRow, Row, TaskCounts } from "../core/views/mesos/queries.ts";
 

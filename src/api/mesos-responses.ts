@@ -1,5 +1,5 @@
 /** Converts rows to a `Response` of the Mesos operator API. The responses for the parts of one query merge into the full response. */
-import { memoized } from "../base/memoized.ts";
+import { memoized } from "../util/base/memoized.ts";
 import type { ListOf, Row } from "../core/views/mesos/queries.ts";
 import { Response_Type as ResponseType, type Response } from "../wire/gen/mesos/v1/master/master.ts";
 

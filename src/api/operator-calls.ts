@@ -1,25 +1,25 @@
 /** Operators' questions and orders: to the leadership, or, when stale answers are allowed, to the folded tables. */
-import type { Clock } from "../async/clock.ts";
-import { type Epoch, epochText } from "../base/epoch.ts";
-import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { type Epoch, epochText } from "../util/base/epoch.ts";
+import { errorTable, MesarchError, toMesarchError } from "../util/base/errors.ts";
 import { denial, type Policy } from "../core/authorization/policy.ts";
 import type { Output } from "../core/master/step/output.ts";
 import type { RefusalCode, SnapshotCursor } from "../core/views/queries.ts";
 import { canView } from "../core/views/view-filter.ts";
 import type { Token } from "../core/master/step/input.ts";
-import { type Caller, type EdgeCaller, plainCaller } from "../model/caller.ts";
-import { limits } from "../model/limits.ts";
-import type { DrillFaults } from "../ports/drill-faults.ts";
+import { type Caller, type EdgeCaller, plainCaller } from "../core/model/caller.ts";
+import { limits } from "../core/model/limits.ts";
+import type { DrillFaults } from "../core/interfaces/drill-faults.ts";
 import type { OperatorEvent, OperatorRequest, OperatorResponse } from "../wire/gen/mesarch/v1/operator.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import { throwIfDenied, eventFor, redactFor } from "./permission.ts";
 import { fitted } from "./answer-pages.ts";
 import { beginCall, NO_ORIGIN } from "./call-traces.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
-import { ShareQueue } from "../async/share-queue.ts";
-import { type Consumer, Shares } from "../base/shares.ts";
-import { consumerOf } from "../model/consumer.ts";
-import { pools } from "../model/pools.ts";
+import { ShareQueue } from "../util/async/share-queue.ts";
+import { type Consumer, Shares } from "../util/base/shares.ts";
+import { consumerOf } from "../core/model/consumer.ts";
+import { pools } from "../core/model/pools.ts";
 
 export interface OperatorEventSink {
   send(event: OperatorEvent): void;

@@ -1,12 +1,12 @@
 /** Permission checks in the API layer. Checks that depend on the target of a call are made where that target is known. */
-import { MesarchError } from "../base/errors.ts";
-import { memoized } from "../base/memoized.ts";
+import { MesarchError } from "../util/base/errors.ts";
+import { memoized } from "../util/base/memoized.ts";
 import { type ActionTarget, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
 import { withVisibleResources } from "../core/views/visible-resources.ts";
 import { withoutSecrets } from "../core/views/without-secrets.ts";
-import type { Caller, EdgeCaller } from "../model/caller.ts";
-import { AUTHENTICATION_REQUIRED } from "../model/authentication-required.ts";
+import type { Caller, EdgeCaller } from "../core/model/caller.ts";
+import { AUTHENTICATION_REQUIRED } from "../core/model/authentication-required.ts";
 
 /** The caller lacks a permission. */
 export class Denied extends MesarchError {

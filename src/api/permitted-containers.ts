@@ -1,8 +1,8 @@
 /** Restricts an agent's containers to what one caller may use. The actions correspond to those in Mesos' ACLs. */
 import { type ActionTarget, denial, type Policy } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
-import type { Caller } from "../model/caller.ts";
-import { consumerOf } from "../model/consumer.ts";
+import type { Caller } from "../core/model/caller.ts";
+import { consumerOf } from "../core/model/consumer.ts";
 import type {
   ContainerExit,
   ContainerInput,
@@ -10,8 +10,8 @@ import type {
   ContainerSummary,
   LaunchedContainers,
   ContainerLocation,
-} from "../ports/launched-containers.ts";
-import type { RunOutput } from "../ports/interactive-runs.ts";
+} from "../core/interfaces/launched-containers.ts";
+import type { RunOutput } from "../core/interfaces/interactive-runs.ts";
 import { requirePermission } from "./permission.ts";
 
 interface CallerContext {

@@ -1,7 +1,7 @@
 /** Restricts the information about a daemon to one caller. Reading or changing anything without permission throws `refused`. */
 import type { ActionTarget } from "../core/authorization/policy.ts";
 import type { Action } from "../core/authorization/rules.ts";
-import type { VirtualFiles } from "../ports/virtual-files.ts";
+import type { VirtualFiles } from "../core/interfaces/virtual-files.ts";
 import type { DaemonFacts } from "./daemon-calls.ts";
 
 /** Throws if the caller may not perform the action. */

@@ -2,14 +2,14 @@
  * Subscriptions and calls of frameworks, whatever carries them: holds a SUBSCRIBE while a leader appears, hands calls to the
  * leadership, and its events and answers back. A call belongs to the subscription that it names, not to a connection.
  */
-import type { Clock } from "../async/clock.ts";
-import { compareEpochs, type Epoch, epochText } from "../base/epoch.ts";
-import type { Random } from "../base/random.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { compareEpochs, type Epoch, epochText } from "../util/base/epoch.ts";
+import type { Random } from "../util/base/random.ts";
 import type { SubscriptionId, Token } from "../core/master/step/input.ts";
 import type { Output } from "../core/master/step/output.ts";
-import { type EdgeCaller, plainCaller } from "../model/caller.ts";
-import { limits } from "../model/limits.ts";
-import type { RateLimits } from "../model/rate-limits.ts";
+import { type EdgeCaller, plainCaller } from "../core/model/caller.ts";
+import { limits } from "../core/model/limits.ts";
+import type { RateLimits } from "../core/model/rate-limits.ts";
 import { failure, type Span, type Telemetry } from "../telemetry/telemetry.ts";
 import type { BatchMark } from "../wire/gen/mesarch/v1/registry.ts";
 import { TaskStatus_Reason as Reason } from "../wire/gen/mesos/v1/mesos.ts";
@@ -17,8 +17,8 @@ import { type Call, Call_Type, type Event, Event_Type } from "../wire/gen/mesos/
 import { acceptOrigin, beginCall, endCall, type Origin } from "./call-traces.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { Throttle } from "./throttle.ts";
-import { type Consumer, Shares } from "../base/shares.ts";
-import { consumerOf } from "../model/consumer.ts";
+import { type Consumer, Shares } from "../util/base/shares.ts";
+import { consumerOf } from "../core/model/consumer.ts";
 
 /** Where the events of a subscription go. They come once `subscribe` has returned what names it; its end may come before. */
 export interface EventSink {

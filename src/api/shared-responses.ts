@@ -3,21 +3,21 @@
  * the registry. Identical queries that arrive before the first part share one response. While a response is in progress, the next one
  * to the same query starts at least a second after it (13.9).
  */
-import { delay } from "../async/abort.ts";
-import type { Clock } from "../async/clock.ts";
-import { MesarchError } from "../base/errors.ts";
+import { delay } from "../util/async/abort.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { MesarchError } from "../util/base/errors.ts";
 import type { Token } from "../core/master/step/input.ts";
 import type { Policy } from "../core/authorization/policy.ts";
 import type { Output } from "../core/master/step/output.ts";
 import type { ClusterQuery, Row } from "../core/views/mesos/queries.ts";
 import { redactFor } from "./permission.ts";
 import { viewFilterKey } from "../core/views/view-filter.ts";
-import { type Caller, plainCaller } from "../model/caller.ts";
-import { limits } from "../model/limits.ts";
+import { type Caller, plainCaller } from "../core/model/caller.ts";
+import { limits } from "../core/model/limits.ts";
 import type { LeadershipAccess, Numbers } from "./leadership.ts";
-import { type Consumer, Shares } from "../base/shares.ts";
-import { consumerOf } from "../model/consumer.ts";
-import { pools } from "../model/pools.ts";
+import { type Consumer, Shares } from "../util/base/shares.ts";
+import { consumerOf } from "../core/model/consumer.ts";
+import { pools } from "../core/model/pools.ts";
 
 interface Part {
   readonly number: number;

@@ -2,12 +2,12 @@
  * Limits the rate of framework calls per principal (Mesos 20.3). Calls above the rate wait in the principal's own bounded queue, its
  * lane, so they do not delay other principals.
  */
-import type { Clock } from "../async/clock.ts";
-import { FairQueue } from "../base/fair-queue.ts";
-import { printable } from "../base/printable.ts";
-import { limits } from "../model/limits.ts";
-import type { Rate, RateLimits } from "../model/rate-limits.ts";
-import { type Consumer, Shares } from "../base/shares.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { FairQueue } from "../util/base/fair-queue.ts";
+import { printable } from "../util/base/printable.ts";
+import { limits } from "../core/model/limits.ts";
+import type { Rate, RateLimits } from "../core/model/rate-limits.ts";
+import { type Consumer, Shares } from "../util/base/shares.ts";
 
 interface QueuedCall {
   readonly principal: string;

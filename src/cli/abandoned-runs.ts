@@ -2,14 +2,14 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { workPaths } from "../checkpoint/paths.ts";
-import { ControlGroups } from "../containers/cgroups/control-groups.ts";
-import { append, ledgerPath, parseLedger, type Ledger } from "../containers/monitor/ledger.ts";
-import { bootId, isRunning, signalGroup } from "../containers/host/process-identity.ts";
-import { TaskScope } from "../containers/systemd/task-scope.ts";
-import { killOwnContainerd } from "../images/end-own-containerd.ts";
-import { openNetworks } from "../networks/networks.ts";
-import { DEFAULT_PLUGINS } from "../model/networks.ts";
+import { workPaths } from "../agent/checkpoint/paths.ts";
+import { ControlGroups } from "../agent/containers/cgroups/control-groups.ts";
+import { append, ledgerPath, parseLedger, type Ledger } from "../agent/containers/monitor/ledger.ts";
+import { bootId, isRunning, signalGroup } from "../agent/containers/host/process-identity.ts";
+import { TaskScope } from "../agent/containers/systemd/task-scope.ts";
+import { killOwnContainerd } from "../agent/images/end-own-containerd.ts";
+import { openNetworks } from "../agent/networks/networks.ts";
+import { DEFAULT_PLUGINS } from "../core/model/networks.ts";
 
 /** As agents make their control groups when nothing else is said. */
 const CONTROL_GROUP = "mesarch";

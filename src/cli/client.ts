@@ -1,8 +1,8 @@
 /** What the commands that talk to a cluster have in common. */
 import type { Command } from "commander";
-import { abortable } from "../async/abort.ts";
-import { answerOptions, checkClient, clientOptions, type ClientConfig } from "../config/client-options.ts";
-import type { Declarations, Values } from "../config/declare.ts";
+import { abortable } from "../util/async/abort.ts";
+import { answerOptions, checkClient, clientOptions, type ClientConfig } from "./config/client-options.ts";
+import type { Declarations, Values } from "./config/declare.ts";
 import { OperatorClient } from "../sdk/operator/operator.ts";
 import { traceOfEnvironment } from "../sdk/tracing.ts";
 import type { Io } from "./io.ts";

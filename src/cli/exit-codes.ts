@@ -1,7 +1,7 @@
 /** Exit codes are part of the interface: scripts rely on them. */
-import { errorTable, MesarchError, toMesarchError } from "../base/errors.ts";
-import { ConfigError } from "../config/compile.ts";
-import { UsageError } from "../config/usage-error.ts";
+import { errorTable, MesarchError, toMesarchError } from "../util/base/errors.ts";
+import { ConfigError } from "./config/compile.ts";
+import { UsageError } from "./config/usage-error.ts";
 
 export const EXIT_USAGE = 64;
 export const EXIT_DRILL_MISSED = 6;

@@ -1,7 +1,7 @@
 /** What a person names by its id, the beginning of it, or its host: the same way for every command. */
-import { cleanText } from "../base/clean-text.ts";
-import { MesarchError } from "../base/errors.ts";
-import { idsNamed } from "../model/ids.ts";
+import { cleanText } from "../util/base/clean-text.ts";
+import { MesarchError } from "../util/base/errors.ts";
+import { idsNamed } from "../core/model/ids.ts";
 import type { AgentView, FrameworkView } from "../wire/gen/mesarch/v1/operator.ts";
 import { agentRow, frameworkRow, type AgentRow, type FrameworkRow } from "./output/views.ts";
 

@@ -1,6 +1,6 @@
 /** What a command has of the world, so that tests can give it another one. */
-import { abortable } from "../async/abort.ts";
-import { printableLines } from "../base/printable.ts";
+import { abortable } from "../util/async/abort.ts";
+import { printableLines } from "../util/base/printable.ts";
 import { Exit, EXIT_INTERRUPTED, EXIT_TERMINATED } from "./exit-codes.ts";
 
 export interface Sink {

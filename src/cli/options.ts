@@ -1,11 +1,11 @@
 /** Declared options on the command line: flags and help from the declarations, values through the compiler. */
 import { Option as Flag, type Command } from "commander";
-import { compile, describe, type Compiled, type ConfigFile } from "../config/compile.ts";
-import { envName, kebab, path, type Declarations, type Option, type Values } from "../config/declare.ts";
-import { readConfigFile } from "../config/file.ts";
-import { readOptionFiles } from "../config/option-files.ts";
-import { misspelledVariables } from "../config/variables.ts";
-import { UsageError } from "../config/usage-error.ts";
+import { compile, describe, type Compiled, type ConfigFile } from "./config/compile.ts";
+import { envName, kebab, path, type Declarations, type Option, type Values } from "./config/declare.ts";
+import { readConfigFile } from "./config/file.ts";
+import { readOptionFiles } from "./config/option-files.ts";
+import { misspelledVariables } from "./config/variables.ts";
+import { UsageError } from "./config/usage-error.ts";
 import type { Io } from "./io.ts";
 
 const SHORT: Readonly<Record<string, string>> = { output: "-o, " };

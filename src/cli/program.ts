@@ -1,9 +1,9 @@
 /** The `mesarch` command: picks one command, loads it, runs it, and turns what it throws into a message and an exit code. */
 import { Command, CommanderError } from "commander";
-import { errorChain } from "../base/errors.ts";
-import { clientOptions, connectionOptions } from "../config/client-options.ts";
-import { isBlank } from "../config/declare.ts";
-import { suggestion } from "../base/suggest.ts";
+import { errorChain } from "../util/base/errors.ts";
+import { clientOptions, connectionOptions } from "./config/client-options.ts";
+import { isBlank } from "./config/declare.ts";
+import { suggestion } from "../util/base/suggest.ts";
 import { commands, type CommandEntry } from "./commands.ts";
 import { Exit, EXIT_USAGE, exitCodeOf, exitCodes, explain } from "./exit-codes.ts";
 import { type Io, withPrintableText } from "./io.ts";

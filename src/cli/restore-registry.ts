@@ -1,10 +1,10 @@
 /** Tells a registry that it comes out of a backup, or is all that is left (13.2). */
-import { NO_EPOCH } from "../base/epoch.ts";
-import { MesarchError } from "../base/errors.ts";
-import { idError, newNameError } from "../model/ids.ts";
-import type { RestorePort } from "../ports/registry.ts";
+import { NO_EPOCH } from "../util/base/epoch.ts";
+import { MesarchError } from "../util/base/errors.ts";
+import { idError, newNameError } from "../core/model/ids.ts";
+import type { RestorePort } from "../core/interfaces/registry.ts";
 import { HeadRecord, MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";
-import { FIRST_FORMAT, NEWEST_FORMAT } from "../wire/registry-codec.ts";
+import { FIRST_FORMAT, NEWEST_FORMAT } from "../master/registry-codec.ts";
 
 export interface RestoreOptions {
   /** There is no backup: begin empty under this cluster id; everything is adopted from the agents. */

@@ -1,5 +1,5 @@
 /** Removes secrets from this process's command line, which every user of the host can read. */
-import { uriWithoutSecrets } from "../base/uri-secrets.ts";
+import { uriWithoutSecrets } from "../util/base/uri-secrets.ts";
 
 const HIDDEN = "***";
 /** Carries the real arguments when process 1 executes itself again: see first-process.ts. Other users cannot read the environment. */

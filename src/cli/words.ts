@@ -1,9 +1,9 @@
 /** A command line as people type and paste it, in the one form that the parser knows. */
 import type { Command, Option } from "commander";
-import { cleanText } from "../base/clean-text.ts";
-import { switchOf } from "../config/declare.ts";
-import { suggestion } from "../base/suggest.ts";
-import { UsageError } from "../config/usage-error.ts";
+import { cleanText } from "../util/base/clean-text.ts";
+import { switchOf } from "./config/declare.ts";
+import { suggestion } from "../util/base/suggest.ts";
+import { UsageError } from "./config/usage-error.ts";
 import { nameOf } from "./options.ts";
 
 /** Every command has this option, though not among its own. */

@@ -2,25 +2,25 @@
  * A master process: follows the registry, queues for leadership, leads, and steps back in place. One scope per role.
  * Knows no transport: the doors are handed the `api` objects, the stores and links come as ports.
  */
-import { anySignal, delay, withDeadline } from "../async/abort.ts";
-import type { Clock } from "../async/clock.ts";
-import { Scope } from "../async/scope.ts";
+import { anySignal, delay, withDeadline } from "../util/async/abort.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { Scope } from "../util/async/scope.ts";
 import { AgentSessions } from "../api/agent-sessions.ts";
 import { type LeaderHint, Numbers } from "../api/leadership.ts";
 import { LeaderViews } from "../api/leader-views.ts";
 import { MesosOperator } from "../api/mesos-operator.ts";
 import { OperatorCalls } from "../api/operator-calls.ts";
 import { SchedulerSessions } from "../api/scheduler-sessions.ts";
-import { epochText } from "../base/epoch.ts";
-import { MesarchError } from "../base/errors.ts";
-import { sameContent } from "../base/same-content.ts";
-import type { Random } from "../base/random.ts";
-import { httpText } from "../model/host-port.ts";
-import type { DrillFaults } from "../ports/drill-faults.ts";
-import type { Candidate, Fence, Store } from "../ports/registry.ts";
-import type { PeerLinks } from "../ports/peers.ts";
-import { StoreError } from "../ports/store-errors.ts";
-import type { TaskSeal } from "../ports/task-seal.ts";
+import { epochText } from "../util/base/epoch.ts";
+import { MesarchError } from "../util/base/errors.ts";
+import { sameContent } from "../util/base/same-content.ts";
+import type { Random } from "../util/base/random.ts";
+import { httpText } from "../core/model/host-port.ts";
+import type { DrillFaults } from "../core/interfaces/drill-faults.ts";
+import type { Candidate, Fence, Store } from "../core/interfaces/registry.ts";
+import type { PeerLinks } from "../core/interfaces/peers.ts";
+import { StoreError } from "../core/interfaces/store-errors.ts";
+import type { TaskSeal } from "../core/interfaces/task-seal.ts";
 import type { Telemetry } from "../telemetry/telemetry.ts";
 import type { PeerHeartbeat } from "../wire/gen/mesarch/v1/peers.ts";
 import type { Authorities, CandidateRecord, MetaRecord } from "../wire/gen/mesarch/v1/registry.ts";

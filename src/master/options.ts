@@ -1,7 +1,7 @@
 import type { MasterSettings } from "../core/master/step/settings.ts";
 import { defaultMasterSettings } from "../core/master/step/settings.ts";
 import { defaultSuspicionSettings, type SuspicionSettings } from "../core/election/suspicion.ts";
-import type { RateLimits } from "../model/rate-limits.ts";
+import type { RateLimits } from "../core/model/rate-limits.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 
 /** What a master process is told. Milliseconds unless the name says otherwise. */

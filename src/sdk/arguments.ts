@@ -1,6 +1,6 @@
 /** Arguments that JavaScript takes in silence: what a variable that is not set leaves must not be a value. */
-import { cleanText } from "../base/clean-text.ts";
-import { MesarchError } from "../base/errors.ts";
+import { cleanText } from "../util/base/clean-text.ts";
+import { MesarchError } from "../util/base/errors.ts";
 
 const remedy = "Was a variable not set?";
 

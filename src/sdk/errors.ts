@@ -1,12 +1,12 @@
 /** The errors of this SDK: every rejection is a `MesarchError` or the reason of the caller's own signal. */
 import { status, type ServiceError } from "@grpc/grpc-js";
-import { describeConnectionError } from "../base/connection-errors.ts";
-import { MesarchError, type ErrorCode } from "../base/errors.ts";
-import { fromHeaderText } from "../base/header-text.ts";
-import { REMEDY_KEY } from "../model/metadata-keys.ts";
-import { HTTPS_ONLY } from "../model/sdk-http.ts";
+import { describeConnectionError } from "../util/base/connection-errors.ts";
+import { MesarchError, type ErrorCode } from "../util/base/errors.ts";
+import { fromHeaderText } from "../util/base/header-text.ts";
+import { REMEDY_KEY } from "../core/model/metadata-keys.ts";
+import { HTTPS_ONLY } from "../core/model/sdk-http.ts";
 
-export { MesarchError, errorTable, type ErrorCode, type ErrorDetail } from "../base/errors.ts";
+export { MesarchError, errorTable, type ErrorCode, type ErrorDetail } from "../util/base/errors.ts";
 
 /** Another subscription with the same framework id took over. This session is over; its tasks go on. */
 export class FrameworkFailedOverError extends MesarchError {

@@ -38,7 +38,7 @@ export { DEFAULT_MASTER_PORT, parseMasters } from "./discovery/masters.ts";
 
 export { errorTable, FrameworkFailedOverError, FrameworkRemovedError, MesarchError } from "./errors.ts";
 export type { ErrorCode } from "./errors.ts";
-export type { Epoch } from "../base/epoch.ts";
+export type { Epoch } from "../util/base/epoch.ts";
 
 // The messages of the Mesos v1 API, for what the plain options do not cover.
 export { Offer_Operation_Type, TaskState, Value_Type } from "../wire/gen/mesos/v1/mesos.ts";

@@ -3,7 +3,7 @@
  * read by the exporter. Nothing is exported unless a variable asks for it. As the specification has it, what makes no
  * sense, or is not known here, is reported and ignored, never fatal.
  */
-import { endpointWithoutSecrets } from "../base/uri-secrets.ts";
+import { endpointWithoutSecrets } from "../util/base/uri-secrets.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -11,7 +11,7 @@ import {
   type ResourceDetector,
 } from "@opentelemetry/resources";
 
-import { delay } from "../async/abort.ts";
+import { delay } from "../util/async/abort.ts";
 import type { Identity } from "./identity.ts";
 
 /** Exports wait up to this long for the cluster id, so that each time series keeps one identity. */

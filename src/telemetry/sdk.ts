@@ -4,8 +4,8 @@ import { DiagLogLevel, diag, type MeterProvider } from "@opentelemetry/api";
 import { diagLogLevelFromString, setGlobalErrorHandler } from "@opentelemetry/core";
 import type { Resource } from "@opentelemetry/resources";
 
-import { delay } from "../async/abort.ts";
-import { errorChain, MesarchError } from "../base/errors.ts";
+import { delay } from "../util/async/abort.ts";
+import { errorChain, MesarchError } from "../util/base/errors.ts";
 import type { TelemetryConfiguration } from "./configuration.ts";
 import { createExporters, logExporters, metricExporters, spanExporters } from "./exporters.ts";
 import type { Identity } from "./identity.ts";

@@ -1,7 +1,7 @@
-import { endpointWithoutSecrets } from "../base/uri-secrets.ts";
-import { cleanText } from "../base/clean-text.ts";
-import { errorChain } from "../base/errors.ts";
-import { trustHostAuthorities } from "../egress/host-trust.ts";
+import { endpointWithoutSecrets } from "../util/base/uri-secrets.ts";
+import { cleanText } from "../util/base/clean-text.ts";
+import { errorChain } from "../util/base/errors.ts";
+import { trustHostAuthorities } from "../util/net/host-trust.ts";
 import { type Exporter, isForeign, readConfiguration } from "./configuration.ts";
 import { type ProcessAttributes, Identity } from "./identity.ts";
 import { agentMetrics, daemonMetrics, masterMetrics } from "./metrics/instruments.ts";

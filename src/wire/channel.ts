@@ -1,8 +1,8 @@
 /** Every gRPC channel is made here, or, where a library makes it, with these options: what they share, and how they differ. */
 import { connect, type Socket } from "node:net";
 import { type ChannelCredentials, type ChannelOptions, Client, connectivityState, credentials } from "@grpc/grpc-js";
-import { parseHostPort } from "../model/host-port.ts";
-import { limits } from "../model/limits.ts";
+import { parseHostPort } from "../core/model/host-port.ts";
+import { limits } from "../core/model/limits.ts";
 import { takeIdentityOnly } from "./uncompressed.ts";
 
 const shared: ChannelOptions = {

@@ -1,6 +1,6 @@
 /** A leader made of a script, for agents: shows what an agent says, and says what a test tells it to. Real gRPC. */
 import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
-import type { Epoch } from "../../src/base/epoch.ts";
+import type { Epoch } from "../../src/util/base/epoch.ts";
 import {
   type AgentBatch,
   AgentServiceService,

@@ -1,14 +1,14 @@
 /** The shell around the machine, over ports in memory. */
 import test from "ava";
 import { Agent } from "../../src/agent/agent.ts";
-import { Provisioner } from "../../src/agent/provisioner.ts";
-import { systemClock } from "../../src/async/clock.ts";
-import { seededRandom } from "../../src/base/random.ts";
+import { Provisioner } from "../../src/agent/runs/provisioner.ts";
+import { systemClock } from "../../src/util/async/clock.ts";
+import { seededRandom } from "../../src/util/base/random.ts";
 import { defaultAgentTimings } from "../../src/core/agent/settings.ts";
-import { Resources } from "../../src/model/resources/resources.ts";
-import type { RunSpec } from "../../src/ports/containers.ts";
-import type { Networks } from "../../src/ports/networks.ts";
-import type { SandboxOwner } from "../../src/ports/sandboxes.ts";
+import { Resources } from "../../src/core/model/resources/resources.ts";
+import type { RunSpec } from "../../src/core/interfaces/containers.ts";
+import type { Networks } from "../../src/core/interfaces/networks.ts";
+import type { SandboxOwner } from "../../src/core/interfaces/sandboxes.ts";
 import type { Telemetry } from "../../src/telemetry/telemetry.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { ManualClock } from "../../src/async/manual-clock.ts";
+import { ManualClock } from "../support/manual-clock.ts";
 import { Durability } from "../../src/agent/durability.ts";
 import type { Output } from "../../src/core/agent/output.ts";
 import type { StepResult, Write } from "../../src/core/agent/step.ts";

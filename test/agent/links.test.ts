@@ -2,9 +2,9 @@
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
 import { MasterLinks } from "../../src/agent/links.ts";
-import { ManualClock } from "../../src/async/manual-clock.ts";
-import { seededRandom } from "../../src/base/random.ts";
-import type { MasterLink } from "../../src/ports/master-links.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import { seededRandom } from "../../src/util/base/random.ts";
+import type { MasterLink } from "../../src/core/interfaces/master-links.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 
 test("2.21, 8.6 an agent that reaches one master by two addresses greets it once, and by the other one when that is lost", async (t) => {

@@ -1,8 +1,8 @@
 import test from "ava";
 import type { AgentOutcome } from "../../src/api/agent-outcome.ts";
 import { attachInput } from "../../src/api/container-calls.ts";
-import { ManualClock } from "../../src/async/manual-clock.ts";
-import type { LaunchedContainers } from "../../src/ports/launched-containers.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import type { LaunchedContainers } from "../../src/core/interfaces/launched-containers.ts";
 import {
   type Call,
   type Call_AttachContainerInput as AttachInput,

@@ -2,13 +2,13 @@
 import test from "ava";
 import { Numbers } from "../../src/api/leadership.ts";
 import { SchedulerSessions } from "../../src/api/scheduler-sessions.ts";
-import { ManualClock } from "../../src/async/manual-clock.ts";
-import type { Epoch } from "../../src/base/epoch.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import type { Epoch } from "../../src/util/base/epoch.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
-import { seededRandom } from "../../src/base/random.ts";
-import { SchedulerStream } from "../../src/grpc/scheduler-stream.ts";
-import { ANONYMOUS } from "../../src/model/caller.ts";
-import { limits } from "../../src/model/limits.ts";
+import { seededRandom } from "../../src/util/base/random.ts";
+import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
+import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { limits } from "../../src/core/model/limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 

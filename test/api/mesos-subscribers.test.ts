@@ -1,11 +1,11 @@
 import test from "ava";
 import { Numbers } from "../../src/api/leadership.ts";
 import { type MesosFacts, MesosOperator } from "../../src/api/mesos-operator.ts";
-import { ManualClock } from "../../src/async/manual-clock.ts";
+import { ManualClock } from "../support/manual-clock.ts";
 import type { Policy } from "../../src/core/authorization/policy.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
-import { ANONYMOUS } from "../../src/model/caller.ts";
-import { limits } from "../../src/model/limits.ts";
+import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { limits } from "../../src/core/model/limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Event_Type as EventType } from "../../src/wire/gen/mesos/v1/master/master.ts";
 

@@ -1,8 +1,8 @@
 import test from "ava";
 import { OperatorCalls } from "../../src/api/operator-calls.ts";
-import type { Clock } from "../../src/async/clock.ts";
-import { ManualClock } from "../../src/async/manual-clock.ts";
-import { limits } from "../../src/model/limits.ts";
+import type { Clock } from "../../src/util/async/clock.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import { limits } from "../../src/core/model/limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { OperatorRequest, OperatorResponse } from "../../src/wire/gen/mesarch/v1/operator.ts";
 

@@ -1,11 +1,11 @@
 import test from "ava";
 import { SharedResponses } from "../../src/api/shared-responses.ts";
 import { Numbers } from "../../src/api/leadership.ts";
-import { ManualClock } from "../../src/async/manual-clock.ts";
+import { ManualClock } from "../support/manual-clock.ts";
 import type { Input, Token } from "../../src/core/master/step/input.ts";
 import type { Row } from "../../src/core/views/mesos/queries.ts";
-import { ANONYMOUS } from "../../src/model/caller.ts";
-import { limits } from "../../src/model/limits.ts";
+import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { limits } from "../../src/core/model/limits.ts";
 
 const query = { about: "tasks" } as const;
 

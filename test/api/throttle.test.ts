@@ -3,12 +3,12 @@ import test from "ava";
 import { Numbers } from "../../src/api/leadership.ts";
 import { type Answer, SchedulerSessions } from "../../src/api/scheduler-sessions.ts";
 import { Throttle } from "../../src/api/throttle.ts";
-import { ManualClock } from "../../src/async/manual-clock.ts";
-import { seededRandom } from "../../src/base/random.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import { seededRandom } from "../../src/util/base/random.ts";
 import type { Input } from "../../src/core/master/step/input.ts";
-import { ANONYMOUS } from "../../src/model/caller.ts";
-import { limits } from "../../src/model/limits.ts";
-import { type RateLimits, readRateLimits } from "../../src/model/rate-limits.ts";
+import { ANONYMOUS } from "../../src/core/model/caller.ts";
+import { limits } from "../../src/core/model/limits.ts";
+import { type RateLimits, readRateLimits } from "../../src/core/model/rate-limits.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 

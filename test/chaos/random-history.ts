@@ -3,7 +3,7 @@
  * these it rejects wrongly. And small lies about them.
  */
 import type { HistoryEvent } from "../../chaos/history/event.ts";
-import type { Random } from "../../src/base/random.ts";
+import type { Random } from "../../src/util/base/random.ts";
 import { Story, TOTAL } from "./history-builder.ts";
 
 const AGENTS = ["s1", "s2"];

@@ -1,8 +1,8 @@
 import test from "ava";
 import { endAbandonedRuns, killAbandonedRuns } from "../../src/cli/abandoned-runs.ts";
-import { identify, isRunning } from "../../src/containers/host/process-identity.ts";
-import { eventually, ObservedRuns } from "../containers/observed-runs.ts";
-import { ProcessHost } from "../containers/process-host.ts";
+import { identify, isRunning } from "../../src/agent/containers/host/process-identity.ts";
+import { eventually, ObservedRuns } from "../agent/containers/observed-runs.ts";
+import { ProcessHost } from "../agent/containers/process-host.ts";
 
 const TIMEOUT_MS = 20_000;
 

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { givenDockerConfig } from "../../src/cli/daemons/given-docker-config.ts";
 import { runCli } from "../../src/cli/program.ts";
-import { openAuditLog } from "../../src/identity/audit-log.ts";
+import { openAuditLog } from "../../src/security/audit-log.ts";
 import { loadPolicy } from "../../src/cli/security/load-policy.ts";
-import { readCredentialLines } from "../../src/identity/guests.ts";
+import { readCredentialLines } from "../../src/security/guests.ts";
 import { Collector } from "../support/collector.ts";
 import { memoryIo } from "../support/memory-io.ts";
 

@@ -1,6 +1,6 @@
 import test from "ava";
 import { restoreRegistry } from "../../src/cli/restore-registry.ts";
-import type { RestorePort } from "../../src/ports/registry.ts";
+import type { RestorePort } from "../../src/core/interfaces/registry.ts";
 import { HeadRecord, MetaRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 
 type Found = Awaited<ReturnType<RestorePort["read"]>>;

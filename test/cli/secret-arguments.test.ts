@@ -1,5 +1,5 @@
 import test from "ava";
-import { endpointWithoutSecrets } from "../../src/base/uri-secrets.ts";
+import { endpointWithoutSecrets } from "../../src/util/base/uri-secrets.ts";
 import { redactArguments } from "../../src/cli/secret-arguments.ts";
 import { MesarchProcess } from "../support/mesarch-process.ts";
 

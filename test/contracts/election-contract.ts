@@ -1,5 +1,5 @@
 import type { TestFn } from "ava";
-import type { Candidate } from "../../src/ports/registry.ts";
+import type { Candidate } from "../../src/core/interfaces/registry.ts";
 import { Collector } from "../support/collector.ts";
 import { bytes, loadAll, Master, never, rows, type StoreWorld } from "./store-world.ts";
 

@@ -1,5 +1,5 @@
 import type { TestFn } from "ava";
-import type { MasterDialer } from "../../src/ports/master-links.ts";
+import type { MasterDialer } from "../../src/core/interfaces/master-links.ts";
 import { AgentMessage, type MasterBatch } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import type { Arrivals } from "../support/arrivals.ts";
 import { Collector } from "../support/collector.ts";

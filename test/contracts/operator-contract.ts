@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ExecutionContext, TestFn } from "ava";
-import { stateName } from "../../src/model/task-state.ts";
+import { stateName } from "../../src/core/model/task-state.ts";
 import { Call_Type as Type, type Event, Event_Type, Response_Type } from "../../src/wire/gen/mesos/v1/master/master.ts";
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { accept, pair, RawAgent, RawScheduler, Rig, task, until } from "../hostile/rig.ts";

@@ -1,5 +1,5 @@
 import type { TestFn } from "ava";
-import type { PeerLinks } from "../../src/ports/peers.ts";
+import type { PeerLinks } from "../../src/core/interfaces/peers.ts";
 import { PeerHeartbeat } from "../../src/wire/gen/mesarch/v1/peers.ts";
 import { Collector } from "../support/collector.ts";
 import { eventually } from "../support/eventually.ts";

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import type { TestFn } from "ava";
-import type { RevisionChanges } from "../../src/ports/registry.ts";
+import type { RevisionChanges } from "../../src/core/interfaces/registry.ts";
 import { eventually } from "../support/eventually.ts";
 import { bytes, follow, loadAll, Master, never, rows, text, type StoreWorld } from "./store-world.ts";
 

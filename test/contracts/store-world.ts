@@ -1,4 +1,4 @@
-import type { Batch, BatchResult, Fence, RevisionChanges, Row, RowWrite, Store } from "../../src/ports/registry.ts";
+import type { Batch, BatchResult, Fence, RevisionChanges, Row, RowWrite, Store } from "../../src/core/interfaces/registry.ts";
 import { Collector } from "../support/collector.ts";
 
 /** One store and the means to trouble it, for the contract suite. */

@@ -1,7 +1,7 @@
 /** Maps in the messages of agents cost a master linear time (13.7). */
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import test from "ava";
-import { decodeItems } from "../../src/grpc/bounded-decode.ts";
+import { decodeItems } from "../../src/api/grpc/bounded-decode.ts";
 import { AgentMessage } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskInfo_LimitsEntry } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { MAX_KEY_LENGTH } from "../../src/wire/json/map-bounds.ts";

@@ -1,14 +1,14 @@
 /** The texts of an HTTP request cost time linear in their length (13.7). */
 import test from "ava";
-import { SandboxPaths } from "../../src/agent/sandbox-paths.ts";
+import { SandboxPaths } from "../../src/agent/reporting/sandbox-paths.ts";
 import { acceptOrigin, originOf } from "../../src/api/call-traces.ts";
-import { AttachedFiles } from "../../src/files/attached-files.ts";
-import { requestStreamFormat, responseStreamFormat } from "../../src/http/media-types.ts";
-import { Router } from "../../src/http/router.ts";
-import { readTarget } from "../../src/http/target.ts";
-import { authentication } from "../../src/identity/authentication.ts";
-import { readGrant } from "../../src/model/caller.ts";
-import { limits } from "../../src/model/limits.ts";
+import { AttachedFiles } from "../../src/api/host/attached-files.ts";
+import { requestStreamFormat, responseStreamFormat } from "../../src/api/http/media-types.ts";
+import { Router } from "../../src/api/http/router.ts";
+import { readTarget } from "../../src/api/http/target.ts";
+import { authentication } from "../../src/security/authentication.ts";
+import { readGrant } from "../../src/core/model/caller.ts";
+import { limits } from "../../src/core/model/limits.ts";
 import { superlinearCost, TEXT_UNITS } from "../support/growth.ts";
 
 const router = new Router("master", [{ path: "/weights" }, { path: "/api/v1" }, { path: "/api/v1/scheduler" }]);

@@ -5,7 +5,7 @@
 import test from "ava";
 import ts from "typescript";
 import { filesIn, read } from "../../scripts/check/source.ts";
-import { type Random, seededRandom } from "../../src/base/random.ts";
+import { type Random, seededRandom } from "../../src/util/base/random.ts";
 import { superlinearCost } from "../support/growth.ts";
 
 /** Short inputs come first, because a cubic expression would never finish on a long one. */
@@ -90,7 +90,7 @@ test("the search finds expressions that backtrack, and passes linear ones", (t) 
 });
 
 /** These read only the arguments and the configuration of their own process, or the mount table of the host. */
-const TRUSTED_INPUT = ["src/cli/commands/config.ts", "src/cli/secret-arguments.ts", "src/config/file.ts", "src/files/remove-tree.ts"];
+const TRUSTED_INPUT = ["src/cli/commands/config.ts", "src/cli/secret-arguments.ts", "src/cli/config/file.ts", "src/util/files/remove-tree.ts"];
 
 test("13.7 every regular expression in the source takes linear time", (t) => {
   t.timeout(600_000);

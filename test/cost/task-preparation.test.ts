@@ -1,12 +1,12 @@
 /** Every string and list of a task costs its agent linear time (13.7). */
 import test from "ava";
-import { withParameters } from "../../src/agent/docker-parameters.ts";
-import { MesarchError } from "../../src/base/errors.ts";
+import { withParameters } from "../../src/agent/runs/docker-parameters.ts";
+import { MesarchError } from "../../src/util/base/errors.ts";
 import { networksOf } from "../../src/core/agent/networks.ts";
-import { readUri } from "../../src/fetcher/uri.ts";
-import { parseReference } from "../../src/images/reference.ts";
-import { uriWithoutSecrets } from "../../src/base/uri-secrets.ts";
-import type { RunSpec } from "../../src/ports/containers.ts";
+import { readUri } from "../../src/agent/fetcher/uri.ts";
+import { parseReference } from "../../src/agent/images/reference.ts";
+import { uriWithoutSecrets } from "../../src/util/base/uri-secrets.ts";
+import type { RunSpec } from "../../src/core/interfaces/containers.ts";
 import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { AGENT, AgentWorld, RUNNING } from "../core/agent/agent-world.ts";
 import { superlinearCost, TEXT_UNITS } from "../support/growth.ts";

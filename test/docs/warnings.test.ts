@@ -34,5 +34,5 @@ test("warnings are found in calls, in alarms, and in what puts them into words",
     function doubtsOf() { return ["a member is too old"]; }
     function other() { return ["no warning at all"]; }
   `;
-  t.deepEqual(warningsIn("src/etcd/membership.ts", code), ["the disk is full", "agent … is lost: look for it", "… agents are away", "a member is too old"]);
+  t.deepEqual(warningsIn("src/master/etcd/membership.ts", code), ["the disk is full", "agent … is lost: look for it", "… agents are away", "a member is too old"]);
 });

@@ -4,7 +4,7 @@ import { cp, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { exitStatus } from "../../src/sdk/index.ts";
 import { TaskStatus_Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Agent } from "../support/process-cluster.ts";

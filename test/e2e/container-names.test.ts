@@ -13,8 +13,8 @@ import {
   type TaskInfo,
   type TaskStatus,
 } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../images/image-world.ts";
-import { IsolatedHost } from "../networks/isolated-host.ts";
+import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../agent/images/image-world.ts";
+import { IsolatedHost } from "../agent/networks/isolated-host.ts";
 import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import test from "ava";
 import { commandTask, isTerminal, taskGroup, taskStateName } from "../../src/sdk/index.ts";
 import { ContainerInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../images/image-world.ts";
+import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../agent/images/image-world.ts";
 import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";

@@ -5,10 +5,10 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { buildImage, makeLayer, shellLayer, TestRegistry } from "../images/image-world.ts";
+import { buildImage, makeLayer, shellLayer, TestRegistry } from "../agent/images/image-world.ts";
 import { eventually } from "../support/eventually.ts";
 import { mesarch, processEnv } from "../support/mesarch-process.ts";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 
 const root = join(import.meta.dirname, "../..");

@@ -1,6 +1,6 @@
 /** The other end-to-end tests slow the masters' heartbeats down and skip their warm-up. This one runs what users run. */
 import test from "ava";
-import { compareEpochs } from "../../src/base/epoch.ts";
+import { compareEpochs } from "../../src/util/base/epoch.ts";
 import { ownCluster } from "./own-cluster.ts";
 import { flaws, jobs, services } from "./traffic.ts";
 

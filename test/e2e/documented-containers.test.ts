@@ -2,8 +2,8 @@
 import test from "ava";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { missingPrerequisite } from "../images/image-world.ts";
-import { env, IsolatedHost, PLUGINS } from "../networks/isolated-host.ts";
+import { missingPrerequisite } from "../agent/images/image-world.ts";
+import { env, IsolatedHost, PLUGINS } from "../agent/networks/isolated-host.ts";
 import { Runc } from "../support/host-programs.ts";
 
 const Containers = { possible: IsolatedHost.possible && missingPrerequisite === undefined && Runc.possible };

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { eventually } from "../support/eventually.ts";
 import { ownCluster } from "./own-cluster.ts";
 

@@ -1,7 +1,7 @@
 /** Two clusters on one store, told apart by their prefixes, from their first start on, which is before that of the store. */
 import test from "ava";
-import { epochText } from "../../src/base/epoch.ts";
-import { EtcdCluster } from "../../src/dev/etcd-cluster.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
+import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { flaws, jobs, newIds, services } from "./traffic.ts";
 

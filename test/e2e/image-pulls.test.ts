@@ -2,9 +2,9 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import test from "ava";
-import { buildImage, missingPrerequisite, makeLayer, run, shellLayer } from "../images/image-world.ts";
-import { dockerConfig, requiringToken, respond } from "../images/registry-fixtures.ts";
-import { SmallRegistry } from "../images/small-registry.ts";
+import { buildImage, missingPrerequisite, makeLayer, run, shellLayer } from "../agent/images/image-world.ts";
+import { dockerConfig, requiringToken, respond } from "../agent/images/registry-fixtures.ts";
+import { SmallRegistry } from "../agent/images/small-registry.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { TestAuthority } from "../support/test-authority.ts";

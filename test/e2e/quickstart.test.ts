@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { firstPids, services } from "../../examples/quickstart/workload.ts";
-import { type DevProcess, PROCESSES_FILE } from "../../src/dev/dev-cluster.ts";
+import { type DevProcess, PROCESSES_FILE } from "../../src/cli/dev/dev-cluster.ts";
 import { Collector } from "../support/collector.ts";
 import { eventually } from "../support/eventually.ts";
 import { mesarch, processEnv, thriftyMasters } from "../support/mesarch-process.ts";

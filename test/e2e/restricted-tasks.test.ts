@@ -17,10 +17,10 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { commandTask, isTerminal, taskStateName } from "../../src/sdk/index.ts";
 import { CapabilityInfo_Capability as Capability, ContainerInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
-import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../images/image-world.ts";
+import { buildImage, missingPrerequisite, makeLayer, TestRegistry } from "../agent/images/image-world.ts";
 import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";

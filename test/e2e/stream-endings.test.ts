@@ -1,7 +1,7 @@
 /** Mesos clients subscribe again after a closed connection, and take a complete response for the end of their work (Mesos 18). */
 import test from "ava";
-import { freePorts } from "../../src/dev/free-ports.ts";
-import { RawClient } from "../http/raw-client.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
+import { RawClient } from "../api/http/raw-client.ts";
 import { eventually } from "../support/eventually.ts";
 import { leadershipEndings } from "../support/leadership-endings.ts";
 import { TestScheduler } from "../support/test-scheduler.ts";

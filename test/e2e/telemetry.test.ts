@@ -1,8 +1,8 @@
 /** What an operator sees of launches and failovers in a collector of traces. */
 import { randomBytes } from "node:crypto";
 import test from "ava";
-import { epochText } from "../../src/base/epoch.ts";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { declarations } from "../../src/telemetry/metrics/instruments.ts";
 import { failoverPhases, handoverPhases } from "../../src/telemetry/traces/spans.ts";
 import { formatTraceparent, parseTraceparent } from "../../src/telemetry/traces/traceparent.ts";

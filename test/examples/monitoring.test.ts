@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import test from "ava";
 import { parse } from "yaml";
 import { anchorsIn } from "../../scripts/check/pages.ts";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { declarations } from "../../src/telemetry/metrics/instruments.ts";
 import { Metrics } from "../../src/telemetry/metrics/metrics.ts";
 import { prometheusName, prometheusPage } from "../../src/telemetry/metrics/prometheus.ts";

@@ -6,7 +6,7 @@ import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { buildImage, makeLayer } from "../images/image-world.ts";
+import { buildImage, makeLayer } from "../agent/images/image-world.ts";
 import type { Guest } from "./guest.ts";
 
 const run = promisify(execFile);

@@ -1,12 +1,12 @@
 /** Malformed and abusive HTTP requests. Each gets a response, and the master keeps working. */
 import fc from "fast-check";
 import test from "ava";
-import { limits } from "../../src/model/limits.ts";
+import { limits } from "../../src/core/model/limits.ts";
 import { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { FrameworkRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { encodeJson } from "../../src/wire/json/index.ts";
-import { rawRequest, RawClient } from "../http/raw-client.ts";
+import { rawRequest, RawClient } from "../api/http/raw-client.ts";
 import { subscribe, subscription } from "../support/api-framework.ts";
 import { overHttp } from "../support/scheduler-transports.ts";
 import { runs } from "../support/property-runs.ts";

@@ -1,6 +1,6 @@
 /** Ways in which all masters could live on and none would ever lead again. */
 import test from "ava";
-import { StoreUnavailable } from "../../src/ports/store-errors.ts";
+import { StoreUnavailable } from "../../src/core/interfaces/store-errors.ts";
 import { Masters } from "../master/masters.ts";
 
 const TRIO = ["m1", "m2", "m3"];

@@ -1,15 +1,15 @@
 /** Masters on loopback, and somebody who reaches their peers' service and knows all that they show of themselves (2.19). */
 import { Client, type ClientDuplexStream, credentials } from "@grpc/grpc-js";
 import test from "ava";
-import { systemClock } from "../../src/async/clock.ts";
-import { seededRandom } from "../../src/base/random.ts";
-import { openMasterDoors } from "../../src/grpc/master-doors.ts";
-import { GrpcPeerLinks } from "../../src/grpc/peer-links.ts";
+import { systemClock } from "../../src/util/async/clock.ts";
+import { seededRandom } from "../../src/util/base/random.ts";
+import { openMasterDoors } from "../../src/api/grpc/master-doors.ts";
+import { GrpcPeerLinks } from "../../src/api/grpc/peer-links.ts";
 import { Master } from "../../src/master/master.ts";
 import { defaultMasterOptions } from "../../src/master/options.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { PeerHeartbeat, PeerServiceService } from "../../src/wire/gen/mesarch/v1/peers.ts";
-import { decodeCandidate } from "../../src/wire/registry-codec.ts";
+import { decodeCandidate } from "../../src/master/registry-codec.ts";
 import { MemoryStore } from "../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../chaos/twins/memory-store-server.ts";
 import { eventually } from "../support/eventually.ts";

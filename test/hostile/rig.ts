@@ -1,17 +1,17 @@
 /** A master behind its real doors, over the in-memory store, and clients that say whatever they like. */
 import { type ChannelCredentials, Client, type ClientDuplexStream, credentials, type ServiceError, status as Status } from "@grpc/grpc-js";
-import { systemClock } from "../../src/async/clock.ts";
-import { seededRandom } from "../../src/base/random.ts";
-import { AttachedFiles } from "../../src/files/attached-files.ts";
-import { openMasterDoors } from "../../src/grpc/master-doors.ts";
-import { GrpcPeerLinks } from "../../src/grpc/peer-links.ts";
-import { openMasterHttp } from "../../src/http/master-server.ts";
+import { systemClock } from "../../src/util/async/clock.ts";
+import { seededRandom } from "../../src/util/base/random.ts";
+import { AttachedFiles } from "../../src/api/host/attached-files.ts";
+import { openMasterDoors } from "../../src/api/grpc/master-doors.ts";
+import { GrpcPeerLinks } from "../../src/api/grpc/peer-links.ts";
+import { openMasterHttp } from "../../src/api/http/master-server.ts";
 import { Master } from "../../src/master/master.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";
-import type { ServerSecurity, MasterTlsProvider } from "../../src/ports/server-security.ts";
-import type { DrillFaults } from "../../src/ports/drill-faults.ts";
-import type { Identities } from "../../src/ports/identities.ts";
-import type { RowWrite } from "../../src/ports/registry.ts";
+import type { ServerSecurity, MasterTlsProvider } from "../../src/core/interfaces/server-security.ts";
+import type { DrillFaults } from "../../src/core/interfaces/drill-faults.ts";
+import type { Identities } from "../../src/core/interfaces/identities.ts";
+import type { RowWrite } from "../../src/core/interfaces/registry.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { AgentBatch, AgentServiceService, type HeldTask, MasterBatch, type MasterMessage, type Report } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { EventsRequest, OperatorEvents, OperatorRequest, OperatorResponse, OperatorServiceService } from "../../src/wire/gen/mesarch/v1/operator.ts";

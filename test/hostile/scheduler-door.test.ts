@@ -1,9 +1,9 @@
 /** The gRPC door against frameworks that are broken, greedy or lying: refused clearly, nobody else notices. */
 import test from "ava";
 import { status as Status } from "@grpc/grpc-js";
-import { limits } from "../../src/model/limits.ts";
+import { limits } from "../../src/core/model/limits.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { stateName } from "../../src/model/task-state.ts";
+import { stateName } from "../../src/core/model/task-state.ts";
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { FrameworkRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { emptyCalls, garbledCalls, nestedGroups } from "./programs.ts";

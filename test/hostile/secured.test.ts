@@ -1,8 +1,8 @@
 /** Runs the hostile programs against a secured master. No caller exceeds its permissions or blocks other callers. */
 import test from "ava";
 import { status as Status } from "@grpc/grpc-js";
-import { Authority } from "../../src/identity/authority.ts";
-import type { Grant } from "../../src/model/caller.ts";
+import { Authority } from "../../src/security/authority.ts";
+import type { Grant } from "../../src/core/model/caller.ts";
 import { SecuredCluster } from "../support/secured.ts";
 import { emptyCalls, garbledCalls, garbledReports, greetingFlood, nestedGroups } from "./programs.ts";
 import { RawAgent, RawScheduler, until, type Way } from "./rig.ts";

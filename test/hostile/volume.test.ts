@@ -1,11 +1,11 @@
 /** Clients that read as they should, in a cluster as large as the bounds allow. */
 import test from "ava";
 import type { Change } from "../../src/core/registry/change.ts";
-import { limits } from "../../src/model/limits.ts";
+import { limits } from "../../src/core/model/limits.ts";
 import { HeadRecord, MetaRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { FrameworkInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { encodeChange } from "../../src/wire/registry-codec.ts";
+import { encodeChange } from "../../src/master/registry-codec.ts";
 import { RawAgent, RawScheduler, Rig, task, until } from "./rig.ts";
 
 /** A registry that an earlier leader left, with these tasks of framework `f` on agent `a`. */

@@ -1,7 +1,7 @@
 /** A client program in another language, which prints the events that it receives to standard output. */
 import { createInterface } from "node:readline";
 import type { ExecutionContext } from "ava";
-import { LocalProcess } from "../../src/dev/local-process.ts";
+import { LocalProcess } from "../../src/cli/dev/local-process.ts";
 import { Collector } from "../support/collector.ts";
 
 export class ClientProgram extends LocalProcess {

@@ -1,7 +1,7 @@
 /** Executors written in other languages, and their tasks, survive the death of the leader and of their agent. */
 import { readFile } from "node:fs/promises";
 import test, { type ExecutionContext } from "ava";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { connectScheduler, type Offer, type SchedulerSession, scalarResource, TaskState, type TaskStatus } from "../../src/sdk/index.ts";
 import type { TaskInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";

@@ -1,7 +1,7 @@
 /** Frameworks built on clients in other languages survive every kind of leader change, and the death of an agent. */
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { ownCluster } from "../e2e/own-cluster.ts";
 import { leadershipEndings } from "../support/leadership-endings.ts";
 import type { Member, ProcessCluster } from "../support/process-cluster.ts";

@@ -2,7 +2,7 @@
 import test from "ava";
 import { defaultMasterSettings } from "../../src/core/master/step/settings.ts";
 import type { FrameworkRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
-import { decodeRow } from "../../src/wire/registry-codec.ts";
+import { decodeRow } from "../../src/master/registry-codec.ts";
 import { AgentClient, Masters, SchedulerClient } from "./masters.ts";
 
 const DAY_MS = 86_400_000;

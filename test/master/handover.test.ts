@@ -1,7 +1,7 @@
 /** What a leader does between the order to hand over and the end of its key (2.15). */
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
-import { delay, onAbort } from "../../src/async/abort.ts";
+import { delay, onAbort } from "../../src/util/async/abort.ts";
 import { CandidateRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Masters, type Node, SchedulerClient } from "./masters.ts";

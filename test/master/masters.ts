@@ -1,14 +1,14 @@
 /** Several masters in one process, over the in-memory store and network, on a clock that the test moves. */
-import { SchedulerStream } from "../../src/grpc/scheduler-stream.ts";
-import { ANONYMOUS, type EdgeCaller } from "../../src/model/caller.ts";
+import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
+import { ANONYMOUS, type EdgeCaller } from "../../src/core/model/caller.ts";
 import { setImmediate as turn } from "node:timers/promises";
-import { ManualClock } from "../../src/async/manual-clock.ts";
-import { seededRandom } from "../../src/base/random.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import { seededRandom } from "../../src/util/base/random.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";
 import { Master } from "../../src/master/master.ts";
-import { Resources } from "../../src/model/resources/resources.ts";
-import type { PeerLinks } from "../../src/ports/peers.ts";
-import type { TaskSeal } from "../../src/ports/task-seal.ts";
+import { Resources } from "../../src/core/model/resources/resources.ts";
+import type { PeerLinks } from "../../src/core/interfaces/peers.ts";
+import type { TaskSeal } from "../../src/core/interfaces/task-seal.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import type { AgentMessage, MasterMessage } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import type { BatchMark } from "../../src/wire/gen/mesarch/v1/registry.ts";

@@ -4,7 +4,7 @@ import { defaultMasterSettings } from "../../src/core/master/step/settings.ts";
 import { TaskUpdate } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { Resources } from "../../src/model/resources/resources.ts";
+import { Resources } from "../../src/core/model/resources/resources.ts";
 import { confirmedAgent, Masters, SchedulerClient } from "./masters.ts";
 
 test("3.16 the end of an offer is told before the next one of the same resources", async (t) => {

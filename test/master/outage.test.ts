@@ -1,6 +1,6 @@
 /** 5.6: what is on record of a time without a leader whose end nobody saw, or not this process. */
 import test, { type ExecutionContext } from "ava";
-import { epochText } from "../../src/base/epoch.ts";
+import { epochText } from "../../src/util/base/epoch.ts";
 import type { LeaderRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { Masters, SchedulerClient } from "./masters.ts";
 

@@ -6,7 +6,7 @@ import type { Greeting } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import type { BatchMark } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { AgentInfo } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { defaultMasterSettings } from "../../src/core/master/step/settings.ts";
-import { Digest } from "../../src/model/digest.ts";
+import { Digest } from "../../src/core/model/digest.ts";
 import { AgentClient, Masters, SchedulerClient } from "./masters.ts";
 
 const TRIO = ["m1", "m2", "m3"];

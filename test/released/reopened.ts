@@ -4,7 +4,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { freeBasePort, freePorts } from "../../src/dev/free-ports.ts";
+import { freeBasePort, freePorts } from "../../src/cli/dev/free-ports.ts";
 import { isTerminal, OperatorClient } from "../../src/sdk/index.ts";
 import type { CliResult } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";

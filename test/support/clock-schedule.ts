@@ -1,4 +1,4 @@
-import type { Clock } from "../../src/async/clock.ts";
+import type { Clock } from "../../src/util/async/clock.ts";
 import type { Schedule } from "../../chaos/sim/virtual-time.ts";
 
 /** What the simulation's network does later is done by this clock, of which what is due first comes first. */

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import type { EtcdCluster } from "../../src/dev/etcd-cluster.ts";
+import type { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { eventually } from "./eventually.ts";
 
 /**

@@ -1,5 +1,5 @@
 /** What an etcd administrator does, through the members' HTTP gateway. */
-import type { EtcdCluster } from "../../src/dev/etcd-cluster.ts";
+import type { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 
 export class EtcdGateway {
   readonly #endpoints: readonly string[];

@@ -1,6 +1,6 @@
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
-import { framed, Frames, JuteReader, JuteWriter } from "../../src/zookeeper/jute.ts";
+import { framed, Frames, JuteReader, JuteWriter } from "../../src/master/zookeeper/jute.ts";
 
 interface FakeNode {
   readonly data: string;

@@ -1,4 +1,4 @@
-import { seededRandom } from "../../src/base/random.ts";
+import { seededRandom } from "../../src/util/base/random.ts";
 import { VirtualTime } from "../../chaos/sim/virtual-time.ts";
 
 const STEP_MS = 10;

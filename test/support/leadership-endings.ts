@@ -1,5 +1,5 @@
 /** Every way in which a master's leadership can end, applied to a cluster of real processes. */
-import { CANDIDATES, KeySpace } from "../../src/etcd/keys.ts";
+import { CANDIDATES, KeySpace } from "../../src/master/etcd/keys.ts";
 import type { Member, ProcessCluster } from "./process-cluster.ts";
 
 /** Resolves when the leadership is over and the former leader runs again. */

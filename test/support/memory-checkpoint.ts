@@ -1,6 +1,6 @@
-import { NO_EPOCH, type Epoch } from "../../src/base/epoch.ts";
-import { MesarchError } from "../../src/base/errors.ts";
-import type { Checkpoint } from "../../src/ports/checkpoint.ts";
+import { NO_EPOCH, type Epoch } from "../../src/util/base/epoch.ts";
+import { MesarchError } from "../../src/util/base/errors.ts";
+import type { Checkpoint } from "../../src/core/interfaces/checkpoint.ts";
 import { JournalRecord } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
 
 /** A disk in memory that outlives the checkpoints opened on it, with the faults of real ones. */

@@ -1,8 +1,8 @@
 /** A `mesarch` command as a process of its own: a daemon to kill, freeze and start again, or a command that ends. */
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { withoutSettings } from "../../src/base/without-settings.ts";
-import { LocalProcess } from "../../src/dev/local-process.ts";
+import { withoutSettings } from "../../src/util/base/without-settings.ts";
+import { LocalProcess } from "../../src/cli/dev/local-process.ts";
 import { Collector } from "./collector.ts";
 
 const root = join(import.meta.dirname, "../..");

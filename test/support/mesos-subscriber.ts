@@ -1,5 +1,5 @@
 /** The cluster state as a subscriber of the Mesos operator API builds it, from the snapshot and the later events. */
-import { isTerminal, stateName } from "../../src/model/task-state.ts";
+import { isTerminal, stateName } from "../../src/core/model/task-state.ts";
 import type { Event, Response_GetState } from "../../src/wire/gen/mesos/v1/master/master.ts";
 import type { Task } from "../../src/wire/gen/mesos/v1/mesos.ts";
 

@@ -2,9 +2,9 @@
 import { Agent, type IncomingMessage, request } from "node:http";
 import type { Answer } from "../../src/api/scheduler-sessions.ts";
 import { LeaderViews } from "../../src/api/leader-views.ts";
-import { systemClock } from "../../src/async/clock.ts";
-import { openMasterHttp } from "../../src/http/master-server.ts";
-import { ANONYMOUS } from "../../src/model/caller.ts";
+import { systemClock } from "../../src/util/async/clock.ts";
+import { openMasterHttp } from "../../src/api/http/master-server.ts";
+import { ANONYMOUS } from "../../src/core/model/caller.ts";
 import { SchedulerCalls, SchedulerEvents, SchedulerServiceService } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
 import { Call, Event } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { decodeJson, encodeJson } from "../../src/wire/json/index.ts";

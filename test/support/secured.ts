@@ -5,18 +5,18 @@
 import { Agent, type IncomingMessage, request, type RequestOptions } from "node:https";
 import { createSecureContext } from "node:tls";
 import type { Client, ServiceError } from "@grpc/grpc-js";
-import { systemClock } from "../../src/async/clock.ts";
+import { systemClock } from "../../src/util/async/clock.ts";
 import { defaultSuspicionSettings } from "../../src/core/election/suspicion.ts";
 import type { Change } from "../../src/core/registry/change.ts";
-import { authentication } from "../../src/identity/authentication.ts";
-import { Authority } from "../../src/identity/authority.ts";
-import { makeRequest } from "../../src/identity/certificates.ts";
-import { expectServer } from "../../src/identity/certificate-grants.ts";
-import { identityCredentials, masterTlsOptions } from "../../src/identity/channel-credentials.ts";
-import { ClusterAuthority } from "../../src/identity/cluster-authority.ts";
-import { type Grant, KINDS } from "../../src/model/caller.ts";
-import type { ServerSecurity, TlsMaterial } from "../../src/ports/server-security.ts";
-import type { DrillFaults } from "../../src/ports/drill-faults.ts";
+import { authentication } from "../../src/security/authentication.ts";
+import { Authority } from "../../src/security/authority.ts";
+import { makeRequest } from "../../src/security/certificates.ts";
+import { expectServer } from "../../src/security/certificate-grants.ts";
+import { identityCredentials, masterTlsOptions } from "../../src/security/channel-credentials.ts";
+import { ClusterAuthority } from "../../src/security/cluster-authority.ts";
+import { type Grant, KINDS } from "../../src/core/model/caller.ts";
+import type { ServerSecurity, TlsMaterial } from "../../src/core/interfaces/server-security.ts";
+import type { DrillFaults } from "../../src/core/interfaces/drill-faults.ts";
 import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import { openClient } from "../../src/wire/channel.ts";
 import { MesosOperatorItem, MesosOperatorServiceService } from "../../src/wire/gen/mesarch/v1/mesos_operator.ts";
@@ -25,7 +25,7 @@ import { type Authorities, HeadRecord, MetaRecord } from "../../src/wire/gen/mes
 import { Call, type Response } from "../../src/wire/gen/mesos/v1/master/master.ts";
 import { FrameworkInfo, TaskInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { encodeJson } from "../../src/wire/json/index.ts";
-import { encodeChange } from "../../src/wire/registry-codec.ts";
+import { encodeChange } from "../../src/master/registry-codec.ts";
 import { Rig, task } from "../hostile/rig.ts";
 import { merged } from "./merged.ts";
 

@@ -5,7 +5,7 @@
  */
 import { closeSync, constants, existsSync, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { isRunning, type ProcessIdentity } from "../../src/containers/host/process-identity.ts";
+import { isRunning, type ProcessIdentity } from "../../src/agent/containers/host/process-identity.ts";
 import { commandTask, type CommandTaskOptions, type TaskInfo } from "../../src/sdk/index.ts";
 import { eventually } from "./eventually.ts";
 

@@ -5,8 +5,8 @@ import type { AddressInfo } from "node:net";
 
 import test from "ava";
 
-import { MesarchError } from "../../src/base/errors.ts";
-import { freePorts } from "../../src/dev/free-ports.ts";
+import { MesarchError } from "../../src/util/base/errors.ts";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { recordFailover } from "../../src/telemetry/traces/failover.ts";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { LogRecorder } from "../../src/telemetry/recorder.ts";

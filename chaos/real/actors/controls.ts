@@ -5,8 +5,8 @@
 import { spawn } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ControlGroups } from "../../../src/containers/cgroups/control-groups.ts";
-import { identify, type ProcessIdentity } from "../../../src/containers/host/process-identity.ts";
+import { ControlGroups } from "../../../src/agent/containers/cgroups/control-groups.ts";
+import { identify, type ProcessIdentity } from "../../../src/agent/containers/host/process-identity.ts";
 import { gatherLives } from "../../checkers/witnesses.ts";
 import type { HistoryEvent } from "../../history/event.ts";
 import type { Belongings } from "../belongings.ts";

@@ -3,7 +3,7 @@
  * that hold whatever they are offered of them. Its first argument says as JSON how many; its state goes over node's channel.
  */
 import { SimulatedAgents } from "../../../scripts/bench/simulated-agents.ts";
-import { epochText } from "../../../src/base/epoch.ts";
+import { epochText } from "../../../src/util/base/epoch.ts";
 import { FileSink, Recorder } from "../../history/recorder.ts";
 import { monotonicMs } from "../monotonic.ts";
 import { RecordedSession } from "./recorded-session.ts";

@@ -7,8 +7,8 @@
  */
 import { openSync, readdirSync, writeSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import type { DirectoryCheckpoint } from "../../../src/checkpoint/checkpoint.ts";
-import type { ProcessContainers } from "../../../src/containers/process-containers.ts";
+import type { DirectoryCheckpoint } from "../../../src/agent/checkpoint/checkpoint.ts";
+import type { ProcessContainers } from "../../../src/agent/containers/process-containers.ts";
 import type { JournalRecord, TaskAccepted } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { readHistory } from "../../history/reader.ts";

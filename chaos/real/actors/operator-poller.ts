@@ -1,8 +1,8 @@
 /** Operators that keep asking each master, leading or not, and one that follows the stream of events. */
 import { setTimeout as delay } from "node:timers/promises";
 import { credentials, Metadata } from "@grpc/grpc-js";
-import { epochText } from "../../../src/base/epoch.ts";
-import { stateName } from "../../../src/model/task-state.ts";
+import { epochText } from "../../../src/util/base/epoch.ts";
+import { stateName } from "../../../src/core/model/task-state.ts";
 import { OperatorClient, type OperatorNews, type TaskStateName } from "../../../src/sdk/index.ts";
 import { OperatorServiceClient, type AgentView, type OperatorEvent, type OperatorRequest, type OperatorResponse, type TaskView } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import type { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";

@@ -1,7 +1,7 @@
 /** What a framework that starts again remembers: what its earlier processes wrote into the history. */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { stateNamed } from "../../../src/model/task-state.ts";
+import { stateNamed } from "../../../src/core/model/task-state.ts";
 import { isTerminal, TaskState } from "../../../src/sdk/index.ts";
 import type { HistoryEvent } from "../../history/event.ts";
 import { readHistory } from "../../history/reader.ts";

@@ -1,5 +1,5 @@
 /** A framework's session whose every call and event is written down: calls before they are sent, events before they are acted upon. */
-import { epochText } from "../../../src/base/epoch.ts";
+import { epochText } from "../../../src/util/base/epoch.ts";
 import {
   connectScheduler,
   type Offer,

@@ -1,13 +1,13 @@
 /** Reads all that was ever written to the registry, from the store's first revision on: the only truth of a run. */
 import type { IEvent } from "etcd3";
-import { epochText } from "../../../src/base/epoch.ts";
-import { EtcdClient } from "../../../src/etcd/client.ts";
-import { CANDIDATES, DEFAULT_PREFIX, HEAD, KeySpace, META, NEVER } from "../../../src/etcd/keys.ts";
-import { compileEtcdOptions } from "../../../src/etcd/options.ts";
-import { watchOnce } from "../../../src/etcd/stream.ts";
-import { revision } from "../../../src/etcd/transactions.ts";
-import type { RowWrite } from "../../../src/ports/registry.ts";
-import { decodeCandidate, decodeRow } from "../../../src/wire/registry-codec.ts";
+import { epochText } from "../../../src/util/base/epoch.ts";
+import { EtcdClient } from "../../../src/master/etcd/client.ts";
+import { CANDIDATES, DEFAULT_PREFIX, HEAD, KeySpace, META, NEVER } from "../../../src/master/etcd/keys.ts";
+import { compileEtcdOptions } from "../../../src/master/etcd/options.ts";
+import { watchOnce } from "../../../src/master/etcd/stream.ts";
+import { revision } from "../../../src/master/etcd/transactions.ts";
+import type { RowWrite } from "../../../src/core/interfaces/registry.ts";
+import { decodeCandidate, decodeRow } from "../../../src/master/registry-codec.ts";
 import type { RowChange } from "../../history/event.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import { rowChange } from "../../history/rows.ts";

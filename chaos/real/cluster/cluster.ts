@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { agentFlags, masterFlags } from "../../../src/dev/daemon-flags.ts";
-import { findEtcd } from "../../../src/dev/etcd-binary.ts";
+import { agentFlags, masterFlags } from "../../../src/cli/dev/daemon-flags.ts";
+import { findEtcd } from "../../../src/cli/dev/etcd-binary.ts";
 import type { FrameworkOrder, FrameworkPlan, FrameworkState } from "../actors/framework.ts";
 import type { HerdPlan, HerdSize, HerdState } from "../actors/herd.ts";
 import type { Belongings } from "../belongings.ts";

@@ -3,9 +3,9 @@
  * into a file, so it needs nobody to read along.
  */
 import { join } from "node:path";
-import { identify } from "../../../src/containers/host/process-identity.ts";
-import { withoutSettings } from "../../../src/base/without-settings.ts";
-import { type Exit, LocalProcess } from "../../../src/dev/local-process.ts";
+import { identify } from "../../../src/agent/containers/host/process-identity.ts";
+import { withoutSettings } from "../../../src/util/base/without-settings.ts";
+import { type Exit, LocalProcess } from "../../../src/cli/dev/local-process.ts";
 import type { Belongings } from "../belongings.ts";
 import { isStopped } from "../host/processes.ts";
 

@@ -1,8 +1,8 @@
 /** The members of the cluster's etcd, each a process to break. */
 import { setTimeout as delay } from "node:timers/promises";
 import { join } from "node:path";
-import type { EtcdBinary } from "../../../src/dev/etcd-binary.ts";
-import { etcdEnv, etcdFlags } from "../../../src/dev/etcd-flags.ts";
+import type { EtcdBinary } from "../../../src/cli/dev/etcd-binary.ts";
+import { etcdEnv, etcdFlags } from "../../../src/cli/dev/etcd-flags.ts";
 import type { Belongings } from "../belongings.ts";
 import { Daemon, type Launch } from "./daemon.ts";
 import { LoopDisk } from "./loop-disk.ts";

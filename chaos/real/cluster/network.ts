@@ -1,5 +1,5 @@
 /** Where the nodes of a cluster are, and how a process is put there. */
-import { freePorts } from "../../../src/dev/free-ports.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import type { Firewall } from "./firewall.ts";
 
 /** `m1`, `e2`, `a3`, `f1`: a host of its own, where there are namespaces. */

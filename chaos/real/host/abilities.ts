@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { identify } from "../../../src/containers/host/process-identity.ts";
+import { identify } from "../../../src/agent/containers/host/process-identity.ts";
 import type { Belongings } from "../belongings.ts";
 import { LoopDisk } from "../cluster/loop-disk.ts";
 import { namespaces, makeNamespaces, type NamespacePlan } from "../cluster/namespaces.ts";

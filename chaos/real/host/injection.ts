@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { identify } from "../../../src/containers/host/process-identity.ts";
+import { identify } from "../../../src/agent/containers/host/process-identity.ts";
 import type { Belongings } from "../belongings.ts";
 import { find, MissingTool } from "./tools.ts";
 

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { basename } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { identify, isRunning, type ProcessIdentity, signalProcess } from "../../../src/containers/host/process-identity.ts";
+import { identify, isRunning, type ProcessIdentity, signalProcess } from "../../../src/agent/containers/host/process-identity.ts";
 import { executorCommand } from "../cluster/programs.ts";
 
 const LOOK_MS = 20;

@@ -3,7 +3,7 @@ import type { Agent } from "../../agent/agent.ts";
 import type { NestedContainers } from "../../agent/nested/nested-containers.ts";
 import type { ExecutorSessions } from "../../api/executor-sessions.ts";
 import { hasProcess } from "../../core/agent/state.ts";
-import type { MesosReport } from "../mesos-report.ts";
+import type { MesosReport } from "../reporting/mesos-report.ts";
 import type { TaskContainer } from "../nested/nested-containers.ts";
 
 /** Until the agent has recovered its state, every run counts as alive, so that nothing is removed or reported as complete. */

@@ -1,8 +1,8 @@
 /** What every subsystem of the agent is opened with. */
-import type { Clock } from "../../async/clock.ts";
-import type { Scope } from "../../async/scope.ts";
-import type { Random } from "../../base/random.ts";
-import type { WorkPaths } from "../../checkpoint/paths.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import type { Scope } from "../../util/async/scope.ts";
+import type { Random } from "../../util/base/random.ts";
+import type { WorkPaths } from "../checkpoint/paths.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { AgentReference } from "./agent-reference.ts";
 import type { CompiledAgentOptions } from "./agent-start-options.ts";

@@ -1,12 +1,12 @@
 /** Decides where an agent's tasks get their control groups, and makes sure that a shutdown of the host stops them. */
 import { availableParallelism } from "node:os";
-import type { Clock } from "../../async/clock.ts";
-import type { Scope } from "../../async/scope.ts";
-import { workPaths } from "../../checkpoint/paths.ts";
-import { ControlGroups } from "../../containers/cgroups/control-groups.ts";
-import { isHostShuttingDown, stopRuns } from "../../containers/systemd/shutdown.ts";
-import { TaskScope, type TaskScopeOptions } from "../../containers/systemd/task-scope.ts";
-import { findOwnContainerd } from "../../images/end-own-containerd.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import type { Scope } from "../../util/async/scope.ts";
+import { workPaths } from "../checkpoint/paths.ts";
+import { ControlGroups } from "../containers/cgroups/control-groups.ts";
+import { isHostShuttingDown, stopRuns } from "../containers/systemd/shutdown.ts";
+import { TaskScope, type TaskScopeOptions } from "../containers/systemd/task-scope.ts";
+import { findOwnContainerd } from "../images/end-own-containerd.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { CompiledAgentOptions } from "./agent-start-options.ts";
 

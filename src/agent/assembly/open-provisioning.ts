@@ -1,14 +1,14 @@
 /** Opens what containers need besides the runtime: images, networks and shared memory. */
-import type { HostActivity } from "../../agent/mesos-metrics.ts";
-import { Provisioner } from "../../agent/provisioner.ts";
-import { HostChecks } from "../../checks/checks.ts";
-import { findHostUser } from "../../containers/host/account.ts";
-import { MountedGroupIpc } from "../../containers/oci/group-ipc.ts";
-import { openImages } from "../../images/images.ts";
-import { type FirewallWatchOptions, watchFirewall } from "../../networks/firewall-repair.ts";
-import { openNameFiles } from "../../networks/name-files.ts";
-import { openNetworks } from "../../networks/networks.ts";
-import type { Images } from "../../ports/images.ts";
+import type { HostActivity } from "../reporting/mesos-metrics.ts";
+import { Provisioner } from "../runs/provisioner.ts";
+import { HostChecks } from "../health-checks/checks.ts";
+import { findHostUser } from "../containers/host/account.ts";
+import { MountedGroupIpc } from "../containers/oci/group-ipc.ts";
+import { openImages } from "../images/images.ts";
+import { type FirewallWatchOptions, watchFirewall } from "../networks/firewall-repair.ts";
+import { openNameFiles } from "../networks/name-files.ts";
+import { openNetworks } from "../networks/networks.ts";
+import type { Images } from "../../core/interfaces/images.ts";
 import type { Assembly } from "./assembly.ts";
 import type { TaskHost } from "./open-task-host.ts";
 

@@ -1,11 +1,11 @@
 /** Opens what fills, shows and removes the sandboxes of tasks. */
-import { SandboxPaths } from "../../agent/sandbox-paths.ts";
-import { SandboxCollector } from "../../checkpoint/sandbox-collector.ts";
-import { SandboxOwners } from "../../checkpoint/sandbox-owners.ts";
-import { FetchCache } from "../../fetcher/cache.ts";
-import { SandboxFetcher } from "../../fetcher/fetcher.ts";
-import { AttachedFiles } from "../../files/attached-files.ts";
-import type { FetchCounts, Fetcher } from "../../ports/fetcher.ts";
+import { SandboxPaths } from "../reporting/sandbox-paths.ts";
+import { SandboxCollector } from "../sandboxes/sandbox-collector.ts";
+import { SandboxOwners } from "../sandboxes/sandbox-owners.ts";
+import { FetchCache } from "../fetcher/cache.ts";
+import { SandboxFetcher } from "../fetcher/fetcher.ts";
+import { AttachedFiles } from "../../api/host/attached-files.ts";
+import type { FetchCounts, Fetcher } from "../../core/interfaces/fetcher.ts";
 import type { Assembly } from "./assembly.ts";
 import type { TaskHost } from "./open-task-host.ts";
 

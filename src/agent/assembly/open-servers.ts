@@ -1,23 +1,23 @@
 /** Opens the agent's servers, and its connections to the masters. */
 import { withRevocations } from "../../agent/revocation-links.ts";
 import type { AgentAccess } from "../../api/agent-access.ts";
-import { OwnProcess } from "../../api/own-process.ts";
-import { AgentAuthorities } from "../../checkpoint/agent-authorities.ts";
-import { storePort, readStoredPort } from "../../checkpoint/stored-port.ts";
-import { SandboxLogs } from "../../checkpoint/sandbox-logs.ts";
-import { prepareSocketPath } from "../../checkpoint/socket-path.ts";
-import { GrpcMasterDialer } from "../../grpc/agent-link.ts";
-import { openAgentDoor } from "../../grpc/agent-operator-door.ts";
-import { openAgentHttp, openExecutorSocket } from "../../http/agent-server.ts";
-import { openOnPort } from "../../http/open-on-port.ts";
-import type { HttpServer } from "../../http/server.ts";
-import { audited } from "../../identity/audit-log.ts";
-import { identityCredentials } from "../../identity/channel-credentials.ts";
-import type { ExecutorTokens } from "../../identity/executor-tokens.ts";
-import { isTrustedAsAgent } from "../../identity/trusted-as-agent.ts";
-import type { HostPort } from "../../model/host-port.ts";
-import type { PresentedCredentials } from "../../ports/server-security.ts";
-import type { MasterDialer } from "../../ports/master-links.ts";
+import { OwnProcess } from "../../api/host/own-process.ts";
+import { AgentAuthorities } from "../sandboxes/agent-authorities.ts";
+import { storePort, readStoredPort } from "../checkpoint/stored-port.ts";
+import { SandboxLogs } from "../sandboxes/sandbox-logs.ts";
+import { prepareSocketPath } from "../checkpoint/socket-path.ts";
+import { GrpcMasterDialer } from "../../api/grpc/agent-link.ts";
+import { openAgentDoor } from "../../api/grpc/agent-operator-door.ts";
+import { openAgentHttp, openExecutorSocket } from "../../api/http/agent-server.ts";
+import { openOnPort } from "../../api/http/open-on-port.ts";
+import type { HttpServer } from "../../api/http/server.ts";
+import { audited } from "../../security/audit-log.ts";
+import { identityCredentials } from "../../security/channel-credentials.ts";
+import type { ExecutorTokens } from "../../security/executor-tokens.ts";
+import { isTrustedAsAgent } from "../../security/trusted-as-agent.ts";
+import type { HostPort } from "../../core/model/host-port.ts";
+import type { PresentedCredentials } from "../../core/interfaces/server-security.ts";
+import type { MasterDialer } from "../../core/interfaces/master-links.ts";
 import type { Assembly } from "./assembly.ts";
 
 /** Returns the port of the gRPC server. */

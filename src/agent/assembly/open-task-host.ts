@@ -1,15 +1,15 @@
 /** Opens what runs processes on this host: control groups, the container runtime, disk limits and monitors. */
 import { NestedContainers } from "../../agent/nested/nested-containers.ts";
-import { makesContainers } from "../../agent/run-container.ts";
-import { MesarchError } from "../../base/errors.ts";
-import { LaunchedSandboxLinks } from "../../checkpoint/launched-sandboxes.ts";
-import type { SandboxCollector } from "../../checkpoint/sandbox-collector.ts";
-import { openDiskLimits } from "../../containers/disk/open-disk-limits.ts";
-import type { HostTools } from "../../containers/host/host-tools.ts";
-import { ContainerRuntime } from "../../containers/oci/runtime.ts";
-import { ProcessContainers } from "../../containers/process-containers.ts";
-import type { Containers, InnerCommands } from "../../ports/containers.ts";
-import type { Fetcher } from "../../ports/fetcher.ts";
+import { makesContainers } from "../runs/run-container.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { LaunchedSandboxLinks } from "../sandboxes/launched-sandboxes.ts";
+import type { SandboxCollector } from "../sandboxes/sandbox-collector.ts";
+import { openDiskLimits } from "../containers/disk/open-disk-limits.ts";
+import type { HostTools } from "../containers/host/host-tools.ts";
+import { ContainerRuntime } from "../containers/oci/runtime.ts";
+import { ProcessContainers } from "../containers/process-containers.ts";
+import type { Containers, InnerCommands } from "../../core/interfaces/containers.ts";
+import type { Fetcher } from "../../core/interfaces/fetcher.ts";
 import type { Assembly } from "./assembly.ts";
 import { openControlGroups } from "./open-control-groups.ts";
 

@@ -1,9 +1,9 @@
 /** The in-memory handle of a container, through which clients attach to it, wait for it or kill it. */
-import { onAbort } from "../../async/abort.ts";
-import { MesarchError } from "../../base/errors.ts";
-import type { RunState } from "../../ports/containers.ts";
-import type { ContainerInput } from "../../ports/launched-containers.ts";
-import type { InteractiveRuns, RunOutput } from "../../ports/interactive-runs.ts";
+import { onAbort } from "../../util/async/abort.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { RunState } from "../../core/interfaces/containers.ts";
+import type { ContainerInput } from "../../core/interfaces/launched-containers.ts";
+import type { InteractiveRuns, RunOutput } from "../../core/interfaces/interactive-runs.ts";
 import type { ContainerRecord } from "./container-record.ts";
 
 /** Mesos clients match on this message. */

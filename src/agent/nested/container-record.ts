@@ -1,7 +1,7 @@
 /** The on-disk record of a container launched through the agent's API. A restarted agent recovers the container from it. */
-import type { Consumer } from "../../base/shares.ts";
-import type { RunSpec, RunState } from "../../ports/containers.ts";
-import type { SandboxPlace } from "../../ports/sandboxes.ts";
+import type { Consumer } from "../../util/base/shares.ts";
+import type { RunSpec, RunState } from "../../core/interfaces/containers.ts";
+import type { SandboxPlace } from "../../core/interfaces/sandboxes.ts";
 
 export interface ContainerRecord extends Pick<RunSpec, "sandbox" | "environment" | "user" | "grant"> {
   /** See `containerName`. */

@@ -1,7 +1,7 @@
 /** Divides the containers and sessions that an agent's API may run among its callers (13.17). */
-import { MesarchError } from "../../base/errors.ts";
-import { type Consumer, Shares } from "../../base/shares.ts";
-import { limits } from "../../model/limits.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { type Consumer, Shares } from "../../util/base/shares.ts";
+import { limits } from "../../core/model/limits.ts";
 import type { ContainerRecord } from "./container-record.ts";
 
 export class ContainerShares {

@@ -2,19 +2,19 @@
  * Containers launched through the agent's API: nested in a task's container, nested in each other, or standalone. Each is a
  * separate run, so it survives an agent restart, unless it is a session. A nested container is killed when its parent ends.
  */
-import { anySignal, delay, onAbort } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
-import { MesarchError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+import { anySignal, delay, onAbort } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { Random } from "../../util/base/random.ts";
 import { excessOf } from "../../core/agent/statuses.ts";
-import { parentName } from "../../model/container-ids.ts";
-import { MAX_GRACE_MS } from "../../model/kill-grace.ts";
-import { limits } from "../../model/limits.ts";
-import { splitUser } from "../../model/run-user.ts";
-import { valueOf } from "../../model/secrets.ts";
-import { SIGKILL, SIGTERM } from "../../model/signals.ts";
-import type { Containers, RunSpec, RunState } from "../../ports/containers.ts";
-import type { Fetcher, FetchRequest } from "../../ports/fetcher.ts";
+import { parentName } from "../../core/model/container-ids.ts";
+import { MAX_GRACE_MS } from "../../core/model/kill-grace.ts";
+import { limits } from "../../core/model/limits.ts";
+import { splitUser } from "../../core/model/run-user.ts";
+import { valueOf } from "../../core/model/secrets.ts";
+import { SIGKILL, SIGTERM } from "../../core/model/signals.ts";
+import type { Containers, RunSpec, RunState } from "../../core/interfaces/containers.ts";
+import type { Fetcher, FetchRequest } from "../../core/interfaces/fetcher.ts";
 import type {
   ContainerExit,
   ContainerInput,
@@ -22,11 +22,11 @@ import type {
   ContainerSummary,
   LaunchedContainers,
   ContainerLocation,
-} from "../../ports/launched-containers.ts";
-import type { InteractiveRuns, RunOutput } from "../../ports/interactive-runs.ts";
-import type { LaunchedSandboxes } from "../../ports/sandboxes.ts";
+} from "../../core/interfaces/launched-containers.ts";
+import type { InteractiveRuns, RunOutput } from "../../core/interfaces/interactive-runs.ts";
+import type { LaunchedSandboxes } from "../../core/interfaces/sandboxes.ts";
 import type { RunGrant } from "../../wire/gen/mesarch/v1/registry.ts";
-import { commandOf, limitsOf, terminalOf } from "../run-spec.ts";
+import { commandOf, limitsOf, terminalOf } from "../runs/run-spec.ts";
 import { ContainerShares } from "./container-shares.ts";
 import { ContainerHandle, isFinalRunState } from "./container-handle.ts";
 import { type ContainerRecord, parseContainerRecord, placeholderRecord, waitStatus } from "./container-record.ts";

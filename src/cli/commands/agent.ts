@@ -1,11 +1,11 @@
 /** `mesarch agent`: runs an agent. Its subcommands: what the cluster knows of agents. */
 import { existsSync } from "node:fs";
-import { workPaths } from "../../checkpoint/paths.ts";
-import { leaveFirstPlace } from "../../containers/host/first-process.ts";
-import { agentOptions, checkAgent, type AgentConfig } from "../../config/agent-options.ts";
-import { ConfigError } from "../../config/compile.ts";
-import { unlikelyResources } from "../../config/resources.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { workPaths } from "../../agent/checkpoint/paths.ts";
+import { leaveFirstPlace } from "../../agent/containers/host/first-process.ts";
+import { agentOptions, checkAgent, type AgentConfig } from "../config/agent-options.ts";
+import { ConfigError } from "../config/compile.ts";
+import { unlikelyResources } from "../config/resources.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { findAgent } from "../find.ts";

@@ -1,9 +1,9 @@
 /** `mesarch authority`: manages the cluster's certificate authority (CA). */
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
-import { fileTrouble } from "../../base/file-errors.ts";
-import { MesarchError } from "../../base/errors.ts";
-import { connectionOptions } from "../../config/client-options.ts";
+import { fileTrouble } from "../../util/base/file-errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { connectionOptions } from "../config/client-options.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { userIdentity } from "../security/user-identity.ts";
@@ -23,7 +23,7 @@ export const define: Define = (command, io) => {
     .description("print the current CA certificates in PEM, for clients that verify masters and agents");
   clientCommand(certificate, connectionOptions).action(() =>
     withClient(certificate, io, async ({ config }) => {
-      const [{ renew }, { loadIdentity }] = await Promise.all([import("../../identity/enrolment.ts"), import("../../identity/identity-file.ts")]);
+      const [{ renew }, { loadIdentity }] = await Promise.all([import("../../security/enrolment.ts"), import("../../security/identity-file.ts")]);
       const path = userIdentity(config.identity, io.env);
       const identity = path === undefined ? undefined : loadIdentity(path);
       if (identity === undefined) throw new MesarchError("invalid", "this command needs an identity", { remedy: "Log in with mesarch login." });

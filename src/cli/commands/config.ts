@@ -1,14 +1,14 @@
 /** `mesarch config`: what a configuration file means, before a daemon is started with it. */
-import { backgroundClock } from "../../async/clock.ts";
-import { agentOptions, checkAgent, type AgentConfig } from "../../config/agent-options.ts";
-import { compile, ConfigError, describe, settingsOf, type ConfigFile } from "../../config/compile.ts";
-import { type Declarations, kebab } from "../../config/declare.ts";
-import { checkMaster, masterOptions, type MasterConfig } from "../../config/master-options.ts";
-import { readOptionFiles } from "../../config/option-files.ts";
-import { ownersOf } from "../../config/owners.ts";
-import { unlikelyResources } from "../../config/resources.ts";
-import { readClaimRules } from "../../identity/jwt-claims.ts";
-import { readRateLimits } from "../../model/rate-limits.ts";
+import { backgroundClock } from "../../util/async/clock.ts";
+import { agentOptions, checkAgent, type AgentConfig } from "../config/agent-options.ts";
+import { compile, ConfigError, describe, settingsOf, type ConfigFile } from "../config/compile.ts";
+import { type Declarations, kebab } from "../config/declare.ts";
+import { checkMaster, masterOptions, type MasterConfig } from "../config/master-options.ts";
+import { readOptionFiles } from "../config/option-files.ts";
+import { ownersOf } from "../config/owners.ts";
+import { unlikelyResources } from "../config/resources.ts";
+import { readClaimRules } from "../../security/jwt-claims.ts";
+import { readRateLimits } from "../../core/model/rate-limits.ts";
 import type { Define } from "../commands.ts";
 import { readDockerConfig } from "../daemons/given-docker-config.ts";
 import { readToken } from "../security/join-token.ts";

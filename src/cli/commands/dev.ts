@@ -1,11 +1,11 @@
 /** `mesarch dev`: a replicated cluster on this machine, made to be shot at. */
 import { Option as Flag } from "commander";
-import { delay, onAbort } from "../../async/abort.ts";
-import { removeTree } from "../../files/remove-tree.ts";
-import { integer, path } from "../../config/declare.ts";
-import { leaveFirstPlace } from "../../containers/host/first-process.ts";
-import { DevCluster } from "../../dev/dev-cluster.ts";
-import { ClusterNews } from "../../dev/news.ts";
+import { delay, onAbort } from "../../util/async/abort.ts";
+import { removeTree } from "../../util/files/remove-tree.ts";
+import { integer, path } from "../config/declare.ts";
+import { leaveFirstPlace } from "../../agent/containers/host/first-process.ts";
+import { DevCluster } from "../dev/dev-cluster.ts";
+import { ClusterNews } from "../dev/news.ts";
 import { LeaderTracker } from "../../sdk/discovery/leader.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { isTerminal } from "../../sdk/tasks/tasks.ts";

@@ -1,11 +1,11 @@
 /** `mesarch drill`: faults on purpose, measured on one's own cluster. */
 import type { Command } from "commander";
-import { errorChain } from "../../base/errors.ts";
-import { fileTrouble } from "../../base/file-errors.ts";
-import { answerOptions, checkClient } from "../../config/client-options.ts";
-import { choice, decimal, integer, path, text } from "../../config/declare.ts";
-import { formatDuration, parseDuration, parseNumber } from "../../config/units.ts";
-import { UsageError } from "../../config/usage-error.ts";
+import { errorChain } from "../../util/base/errors.ts";
+import { fileTrouble } from "../../util/base/file-errors.ts";
+import { answerOptions, checkClient } from "../config/client-options.ts";
+import { choice, decimal, integer, path, text } from "../config/declare.ts";
+import { formatDuration, parseDuration, parseNumber } from "../../util/base/units.ts";
+import { UsageError } from "../config/usage-error.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
 import { traceOfEnvironment } from "../../sdk/tracing.ts";
 import type { Define } from "../commands.ts";

@@ -1,6 +1,6 @@
 /** `mesarch events`: what is there, or what changes, as it changes, across leaders. */
-import { epochText, NO_EPOCH } from "../../base/epoch.ts";
-import { printable } from "../../base/printable.ts";
+import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
+import { printable } from "../../util/base/printable.ts";
 import type { OperatorNews } from "../../sdk/index.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";

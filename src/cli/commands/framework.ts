@@ -1,5 +1,5 @@
 /** `mesarch framework`: list, offers, teardown. */
-import { MesarchError } from "../../base/errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { findFramework } from "../find.ts";

@@ -1,5 +1,5 @@
 /** `mesarch identity`: list and revoke the holders of certificates. */
-import { UsageError } from "../../config/usage-error.ts";
+import { UsageError } from "../config/usage-error.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { identities, printCredentials } from "../output/credentials.ts";

@@ -1,6 +1,6 @@
 /** `mesarch leader`: history, step-down. */
-import { compareEpochs, epochText, NO_EPOCH } from "../../base/epoch.ts";
-import { integer } from "../../config/declare.ts";
+import { compareEpochs, epochText, NO_EPOCH } from "../../util/base/epoch.ts";
+import { integer } from "../config/declare.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { measured } from "../output/render.ts";

@@ -1,6 +1,6 @@
 /** `mesarch login`: exchanges a token for a user certificate. */
-import { MesarchError } from "../../base/errors.ts";
-import { connectionOptions } from "../../config/client-options.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { connectionOptions } from "../config/client-options.ts";
 import { clientCommand } from "../client.ts";
 import type { Define } from "../commands.ts";
 import type { Io } from "../io.ts";
@@ -17,8 +17,8 @@ export const define: Define = (command, io) => {
       const { values } = await compileOptions(command, connectionOptions, io, () => [], sources);
       const token = argument ?? (await tokenFrom(io));
       const [{ enrolByToken }, { saveIdentity }] = await Promise.all([
-        import("../../identity/enrolment.ts"),
-        import("../../identity/identity-file.ts"),
+        import("../../security/enrolment.ts"),
+        import("../../security/identity-file.ts"),
       ]);
       const identity = await enrolByToken(values.masters, token);
       const path = newUserIdentity(values.identity, io.env);

@@ -1,5 +1,5 @@
 /** `mesarch master`: runs a master. `mesarch master list`: who is there. */
-import { checkMaster, masterOptions } from "../../config/master-options.ts";
+import { checkMaster, masterOptions } from "../config/master-options.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { daemonSignals } from "../io.ts";

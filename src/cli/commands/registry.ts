@@ -1,9 +1,9 @@
 /** `mesarch registry`: the durable rows, for support and curiosity; and what is to be said after a restore of etcd. */
-import { MesarchError } from "../../base/errors.ts";
-import { connectionOptions } from "../../config/client-options.ts";
-import { list, text } from "../../config/declare.ts";
-import { checkEtcd, etcdOptions } from "../../config/etcd-options.ts";
-import { UsageError } from "../../config/usage-error.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { connectionOptions } from "../config/client-options.ts";
+import { list, text } from "../config/declare.ts";
+import { checkEtcd, etcdOptions } from "../config/etcd-options.ts";
+import { UsageError } from "../config/usage-error.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { addOptions, compileOptions } from "../options.ts";

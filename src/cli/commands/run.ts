@@ -1,13 +1,13 @@
 /** `mesarch run`: a command on the cluster, as if it ran here. */
 import type { Command } from "commander";
-import { cleanText } from "../../base/clean-text.ts";
-import { MesarchError } from "../../base/errors.ts";
-import { checkClient, connectionOptions } from "../../config/client-options.ts";
-import { decimal, duration, integer, isBlank, text, type Values } from "../../config/declare.ts";
-import { parseCores, parseMebibytes } from "../../config/units.ts";
-import { UsageError } from "../../config/usage-error.ts";
+import { cleanText } from "../../util/base/clean-text.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { checkClient, connectionOptions } from "../config/client-options.ts";
+import { decimal, duration, integer, isBlank, text, type Values } from "../config/declare.ts";
+import { parseCores, parseMebibytes } from "../../util/base/units.ts";
+import { UsageError } from "../config/usage-error.ts";
 import { parseConstraint } from "../run/constraints.ts";
-import { DETACHED_LABEL } from "../../model/labels.ts";
+import { DETACHED_LABEL } from "../../core/model/labels.ts";
 import type { ContainerOptions } from "../../sdk/tasks/container.ts";
 import { connectScheduler, OperatorClient, type SchedulerSession } from "../../sdk/index.ts";
 import { traceOfEnvironment } from "../../sdk/tracing.ts";

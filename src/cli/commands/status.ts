@@ -1,8 +1,8 @@
 /** `mesarch status`: the cluster on one screen. */
-import { errorChain } from "../../base/errors.ts";
-import { epochText, NO_EPOCH } from "../../base/epoch.ts";
-import { printable } from "../../base/printable.ts";
-import { clientOptions } from "../../config/client-options.ts";
+import { errorChain } from "../../util/base/errors.ts";
+import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
+import { printable } from "../../util/base/printable.ts";
+import { clientOptions } from "../config/client-options.ts";
 import type { Status } from "../../sdk/index.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import { colors, type Colors } from "../output/color.ts";

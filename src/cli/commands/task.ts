@@ -1,8 +1,8 @@
 /** `mesarch task`: list, inspect, kill, logs, exec, attach. */
-import { MesarchError } from "../../base/errors.ts";
-import { connectionOptions } from "../../config/client-options.ts";
-import { duration, integer, isBlank, text } from "../../config/declare.ts";
-import { UsageError } from "../../config/usage-error.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { connectionOptions } from "../config/client-options.ts";
+import { duration, integer, isBlank, text } from "../config/declare.ts";
+import { UsageError } from "../config/usage-error.ts";
 import type { TaskFilter } from "../../sdk/operator/operator.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";

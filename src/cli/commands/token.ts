@@ -1,10 +1,10 @@
 /** `mesarch token`: creates, lists and revokes the tokens with which agents join and clients log in or authenticate. */
-import { MesarchError } from "../../base/errors.ts";
-import { connectionOptions } from "../../config/client-options.ts";
-import { duration, list, path } from "../../config/declare.ts";
-import { checkEtcd, etcdOptions } from "../../config/etcd-options.ts";
-import { UsageError } from "../../config/usage-error.ts";
-import { type Grant, type Kind, KINDS, TOKEN_LIFE_MS } from "../../model/caller.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { connectionOptions } from "../config/client-options.ts";
+import { duration, list, path } from "../config/declare.ts";
+import { checkEtcd, etcdOptions } from "../config/etcd-options.ts";
+import { UsageError } from "../config/usage-error.ts";
+import { type Grant, type Kind, KINDS, TOKEN_LIFE_MS } from "../../core/model/caller.ts";
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { compileOptions } from "../options.ts";
@@ -74,7 +74,7 @@ type Options = Parameters<typeof checkEtcd>[0] & { readonly authorityKey?: strin
 async function createFromRegistry(options: Options, grant: Grant): Promise<string> {
   const [{ withRegistry }, { Authority }, { MetaRecord }, { readAuthorityKey }] = await Promise.all([
     import("../daemons/etcd-access.ts"),
-    import("../../identity/authority.ts"),
+    import("../../security/authority.ts"),
     import("../../wire/gen/mesarch/v1/registry.ts"),
     import("../security/master-security.ts"),
   ]);
@@ -86,7 +86,7 @@ async function createFromRegistry(options: Options, grant: Grant): Promise<strin
   if (authorities === undefined) {
     throw new MesarchError("not_found", "the cluster has no certificate authority yet", { remedy: "Start the masters with --authority-key first." });
   }
-  const { newCredentialId } = await import("../../identity/credential-info.ts");
+  const { newCredentialId } = await import("../../security/credential-info.ts");
   const lineage = { id: newCredentialId(), parents: [], stamp: revocations?.stamp ?? 0 };
   return (await Authority.open(authorities, key)).token(grant, options.for, Date.now(), lineage);
 }

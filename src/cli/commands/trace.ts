@@ -1,7 +1,7 @@
 /** `mesarch trace`: shows the timeline of a task or of a failover. */
-import { cleanText } from "../../base/clean-text.ts";
-import { epochText, NO_EPOCH } from "../../base/epoch.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { cleanText } from "../../util/base/clean-text.ts";
+import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { clientCommand, withClient, type Client } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { table } from "../output/render.ts";

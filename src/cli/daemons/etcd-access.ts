@@ -1,10 +1,10 @@
 /** Builds the etcd connection options from the configuration. */
-import { MesarchError } from "../../base/errors.ts";
-import { ConfigError } from "../../config/compile.ts";
-import type { EtcdConfig } from "../../config/etcd-options.ts";
-import { trustHostAuthorities } from "../../egress/host-trust.ts";
-import type { RestorePort } from "../../ports/registry.ts";
-import type { EtcdOptions } from "../../etcd/options.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { ConfigError } from "../config/compile.ts";
+import type { EtcdConfig } from "../config/etcd-options.ts";
+import { trustHostAuthorities } from "../../util/net/host-trust.ts";
+import type { RestorePort } from "../../core/interfaces/registry.ts";
+import type { EtcdOptions } from "../../master/etcd/options.ts";
 import { readClientTls } from "../security/client-tls.ts";
 
 /** Rejects with `ConfigError` if the TLS files are unusable. A failed connection would not reveal the cause. */
@@ -19,7 +19,7 @@ const TIMEOUT_MS = 10_000;
 
 /** Runs `act` directly on the registry in etcd, without a master. Rejects with `timed_out` if etcd does not respond. */
 export async function withRegistry<T>(config: EtcdConfig, act: (port: RestorePort, signal: AbortSignal) => Promise<T>): Promise<T> {
-  const { connectForRestore } = await import("../../etcd/restore.ts");
+  const { connectForRestore } = await import("../../master/etcd/restore.ts");
   await using port = connectForRestore(await etcdAccess(config));
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   return await act(port, signal).catch((error: unknown) => {

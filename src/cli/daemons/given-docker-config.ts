@@ -1,7 +1,7 @@
 /** Reads the registry credentials of `--docker-config`. Errors never quote its content. */
 import { existsSync } from "node:fs";
-import { ConfigError } from "../../config/compile.ts";
-import { type DockerConfig, checkDockerConfig } from "../../images/docker-config.ts";
+import { ConfigError } from "../config/compile.ts";
+import { type DockerConfig, checkDockerConfig } from "../../agent/images/docker-config.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { loadJsonOption, optionPath } from "./json-option.ts";
 

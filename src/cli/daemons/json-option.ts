@@ -1,10 +1,10 @@
 /** Reads options whose value is, as in Mesos, a path, a file:///path URL or inline JSON. */
 import { readFile } from "node:fs/promises";
-import { fileTrouble } from "../../base/file-errors.ts";
-import { decodeTextFile } from "../../base/decode-text-file.ts";
-import { ConfigError } from "../../config/compile.ts";
-import { type ParseOptions, parseJson } from "../../config/file.ts";
-import type { Checked } from "../../model/checked.ts";
+import { fileTrouble } from "../../util/base/file-errors.ts";
+import { decodeTextFile } from "../../util/base/decode-text-file.ts";
+import { ConfigError } from "../config/compile.ts";
+import { type ParseOptions, parseJson } from "../config/file.ts";
+import type { Checked } from "../../core/model/checked.ts";
 
 /** Parses the option's JSON and validates it with `read`. Rejects with a `ConfigError` that locates the mistake. */
 export async function loadJsonOption<T>(option: string, source: string, read: (value: unknown) => Checked<T>, options?: ParseOptions): Promise<T> {

@@ -1,19 +1,19 @@
 /** Runs an agent process from its configuration until it is stopped, is removed from the cluster, or fails. */
 import { startAgent } from "../../agent/assembly/start-agent.ts";
-import type { AgentConfig } from "../../config/agent-options.ts";
-import { mesosAgentFlags } from "../../config/mesos-flags.ts";
+import type { AgentConfig } from "../config/agent-options.ts";
+import { mesosAgentFlags } from "../config/mesos-flags.ts";
 import { agentSecurity } from "../security/agent-security.ts";
 import { loadPolicy } from "../security/load-policy.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { createLogger } from "../../telemetry/logs/logger.ts";
 import { startTelemetry } from "../../telemetry/start.ts";
-import { domainOf } from "../../model/domains.ts";
+import { domainOf } from "../../core/model/domains.ts";
 import type { DaemonSignals } from "../io.ts";
-import { openAuditLog, logDenials } from "../../identity/audit-log.ts";
+import { openAuditLog, logDenials } from "../../security/audit-log.ts";
 import { jwtWarning } from "../security/jwt-verifier.ts";
 import { reportExposure } from "../security/exposure.ts";
 import { givenDockerConfig } from "./given-docker-config.ts";
-import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
+import { advertisedHost, advertisedIp } from "../../util/net/own-address.ts";
 import { buildInfo, version } from "../version.ts";
 
 /** Resolves after a clean stop, or when the agent was marked gone. Otherwise rejects with an error for the operator. */

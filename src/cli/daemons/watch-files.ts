@@ -1,7 +1,7 @@
 /** Reloads files while a daemon runs, periodically and on SIGHUP, so that changing them needs no restart. */
 import { isDeepStrictEqual } from "node:util";
-import { backgroundClock, type Clock } from "../../async/clock.ts";
-import { ConfigError } from "../../config/compile.ts";
+import { backgroundClock, type Clock } from "../../util/async/clock.ts";
+import { ConfigError } from "../config/compile.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { DaemonSignals } from "../io.ts";
 

@@ -1,8 +1,8 @@
 /** What a daemon will write to, looked at before it starts: later it would be an error somewhere, and half of the work done. */
 import { access, constants, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import { fileTrouble } from "../../base/file-errors.ts";
-import { ConfigError } from "../../config/compile.ts";
+import { fileTrouble } from "../../util/base/file-errors.ts";
+import { ConfigError } from "../config/compile.ts";
 
 /** By option; undefined where it was not given. */
 export interface WrittenPaths {

@@ -1,15 +1,15 @@
 /** Builds, from the configuration, the options for publishing masters in ZooKeeper. */
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import { cleanText } from "../../base/clean-text.ts";
-import { fileTrouble } from "../../base/file-errors.ts";
-import { decodeTextFile } from "../../base/decode-text-file.ts";
-import { valueLines } from "../../base/value-lines.ts";
-import { ConfigError } from "../../config/compile.ts";
-import { NO_VALUE } from "../../config/file.ts";
-import type { MasterConfig } from "../../config/master-options.ts";
-import { type Checked, refuse } from "../../model/checked.ts";
-import { readZooKeeperUrl, type ZooKeeperAccess, type ZooKeeperUrl } from "../../model/zookeeper-url.ts";
+import { cleanText } from "../../util/base/clean-text.ts";
+import { fileTrouble } from "../../util/base/file-errors.ts";
+import { decodeTextFile } from "../../util/base/decode-text-file.ts";
+import { valueLines } from "../../util/base/value-lines.ts";
+import { ConfigError } from "../config/compile.ts";
+import { NO_VALUE } from "../config/file.ts";
+import type { MasterConfig } from "../config/master-options.ts";
+import { type Checked, refuse } from "../../core/model/checked.ts";
+import { readZooKeeperUrl, type ZooKeeperAccess, type ZooKeeperUrl } from "../../core/model/zookeeper-url.ts";
 import { readClientTls } from "../security/client-tls.ts";
 
 export type ZooKeeperConfig = Pick<MasterConfig, "zk"> & Partial<Pick<MasterConfig, "zkCa" | "zkCert" | "zkKey">>;

@@ -1,8 +1,8 @@
 /** The framework of a drill: small tasks whose life shows what a fault does to tasks, and a launch that shows when it is over. */
-import { onAbort, withDeadline } from "../../async/abort.ts";
-import { compareEpochs, NO_EPOCH, type Epoch } from "../../base/epoch.ts";
-import { MesarchError } from "../../base/errors.ts";
-import { DRILL_LABEL } from "../../model/labels.ts";
+import { onAbort, withDeadline } from "../../util/async/abort.ts";
+import { compareEpochs, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { DRILL_LABEL } from "../../core/model/labels.ts";
 import type { SchedulerEvent } from "../../sdk/scheduler/events.ts";
 import { connectScheduler, type SchedulerOptions, type SchedulerSession } from "../../sdk/scheduler/scheduler.ts";
 import { commandTask, fits, isTerminal, taskStateName } from "../../sdk/tasks/tasks.ts";

@@ -1,5 +1,5 @@
 /** What a canary says of itself: its output is the one witness that no book-keeping can falsify. */
-import { delay, withDeadline } from "../../async/abort.ts";
+import { delay, withDeadline } from "../../util/async/abort.ts";
 
 const LOOK_MS = 100;
 /** Canaries speak every second: one that is silent for so long, its agent being there, does not run. */

@@ -1,6 +1,6 @@
 /** Counts the cluster's tasks around one round: who ran before it, and what became of each. */
-import { delay, withDeadline } from "../../async/abort.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { delay, withDeadline } from "../../util/async/abort.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { isTerminal } from "../../sdk/tasks/tasks.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";

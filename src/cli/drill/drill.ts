@@ -1,6 +1,6 @@
 /** A drill: canaries, then round after round a fault, a measurement, and a count of what became of every task. */
-import { withDeadline } from "../../async/abort.ts";
-import { errorChain, MesarchError } from "../../base/errors.ts";
+import { withDeadline } from "../../util/async/abort.ts";
+import { errorChain, MesarchError } from "../../util/base/errors.ts";
 import type { SchedulerOptions } from "../../sdk/scheduler/scheduler.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { counted, measured } from "../output/render.ts";

@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { MesarchError } from "../../base/errors.ts";
-import { makeDirectory } from "../../files/make-directory.ts";
-import { replaceFile } from "../../files/replace-file.ts";
-import { idsNamed } from "../../model/ids.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { makeDirectory } from "../../util/files/make-directory.ts";
+import { replaceFile } from "../../util/files/replace-file.ts";
+import { idsNamed } from "../../core/model/ids.ts";
 import { API_VERSION } from "../output/render.ts";
 import type { DrillKind, DrillReport } from "./report.ts";
 

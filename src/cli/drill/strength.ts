@@ -1,6 +1,6 @@
 /** How many masters and agents play their part, and waiting until as many do again. */
-import { delay, withDeadline } from "../../async/abort.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { delay, withDeadline } from "../../util/async/abort.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 
 export interface Strength {

@@ -1,7 +1,7 @@
 /** One fault, and how long the cluster needed. */
-import { delay } from "../../async/abort.ts";
-import { compareEpochs, NO_EPOCH, type Epoch } from "../../base/epoch.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { delay } from "../../util/async/abort.ts";
+import { compareEpochs, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { LeadershipDetails, LeadershipPhases } from "../../wire/gen/mesarch/v1/operator.ts";

@@ -1,7 +1,7 @@
 /** Colours for people, never the only sign of anything. */
 import pc from "picocolors";
-import type { ClientConfig } from "../../config/client-options.ts";
-import { isBlank, switchOf } from "../../config/declare.ts";
+import type { ClientConfig } from "../config/client-options.ts";
+import { isBlank, switchOf } from "../config/declare.ts";
 import type { Io } from "../io.ts";
 
 export type Colors = ReturnType<typeof pc.createColors>;

@@ -1,5 +1,5 @@
 /** Output for people (aligned columns without borders) and for programs (JSON and YAML with stable names). */
-import { escapeUnprintable, printable, printableLines } from "../../base/printable.ts";
+import { escapeUnprintable, printable, printableLines } from "../../util/base/printable.ts";
 
 export const API_VERSION = "mesarch/v1";
 

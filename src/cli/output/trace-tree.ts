@@ -1,6 +1,6 @@
 /** Reconstructs traces from the registry, using the span names that are exported to a collector. */
-import { epochText, NO_EPOCH } from "../../base/epoch.ts";
-import { isTerminal, stateName } from "../../model/task-state.ts";
+import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
+import { isTerminal, stateName } from "../../core/model/task-state.ts";
 import { exitStatus } from "../../sdk/tasks/tasks.ts";
 import { inOrder } from "../../telemetry/traces/failover.ts";
 import { parseTraceparent } from "../../telemetry/traces/traceparent.ts";

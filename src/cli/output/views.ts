@@ -1,5 +1,5 @@
 /** Records of the cluster as rows: the names here are those of `-o json`, and stay. */
-import { epochText, NO_EPOCH, type Epoch } from "../../base/epoch.ts";
+import { epochText, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
 import { amounts, taskStateName } from "../../sdk/tasks/tasks.ts";
 import type { LeadershipDetails, AgentView, FrameworkView, MasterView, OfferExplanation, TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { age, measured, measuredSize, type Kind } from "./render.ts";

@@ -2,8 +2,8 @@
  * Placement constraints, `field:OPERATOR:value`, in the manner of Marathon. The field is an attribute's name or
  * `hostname`. Operators that need to know other tasks (UNIQUE, GROUP_BY) are a scheduler's matter.
  */
-import { type Attribute, type AttributeValue, attributeValueText, parseAttributeValue } from "../../model/attributes.ts";
-import { type Checked, accept, refuse } from "../../model/checked.ts";
+import { type Attribute, type AttributeValue, attributeValueText, parseAttributeValue } from "../../core/model/attributes.ts";
+import { type Checked, accept, refuse } from "../../core/model/checked.ts";
 
 /**
  * EQUALS (CLUSTER in Marathon): the text of the value is the same, or it is the same number, as 1.10 is 1.1. LIKE, UNLIKE: a regular expression matches, or does

@@ -1,8 +1,8 @@
 /** The framework behind `mesarch run`: so many instances of one command, each run once. */
-import { attributesFromMesos } from "../../model/attributes.ts";
+import { attributesFromMesos } from "../../core/model/attributes.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
 import { EXIT_INTERRUPTED } from "../exit-codes.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../core/model/limits.ts";
 import { commandTask, exitStatus, fits, isTerminal, taskStateName, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
 import type { SchedulerEvent } from "../../sdk/scheduler/events.ts";
 import type { SchedulerSession } from "../../sdk/scheduler/scheduler.ts";

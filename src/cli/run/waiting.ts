@@ -1,10 +1,10 @@
 /** Why a task has no place yet: said to who waits for it, and the reason when that takes too long. */
-import { delay } from "../../async/abort.ts";
-import { MesarchError } from "../../base/errors.ts";
-import { formatDuration } from "../../config/units.ts";
-import { attributesFromMesos } from "../../model/attributes.ts";
+import { delay } from "../../util/async/abort.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { formatDuration } from "../../util/base/units.ts";
+import { attributesFromMesos } from "../../core/model/attributes.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
-import { differenceOf, includesRanges, NO_RANGES, rangesText } from "../../model/resources/ranges.ts";
+import { differenceOf, includesRanges, NO_RANGES, rangesText } from "../../core/model/resources/ranges.ts";
 import { amounts, rangesIn } from "../../sdk/tasks/tasks.ts";
 import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";

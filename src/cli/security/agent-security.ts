@@ -1,21 +1,21 @@
 /** Sets up an agent's own identity and its authentication of callers. */
 import { existsSync } from "node:fs";
-import { workPaths } from "../../checkpoint/paths.ts";
-import { ConfigError } from "../../config/compile.ts";
-import type { AgentConfig } from "../../config/agent-options.ts";
-import { expiryOf } from "../../etcd/expiry.ts";
-import { authentication, type ReadToken } from "../../identity/authentication.ts";
-import { certificatesOf, TokenReader } from "../../identity/authority.ts";
-import { StoredIdentity, loadEnrolment } from "../../identity/stored-identity.ts";
-import { makeDirectory } from "../../files/make-directory.ts";
+import { workPaths } from "../../agent/checkpoint/paths.ts";
+import { ConfigError } from "../config/compile.ts";
+import type { AgentConfig } from "../config/agent-options.ts";
+import { expiryOf } from "../../master/etcd/expiry.ts";
+import { authentication, type ReadToken } from "../../security/authentication.ts";
+import { certificatesOf, TokenReader } from "../../security/authority.ts";
+import { StoredIdentity, loadEnrolment } from "../../security/stored-identity.ts";
+import { makeDirectory } from "../../util/files/make-directory.ts";
 import type { AgentSecurity } from "../../agent/assembly/agent-start-options.ts";
-import type { TlsMaterial } from "../../ports/server-security.ts";
+import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
 import { loadExternalAuth } from "./external-auth.ts";
 import { tlsExpiryWarnings, loadTlsFiles } from "./tls-files.ts";
 import { readToken } from "./join-token.ts";
 import type { ReloadContext } from "../daemons/watch-files.ts";
-import { RevocationsFile } from "../../checkpoint/revocations-file.ts";
-import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
+import { RevocationsFile } from "../../agent/checkpoint/revocations-file.ts";
+import { loadCertificates, loadJose } from "../../security/lazy-modules.ts";
 
 /** Returns undefined if neither TLS nor authentication is configured. Rejects with `ConfigError` if a file is unusable. */
 export async function agentSecurity(config: AgentConfig, reader: ReloadContext): Promise<AgentSecurity | undefined> {

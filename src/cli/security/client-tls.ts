@@ -1,9 +1,9 @@
 /** Reads and validates the PEM files with which masters connect to etcd and ZooKeeper. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { fileTrouble } from "../../base/file-errors.ts";
-import { certificatesIn } from "../../base/pem.ts";
-import type { ClientTls } from "../../model/client-tls.ts";
+import { fileTrouble } from "../../util/base/file-errors.ts";
+import { certificatesIn } from "../../util/base/pem.ts";
+import type { ClientTls } from "../../core/model/client-tls.ts";
 
 export interface ClientTlsFiles {
   readonly ca: string | undefined;

@@ -1,5 +1,5 @@
 /** Loads the external credentials that a master or agent is configured to accept: passwords, and JWTs of other issuers. */
-import type { AuthenticationOptions, Credential } from "../../identity/authentication.ts";
+import type { AuthenticationOptions, Credential } from "../../security/authentication.ts";
 import { watchFiles, type ReloadContext } from "../daemons/watch-files.ts";
 import { readPasswords } from "./given-passwords.ts";
 import { type JwtOptions, startJwtVerifier } from "./jwt-verifier.ts";

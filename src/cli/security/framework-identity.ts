@@ -1,7 +1,7 @@
 /** Only frameworks may launch tasks, so an admin who runs a task obtains a framework certificate for the same principal. */
-import { identityCredentials } from "../../identity/channel-credentials.ts";
-import { enrolByToken } from "../../identity/enrolment.ts";
-import { loadIdentity } from "../../identity/identity-file.ts";
+import { identityCredentials } from "../../security/channel-credentials.ts";
+import { enrolByToken } from "../../security/enrolment.ts";
+import { loadIdentity } from "../../security/identity-file.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { SchedulerOptions } from "../../sdk/scheduler/scheduler.ts";
 

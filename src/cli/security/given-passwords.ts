@@ -1,9 +1,9 @@
 /** Reads the file of `--credentials` or `--http-credentials`. Errors never quote its content. */
-import { ConfigError } from "../../config/compile.ts";
-import { isStructured, parseJson } from "../../config/file.ts";
-import type { Credential } from "../../identity/authentication.ts";
-import { readCredentialLines, readCredentials } from "../../identity/guests.ts";
-import type { Checked } from "../../model/checked.ts";
+import { ConfigError } from "../config/compile.ts";
+import { isStructured, parseJson } from "../config/file.ts";
+import type { Credential } from "../../security/authentication.ts";
+import { readCredentialLines, readCredentials } from "../../security/guests.ts";
+import type { Checked } from "../../core/model/checked.ts";
 import { loadFileOption } from "../daemons/json-option.ts";
 
 type Passwords = ReadonlyMap<string, Credential>;

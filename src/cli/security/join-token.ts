@@ -1,9 +1,9 @@
 /** Reads the value of `--join-token`. Errors never quote the token. */
 import { existsSync } from "node:fs";
-import { cleanText } from "../../base/clean-text.ts";
-import { valueLines } from "../../base/value-lines.ts";
-import { ConfigError } from "../../config/compile.ts";
-import { NO_VALUE } from "../../config/file.ts";
+import { cleanText } from "../../util/base/clean-text.ts";
+import { valueLines } from "../../util/base/value-lines.ts";
+import { ConfigError } from "../config/compile.ts";
+import { NO_VALUE } from "../config/file.ts";
 import { loadFileOption } from "../daemons/json-option.ts";
 
 /** The compact form of a JWT. */

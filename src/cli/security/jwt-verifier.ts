@@ -1,9 +1,9 @@
 /** Builds the verifier of external JWTs from the --jwt-… options of a master or agent. */
-import { systemClock } from "../../async/clock.ts";
-import { ConfigError } from "../../config/compile.ts";
-import { ForeignTokens } from "../../identity/foreign-tokens.ts";
-import { readClaimRules } from "../../identity/jwt-claims.ts";
-import { fetchKeys } from "../../identity/key-server.ts";
+import { systemClock } from "../../util/async/clock.ts";
+import { ConfigError } from "../config/compile.ts";
+import { ForeignTokens } from "../../security/foreign-tokens.ts";
+import { readClaimRules } from "../../security/jwt-claims.ts";
+import { fetchKeys } from "../../security/key-server.ts";
 import { loadFileOption, loadJsonOption } from "../daemons/json-option.ts";
 import { RELOAD_INTERVAL_MS, type ReloadContext } from "../daemons/watch-files.ts";
 

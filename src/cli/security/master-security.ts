@@ -1,21 +1,21 @@
 /** Sets up a master's own identity and its authentication of callers, with the cluster's CA or with operator-provided certificates. */
 import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
-import { systemClock } from "../../async/clock.ts";
-import { fileTrouble } from "../../base/file-errors.ts";
-import { ConfigError } from "../../config/compile.ts";
-import type { MasterConfig } from "../../config/master-options.ts";
+import { systemClock } from "../../util/async/clock.ts";
+import { fileTrouble } from "../../util/base/file-errors.ts";
+import { ConfigError } from "../config/compile.ts";
+import type { MasterConfig } from "../config/master-options.ts";
 import type { Policy } from "../../core/authorization/policy.ts";
-import { authentication } from "../../identity/authentication.ts";
-import { ClusterAuthority } from "../../identity/cluster-authority.ts";
-import { KeyFileSeal } from "../../identity/key-file-seal.ts";
+import { authentication } from "../../security/authentication.ts";
+import { ClusterAuthority } from "../../security/cluster-authority.ts";
+import { KeyFileSeal } from "../../security/key-file-seal.ts";
 import type { MasterSecurity } from "../../master/assembly/security.ts";
 import { loadExternalAuth } from "./external-auth.ts";
 import { tlsExpiryWarnings, loadTlsFiles } from "./tls-files.ts";
-import { advertisedHost, advertisedIp } from "../../egress/own-address.ts";
+import { advertisedHost, advertisedIp } from "../../util/net/own-address.ts";
 import type { ReloadContext } from "../daemons/watch-files.ts";
-import type { Revocations } from "../../model/revocations.ts";
-import { loadCertificates, loadJose } from "../../identity/lazy-modules.ts";
+import type { Revocations } from "../../core/model/revocations.ts";
+import { loadCertificates, loadJose } from "../../security/lazy-modules.ts";
 
 const MIN_KEY_LENGTH = 32;
 

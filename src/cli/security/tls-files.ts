@@ -1,10 +1,10 @@
 /** Loads operator-provided certificates, and reloads them when they are renewed. */
 import { readFile } from "node:fs/promises";
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { fileTrouble } from "../../base/file-errors.ts";
-import { ConfigError } from "../../config/compile.ts";
-import { expiryWarnings, validities } from "../../etcd/expiry.ts";
-import type { TlsMaterial } from "../../ports/server-security.ts";
+import { fileTrouble } from "../../util/base/file-errors.ts";
+import { ConfigError } from "../config/compile.ts";
+import { expiryWarnings, validities } from "../../master/etcd/expiry.ts";
+import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
 import { certificatePemError, keyPemError } from "./client-tls.ts";
 import { watchFiles, type ReloadContext } from "../daemons/watch-files.ts";
 

@@ -1,7 +1,7 @@
 /** Locates the identity file of the CLI's user. */
 import { existsSync, mkdirSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
-import { MesarchError } from "../../base/errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

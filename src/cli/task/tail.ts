@@ -1,5 +1,5 @@
 /** Where the end of a task's output begins, as `--tail` asks for it. */
-import { parseBytes } from "../../config/units.ts";
+import { parseBytes } from "../../util/base/units.ts";
 import type { LogPart } from "../../sdk/operator/logs.ts";
 
 /** A number of lines, as with docker and kubectl, or a size. */

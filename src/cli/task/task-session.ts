@@ -1,8 +1,8 @@
 /** `mesarch task exec` and `task attach`: connects this terminal to a container, through the agent that runs it. */
 import { randomUUID } from "node:crypto";
-import { onAbort } from "../../async/abort.ts";
-import { MesarchError } from "../../base/errors.ts";
-import { hostPort, parseHostPort } from "../../model/host-port.ts";
+import { onAbort } from "../../util/async/abort.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { hostPort, parseHostPort } from "../../core/model/host-port.ts";
 import { AgentContainers, type InputStream, type OutputPart } from "../../sdk/operator/agent-containers.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { isTerminal, taskStateName } from "../../sdk/tasks/tasks.ts";

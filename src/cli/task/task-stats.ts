@@ -1,7 +1,7 @@
 /** Samples the resource usage of tasks from their agents. CPU usage is a rate, so it takes two samples. */
-import { delay, withDeadline } from "../../async/abort.ts";
-import { errorChain } from "../../base/errors.ts";
-import { printable } from "../../base/printable.ts";
+import { delay, withDeadline } from "../../util/async/abort.ts";
+import { errorChain } from "../../util/base/errors.ts";
+import { printable } from "../../util/base/printable.ts";
 import type { AgentContainers } from "../../sdk/operator/agent-containers.ts";
 import { isTerminal } from "../../sdk/tasks/tasks.ts";
 import type { AgentView, TaskView } from "../../wire/gen/mesarch/v1/operator.ts";

@@ -2,10 +2,10 @@
  * What a launch order must be to be taken (6.1): something this agent can run, and within what it has. A refusal is
  * a verdict, journaled like any other end, so that it can be repeated.
  */
-import type { Checked } from "../../model/checked.ts";
-import { utf8Length } from "../../model/ids.ts";
-import { isEmpty, secretError, valueOf } from "../../model/secrets.ts";
-import { Resources } from "../../model/resources/resources.ts";
+import type { Checked } from "../model/checked.ts";
+import { utf8Length } from "../model/ids.ts";
+import { isEmpty, secretError, valueOf } from "../model/secrets.ts";
+import { Resources } from "../model/resources/resources.ts";
 import type { Launch } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { CommandInfo, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { ExecutorInfo_Type as ExecutorType, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";

@@ -2,8 +2,8 @@
  * Checks and health checks of the tasks that the agent runs itself (7.7): schedules them, reports their results, and kills unhealthy
  * tasks. A custom executor checks its own tasks.
  */
-import { sameContent } from "../../base/same-content.ts";
-import type { ProbeResult } from "../../ports/checks.ts";
+import { sameContent } from "../../util/base/same-content.ts";
+import type { ProbeResult } from "../interfaces/checks.ts";
 import { type CheckStatusInfo, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { orderKill } from "./launches.ts";
 import { type AgentState, type AgentTask, type CheckKind, idOf, latestUpdate, phaseOf } from "./state.ts";

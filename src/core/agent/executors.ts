@@ -1,5 +1,5 @@
 /** An agent's executors and tasks as the Mesos API reports them. A command task has its own executor, with the task's id (Mesos 13). */
-import { Resources } from "../../model/resources/resources.ts";
+import { Resources } from "../model/resources/resources.ts";
 import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { CommandInfo, ContainerStatus, ExecutorInfo, FrameworkInfo, Resource, Task, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type AgentState, type AgentTask, isExecutor, latestUpdate, phaseOf, type Run } from "./state.ts";

@@ -2,12 +2,12 @@
  * The journal's meaning: what each record does to the durable part of the state. Used when a record is made and when
  * it is read back, so both agree. `snapshot` is its inverse: the shortest journal with the same meaning (8.3).
  */
-import { assert } from "../../base/assert.ts";
-import { limits } from "../../model/limits.ts";
-import { isTerminal } from "../../model/task-state.ts";
+import { assert } from "../../util/base/assert.ts";
+import { limits } from "../model/limits.ts";
+import { isTerminal } from "../model/task-state.ts";
 import type { JournalRecord, KillOrdered, TaskAccepted, UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { type FrameworkInfo, TaskState, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";
-import { Resources } from "../../model/resources/resources.ts";
+import { Resources } from "../model/resources/resources.ts";
 import { resourcesOf } from "./admission.ts";
 import { type AgentState, type AgentTask, executorKey, hasProcess, isExecutor, isMember, type Run, runIdOf } from "./state.ts";
 

@@ -1,8 +1,8 @@
 /** Everything that can happen to an agent. One machine lives as long as the agent's process. */
-import type { AssertAssignable, WithoutFunctions } from "../../base/plain-data.ts";
-import type { Storage } from "../../ports/checkpoint.ts";
-import type { ProbeResult } from "../../ports/checks.ts";
-import type { RunState } from "../../ports/containers.ts";
+import type { AssertAssignable, WithoutFunctions } from "../../util/base/plain-data.ts";
+import type { Storage } from "../interfaces/checkpoint.ts";
+import type { ProbeResult } from "../interfaces/checks.ts";
+import type { RunState } from "../interfaces/containers.ts";
 import type { Call } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import type { NetworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { MasterBatch } from "../../wire/gen/mesarch/v1/agents.ts";

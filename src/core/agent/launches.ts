@@ -1,6 +1,6 @@
 /** Launch and kill orders, and verdicts on unstarted tasks (section 6). Each may be heard any number of times. */
-import { millisecondsOf } from "../../model/duration.ts";
-import { taskGraceOf } from "../../model/kill-grace.ts";
+import { millisecondsOf } from "../model/duration.ts";
+import { taskGraceOf } from "../model/kill-grace.ts";
 import type { Kill, Launch, Settle } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { KillOrdered, TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { type FrameworkInfo, ExecutorInfo_Type as ExecutorType, FrameworkInfo_Capability_Type as Capability, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";

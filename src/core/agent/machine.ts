@@ -2,10 +2,10 @@
  * The agent: `step(input, now)` and `nextDeadline()`, nothing else. Deterministic: the same journal, inputs, times and
  * randomness give the same records and words.
  */
-import type { Epoch } from "../../base/epoch.ts";
-import type { Random } from "../../base/random.ts";
-import { Digest } from "../../model/digest.ts";
-import { Resources } from "../../model/resources/resources.ts";
+import type { Epoch } from "../../util/base/epoch.ts";
+import type { Random } from "../../util/base/random.ts";
+import { Digest } from "../model/digest.ts";
+import { Resources } from "../model/resources/resources.ts";
 import type { JournalRecord } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { Deadlines } from "../deadlines.ts";
 import { checkDue, handleCheckResult } from "./checks.ts";

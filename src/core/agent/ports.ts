@@ -1,5 +1,5 @@
 /** Tasks in the host's network may listen only on their allocated ports, as with the Mesos isolator `network/ports`. */
-import { Resources } from "../../model/resources/resources.ts";
+import { Resources } from "../model/resources/resources.ts";
 import { includesPort } from "../validation/port-mappings.ts";
 import { orderKill } from "./launches.ts";
 import { type AgentState, livingIn, type Run } from "./state.ts";

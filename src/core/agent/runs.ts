@@ -1,5 +1,5 @@
 /** What is seen of a run, the process behind one or more tasks, and what time makes of it (8.4, 8.9). */
-import type { RunState } from "../../ports/containers.ts";
+import type { RunState } from "../interfaces/containers.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { beginChecks } from "./checks.ts";
 import { graceOf, orderKill } from "./launches.ts";

@@ -2,8 +2,8 @@
  * Links to all masters and the session with the one that leads (8.2, 8.5, 12.1). Whatever is not said in the current
  * session, under the stored epoch, is not heard.
  */
-import { type Epoch, NO_EPOCH, compareEpochs, epochText } from "../../base/epoch.ts";
-import { RecentFrameworks } from "../../model/recent-frameworks.ts";
+import { type Epoch, NO_EPOCH, compareEpochs, epochText } from "../../util/base/epoch.ts";
+import { RecentFrameworks } from "../model/recent-frameworks.ts";
 import type { Confirm, ListWanted, MasterBatch, MasterMessage, Refusal } from "../../wire/gen/mesarch/v1/agents.ts";
 import { Refusal_Kind as Kind } from "../../wire/gen/mesarch/v1/agents.ts";
 import { deliverTasks, deliverFrameworkMessage } from "./executor/session.ts";

@@ -1,11 +1,11 @@
 /** What an agent knows. The durable part is a fold of its journal; the rest is learned anew by each process. */
-import type { Epoch } from "../../base/epoch.ts";
-import type { Random } from "../../base/random.ts";
-import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
+import type { Epoch } from "../../util/base/epoch.ts";
+import type { Random } from "../../util/base/random.ts";
+import type { RecentFrameworks } from "../model/recent-frameworks.ts";
 import { ExecutorInfo_Type as ExecutorType, type FrameworkInfo, type NetworkInfo, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import type { Digest } from "../../model/digest.ts";
-import type { Resources } from "../../model/resources/resources.ts";
-import type { Storage } from "../../ports/checkpoint.ts";
+import type { Digest } from "../model/digest.ts";
+import type { Resources } from "../model/resources/resources.ts";
+import type { Storage } from "../interfaces/checkpoint.ts";
 import type { IdentityTaken, TaskAccepted, UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Deadlines } from "../deadlines.ts";

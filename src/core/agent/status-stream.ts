@@ -2,8 +2,8 @@
  * One reliable stream of updates per task (7.1): each update is journaled before it is said, the oldest one not yet
  * acknowledged is said again until it is, and the next follows it.
  */
-import { sameBytes } from "../../base/same-content.ts";
-import { isTerminal } from "../../model/task-state.ts";
+import { sameBytes } from "../../util/base/same-content.ts";
+import { isTerminal } from "../model/task-state.ts";
 import type { Acknowledge } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { UpdateMade } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";

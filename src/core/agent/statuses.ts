@@ -1,9 +1,9 @@
 /** The updates an agent makes: what each end, and each sign of life, is called (7.1, 8.9). */
-import type { Random } from "../../base/random.ts";
-import { containerIdError, containerName } from "../../model/container-ids.ts";
-import { exactMillisecondsOf } from "../../model/duration.ts";
-import { EXIT_STATUS_LABEL } from "../../model/labels.ts";
-import type { RunState } from "../../ports/containers.ts";
+import type { Random } from "../../util/base/random.ts";
+import { containerIdError, containerName } from "../model/container-ids.ts";
+import { exactMillisecondsOf } from "../model/duration.ts";
+import { EXIT_STATUS_LABEL } from "../model/labels.ts";
+import type { RunState } from "../interfaces/containers.ts";
 import type { CheckInfo, CheckStatusInfo, ContainerID, ContainerStatus, Label, Resource, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import {
   CheckInfo_Type as CheckType,

@@ -2,7 +2,7 @@
  * One step's only way to change what is durable or to ask for anything. Records are folded into the state at once, so
  * that the rest of the step sees them, and collected in order.
  */
-import type { Epoch } from "../../base/epoch.ts";
+import type { Epoch } from "../../util/base/epoch.ts";
 import type { AgentMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { JournalRecord } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";

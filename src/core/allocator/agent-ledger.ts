@@ -2,10 +2,10 @@
  * One agent's books: total = free + offered + used (I16), where every charge is held by a framework in a role. An agent
  * that comes back smaller than what runs on it is over-committed: nothing of it is free until enough has ended (I14).
  */
-import { assert } from "../../base/assert.ts";
-import { type AgentFacts, factsOf } from "../../model/offer-constraints.ts";
-import { ResourceUse } from "../../model/resources/resource-use.ts";
-import { Resources } from "../../model/resources/resources.ts";
+import { assert } from "../../util/base/assert.ts";
+import { type AgentFacts, factsOf } from "../model/offer-constraints.ts";
+import { ResourceUse } from "../model/resources/resource-use.ts";
+import { Resources } from "../model/resources/resources.ts";
 import type { Client } from "./share-tree.ts";
 
 /** What one client holds here. */

@@ -5,8 +5,8 @@
  * want offers. The same calls in the same order give the same offers. Keeps no history and knows no clock.
  * A call that contradicts the books (an agent added twice, more released than held) is a bug of the caller and throws.
  */
-import { assert } from "../../base/assert.ts";
-import { Resources } from "../../model/resources/resources.ts";
+import { assert } from "../../util/base/assert.ts";
+import { Resources } from "../model/resources/resources.ts";
 import { AgentLedger } from "./agent-ledger.ts";
 import { Clients } from "./clients.ts";
 import { explain } from "./explain.ts";

@@ -2,7 +2,7 @@
  * Refusals: a declined offer keeps the same agent, or less of it, from the framework for a while. Kept per client (a
  * framework in a role) and agent, with one queue of ends over all of them.
  */
-import type { Resources } from "../../model/resources/resources.ts";
+import type { Resources } from "../model/resources/resources.ts";
 import { Deadlines } from "../deadlines.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { Client } from "./share-tree.ts";

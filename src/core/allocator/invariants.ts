@@ -1,5 +1,5 @@
 /** The allocator's books, counted again from the holdings up. */
-import { Resources } from "../../model/resources/resources.ts";
+import { Resources } from "../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { Amounts, ResourceNames } from "./quantities.ts";
 import type { Violation } from "./settings.ts";

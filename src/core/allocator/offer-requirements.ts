@@ -1,8 +1,8 @@
 /** A framework's requirements for offers in one of its roles, and the agents that these exclude. */
-import { sameContent } from "../../base/same-content.ts";
-import type { RoleConstraints } from "../../model/offer-constraints.ts";
-import type { Minimum } from "../../model/offer-filters.ts";
-import type { Resources } from "../../model/resources/resources.ts";
+import { sameContent } from "../../util/base/same-content.ts";
+import type { RoleConstraints } from "../model/offer-constraints.ts";
+import type { Minimum } from "../model/offer-filters.ts";
+import type { Resources } from "../model/resources/resources.ts";
 import type { AgentLedger } from "./agent-ledger.ts";
 import type { AllocatorSettings } from "./settings.ts";
 

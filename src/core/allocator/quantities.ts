@@ -2,7 +2,7 @@
  * Scalar amounts per resource name, for shares: plain arrays indexed by a small number per name. Ranges and sets carry
  * no weight in a fair share (as in Mesos), and exact resources are kept per agent, not here.
  */
-import type { Resources } from "../../model/resources/resources.ts";
+import type { Resources } from "../model/resources/resources.ts";
 
 /** Thousandths by index of `ResourceNames`; absent is 0. */
 export type Amounts = number[];

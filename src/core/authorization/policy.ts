@@ -1,7 +1,7 @@
 /** Decides whether a caller may do something. */
-import { printable } from "../../base/printable.ts";
-import type { Caller } from "../../model/caller.ts";
-import { isWithin } from "../../model/roles.ts";
+import { printable } from "../../util/base/printable.ts";
+import type { Caller } from "../model/caller.ts";
+import { isWithin } from "../model/roles.ts";
 import { accountOf, type Acls, isAllowed } from "./acls.ts";
 import { type Action, type Rule, rules, type Scope } from "./rules.ts";
 import type { TaskPrivileges } from "./task-privileges.ts";

@@ -1,7 +1,7 @@
 /** Parses a Mesos ACL file. Unknown fields are errors, because ignoring a misspelled ACL would allow everyone. */
-import { printable } from "../../base/printable.ts";
-import type { Checked } from "../../model/checked.ts";
-import { readConfigTree, type ConfigNode } from "../../model/config-node.ts";
+import { printable } from "../../util/base/printable.ts";
+import type { Checked } from "../model/checked.ts";
+import { readConfigTree, type ConfigNode } from "../model/config-node.ts";
 import { type Acl, type AclName, aclObjects, type Acls, ENDPOINTS, type Entity } from "./acls.ts";
 
 const NAMES = Object.keys(aclObjects) as AclName[];

@@ -3,8 +3,8 @@
  * say what is wrong when one fails.
  */
 import { resourcesOf } from "../registry/tables/tasks.ts";
-import { Resources } from "../../model/resources/resources.ts";
-import { limits } from "../../model/limits.ts";
+import { Resources } from "../model/resources/resources.ts";
+import { limits } from "../model/limits.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { AgentRecord, FrameworkRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { totalOf } from "../registry/agent-total.ts";

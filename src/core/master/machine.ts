@@ -2,8 +2,8 @@
  * The leading master: `step(input, now)` and `nextDeadline()`, nothing else. Deterministic: the same tables, inputs,
  * times and randomness give the same writes and words.
  */
-import { FairQueue } from "../../base/fair-queue.ts";
-import type { Random } from "../../base/random.ts";
+import { FairQueue } from "../../util/base/fair-queue.ts";
+import type { Random } from "../../util/base/random.ts";
 import { Allocator } from "../allocator/allocator.ts";
 import { NEWEST_FORMAT } from "../registry/formats.ts";
 import { Deadlines } from "../deadlines.ts";

@@ -1,6 +1,6 @@
 /** All that an agent has: what it reported, and what offer operations have made of that since. */
-import { accept, type Checked, refuse } from "../../model/checked.ts";
-import { Resources } from "../../model/resources/resources.ts";
+import { accept, type Checked, refuse } from "../model/checked.ts";
+import { Resources } from "../model/resources/resources.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 
 export interface AgentTotal {

@@ -1,4 +1,4 @@
-import type { Resources } from "../../model/resources/resources.ts";
+import type { Resources } from "../model/resources/resources.ts";
 
 /** Adds the scalars of some resources, in thousandths, by name. */
 export function countScalars(counts: Map<string, number>, { entries }: Resources, difference: 1 | -1): void {

@@ -2,7 +2,7 @@
  * Folds what the registry's watch delivers into the tables (3.10), trusting nothing: a batch counts only if its head
  * follows the last one and announces as many rows as arrived.
  */
-import { compareEpochs } from "../../base/epoch.ts";
+import { compareEpochs } from "../../util/base/epoch.ts";
 import type { HeadRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { type Change, rowKey } from "./change.ts";
 import type { Tables } from "./tables.ts";

@@ -1,9 +1,9 @@
 /** What follows from the rows, kept up to date with each change so that nobody ever has to count tasks. */
-import { assert } from "../../base/assert.ts";
-import { Digest } from "../../model/digest.ts";
-import { ResourceUse } from "../../model/resources/resource-use.ts";
-import { Resources } from "../../model/resources/resources.ts";
-import { isTerminal } from "../../model/task-state.ts";
+import { assert } from "../../util/base/assert.ts";
+import { Digest } from "../model/digest.ts";
+import { ResourceUse } from "../model/resources/resource-use.ts";
+import { Resources } from "../model/resources/resources.ts";
+import { isTerminal } from "../model/task-state.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { count, countScalars } from "./count.ts";

@@ -1,6 +1,6 @@
 /** Finding what an operator names by an id or the beginning of one. */
-import { cleanText } from "../../base/clean-text.ts";
-import { idsNamed } from "../../model/ids.ts";
+import { cleanText } from "../../util/base/clean-text.ts";
+import { idsNamed } from "../model/ids.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { isExecutor, type Tables, taskIdOf } from "./tables.ts";
 

@@ -2,8 +2,8 @@
  * Tasks of one service differ by little more than their ids. Parts with equal content are held once, which leaves a
  * third of what rows take in memory. Rows are values, so nobody can tell.
  */
-import { sameBytes, sameContent } from "../../base/same-content.ts";
-import { measure } from "../../model/message-size.ts";
+import { sameBytes, sameContent } from "../../util/base/same-content.ts";
+import { measure } from "../model/message-size.ts";
 import type { TaskID, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 

@@ -3,7 +3,7 @@
  * standby's fold change them through the same `apply` (3.12), which also keeps, per agent, the resources in use and the
  * digest of what it should hold, and, per framework, its task ids: promotion then computes nothing per task.
  */
-import { isTerminal } from "../../model/task-state.ts";
+import { isTerminal } from "../model/task-state.ts";
 import type { HeadRecord, HistoryRecord, LeaderRecord, MetaRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Change, RecordOf, TableName } from "./change.ts";
 import { count, countScalars } from "./count.ts";

@@ -1,6 +1,6 @@
 /** What follows for a task from the rows of its agent and framework: derived, never written per task (4.1). */
-import { fromMilliseconds } from "../../model/duration.ts";
-import { isTerminal } from "../../model/task-state.ts";
+import { fromMilliseconds } from "../model/duration.ts";
+import { isTerminal } from "../model/task-state.ts";
 import type { AgentRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState, type TaskStatus_Reason, TaskStatus_Reason as Reason, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";
 import { count } from "./count.ts";

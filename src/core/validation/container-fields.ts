@@ -1,9 +1,9 @@
 /** Finds fields of a ContainerInfo that would have no effect, or that contradict each other. */
-import { printable } from "../../base/printable.ts";
-import { capabilityNames } from "../../model/container-requests.ts";
-import { dockerNetworkingOf, NETWORK_PARAMETERS } from "../../model/docker-networking.ts";
-import { dockerParameterName } from "../../model/docker-parameter-name.ts";
-import { isKnownCapability } from "../../model/privileges.ts";
+import { printable } from "../../util/base/printable.ts";
+import { capabilityNames } from "../model/container-requests.ts";
+import { dockerNetworkingOf, NETWORK_PARAMETERS } from "../model/docker-networking.ts";
+import { dockerParameterName } from "../model/docker-parameter-name.ts";
+import { isKnownCapability } from "../model/privileges.ts";
 import {
   type ContainerInfo,
   ContainerInfo_DockerInfo_Network as DockerNetwork,

@@ -1,6 +1,6 @@
 /** Validates the shape of executor calls (Mesos 11.1). A malformed call is rejected with 400 before the executor is looked up. */
-import { elementsError, measure } from "../../model/message-size.ts";
-import { isTerminal } from "../../model/task-state.ts";
+import { elementsError, measure } from "../model/message-size.ts";
+import { isTerminal } from "../model/task-state.ts";
 import { type Call, Call_Type as CallType } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskStatus, TaskState, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";
 import { checkStatusError } from "./checks.ts";

@@ -1,7 +1,7 @@
 /** Validates the executors that tasks specify (Mesos 7.1, item 13; 7.2). */
-import { isNegative } from "../../model/duration.ts";
-import { idError } from "../../model/ids.ts";
-import { taskResources } from "../../model/resources/task-resources.ts";
+import { isNegative } from "../model/duration.ts";
+import { idError } from "../model/ids.ts";
+import { taskResources } from "../model/resources/task-resources.ts";
 import { type ExecutorInfo, ExecutorInfo_Type as Type } from "../../wire/gen/mesos/v1/mesos.ts";
 import { commandError, containerError } from "./task.ts";
 

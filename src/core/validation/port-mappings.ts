@@ -1,6 +1,6 @@
-import { dockerNetworkingOf } from "../../model/docker-networking.ts";
-import { coalesce, includesRanges } from "../../model/resources/ranges.ts";
-import type { Resources } from "../../model/resources/resources.ts";
+import { dockerNetworkingOf } from "../model/docker-networking.ts";
+import { coalesce, includesRanges } from "../model/resources/ranges.ts";
+import type { Resources } from "../model/resources/resources.ts";
 import type { ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 const PROTOCOLS = ["tcp", "udp"];

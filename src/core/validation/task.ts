@@ -2,10 +2,10 @@
  * Whether a task can be launched at all (Mesos 7.1), in Mesos' order. What this version cannot do is refused with
  * a clear text rather than left out of what runs. Resources against the offer are the launch's own matter.
  */
-import { allocationRoleOf } from "../../model/resources/mesos-resources.ts";
-import { idError } from "../../model/ids.ts";
-import type { Resources } from "../../model/resources/resources.ts";
-import { thousandthsOf } from "../../model/resources/scalars.ts";
+import { allocationRoleOf } from "../model/resources/mesos-resources.ts";
+import { idError } from "../model/ids.ts";
+import type { Resources } from "../model/resources/resources.ts";
+import { thousandthsOf } from "../model/resources/scalars.ts";
 import {
   type CommandInfo,
   type ContainerInfo,
@@ -23,9 +23,9 @@ import {
   Volume_Source_SandboxPath_Type as SandboxPathType,
   Volume_Source_Type as SourceType,
 } from "../../wire/gen/mesos/v1/mesos.ts";
-import { isNegative } from "../../model/duration.ts";
-import { limits } from "../../model/limits.ts";
-import { secretError, textOfSecret } from "../../model/secrets.ts";
+import { isNegative } from "../model/duration.ts";
+import { limits } from "../model/limits.ts";
+import { secretError, textOfSecret } from "../model/secrets.ts";
 import { checkError, healthCheckError } from "./checks.ts";
 import { portMappingError } from "./port-mappings.ts";
 

@@ -1,7 +1,7 @@
 /** What only the leader knows, of streams and offers: views tell it where they are given it, and a standby does without. */
-import type { Epoch } from "../../base/epoch.ts";
-import type { FrameworkConstraints } from "../../model/offer-constraints.ts";
-import type { Resources } from "../../model/resources/resources.ts";
+import type { Epoch } from "../../util/base/epoch.ts";
+import type { FrameworkConstraints } from "../model/offer-constraints.ts";
+import type { Resources } from "../model/resources/resources.ts";
 
 export interface LiveOffer {
   readonly id: string;

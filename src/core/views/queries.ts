@@ -3,8 +3,8 @@
  * from the leader's own state where that knows more (streams, offers).
  */
 import type { OperatorEvent, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
-import { cleanText } from "../../base/clean-text.ts";
-import type { Caller } from "../../model/caller.ts";
+import { cleanText } from "../../util/base/clean-text.ts";
+import type { Caller } from "../model/caller.ts";
 import { denial, type Policy } from "../authorization/policy.ts";
 import type { OrderedRows } from "../registry/tables/rows.ts";
 import { isExecutor, type Tables } from "../registry/tables.ts";

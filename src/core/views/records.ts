@@ -2,9 +2,9 @@
  * Rows as operators see them: pure functions of the tables, so that a standby answers from its fold, and of the
  * leader's own state where that knows more (streams, offers).
  */
-import { UNRESERVED } from "../../model/resources/resource-entries.ts";
-import { Resources } from "../../model/resources/resources.ts";
-import { isTerminal, stateName } from "../../model/task-state.ts";
+import { UNRESERVED } from "../model/resources/resource-entries.ts";
+import { Resources } from "../model/resources/resources.ts";
+import { isTerminal, stateName } from "../model/task-state.ts";
 import type { AgentView, FrameworkView, Status, TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { AgentRecord, FrameworkRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";

@@ -1,7 +1,7 @@
 /** Decides which objects a caller may see. Hidden objects are omitted from lists, and a lookup by id does not find them. */
 import { type ActionTarget, denial, type Policy } from "../authorization/policy.ts";
 import type { Tables } from "../registry/tables.ts";
-import type { Caller } from "../../model/caller.ts";
+import type { Caller } from "../model/caller.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 
 /** The subject of a visibility check: a framework, and optionally one of its tasks. As in Mesos, a task is visible only if its framework is. */

@@ -1,7 +1,7 @@
 /** What stands between a master and its store, by what came back from each etcd member lately. */
-import type { Clock } from "../../async/clock.ts";
-import { describeConnectionError } from "../../base/connection-errors.ts";
-import type { StoreUnavailable } from "../../ports/store-errors.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { describeConnectionError } from "../../util/base/connection-errors.ts";
+import type { StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 
 /** A member in trouble is tried again sooner than this. */
 const LATELY_MS = 15_000;

@@ -1,11 +1,11 @@
 /** Publishes a master's view of the current leader to ZooKeeper. */
 import type { LeaderViews } from "../../api/leader-views.ts";
-import { systemClock } from "../../async/clock.ts";
-import { systemRandom } from "../../async/system-random.ts";
-import type { ZooKeeperAccess } from "../../model/zookeeper-url.ts";
+import { systemClock } from "../../util/async/clock.ts";
+import { systemRandom } from "../../util/async/system-random.ts";
+import type { ZooKeeperAccess } from "../../core/model/zookeeper-url.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Address } from "../../wire/gen/mesos/v1/mesos.ts";
-import { Publisher, type PublisherView } from "../../zookeeper/publisher.ts";
+import { Publisher, type PublisherView } from "../zookeeper/publisher.ts";
 
 export interface Publication {
   /** Publishes at `url` from now on, and removes this master from the previous location. */

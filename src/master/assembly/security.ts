@@ -1,7 +1,7 @@
-import type { ClusterAuthority } from "../../identity/cluster-authority.ts";
-import type { Revocations } from "../../model/revocations.ts";
-import type { ServerSecurity, TlsMaterial } from "../../ports/server-security.ts";
-import type { TaskSeal } from "../../ports/task-seal.ts";
+import type { ClusterAuthority } from "../../security/cluster-authority.ts";
+import type { Revocations } from "../../core/model/revocations.ts";
+import type { ServerSecurity, TlsMaterial } from "../../core/interfaces/server-security.ts";
+import type { TaskSeal } from "../../core/interfaces/task-seal.ts";
 
 /** How a master authenticates itself and its callers. The command line builds it from the options. */
 export interface MasterSecurity extends Disposable {

@@ -1,8 +1,8 @@
 /** Connects the cluster's CA to a master. The CA is stored in the registry, and the first leader creates it. */
-import { callLeader } from "../../grpc/leader-call.ts";
-import type { ClusterAuthority } from "../../identity/cluster-authority.ts";
+import { callLeader } from "../../api/grpc/leader-call.ts";
+import type { ClusterAuthority } from "../../security/cluster-authority.ts";
 import type { Master } from "../../master/master.ts";
-import { ITSELF } from "../../model/caller.ts";
+import { ITSELF } from "../../core/model/caller.ts";
 
 export function useAuthority(authority: ClusterAuthority, master: Master, credentials?: Parameters<typeof callLeader>[2]): void {
   authority.attach({

@@ -1,12 +1,12 @@
 /**
  * One candidacy: queued behind the leader until it is this master's turn, or until its key is lost (2.2-2.6, 2.10).
  */
-import type { Clock } from "../../async/clock.ts";
-import { anySignal, delay } from "../../async/abort.ts";
-import { Wakeup } from "../../async/wakeup.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { anySignal, delay } from "../../util/async/abort.ts";
+import { Wakeup } from "../../util/async/wakeup.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import type { Candidate, Fence, Store } from "../../ports/registry.ts";
+import type { Candidate, Fence, Store } from "../../core/interfaces/registry.ts";
 import type { Follower } from "../standby/follower.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
 import type { MasterReport } from "../reporting/master-report.ts";

@@ -1,14 +1,14 @@
 /** What a master does before it may queue: find or make the registry, and make sure its name is its own (2.14). */
 import { FIRST_FORMAT } from "../../core/registry/formats.ts";
 import type { LeaderViews } from "../../api/leader-views.ts";
-import { delay } from "../../async/abort.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { delay } from "../../util/async/abort.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
 import type { Follower } from "../standby/follower.ts";
 import type { MasterDeps } from "../master.ts";
 import type { MasterOptions } from "../options.ts";
 import { HeadRecord, MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
-import { decodeCandidate } from "../../wire/registry-codec.ts";
+import { decodeCandidate } from "../registry-codec.ts";
 
 /** Pause before trying an unreachable store again. */
 export const STORE_RETRY_MS = 200;

@@ -2,10 +2,10 @@
  * Keeps the one lease that this master's candidate keys hang on, and only while it deserves to be kept: a transaction
  * was answered that was sent within a TTL, and the main loop runs (2.7). A keep-alive's answer proves nothing by itself.
  */
-import { delay } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
+import { delay } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import type { ElectionPort } from "../../ports/registry.ts";
+import type { ElectionPort } from "../../core/interfaces/registry.ts";
 
 export class LeaseKeeper {
   readonly #election: ElectionPort;

@@ -1,7 +1,7 @@
 /** The candidate keys of this process, one after the other: what they say, and that none is left behind (2.1, 2.8). */
-import type { Clock } from "../../async/clock.ts";
-import type { Candidate, Fence, Store } from "../../ports/registry.ts";
-import { LeaseLost } from "../../ports/store-errors.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import type { Candidate, Fence, Store } from "../../core/interfaces/registry.ts";
+import { LeaseLost } from "../../core/interfaces/store-errors.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { CandidateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { removeKey } from "../leading/leadership.ts";

@@ -3,8 +3,8 @@
  * say in heartbeats whom they reach; where the leader may not hear them, a candidate says it in its own row, since both
  * reach the store (2.20).
  */
-import { delay } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
+import { delay } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
 import type { Reach } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { KnownCandidate } from "./watchtower.ts";
 

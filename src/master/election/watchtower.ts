@@ -2,16 +2,16 @@
  * Watches the other masters: sends heartbeats from the main loop, hears theirs, probes those whose link closed, and
  * says whom this master may depose. The judgement is `core/election/suspicion`; here are only its clock and its wires.
  */
-import { delay } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
-import { Timer } from "../../async/timer.ts";
+import { delay } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { Timer } from "../../util/async/timer.ts";
 import { type HeardHeartbeat, type Suspect, Suspicion, type SuspicionSettings, type VerdictKind } from "../../core/election/suspicion.ts";
-import type { Candidate } from "../../ports/registry.ts";
-import type { PeerLinks } from "../../ports/peers.ts";
+import type { Candidate } from "../../core/interfaces/registry.ts";
+import type { PeerLinks } from "../../core/interfaces/peers.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import { type PeerHeartbeat, Verdict_Kind } from "../../wire/gen/mesarch/v1/peers.ts";
 import type { CandidateRecord } from "../../wire/gen/mesarch/v1/registry.ts";
-import { decodeCandidate } from "../../wire/registry-codec.ts";
+import { decodeCandidate } from "../registry-codec.ts";
 
 export interface KnownCandidate {
   readonly key: string;

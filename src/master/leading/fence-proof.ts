@@ -2,8 +2,8 @@
  * When the store last proved that this leadership holds: what keeps its lease, and ends it when there is no answer for
  * too long (2.7, 2.8).
  */
-import type { Clock } from "../../async/clock.ts";
-import type { BarrierResult } from "../../ports/registry.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import type { BarrierResult } from "../../core/interfaces/registry.ts";
 
 export interface FenceProofOptions {
   readonly clock: Clock;

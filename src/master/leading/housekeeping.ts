@@ -1,10 +1,10 @@
 /** What a leader does beside leading: compacts the store's history and watches its size (13.3). */
-import type { Clock } from "../../async/clock.ts";
-import { withDeadline } from "../../async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { withDeadline } from "../../util/async/abort.ts";
 import type { Tables } from "../../core/registry/tables.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
-import type { Store } from "../../ports/registry.ts";
-import { MAKE_ROOM } from "../../ports/store-errors.ts";
+import type { Store } from "../../core/interfaces/registry.ts";
+import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
 import type { LeaderLoop } from "./leader-loop.ts";
 import type { MasterReport } from "../reporting/master-report.ts";
 import type { MasterOptions } from "../options.ts";

@@ -2,12 +2,12 @@
  * What waits for the machine (13.4). Who can be asked to wait is not refused: beyond the bounds its stream is read no
  * further, and what it has still to say stays with it (3.18). Streams of frameworks and of agents have a share each.
  */
-import { Mailbox, type MailboxOptions } from "../../async/mailbox.ts";
+import { Mailbox, type MailboxOptions } from "../../util/async/mailbox.ts";
 import type { Input, SessionId, SubscriptionId } from "../../core/master/step/input.ts";
 import { Call_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import * as turns from "./turns.ts";
-import { type Consumer, Shares } from "../../base/shares.ts";
-import { consumerOf } from "../../model/consumer.ts";
+import { type Consumer, Shares } from "../../util/base/shares.ts";
+import { consumerOf } from "../../core/model/consumer.ts";
 
 /** Whose inputs they are: an agent's stream, or a subscription. */
 type Sender = SessionId | SubscriptionId;

@@ -1,11 +1,11 @@
 /** What a leader's loop is given, and how it can end. */
-import type { Clock } from "../../async/clock.ts";
+import type { Clock } from "../../util/async/clock.ts";
 import type { Input } from "../../core/master/step/input.ts";
 import type { MachineOptions } from "../../core/master/machine.ts";
 import type { Output } from "../../core/master/step/output.ts";
 import type { Compatibility } from "../../core/master/step/settings.ts";
-import type { Fence, RegistryPort } from "../../ports/registry.ts";
-import type { TaskSeal } from "../../ports/task-seal.ts";
+import type { Fence, RegistryPort } from "../../core/interfaces/registry.ts";
+import type { TaskSeal } from "../../core/interfaces/task-seal.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { Follower } from "../standby/follower.ts";
 import type { UpdateTraces } from "../reporting/task-traces.ts";

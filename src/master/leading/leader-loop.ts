@@ -4,10 +4,10 @@
  * Whatever ends it, it undoes what was not committed, so that the tables are exactly what the registry was last known
  * to hold, and says nothing more.
  */
-import { onAbort } from "../../async/abort.ts";
-import { inTurns } from "../../async/in-turns.ts";
-import { Timer } from "../../async/timer.ts";
-import { type Epoch, epochText } from "../../base/epoch.ts";
+import { onAbort } from "../../util/async/abort.ts";
+import { inTurns } from "../../util/async/in-turns.ts";
+import { Timer } from "../../util/async/timer.ts";
+import { type Epoch, epochText } from "../../util/base/epoch.ts";
 import { failureReplies } from "../../core/master/failure-replies.ts";
 import { MasterMachine } from "../../core/master/machine.ts";
 import type { Input, SessionId, SubscriptionId } from "../../core/master/step/input.ts";
@@ -16,11 +16,11 @@ import { clusterClock } from "../../core/master/state/state.ts";
 import type { Step } from "../../core/master/step/tx.ts";
 import type { PipelineBatch } from "../../core/pipeline.ts";
 import type { Change } from "../../core/registry/change.ts";
-import { limits } from "../../model/limits.ts";
-import { MAKE_ROOM, StoreFull } from "../../ports/store-errors.ts";
+import { limits } from "../../core/model/limits.ts";
+import { MAKE_ROOM, StoreFull } from "../../core/interfaces/store-errors.ts";
 import { DurationWindow } from "../../telemetry/metrics/duration-window.ts";
 import { encoded } from "../../wire/encoded.ts";
-import { encodeChange } from "../../wire/registry-codec.ts";
+import { encodeChange } from "../registry-codec.ts";
 import { HeadRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { AllocationTimes } from "../reporting/allocation-times.ts";
 import { reportCommit } from "../reporting/commit-telemetry.ts";

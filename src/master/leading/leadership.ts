@@ -1,28 +1,28 @@
 /**
  * One leadership as a lifetime: its loop, its record, its housekeeping and its handover begin and end together.
  */
-import { anySignal, delay, onAbort, withDeadline } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
+import { anySignal, delay, onAbort, withDeadline } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
 import type { AgentSessions } from "../../api/agent-sessions.ts";
 import type { LeadershipAccess, Numbers } from "../../api/leadership.ts";
 import type { LeaderViews } from "../../api/leader-views.ts";
 import type { MesosOperator } from "../../api/mesos-operator.ts";
 import type { OperatorCalls } from "../../api/operator-calls.ts";
 import type { SchedulerSessions } from "../../api/scheduler-sessions.ts";
-import { epochText } from "../../base/epoch.ts";
-import { memoized } from "../../base/memoized.ts";
-import type { Random } from "../../base/random.ts";
-import { ITSELF } from "../../model/caller.ts";
+import { epochText } from "../../util/base/epoch.ts";
+import { memoized } from "../../util/base/memoized.ts";
+import type { Random } from "../../util/base/random.ts";
+import { ITSELF } from "../../core/model/caller.ts";
 import type { Output } from "../../core/master/step/output.ts";
 import type { Compatibility } from "../../core/master/step/settings.ts";
 import { NEWEST_FORMAT } from "../../core/registry/formats.ts";
-import type { Fence, Store } from "../../ports/registry.ts";
-import type { TaskSeal } from "../../ports/task-seal.ts";
+import type { Fence, Store } from "../../core/interfaces/registry.ts";
+import type { TaskSeal } from "../../core/interfaces/task-seal.ts";
 import type { HandoverOrder } from "../../telemetry/traces/handover.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { OperatorRequest } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
-import { sizeOfChange } from "../../wire/registry-codec.ts";
+import { sizeOfChange } from "../registry-codec.ts";
 import { BatchMarks } from "./batch-marks.ts";
 import type { Victory } from "../election/campaign.ts";
 import { FailoverRecord, TOLD_AFTER_MS, traceparentOfLeadership } from "../reporting/failover-record.ts";

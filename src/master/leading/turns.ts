@@ -2,8 +2,8 @@
  * In which order a leader takes what waits (3.17): what goes on with work or ends it first, then what may begin new work,
  * for which callers take turns, and within each caller its subscriptions. What came in one lane keeps its order.
  */
-import { Fifo } from "../../async/fifo.ts";
-import type { Queue } from "../../async/mailbox.ts";
+import { Fifo } from "../../util/async/fifo.ts";
+import type { Queue } from "../../util/async/mailbox.ts";
 
 export interface Waiting {
   /** Whose turn it has to wait for; undefined: it goes first. */

@@ -8,7 +8,7 @@ import type { Step } from "../../core/master/step/tx.ts";
 import { Pipeline, type PipelineBatch } from "../../core/pipeline.ts";
 import { type Change, rowKey } from "../../core/registry/change.ts";
 import type { Tables } from "../../core/registry/tables.ts";
-import { limits } from "../../model/limits.ts";
+import { limits } from "../../core/model/limits.ts";
 
 /** Steps, and bytes of theirs, that may wait before no more inputs are taken. */
 const STEPS = 5_000;

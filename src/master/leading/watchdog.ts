@@ -1,4 +1,4 @@
-import type { Clock } from "../../async/clock.ts";
+import type { Clock } from "../../util/async/clock.ts";
 
 /**
  * Calls `look` now and each `everyMs` milliseconds from then on. Returns the function that ends it; so does an error that

@@ -1,8 +1,8 @@
 /** Reports a committed batch to telemetry: its launches, with a commit span in their traces, and its kills, updates and task ends. */
-import { type Epoch, epochText } from "../../base/epoch.ts";
+import { type Epoch, epochText } from "../../util/base/epoch.ts";
 import type { Change } from "../../core/registry/change.ts";
 import { isExecutor } from "../../core/registry/tables.ts";
-import { isTerminal, stateName } from "../../model/task-state.ts";
+import { isTerminal, stateName } from "../../core/model/task-state.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { isSampled } from "../../telemetry/traces/traceparent.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";

@@ -1,13 +1,13 @@
 /** A failover explains itself (D15): its phases as a record for the registry and, once complete, as one trace. */
-import type { Clock } from "../../async/clock.ts";
-import { type Epoch, epochText, NO_EPOCH } from "../../base/epoch.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { type Epoch, epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import type { Milestone } from "../../core/master/step/output.ts";
 import type { Tables } from "../../core/registry/tables.ts";
 import { type FailoverRecord as FailoverTimes, recordFailover } from "../../telemetry/traces/failover.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { parseTraceparent, traceparentOf } from "../../telemetry/traces/traceparent.ts";
 import type { FailoverPhases, LeaderRecord } from "../../wire/gen/mesarch/v1/registry.ts";
-import { DRILL_LABEL } from "../../model/labels.ts";
+import { DRILL_LABEL } from "../../core/model/labels.ts";
 import type { Victory } from "../election/campaign.ts";
 
 /** Traces of carried tasks a failover's trace links to, and how many tasks are looked at for them. */

@@ -3,7 +3,7 @@
  * the cluster's is told by the leader alone, so that sums over masters are right.
  */
 import { shownStates } from "../../core/registry/task-view.ts";
-import { stateName } from "../../model/task-state.ts";
+import { stateName } from "../../core/model/task-state.ts";
 import { type Instruments, taskStates } from "../../telemetry/metrics/instruments.ts";
 import type { Follower } from "../standby/follower.ts";
 import type { LeaderLoop } from "../leading/leader-loop.ts";

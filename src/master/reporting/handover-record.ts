@@ -1,6 +1,6 @@
 /** What a handover took, phase by phase: as a trace, and as a line of the log. */
-import type { Clock } from "../../async/clock.ts";
-import { type Epoch, epochText } from "../../base/epoch.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { type Epoch, epochText } from "../../util/base/epoch.ts";
 import { type HandoverOrder, recordHandover } from "../../telemetry/traces/handover.ts";
 import type { HandoverPhase } from "../../telemetry/traces/spans.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";

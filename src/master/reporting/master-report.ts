@@ -1,12 +1,12 @@
 /** What this process knows beyond the machine: peers, alarms, store size; and stale answers from the folded tables. */
-import type { Clock } from "../../async/clock.ts";
-import { epochText } from "../../base/epoch.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { epochText } from "../../util/base/epoch.ts";
 import { whySetBack } from "../../core/master/state/lineage.ts";
-import type { Caller } from "../../model/caller.ts";
+import type { Caller } from "../../core/model/caller.ts";
 import { answerFromTables } from "../../core/views/queries.ts";
-import { httpText } from "../../model/host-port.ts";
-import type { StoreSize } from "../../ports/registry.ts";
-import { MAKE_ROOM } from "../../ports/store-errors.ts";
+import { httpText } from "../../core/model/host-port.ts";
+import type { StoreSize } from "../../core/interfaces/registry.ts";
+import { MAKE_ROOM } from "../../core/interfaces/store-errors.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { MasterView, OperatorRequest, OperatorResponse } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { PeerHeartbeat } from "../../wire/gen/mesarch/v1/peers.ts";

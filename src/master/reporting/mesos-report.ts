@@ -1,12 +1,12 @@
 /** Provides the information about the master's process to the Mesos operator API. */
 import { NO_FILES } from "../../api/daemon-calls.ts";
 import type { MesosFacts } from "../../api/mesos-operator.ts";
-import type { Clock } from "../../async/clock.ts";
-import { MesarchError } from "../../base/errors.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { leaderInfo } from "../../core/master/state/state.ts";
-import type { Caller } from "../../model/caller.ts";
-import { MESOS_VERSION } from "../../model/master-info.ts";
-import type { VirtualFiles } from "../../ports/virtual-files.ts";
+import type { Caller } from "../../core/model/caller.ts";
+import { MESOS_VERSION } from "../../core/model/master-info.ts";
+import type { VirtualFiles } from "../../core/interfaces/virtual-files.ts";
 import { hostLoad } from "../../telemetry/metrics/host.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { Verbosity } from "../../telemetry/logs/verbosity.ts";

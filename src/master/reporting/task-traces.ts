@@ -1,6 +1,6 @@
 /** The leader's spans for individual tasks: one for each ended task, built from its row, and one for the delivery of each update. */
-import { isTerminal, stateName } from "../../model/task-state.ts";
-import { EXIT_STATUS_LABEL } from "../../model/labels.ts";
+import { isTerminal, stateName } from "../../core/model/task-state.ts";
+import { EXIT_STATUS_LABEL } from "../../core/model/labels.ts";
 import type { Output } from "../../core/master/step/output.ts";
 import { isExecutor, type Tables } from "../../core/registry/tables.ts";
 import { type Attributes, failure, type Telemetry } from "../../telemetry/telemetry.ts";

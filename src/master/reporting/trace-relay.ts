@@ -3,14 +3,14 @@
  * and dies with it. So the head says until when everything was received; the next leader writes again what came after
  * that, from the registry, as the same spans, and moves the mark on as its own are received.
  */
-import { abortable, delay } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
-import { inTurns } from "../../async/in-turns.ts";
-import { compareEpochs, NO_EPOCH } from "../../base/epoch.ts";
+import { abortable, delay } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { inTurns } from "../../util/async/in-turns.ts";
+import { compareEpochs, NO_EPOCH } from "../../util/base/epoch.ts";
 import { clusterClock } from "../../core/master/state/state.ts";
 import type { Tables } from "../../core/registry/tables.ts";
 import { traceFailover } from "../../telemetry/traces/failover.ts";
-import { isTerminal } from "../../model/task-state.ts";
+import { isTerminal } from "../../core/model/task-state.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { timesOf, TOLD_AFTER_MS } from "./failover-record.ts";

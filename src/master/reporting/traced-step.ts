@@ -5,7 +5,7 @@
 import type { Input } from "../../core/master/step/input.ts";
 import type { MasterMachine } from "../../core/master/machine.ts";
 import type { Step } from "../../core/master/step/tx.ts";
-import { epochText, NO_EPOCH } from "../../base/epoch.ts";
+import { epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import { failure, type Attributes, type Span, type SpanOptions, type Telemetry } from "../../telemetry/telemetry.ts";
 import { formatTraceparent, isSampled, parseTraceparent, relativeOf } from "../../telemetry/traces/traceparent.ts";
 import type { CallSpan, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";

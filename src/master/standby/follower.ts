@@ -2,20 +2,20 @@
  * Keeps a warm copy of the registry: loads it once, then folds the watch. The same tables serve the leadership when
  * it comes, and the fold goes on from them when it ends (3.7, D8).
  */
-import { anySignal, onAbort } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
-import { inTurns } from "../../async/in-turns.ts";
+import { anySignal, onAbort } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { inTurns } from "../../util/async/in-turns.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { type FoldPosition, fold } from "../../core/registry/fold.ts";
 import { NEWEST_FORMAT } from "../../core/registry/formats.ts";
 import { Tables } from "../../core/registry/tables.ts";
 import type { Change } from "../../core/registry/change.ts";
 import { afterLoss } from "../../core/master/state/set-back.ts";
-import type { RegistryPort, RevisionChanges, RowWrite } from "../../ports/registry.ts";
-import type { TaskSeal } from "../../ports/task-seal.ts";
-import { decodeRow } from "../../wire/registry-codec.ts";
+import type { RegistryPort, RevisionChanges, RowWrite } from "../../core/interfaces/registry.ts";
+import type { TaskSeal } from "../../core/interfaces/task-seal.ts";
+import { decodeRow } from "../registry-codec.ts";
 
 /** Rows are taken for so long, then heartbeats get their turn: who catches up is not to look dead (3.14). */
 const TURN_MS = 20;

@@ -3,7 +3,7 @@
  * before it is needed. The first steps of a process that never led took several milliseconds each; these take
  * fractions. Touches nothing outside this file.
  */
-import type { Random } from "../../base/random.ts";
+import type { Random } from "../../util/base/random.ts";
 import type { Input } from "../../core/master/step/input.ts";
 import { MasterMachine } from "../../core/master/machine.ts";
 import type { Output } from "../../core/master/step/output.ts";
@@ -11,15 +11,15 @@ import { type MasterSettings } from "../../core/master/step/settings.ts";
 import { Pipeline } from "../../core/pipeline.ts";
 import { type Change, rowKey } from "../../core/registry/change.ts";
 import { Tables } from "../../core/registry/tables.ts";
-import { Digest } from "../../model/digest.ts";
-import { ITSELF } from "../../model/caller.ts";
-import { limits } from "../../model/limits.ts";
-import { Resources } from "../../model/resources/resources.ts";
+import { Digest } from "../../core/model/digest.ts";
+import { ITSELF } from "../../core/model/caller.ts";
+import { limits } from "../../core/model/limits.ts";
+import { Resources } from "../../core/model/resources/resources.ts";
 import { AgentBatch, MasterBatch } from "../../wire/gen/mesarch/v1/agents.ts";
 import { SchedulerCalls, SchedulerEvents } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { type Offer, TaskInfo, TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { decodeRow, encodeChange, sizeOfChange } from "../../wire/registry-codec.ts";
+import { decodeRow, encodeChange, sizeOfChange } from "../registry-codec.ts";
 
 const AGENTS = 5;
 const FRAMEWORK = { value: "rehearsal" };

@@ -1,6 +1,6 @@
 /** Whoever waits for a leader is told when it is the store that is missing. */
 import type { LeaderViews } from "../../api/leader-views.ts";
-import { delay } from "../../async/abort.ts";
+import { delay } from "../../util/async/abort.ts";
 import type { LeaseKeeper } from "../election/lease-keeper.ts";
 import type { MasterDeps } from "../master.ts";
 

@@ -3,13 +3,13 @@
  * announces itself. A view of an older epoch never overrides a newer one, whoever says it.
  */
 import type { ChannelCredentials } from "@grpc/grpc-js";
-import { onAbort } from "../../async/abort.ts";
-import { systemClock, type Clock } from "../../async/clock.ts";
-import { systemRandom } from "../../async/system-random.ts";
-import { compareEpochs, epochText, NO_EPOCH, type Epoch } from "../../base/epoch.ts";
-import { MesarchError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import { parseHostPort } from "../../model/host-port.ts";
+import { onAbort } from "../../util/async/abort.ts";
+import { systemClock, type Clock } from "../../util/async/clock.ts";
+import { systemRandom } from "../../util/async/system-random.ts";
+import { compareEpochs, epochText, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { Random } from "../../util/base/random.ts";
+import { parseHostPort } from "../../core/model/host-port.ts";
 import type { LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import { objectOf } from "../arguments.ts";
 import { Channels } from "../transport/channels.ts";

@@ -1,8 +1,8 @@
 /** Parses user-supplied lists of master addresses. */
-import { cleanText } from "../../base/clean-text.ts";
-import { MesarchError } from "../../base/errors.ts";
-import { defaultPorts, readAddress, readMaster } from "../../model/host-port.ts";
-import type { Checked } from "../../model/checked.ts";
+import { cleanText } from "../../util/base/clean-text.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { defaultPorts, readAddress, readMaster } from "../../core/model/host-port.ts";
+import type { Checked } from "../../core/model/checked.ts";
 import { invalidArgument, stringsOf } from "../arguments.ts";
 
 /** The default port of a master's gRPC API. */

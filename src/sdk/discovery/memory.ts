@@ -1,6 +1,6 @@
 /** What a client learns of masters, kept in a file for its next start. Of another cluster than the one it met nothing is kept or used. */
-import { readRemembered, remember, type RememberedMasters } from "../../files/remembered-masters.ts";
-import { MasterBook } from "../../model/master-book.ts";
+import { readRemembered, remember, type RememberedMasters } from "./remembered-masters.ts";
+import { MasterBook } from "../../core/model/master-book.ts";
 
 export class MastersMemory {
   /** Of an earlier life. */

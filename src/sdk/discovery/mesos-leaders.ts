@@ -2,8 +2,8 @@
  * Leader discovery for Apache Mesos, whose masters have no epochs and do not announce changes. Each master is polled, and is
  * trusted only about its own leadership. Each newly observed leader is assigned a synthetic epoch, newer than all earlier ones.
  */
-import { delay } from "../../async/abort.ts";
-import type { Epoch } from "../../base/epoch.ts";
+import { delay } from "../../util/async/abort.ts";
+import type { Epoch } from "../../util/base/epoch.ts";
 import type { LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import { httpRefusal } from "../errors.ts";
 import type { HttpClient } from "../transport/http-client.ts";

@@ -3,7 +3,7 @@
  * read again for each request, because a restarted agent may have a different CA, or none.
  */
 import type { ClientRequest } from "node:http";
-import { readAuthorities } from "../../files/authorities-file.ts";
+import { readAuthorities } from "../../util/files/authorities-file.ts";
 import { HttpClient, type HttpResponse, type HttpRequestOptions } from "../transport/http-client.ts";
 
 export class AgentClient implements Disposable {

@@ -1,5 +1,5 @@
 /** The events that an executor receives. */
-import { exactMillisecondsOf } from "../../model/duration.ts";
+import { exactMillisecondsOf } from "../../core/model/duration.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type Event, Event_Type as EventType } from "../../wire/gen/mesos/v1/executor/executor.ts";
 

@@ -5,8 +5,8 @@
 import { randomBytes } from "node:crypto";
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
-import { MesarchError } from "../../base/errors.ts";
-import { parseDuration } from "../../config/units.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { parseDuration } from "../../util/base/units.ts";
 import { Call, Call_Type as CallType, Event, Event_Type as EventType } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskInfo, type TaskState, type TaskStatus, TaskStatus_Source as Source } from "../../wire/gen/mesos/v1/mesos.ts";
 import { idOf, invalidArgument, objectOf } from "../arguments.ts";

@@ -1,7 +1,7 @@
 /** A client for the container calls of the Mesos agent API: launch, list, attach, wait and kill. */
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { drained } from "../../async/drained.ts";
-import { MesarchError, type ErrorCode } from "../../base/errors.ts";
+import { drained } from "../../util/async/drained.ts";
+import { MesarchError, type ErrorCode } from "../../util/base/errors.ts";
 import { encodeRecord, RecordDecoder } from "../../wire/recordio.ts";
 import {
   Call,

@@ -1,8 +1,8 @@
 /** Admin commands for the cluster's built-in CA. */
 import { Metadata, type ServiceError } from "@grpc/grpc-js";
-import { onAbort } from "../../async/abort.ts";
-import type { Grant } from "../../model/caller.ts";
-import { grantText } from "../../model/caller.ts";
+import { onAbort } from "../../util/async/abort.ts";
+import type { Grant } from "../../core/model/caller.ts";
+import { grantText } from "../../core/model/caller.ts";
 import { ChangeAuthorityRequest_Change as Change, IdentityServiceClient } from "../../wire/gen/mesarch/v1/identity.ts";
 import type { Channels } from "../transport/channels.ts";
 import { grpcError } from "../errors.ts";

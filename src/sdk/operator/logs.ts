@@ -1,8 +1,8 @@
 /** A task's output, read from the agent that runs it. */
 import type { ServiceError } from "@grpc/grpc-js";
-import { delay, onAbort } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { delay, onAbort } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { AgentOperatorServiceClient, type LogChunk } from "../../wire/gen/mesarch/v1/agent_operator.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Channels } from "../transport/channels.ts";

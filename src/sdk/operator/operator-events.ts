@@ -1,7 +1,7 @@
 /** The operators' event stream, as one loop across leaders. */
 import type { ServiceError } from "@grpc/grpc-js";
-import { onAbort } from "../../async/abort.ts";
-import { compareEpochs, NO_EPOCH, type Epoch } from "../../base/epoch.ts";
+import { onAbort } from "../../util/async/abort.ts";
+import { compareEpochs, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
 import {
   type LeadershipDetails,
   OperatorServiceClient,

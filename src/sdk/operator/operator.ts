@@ -1,12 +1,12 @@
 /** What an operator asks and orders. Follows the leader by itself; a question waits for one until its time is up. */
 import { Metadata, status, type ChannelCredentials, type ServiceError } from "@grpc/grpc-js";
-import { anySignal, onAbort, withDeadline } from "../../async/abort.ts";
-import { systemClock, type Clock } from "../../async/clock.ts";
-import { NO_EPOCH, type Epoch } from "../../base/epoch.ts";
-import { MesarchError } from "../../base/errors.ts";
-import type { Grant } from "../../model/caller.ts";
-import { hostOf } from "../../model/host-port.ts";
-import { LEADER_KEY } from "../../model/metadata-keys.ts";
+import { anySignal, onAbort, withDeadline } from "../../util/async/abort.ts";
+import { systemClock, type Clock } from "../../util/async/clock.ts";
+import { NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { Grant } from "../../core/model/caller.ts";
+import { hostOf } from "../../core/model/host-port.ts";
+import { LEADER_KEY } from "../../core/model/metadata-keys.ts";
 import { AgentOperatorServiceClient } from "../../wire/gen/mesarch/v1/agent_operator.ts";
 import {
   type LeadershipDetails,

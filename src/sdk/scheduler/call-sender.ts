@@ -5,11 +5,11 @@
  * master refused one for now (503), that one goes first and alone; when streams break as soon as calls are sent, the call
  * that breaks them is found, and fails.
  */
-import { Fifo } from "../../async/fifo.ts";
-import type { Clock } from "../../async/clock.ts";
-import { compareEpochs, epochText, NO_EPOCH, type Epoch } from "../../base/epoch.ts";
-import { MesarchError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+import { Fifo } from "../../util/async/fifo.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { compareEpochs, epochText, NO_EPOCH, type Epoch } from "../../util/base/epoch.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { Random } from "../../util/base/random.ts";
 import type { Reply } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { replyError } from "../errors.ts";
 import type { PendingCall, PendingCalls } from "./pending-calls.ts";

@@ -1,8 +1,8 @@
 /** What keeps a scheduler subscribed: one stream after the other, over the calls and events that outlive each. */
-import { onAbort, withDeadline } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
-import { compareEpochs, NO_EPOCH } from "../../base/epoch.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { onAbort, withDeadline } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { compareEpochs, NO_EPOCH } from "../../util/base/epoch.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { encoded } from "../../wire/encoded.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
 import { NumberedCall } from "../../wire/gen/mesarch/v1/scheduler.ts";

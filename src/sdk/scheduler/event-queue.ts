@@ -1,6 +1,6 @@
 /** Events between a stream and the one loop that reads them: first in, first out, bounded. */
-import { assert } from "../../base/assert.ts";
-import { Fifo } from "../../async/fifo.ts";
+import { assert } from "../../util/base/assert.ts";
+import { Fifo } from "../../util/async/fifo.ts";
 
 export interface EventQueueOptions<T> {
   /** Items that may wait; `push` refuses beyond it. */

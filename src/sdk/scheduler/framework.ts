@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { userInfo } from "node:os";
 import { FrameworkInfo, FrameworkInfo_Capability_Type } from "../../wire/gen/mesos/v1/mesos.ts";
-import { cleanText } from "../../base/clean-text.ts";
+import { cleanText } from "../../util/base/clean-text.ts";
 import { numberOf, objectOf, stringOf, stringsOf } from "../arguments.ts";
 import type { OfferConstraints } from "./offer-constraints.ts";
 

@@ -5,7 +5,7 @@ import {
   AttributeConstraint_Selector_PseudoattributeType as Pseudoattribute,
   OfferConstraints as Message,
 } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { listOf, objectOf, stringOf } from "../arguments.ts";
 
 /** A condition on a named attribute of an agent, or on its hostname, region or zone. Set exactly one predicate. */

@@ -2,9 +2,9 @@
  * The calls of a session that have no answer yet, in the order they were made. They outlive the stream they were sent on:
  * what is unanswered when it breaks is sent again to the next leader.
  */
-import { onAbort } from "../../async/abort.ts";
-import type { Clock } from "../../async/clock.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { onAbort } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import type { CallTrace, TraceHeaders } from "../tracing.ts";
 
 export interface CallOptions extends TraceHeaders {

@@ -2,14 +2,14 @@
  * A framework's session with the cluster. It follows the leader by itself: across a failover it subscribes again, repeats
  * what had no answer, and reports what became of the offers.
  */
-import { onAbort } from "../../async/abort.ts";
-import { systemClock, type Clock } from "../../async/clock.ts";
-import { systemRandom } from "../../async/system-random.ts";
-import { MesarchError } from "../../base/errors.ts";
+import { onAbort } from "../../util/async/abort.ts";
+import { systemClock, type Clock } from "../../util/async/clock.ts";
+import { systemRandom } from "../../util/async/system-random.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import type { Offer, Offer_Operation, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ChannelCredentials } from "@grpc/grpc-js";
-import { StoredIdentity } from "../../identity/stored-identity.ts";
-import { defaultPorts, hostOf, hostPort } from "../../model/host-port.ts";
+import { StoredIdentity } from "../../security/stored-identity.ts";
+import { defaultPorts, hostOf, hostPort } from "../../core/model/host-port.ts";
 import { idOf, invalidArgument, listOf, numberOf, objectOf, optionsOf, stringOf, stringsOf } from "../arguments.ts";
 import type { DeepPartial } from "../messages.ts";
 import type { TaskGroup } from "../tasks/executors.ts";

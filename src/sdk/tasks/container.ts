@@ -1,5 +1,5 @@
 /** Plain options for a task's container. */
-import { MesarchError } from "../../base/errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { type ContainerInfo, ContainerInfo_Type, Image_Type, Volume_Mode } from "../../wire/gen/mesos/v1/mesos.ts";
 import { stringsOf } from "../arguments.ts";
 

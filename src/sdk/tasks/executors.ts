@@ -1,6 +1,6 @@
 /** Builders for tasks that run on a custom executor, and for task groups. */
 import { randomUUID } from "node:crypto";
-import { MesarchError } from "../../base/errors.ts";
+import { MesarchError } from "../../util/base/errors.ts";
 import { type ExecutorInfo, ExecutorInfo_Type, type Offer_Operation_LaunchGroup, type TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { idOf, invalidArgument, listOf, objectOf } from "../arguments.ts";
 import { completeMessage, type DeepPartial } from "../messages.ts";

@@ -1,8 +1,8 @@
 /** Tasks, offers and states in plain values. */
 import { randomUUID } from "node:crypto";
-import { fromMilliseconds } from "../../model/duration.ts";
-import { exitStatusOf } from "../../model/exit-status.ts";
-import { coalesce, differenceOf, includesRanges, NO_RANGES, type Ranges, unionOf } from "../../model/resources/ranges.ts";
+import { fromMilliseconds } from "../../core/model/duration.ts";
+import { exitStatusOf } from "../../core/model/exit-status.ts";
+import { coalesce, differenceOf, includesRanges, NO_RANGES, type Ranges, unionOf } from "../../core/model/resources/ranges.ts";
 import {
   type CommandInfo_URI,
   type ContainerInfo,
@@ -21,7 +21,7 @@ import { type CommandLine, commandLine } from "./command-line.ts";
 import { containerOf, type ContainerOptions, hostPorts } from "./container.ts";
 import { type HealthCheckOptions, healthCheckOf } from "./health.ts";
 
-export { isTerminal, stateName as taskStateName } from "../../model/task-state.ts";
+export { isTerminal, stateName as taskStateName } from "../../core/model/task-state.ts";
 
 export interface CommandTaskOptions {
   /** Unique among the framework's live tasks; letters, digits, `-`, `_`, `.`. Default: the name and a random part. */

@@ -1,6 +1,6 @@
 /** Backoff between attempts to connect to a master or an agent. */
-import { backoff } from "../../async/backoff.ts";
-import type { Random } from "../../base/random.ts";
+import { backoff } from "../../util/async/backoff.ts";
+import type { Random } from "../../util/base/random.ts";
 
 /** The delays are short, because they add to the duration of a failover as clients see it. */
 export function connectBackoff(random?: Pick<Random, "uniform">): Generator<number, never, void> {

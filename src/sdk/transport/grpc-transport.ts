@@ -1,8 +1,8 @@
 /** The transport that users have: gRPC, over one channel per master. */
 import { connectivityState, status, type ServiceError } from "@grpc/grpc-js";
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
-import { Outbox } from "../../async/outbox.ts";
-import { describeConnectionError } from "../../base/connection-errors.ts";
+import { Outbox } from "../../util/async/outbox.ts";
+import { describeConnectionError } from "../../util/base/connection-errors.ts";
 import { ClusterServiceClient, type LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import { SchedulerEvents, SchedulerServiceClient, SchedulerServiceService, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import type { Channels } from "./channels.ts";

@@ -2,11 +2,11 @@
 import { Agent, type ClientRequest, type IncomingHttpHeaders, type IncomingMessage, request } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import type { ConnectionOptions } from "node:tls";
-import { describeConnectionError } from "../../base/connection-errors.ts";
-import { expectServer } from "../../identity/certificate-grants.ts";
-import type { Kind } from "../../model/caller.ts";
-import { parseHostPort } from "../../model/host-port.ts";
-import type { TlsMaterial } from "../../ports/server-security.ts";
+import { describeConnectionError } from "../../util/base/connection-errors.ts";
+import { expectServer } from "../../security/certificate-grants.ts";
+import type { Kind } from "../../core/model/caller.ts";
+import { parseHostPort } from "../../core/model/host-port.ts";
+import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
 import { ATTEMPT_MS } from "../../wire/channel.ts";
 
 export interface HttpRequestOptions {

@@ -3,8 +3,8 @@
  * call in flight also ends the subscription. This matches gRPC, where both share one stream.
  */
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { Fifo } from "../../async/fifo.ts";
-import { CALL_HEADER, REPLY_HEADER } from "../../model/sdk-http.ts";
+import { Fifo } from "../../util/async/fifo.ts";
+import { CALL_HEADER, REPLY_HEADER } from "../../core/model/sdk-http.ts";
 import { NumberedCall, Reply, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { Call, Call_Type, Event, Event_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { httpRefusal } from "../errors.ts";

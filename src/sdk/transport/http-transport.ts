@@ -3,8 +3,8 @@
  * faster than JSON. A mesarch master provides the additional information of the gRPC API in headers and on a separate path.
  * With Apache Mesos, that information is treated as unknown.
  */
-import { MesarchError } from "../../base/errors.ts";
-import { LEADER_PATH } from "../../model/sdk-http.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { LEADER_PATH } from "../../core/model/sdk-http.ts";
 import { LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import type { SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { httpRefusal } from "../errors.ts";

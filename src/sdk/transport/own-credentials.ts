@@ -1,9 +1,9 @@
 /** The credentials with which a client authenticates to masters and agents. */
 import { connect } from "node:tls";
 import type { ChannelCredentials } from "@grpc/grpc-js";
-import { identityCredentials } from "../../identity/channel-credentials.ts";
-import { StoredIdentity } from "../../identity/stored-identity.ts";
-import { hostOf, parseHostPort } from "../../model/host-port.ts";
+import { identityCredentials } from "../../security/channel-credentials.ts";
+import { StoredIdentity } from "../../security/stored-identity.ts";
+import { hostOf, parseHostPort } from "../../core/model/host-port.ts";
 import { ATTEMPT_MS } from "../../wire/channel.ts";
 import type { HttpClientOptions } from "./http-client.ts";
 import { stringOf } from "../arguments.ts";

@@ -1,6 +1,6 @@
 /** How streams reach masters. What is above it knows neither gRPC nor sockets, so that it runs over simulated ones, too. */
-import type { MesarchError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+import type { MesarchError } from "../../util/base/errors.ts";
+import type { Random } from "../../util/base/random.ts";
 import type { LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import type { SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 

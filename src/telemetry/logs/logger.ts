@@ -5,8 +5,8 @@
 
 import { pino, type DestinationStream } from "pino";
 
-import { MesarchError, errorChain } from "../../base/errors.ts";
-import { AssertionFailure } from "../../base/assert.ts";
+import { MesarchError, errorChain } from "../../util/base/errors.ts";
+import { AssertionFailure } from "../../util/base/assert.ts";
 import { LogFile } from "./log-file.ts";
 import { Repeats } from "./repeats.ts";
 

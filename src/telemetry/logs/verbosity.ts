@@ -1,5 +1,5 @@
 /** The logging level as Mesos counts it: 0 is the configured level, and higher values also log each task and message. */
-import type { Clock } from "../../async/clock.ts";
+import type { Clock } from "../../util/async/clock.ts";
 import type { Logger } from "./logger.ts";
 
 export class Verbosity {

@@ -9,7 +9,7 @@ import { cleanSimpleAttributes, type InstrumentationScope } from "@opentelemetry
 import type { Resource } from "@opentelemetry/resources";
 import { RandomIdGenerator, type ReadableSpan, type TimedEvent } from "@opentelemetry/sdk-trace";
 
-import { MesarchError, errorChain } from "../../base/errors.ts";
+import { MesarchError, errorChain } from "../../util/base/errors.ts";
 import type { TelemetryConfiguration } from "../configuration.ts";
 import { silentSpan } from "../off.ts";
 import type { EndedSpan } from "./receipts.ts";

@@ -1,4 +1,4 @@
-import { printable } from "../../base/printable.ts";
+import { printable } from "../../util/base/printable.ts";
 
 /** Longer paths are truncated at the start, because the innermost segments are the most useful. */
 const PATH_LENGTH = 200;

@@ -2,12 +2,12 @@
 import test from "ava";
 import { NestedContainers, type NestedOptions } from "../../../src/agent/nested/nested-containers.ts";
 import { PermittedContainers } from "../../../src/api/permitted-containers.ts";
-import { systemClock } from "../../../src/async/clock.ts";
-import { systemRandom } from "../../../src/async/system-random.ts";
-import type { MesarchError } from "../../../src/base/errors.ts";
-import { ANONYMOUS, type Caller } from "../../../src/model/caller.ts";
-import { limits } from "../../../src/model/limits.ts";
-import type { RunSpec, RunState } from "../../../src/ports/containers.ts";
+import { systemClock } from "../../../src/util/async/clock.ts";
+import { systemRandom } from "../../../src/util/async/system-random.ts";
+import type { MesarchError } from "../../../src/util/base/errors.ts";
+import { ANONYMOUS, type Caller } from "../../../src/core/model/caller.ts";
+import { limits } from "../../../src/core/model/limits.ts";
+import type { RunSpec, RunState } from "../../../src/core/interfaces/containers.ts";
 import { CommandInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 /** The owners of the running tasks. */

@@ -1,7 +1,7 @@
 /** All checkers on histories at random: none complains of a correct one, and most lies about one are seen by some. */
 import test from "ava";
 import fc from "fast-check";
-import { seededRandom } from "../../../src/base/random.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import { check, combined } from "../../../chaos/checkers/index.ts";
 import { mutated, type Mutation, randomHistory } from "../random-history.ts";
 import { OPTIONS, violated } from "../verdicts.ts";

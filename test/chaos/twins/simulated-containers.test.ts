@@ -1,9 +1,9 @@
 import test from "ava";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
-import type { RunSpec } from "../../../src/ports/containers.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import type { RunSpec } from "../../../src/core/interfaces/containers.ts";
 import { SimulatedHost } from "../../../chaos/twins/simulated-containers.ts";
-import { containersContract } from "../../containers/contract.ts";
-import { ObservedRuns } from "../../containers/observed-runs.ts";
+import { containersContract } from "../../agent/containers/contract.ts";
+import { ObservedRuns } from "../../agent/containers/observed-runs.ts";
 
 let made = 0;
 

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import test from "ava";
 import { loadExternalAuth } from "../../../src/cli/security/external-auth.ts";
 import { loadPolicy } from "../../../src/cli/security/load-policy.ts";
-import { compile } from "../../../src/config/compile.ts";
-import { readConfigFile } from "../../../src/config/file.ts";
-import { masterOptions } from "../../../src/config/master-options.ts";
+import { compile } from "../../../src/cli/config/compile.ts";
+import { readConfigFile } from "../../../src/cli/config/file.ts";
+import { masterOptions } from "../../../src/cli/config/master-options.ts";
 import { denial } from "../../../src/core/authorization/policy.ts";
 import { Collector } from "../../support/collector.ts";
 

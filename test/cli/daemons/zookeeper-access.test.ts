@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import test from "ava";
 import { zooKeeperAccess } from "../../../src/cli/daemons/zookeeper-access.ts";
-import { compile, describe } from "../../../src/config/compile.ts";
-import { checkMaster, masterOptions } from "../../../src/config/master-options.ts";
-import { mesosFlags } from "../../../src/config/mesos-flags.ts";
+import { compile, describe } from "../../../src/cli/config/compile.ts";
+import { checkMaster, masterOptions } from "../../../src/cli/config/master-options.ts";
+import { mesosFlags } from "../../../src/cli/config/mesos-flags.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "mesarch-zk-"));
 test.after.always(() => rmSync(folder, { recursive: true }));

@@ -1,6 +1,6 @@
 import test from "ava";
 import { parse } from "yaml";
-import { printableLines } from "../../../src/base/printable.ts";
+import { printableLines } from "../../../src/util/base/printable.ts";
 import { age, jsonLine, measured, measuredSize, renderDocument, renderList, table, type Kind } from "../../../src/cli/output/render.ts";
 
 interface Row {

@@ -5,10 +5,10 @@ import { join, relative } from "node:path";
 import test from "ava";
 import { readToken } from "../../../src/cli/security/join-token.ts";
 import { agentSecurity } from "../../../src/cli/security/agent-security.ts";
-import { workPaths } from "../../../src/checkpoint/paths.ts";
-import { agentOptions } from "../../../src/config/agent-options.ts";
-import { compile } from "../../../src/config/compile.ts";
-import { saveIdentity } from "../../../src/identity/identity-file.ts";
+import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
+import { agentOptions } from "../../../src/cli/config/agent-options.ts";
+import { compile } from "../../../src/cli/config/compile.ts";
+import { saveIdentity } from "../../../src/security/identity-file.ts";
 import { issueCertificate } from "../../support/issue-certificate.ts";
 
 test("a join token can be given inline, or in a file by an absolute or relative path", async (t) => {

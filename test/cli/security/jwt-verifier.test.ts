@@ -6,12 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { startJwtVerifier } from "../../../src/cli/security/jwt-verifier.ts";
-import { agentOptions } from "../../../src/config/agent-options.ts";
-import { compile } from "../../../src/config/compile.ts";
-import { checkSecurity } from "../../../src/config/security-options.ts";
-import { ForeignTokens } from "../../../src/identity/foreign-tokens.ts";
+import { agentOptions } from "../../../src/cli/config/agent-options.ts";
+import { compile } from "../../../src/cli/config/compile.ts";
+import { checkSecurity } from "../../../src/cli/config/security-options.ts";
+import { ForeignTokens } from "../../../src/security/foreign-tokens.ts";
 import { Collector } from "../../support/collector.ts";
 
 /** Its key and its tokens have no `kid`. */

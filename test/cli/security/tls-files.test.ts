@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
-import { backgroundClock } from "../../../src/async/clock.ts";
+import { backgroundClock } from "../../../src/util/async/clock.ts";
 import { masterSecurity } from "../../../src/cli/security/master-security.ts";
-import { compile } from "../../../src/config/compile.ts";
-import { masterOptions } from "../../../src/config/master-options.ts";
-import { Authority } from "../../../src/identity/authority.ts";
-import { makeRequest } from "../../../src/identity/certificates.ts";
+import { compile } from "../../../src/cli/config/compile.ts";
+import { masterOptions } from "../../../src/cli/config/master-options.ts";
+import { Authority } from "../../../src/security/authority.ts";
+import { makeRequest } from "../../../src/security/certificates.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 

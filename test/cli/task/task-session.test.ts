@@ -1,6 +1,6 @@
 import test from "ava";
 import { execIn, locateTask } from "../../../src/cli/task/task-session.ts";
-import { freePorts } from "../../../src/dev/free-ports.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import type { AgentView, OperatorClient, TaskView } from "../../../src/sdk/index.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { runCliInProcess } from "../../support/cli-in-process.ts";

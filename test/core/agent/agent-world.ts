@@ -1,15 +1,15 @@
 /** One agent machine in a world a test moves by hand: its journal, its runs, its clock, and masters that talk to it. */
-import { NO_EPOCH, type Epoch } from "../../../src/base/epoch.ts";
-import { seededRandom } from "../../../src/base/random.ts";
+import { NO_EPOCH, type Epoch } from "../../../src/util/base/epoch.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import type { Input, LinkId } from "../../../src/core/agent/input.ts";
 import { violations } from "../../../src/core/agent/invariants.ts";
 import { AgentMachine } from "../../../src/core/agent/machine.ts";
 import type { Output } from "../../../src/core/agent/output.ts";
 import type { Write } from "../../../src/core/agent/step.ts";
 import { defaultAgentTimings } from "../../../src/core/agent/settings.ts";
-import { Resources } from "../../../src/model/resources/resources.ts";
-import { stateName } from "../../../src/model/task-state.ts";
-import type { RunState } from "../../../src/ports/containers.ts";
+import { Resources } from "../../../src/core/model/resources/resources.ts";
+import { stateName } from "../../../src/core/model/task-state.ts";
+import type { RunState } from "../../../src/core/interfaces/containers.ts";
 import type { AgentMessage, MasterMessage, Report, TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { JournalRecord } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import type { TaskGroup } from "../../../src/wire/gen/mesarch/v1/registry.ts";

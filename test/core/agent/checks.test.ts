@@ -1,6 +1,6 @@
 import test from "ava";
-import { stateName } from "../../../src/model/task-state.ts";
-import type { ProbeResult } from "../../../src/ports/checks.ts";
+import { stateName } from "../../../src/core/model/task-state.ts";
+import type { ProbeResult } from "../../../src/core/interfaces/checks.ts";
 import {
   CheckInfo,
   CheckInfo_Type as CheckType,

@@ -1,8 +1,8 @@
 /** Random histories of one agent: orders, ends, crashes, reboots and new leaders in any order. */
 import test from "ava";
 import fc from "fast-check";
-import { stateName } from "../../../src/model/task-state.ts";
-import type { RunState } from "../../../src/ports/containers.ts";
+import { stateName } from "../../../src/core/model/task-state.ts";
+import type { RunState } from "../../../src/core/interfaces/containers.ts";
 import type { TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { CheckInfo, HealthCheck } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { runs } from "../../support/property-runs.ts";

@@ -1,5 +1,5 @@
 import test from "ava";
-import { stateName } from "../../../src/model/task-state.ts";
+import { stateName } from "../../../src/core/model/task-state.ts";
 import { Refusal_Kind as Kind } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { JournalRecord } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import type { BatchMark } from "../../../src/wire/gen/mesarch/v1/registry.ts";

@@ -1,7 +1,7 @@
 import test from "ava";
-import { stateName } from "../../../src/model/task-state.ts";
+import { stateName } from "../../../src/core/model/task-state.ts";
 import { CommandInfo, ContainerInfo, TaskState, TaskStatus_Reason as Reason, TaskStatus_Source as Source } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import type { RunState } from "../../../src/ports/containers.ts";
+import type { RunState } from "../../../src/core/interfaces/containers.ts";
 import { JournalRecord } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { AgentWorld, RUNNING, exited, launchId, launchOrder } from "./agent-world.ts";
 

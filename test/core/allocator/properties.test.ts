@@ -2,7 +2,7 @@ import test from "ava";
 import fc from "fast-check";
 import { Allocator } from "../../../src/core/allocator/allocator.ts";
 import type { Allocation, AllocatorFramework } from "../../../src/core/allocator/settings.ts";
-import { Resources } from "../../../src/model/resources/resources.ts";
+import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { runs } from "../../support/property-runs.ts";
 import { framework, inRegion, place, resources, shown } from "./scenario.ts";
 

@@ -1,8 +1,8 @@
 import { Allocator } from "../../../src/core/allocator/allocator.ts";
 import type { Allocation, AllocatorFramework } from "../../../src/core/allocator/settings.ts";
-import { domainOf } from "../../../src/model/domains.ts";
-import { type AgentFacts, type RoleConstraints, factsOf, readOfferConstraints } from "../../../src/model/offer-constraints.ts";
-import { Resources } from "../../../src/model/resources/resources.ts";
+import { domainOf } from "../../../src/core/model/domains.ts";
+import { type AgentFacts, type RoleConstraints, factsOf, readOfferConstraints } from "../../../src/core/model/offer-constraints.ts";
+import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { AttributeConstraint_Selector_PseudoattributeType as Pseudoattribute } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 
 export function resources(text: string): Resources {

@@ -6,11 +6,11 @@ import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import test from "ava";
 import type { ServiceError } from "@grpc/grpc-js";
-import { MesarchError } from "../../../src/base/errors.ts";
+import { MesarchError } from "../../../src/util/base/errors.ts";
 import { type Action, type Rule, rules, type Scope } from "../../../src/core/authorization/rules.ts";
-import { makeRequest } from "../../../src/identity/certificates.ts";
-import { KINDS } from "../../../src/model/caller.ts";
-import { LEADER_PATH } from "../../../src/model/sdk-http.ts";
+import { makeRequest } from "../../../src/security/certificates.ts";
+import { KINDS } from "../../../src/core/model/caller.ts";
+import { LEADER_PATH } from "../../../src/core/model/sdk-http.ts";
 import { ClusterServiceService } from "../../../src/wire/gen/mesarch/v1/cluster.ts";
 import {
   ChangeAuthorityRequest_Change as AuthorityChange,

@@ -1,6 +1,6 @@
 /** Agent and master, both real, answer each other as fast as they can: whatever they disagree about, that comes to an end (12.4). */
 import test from "ava";
-import { seededRandom } from "../../../src/base/random.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import { AgentMachine } from "../../../src/core/agent/machine.ts";
 import { defaultAgentTimings } from "../../../src/core/agent/settings.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";

@@ -1,9 +1,9 @@
 import test from "ava";
-import { seededRandom } from "../../../src/base/random.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import { violations } from "../../../src/core/master/invariants.ts";
 import { dumpPage, jsonOf } from "../../../src/core/views/registry-dump.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
-import { isTerminal } from "../../../src/model/task-state.ts";
+import { isTerminal } from "../../../src/core/model/task-state.ts";
 import { FrameworkInfo_Capability_Type as Capability, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { AgentDouble } from "./kit/agent-double.ts";

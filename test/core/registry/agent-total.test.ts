@@ -1,6 +1,6 @@
 import test from "ava";
 import { totalOf } from "../../../src/core/registry/agent-total.ts";
-import { Resources } from "../../../src/model/resources/resources.ts";
+import { Resources } from "../../../src/core/model/resources/resources.ts";
 import type { AgentRecord, AppliedOperations } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { AgentInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 

@@ -1,6 +1,6 @@
 import test from "ava";
 import fc from "fast-check";
-import { seededRandom } from "../../../src/base/random.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import { SortedIds } from "../../../src/core/registry/sorted-ids.ts";
 import { operationsOf } from "../../support/operations.ts";
 import { runs } from "../../support/property-runs.ts";

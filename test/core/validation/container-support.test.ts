@@ -1,6 +1,6 @@
 import test from "ava";
 import { containerSupportError } from "../../../src/core/validation/container-support.ts";
-import { stateName } from "../../../src/model/task-state.ts";
+import { stateName } from "../../../src/core/model/task-state.ts";
 import { CapabilityInfo_Capability as Capability, ContainerInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld } from "../agent/agent-world.ts";
 

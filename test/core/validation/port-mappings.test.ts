@@ -1,6 +1,6 @@
 import test from "ava";
 import { portMappingError } from "../../../src/core/validation/port-mappings.ts";
-import { Resources } from "../../../src/model/resources/resources.ts";
+import { Resources } from "../../../src/core/model/resources/resources.ts";
 import {
   ContainerInfo,
   ContainerInfo_DockerInfo_Network as DockerNetwork,

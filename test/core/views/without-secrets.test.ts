@@ -1,7 +1,7 @@
 import test from "ava";
 import { jsonOf } from "../../../src/core/views/registry-dump.ts";
 import { withoutSecrets } from "../../../src/core/views/without-secrets.ts";
-import { uriWithoutSecrets } from "../../../src/base/uri-secrets.ts";
+import { uriWithoutSecrets } from "../../../src/util/base/uri-secrets.ts";
 import { FrameworkInfo, TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 test("a task's secrets are redacted in variables, volumes and image credentials", (t) => {

@@ -1,7 +1,7 @@
 /** Masters are killed, frozen and told to go while tasks run and launches are under way. */
 import { credentials, type ServiceError } from "@grpc/grpc-js";
 import test from "ava";
-import { compareEpochs } from "../../../src/base/epoch.ts";
+import { compareEpochs } from "../../../src/util/base/epoch.ts";
 import { OperatorServiceClient, type OperatorResponse } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { eventually } from "../../support/eventually.ts";
 import { flaws, jobs, launchThroughout, services } from "../traffic.ts";

@@ -1,6 +1,6 @@
 /** Members of the store are killed and frozen, all of it goes with all masters, and it runs full. */
 import test from "ava";
-import { compareEpochs } from "../../../src/base/epoch.ts";
+import { compareEpochs } from "../../../src/util/base/epoch.ts";
 import { EtcdGateway } from "../../support/etcd-gateway.ts";
 import { eventually } from "../../support/eventually.ts";
 import type { ProcessCluster } from "../../support/process-cluster.ts";

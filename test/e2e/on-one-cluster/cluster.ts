@@ -1,5 +1,5 @@
 /** The cluster shared by the tests in this folder. Each test starts with all members running and no tasks. */
-import { freePorts } from "../../../src/dev/free-ports.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { sharedCluster } from "../shared-cluster.ts";
 
 const [agentPort, ...ports] = await freePorts(3);

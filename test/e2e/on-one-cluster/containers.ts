@@ -1,7 +1,7 @@
 /** Container tasks on real agents. Requires root, control groups and runc. */
 import test from "ava";
 import { commandTask, exitStatus } from "../../../src/sdk/index.ts";
-import { buildImage, missingPrerequisite, shellLayer, TestRegistry } from "../../images/image-world.ts";
+import { buildImage, missingPrerequisite, shellLayer, TestRegistry } from "../../agent/images/image-world.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Runc } from "../../support/host-programs.ts";
 import { shared } from "./cluster.ts";

@@ -1,6 +1,6 @@
 /** Clients written for Apache Mesos run unmodified and survive leader failures. */
 import test from "ava";
-import { freePorts } from "../../../src/dev/free-ports.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { Event } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { decodeJson } from "../../../src/wire/json/index.ts";
 import { eventually } from "../../support/eventually.ts";

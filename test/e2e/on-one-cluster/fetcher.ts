@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import test from "ava";
 import { exitStatus, scalarResource, type TaskInfo } from "../../../src/sdk/index.ts";
 import { TaskStatus_Reason as Reason, type CommandInfo_URI } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { endOf, FetchWorld } from "../../fetcher/fetch-world.ts";
+import { endOf, FetchWorld } from "../../agent/fetcher/fetch-world.ts";
 import { shared } from "./cluster.ts";
 import { throughDeaths } from "./deaths.ts";
 import { ECHO_EXECUTOR } from "./echo-executor.ts";

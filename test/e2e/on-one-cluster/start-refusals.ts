@@ -4,7 +4,7 @@ import { readdir } from "node:fs/promises";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import test from "ava";
-import { freePorts } from "../../../src/dev/free-ports.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { shared } from "./cluster.ts";
 import { flaws, jobs } from "../traffic.ts";
 

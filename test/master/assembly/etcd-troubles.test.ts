@@ -1,7 +1,7 @@
 import test from "ava";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { EtcdTroubles } from "../../../src/master/assembly/etcd-troubles.ts";
-import { StoreUnavailable } from "../../../src/ports/store-errors.ts";
+import { StoreUnavailable } from "../../../src/core/interfaces/store-errors.ts";
 
 test("a store without quorum is told apart from one that is not reached, member by member", (t) => {
   const clock = new ManualClock();

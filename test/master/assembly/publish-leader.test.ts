@@ -1,6 +1,6 @@
 import test from "ava";
 import { LeaderViews } from "../../../src/api/leader-views.ts";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { publishLeader } from "../../../src/master/assembly/publish-leader.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { eventually } from "../../support/eventually.ts";

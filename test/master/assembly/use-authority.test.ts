@@ -2,9 +2,9 @@
 import test from "ava";
 import { setTimeout as delay } from "node:timers/promises";
 import { useAuthority } from "../../../src/master/assembly/use-authority.ts";
-import { systemClock } from "../../../src/async/clock.ts";
-import { makeRequest } from "../../../src/identity/certificates.ts";
-import { ClusterAuthority } from "../../../src/identity/cluster-authority.ts";
+import { systemClock } from "../../../src/util/async/clock.ts";
+import { makeRequest } from "../../../src/security/certificates.ts";
+import { ClusterAuthority } from "../../../src/security/cluster-authority.ts";
 import { ChangeAuthorityRequest_Change as Change } from "../../../src/wire/gen/mesarch/v1/identity.ts";
 import { type Authorities, MetaRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Masters } from "../../master/masters.ts";

@@ -1,6 +1,6 @@
 /** Whose turn it is when a leader dies, and what the next in line does when its fold is behind. */
 import test from "ava";
-import { delay } from "../../../src/async/abort.ts";
+import { delay } from "../../../src/util/async/abort.ts";
 import { CandidateRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Masters, type Node, SchedulerClient } from "../masters.ts";
 

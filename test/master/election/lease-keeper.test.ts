@@ -1,11 +1,11 @@
 /** When the lease under a master's candidate keys is renewed, and when it is left to end (2.7). */
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
-import { delay } from "../../../src/async/abort.ts";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { delay } from "../../../src/util/async/abort.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { LeaseKeeper } from "../../../src/master/election/lease-keeper.ts";
-import type { ElectionPort } from "../../../src/ports/registry.ts";
-import { StoreUnavailable } from "../../../src/ports/store-errors.ts";
+import type { ElectionPort } from "../../../src/core/interfaces/registry.ts";
+import { StoreUnavailable } from "../../../src/core/interfaces/store-errors.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { Masters } from "../masters.ts";
 

@@ -1,10 +1,10 @@
 /** The watchtower's own clock and wires: pauses of this process, and what strangers send. */
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { defaultSuspicionSettings } from "../../../src/core/election/suspicion.ts";
 import { Watchtower } from "../../../src/master/election/watchtower.ts";
-import type { PeerLinks, PeerListener } from "../../../src/ports/peers.ts";
+import type { PeerLinks, PeerListener } from "../../../src/core/interfaces/peers.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { PeerHeartbeat } from "../../../src/wire/gen/mesarch/v1/peers.ts";
 import { CandidateRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";

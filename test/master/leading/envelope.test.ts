@@ -1,10 +1,10 @@
 /** What masters put around and beside the messages of Mesos, and to which leadership it belongs. */
 import test from "ava";
 import { HeadRecord, MetaRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
-import type { PeerLinks } from "../../../src/ports/peers.ts";
+import type { PeerLinks } from "../../../src/core/interfaces/peers.ts";
 import type { PeerHeartbeat } from "../../../src/wire/gen/mesarch/v1/peers.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { decodeCandidate } from "../../../src/wire/registry-codec.ts";
+import { decodeCandidate } from "../../../src/master/registry-codec.ts";
 import { Masters, SchedulerClient } from "../masters.ts";
 
 /** Masters whose heartbeats are kept. */

@@ -1,7 +1,7 @@
 import test from "ava";
-import { delay } from "../../../src/async/abort.ts";
+import { delay } from "../../../src/util/async/abort.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { decodeRow } from "../../../src/wire/registry-codec.ts";
+import { decodeRow } from "../../../src/master/registry-codec.ts";
 import { rowKey } from "../../../src/core/registry/change.ts";
 import { AgentClient, Masters, type Node, SchedulerClient } from "../masters.ts";
 

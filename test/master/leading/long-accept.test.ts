@@ -2,7 +2,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
 import { defaultMasterSettings } from "../../../src/core/master/step/settings.ts";
-import { Resources } from "../../../src/model/resources/resources.ts";
+import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { confirmedAgent, Masters, SchedulerClient } from "../masters.ts";
 

@@ -1,6 +1,6 @@
 /** A leader whose store does not answer: when it falls silent, goes on, and ends (3.6). */
 import test from "ava";
-import type { BatchResult } from "../../../src/ports/registry.ts";
+import type { BatchResult } from "../../../src/core/interfaces/registry.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Masters, type Node, SchedulerClient } from "../masters.ts";
 

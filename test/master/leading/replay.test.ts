@@ -4,11 +4,11 @@ import { setImmediate as turn } from "node:timers/promises";
 import { MasterMachine } from "../../../src/core/master/machine.ts";
 import { defaultMasterSettings } from "../../../src/core/master/step/settings.ts";
 import { Tables } from "../../../src/core/registry/tables.ts";
-import type { EdgeCaller, Kind } from "../../../src/model/caller.ts";
+import type { EdgeCaller, Kind } from "../../../src/core/model/caller.ts";
 import { CandidateRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call_Type as OperatorCall } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { sizeOfChange } from "../../../src/wire/registry-codec.ts";
+import { sizeOfChange } from "../../../src/master/registry-codec.ts";
 import { confirmedAgent, Masters, SchedulerClient } from "../masters.ts";
 
 const OLDER_KEY = "cand/older.i.1";

@@ -2,12 +2,12 @@
 import test from "ava";
 import { refusalOf } from "../../../src/core/agent/admission.ts";
 import type { Change } from "../../../src/core/registry/change.ts";
-import { KeyFileSeal } from "../../../src/identity/key-file-seal.ts";
-import { Resources } from "../../../src/model/resources/resources.ts";
+import { KeyFileSeal } from "../../../src/security/key-file-seal.ts";
+import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { HistoryRecord, TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { type DecodedRow, decodeRow, encodeChange } from "../../../src/wire/registry-codec.ts";
+import { type DecodedRow, decodeRow, encodeChange } from "../../../src/master/registry-codec.ts";
 import { type AgentClient, confirmedAgent, Masters, SchedulerClient } from "../masters.ts";
 
 const KEY_FILE = "a file of many random digits";

@@ -1,9 +1,9 @@
 /** What the end of a leadership leaves in the tables: what the registry is known to hold, and a fold that goes on (3.7). */
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
-import { systemClock } from "../../../src/async/clock.ts";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
-import { seededRandom } from "../../../src/base/random.ts";
+import { systemClock } from "../../../src/util/async/clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import type { Input } from "../../../src/core/master/step/input.ts";
 import type { Output } from "../../../src/core/master/step/output.ts";
 import { defaultMasterSettings } from "../../../src/core/master/step/settings.ts";
@@ -16,7 +16,7 @@ import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { TaskUpdate } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { HeadRecord, MetaRecord, WeightRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call, Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { sizeOfChange } from "../../../src/wire/registry-codec.ts";
+import { sizeOfChange } from "../../../src/master/registry-codec.ts";
 import { MemoryStore } from "../../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../../chaos/twins/memory-store-server.ts";
 import { never } from "../../contracts/store-world.ts";

@@ -1,12 +1,12 @@
 /** What the follower takes into its tables, and what not. */
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
-import { type Clock, systemClock } from "../../../src/async/clock.ts";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { Follower } from "../../../src/master/standby/follower.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { HeadRecord, HistoryRecord, MetaRecord, TaskRecord, WeightRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
-import type { RegistryPort, RevisionChanges, Row } from "../../../src/ports/registry.ts";
+import type { RegistryPort, RevisionChanges, Row } from "../../../src/core/interfaces/registry.ts";
 import { never } from "../../contracts/store-world.ts";
 import { MemoryStore } from "../../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../../chaos/twins/memory-store-server.ts";

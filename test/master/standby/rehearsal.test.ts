@@ -1,5 +1,5 @@
 import test from "ava";
-import { seededRandom } from "../../../src/base/random.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import { defaultMasterSettings } from "../../../src/core/master/step/settings.ts";
 import { rehearse } from "../../../src/master/standby/rehearsal.ts";
 

@@ -2,7 +2,7 @@
 import { Metadata, status } from "@grpc/grpc-js";
 import test from "ava";
 import { setImmediate as turn } from "node:timers/promises";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { OperatorClient, type LogOptions } from "../../../src/sdk/index.ts";
 import { MesarchError } from "../../../src/sdk/errors.ts";
 import { Channels } from "../../../src/sdk/transport/channels.ts";

@@ -1,7 +1,7 @@
 import test from "ava";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
-import { MesarchError } from "../../../src/base/errors.ts";
-import { seededRandom } from "../../../src/base/random.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { MesarchError } from "../../../src/util/base/errors.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import { CallSender } from "../../../src/sdk/scheduler/call-sender.ts";
 import { PendingCalls } from "../../../src/sdk/scheduler/pending-calls.ts";
 

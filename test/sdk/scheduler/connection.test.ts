@@ -1,8 +1,8 @@
 /** Which streams a session opens and leaves, seen without a network. */
 import { setImmediate as turn } from "node:timers/promises";
 import test from "ava";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
-import { seededRandom } from "../../../src/base/random.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import { openSession } from "../../../src/sdk/scheduler/scheduler.ts";
 import { nextEvent } from "../../support/fake-session.ts";
 import { ScriptedTransport } from "../../support/scripted-transport.ts";

@@ -2,8 +2,8 @@
 import test from "ava";
 import { SchedulerSessions } from "../../../src/api/scheduler-sessions.ts";
 import { Numbers } from "../../../src/api/leadership.ts";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
-import { seededRandom } from "../../../src/base/random.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import { connectScheduler, type SchedulerOptions, type SchedulerSession } from "../../../src/sdk/index.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { FrameworkRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";

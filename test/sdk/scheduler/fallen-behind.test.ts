@@ -1,8 +1,8 @@
 /** Backpressure for applications that read events too slowly or not at all. */
 import test from "ava";
 import { setImmediate as turn } from "node:timers/promises";
-import { ManualClock } from "../../../src/async/manual-clock.ts";
-import { seededRandom } from "../../../src/base/random.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { seededRandom } from "../../../src/util/base/random.ts";
 import { commandTask, FrameworkFailedOverError, TaskState, type SchedulerEvent } from "../../../src/sdk/index.ts";
 import { openSession } from "../../../src/sdk/scheduler/scheduler.ts";
 import { Event_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

@@ -1,13 +1,13 @@
 /** Runs the transport contract over gRPC, against a master's real gRPC server. */
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import test from "ava";
-import { systemClock } from "../../../src/async/clock.ts";
-import type { BoundServer } from "../../../src/grpc/listen.ts";
-import { openMasterDoors } from "../../../src/grpc/master-doors.ts";
-import { GrpcPeerLinks } from "../../../src/grpc/peer-links.ts";
-import { authentication } from "../../../src/identity/authentication.ts";
-import { identityCredentials } from "../../../src/identity/channel-credentials.ts";
-import type { ServerSecurity } from "../../../src/ports/server-security.ts";
+import { systemClock } from "../../../src/util/async/clock.ts";
+import type { BoundServer } from "../../../src/api/grpc/listen.ts";
+import { openMasterDoors } from "../../../src/api/grpc/master-doors.ts";
+import { GrpcPeerLinks } from "../../../src/api/grpc/peer-links.ts";
+import { authentication } from "../../../src/security/authentication.ts";
+import { identityCredentials } from "../../../src/security/channel-credentials.ts";
+import type { ServerSecurity } from "../../../src/core/interfaces/server-security.ts";
 import { Channels } from "../../../src/sdk/transport/channels.ts";
 import { GrpcTransport } from "../../../src/sdk/transport/grpc-transport.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";

@@ -1,10 +1,10 @@
 /** Runs the transport contract over HTTP, against a master's real HTTP server. */
 import test from "ava";
-import { openMasterHttp } from "../../../src/http/master-server.ts";
-import type { HttpServer } from "../../../src/http/server.ts";
-import { authentication } from "../../../src/identity/authentication.ts";
-import { parseHostPort } from "../../../src/model/host-port.ts";
-import type { ServerSecurity } from "../../../src/ports/server-security.ts";
+import { openMasterHttp } from "../../../src/api/http/master-server.ts";
+import type { HttpServer } from "../../../src/api/http/server.ts";
+import { authentication } from "../../../src/security/authentication.ts";
+import { parseHostPort } from "../../../src/core/model/host-port.ts";
+import type { ServerSecurity } from "../../../src/core/interfaces/server-security.ts";
 import type { HttpClientOptions } from "../../../src/sdk/transport/http-client.ts";
 import { HttpTransport } from "../../../src/sdk/transport/http-transport.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";

@@ -1,6 +1,6 @@
 import test from "ava";
 
-import { MesarchError } from "../../../src/base/errors.ts";
+import { MesarchError } from "../../../src/util/base/errors.ts";
 import { createLogger, type LoggerOptions } from "../../../src/telemetry/logs/logger.ts";
 
 function capture(options: Partial<LoggerOptions> = {}) {

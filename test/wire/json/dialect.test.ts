@@ -1,6 +1,6 @@
 /** The Mesos JSON dialect, checked against known examples. */
 import test from "ava";
-import { sameContent } from "../../../src/base/same-content.ts";
+import { sameContent } from "../../../src/util/base/same-content.ts";
 import { CountingReader } from "../../../src/wire/counting-reader.ts";
 import { Call as MasterCall, Response_Type as ResponseType, Response } from "../../../src/wire/gen/mesos/v1/master/master.ts";
 import {

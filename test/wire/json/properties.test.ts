@@ -1,8 +1,8 @@
 /** Property tests of the Mesos JSON codec, with arbitrary messages and inputs. */
 import test from "ava";
 import fc from "fast-check";
-import { isPrintable } from "../../../src/base/printable.ts";
-import { sameContent } from "../../../src/base/same-content.ts";
+import { isPrintable } from "../../../src/util/base/printable.ts";
+import { sameContent } from "../../../src/util/base/same-content.ts";
 import { Call } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { messages } from "../../../src/wire/gen/mesos/v1/schema.ts";
 import { decodeJson, encodeJson, JsonError } from "../../../src/wire/json/index.ts";

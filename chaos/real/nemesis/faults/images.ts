@@ -1,6 +1,6 @@
 /** Faults of the containerd that stores an agent's images. Running containers do not depend on it. */
 import type { Chance } from "../../../sim/chance.ts";
-import { type ProcessIdentity, signalProcess } from "../../../../src/containers/host/process-identity.ts";
+import { type ProcessIdentity, signalProcess } from "../../../../src/agent/containers/host/process-identity.ts";
 import { containerdIn } from "../../host/processes.ts";
 import { type FaultKind, NobodyToStrike, type World } from "../fault.ts";
 

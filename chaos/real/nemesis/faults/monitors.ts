@@ -1,7 +1,7 @@
 /** Faults of monitors, the small shells that supervise tasks across agent restarts. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { signalProcess } from "../../../../src/containers/host/process-identity.ts";
+import { signalProcess } from "../../../../src/agent/containers/host/process-identity.ts";
 import { type MonitorProcess, monitorsIn } from "../../host/processes.ts";
 import { type FaultKind, NobodyToStrike } from "../fault.ts";
 

@@ -2,7 +2,7 @@
  * The updates that a SUBSCRIBE repeats are stored in chunks, with the agent's other work in between (13.8). Later calls of
  * that executor, and the exit of its process, wait behind them, so that no update is overtaken.
  */
-import { contentSize } from "../../../base/content-size.ts";
+import { contentSize } from "../../../util/base/content-size.ts";
 import type { TaskStatus } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Input } from "../input.ts";
 import { type AgentState, executorKey, type Replay } from "../state.ts";

@@ -2,8 +2,8 @@
  * The protocol between a custom executor and its agent (8.11, Mesos 11). The executor's process outlives the agent's. On each new
  * stream the executor lists the tasks that it has, and the agent sends the missing ones.
  */
-import { sameBytes } from "../../../base/same-content.ts";
-import { fromMilliseconds } from "../../../model/duration.ts";
+import { sameBytes } from "../../../util/base/same-content.ts";
+import { fromMilliseconds } from "../../model/duration.ts";
 import type { ExecutorMessage } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { type Call, type Event, Event_Type as EventType } from "../../../wire/gen/mesos/v1/executor/executor.ts";
 import { type TaskStatus, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";

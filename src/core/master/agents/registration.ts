@@ -1,8 +1,8 @@
 /** What an agent's row becomes by its report (8.6, 8.7), and which reports make none. */
-import { agentId as issueAgentId, idError, MAX_ID_BYTES, newNameError, utf8Length } from "../../../model/ids.ts";
-import { limits } from "../../../model/limits.ts";
-import { hasTooManyValues } from "../../../model/resources/mesos-resources.ts";
-import { Resources } from "../../../model/resources/resources.ts";
+import { agentId as issueAgentId, idError, MAX_ID_BYTES, newNameError, utf8Length } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { hasTooManyValues } from "../../model/resources/mesos-resources.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { isSame } from "./identity.ts";

@@ -2,10 +2,10 @@
  * Agents come, report, are settled and confirmed, and go (sections 5, 8, 9). A stream walks through its phases:
  * greeted, led, perhaps contested or listing, confirmed.
  */
-import { compareEpochs, epochText } from "../../../base/epoch.ts";
+import { compareEpochs, epochText } from "../../../util/base/epoch.ts";
 import { denial } from "../../authorization/policy.ts";
-import { idError } from "../../../model/ids.ts";
-import { RecentFrameworks } from "../../../model/recent-frameworks.ts";
+import { idError } from "../../model/ids.ts";
+import { RecentFrameworks } from "../../model/recent-frameworks.ts";
 import type { Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { Refusal_Kind as Kind } from "../../../wire/gen/mesarch/v1/agents.ts";
 import { totalOf } from "../../registry/agent-total.ts";

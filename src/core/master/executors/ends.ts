@@ -1,5 +1,5 @@
 /** Handles the end of an executor: notifies its framework, and rechecks the tasks that its agent never received. */
-import { exitStatusOf, waitStatusOf } from "../../../model/exit-status.ts";
+import { exitStatusOf, waitStatusOf } from "../../model/exit-status.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { type TaskStatus, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { executorIdOf } from "../../registry/tables.ts";

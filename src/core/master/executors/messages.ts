@@ -1,6 +1,6 @@
 /** Messages between frameworks and executors: best effort both ways, as in Mesos. */
 import { type Call_Message, Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { limits } from "../../../model/limits.ts";
+import { limits } from "../../model/limits.ts";
 import { inSteps, ITEMS_AT_ONCE } from "../state/in-steps.ts";
 import type { Input } from "../step/input.ts";
 import { type Subscription, type MasterState, confirmedStream } from "../state/state.ts";

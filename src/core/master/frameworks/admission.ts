@@ -1,15 +1,15 @@
 /** Who may subscribe, as whom: everything a SUBSCRIBE is checked against (1.4, 10.1; Mesos 4.2). */
-import { NO_EPOCH } from "../../../base/epoch.ts";
-import { frameworkId as makeFrameworkId, issuedWithin, newNameError, parseIssuedId } from "../../../model/ids.ts";
-import { limits } from "../../../model/limits.ts";
-import { rolesOf } from "../../../model/framework-info.ts";
-import { type FrameworkConstraints, readOfferConstraints } from "../../../model/offer-constraints.ts";
+import { NO_EPOCH } from "../../../util/base/epoch.ts";
+import { frameworkId as makeFrameworkId, issuedWithin, newNameError, parseIssuedId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { rolesOf } from "../../model/framework-info.ts";
+import { type FrameworkConstraints, readOfferConstraints } from "../../model/offer-constraints.ts";
 import type { FrameworkRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { FrameworkInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Input } from "../step/input.ts";
 import { mayWriteFramework, whyNoRoom } from "../state/newcomers.ts";
 import { asFramework, denial, rootDenial } from "../../authorization/policy.ts";
-import { sameContent } from "../../../base/same-content.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { type MasterState, wallClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 import { frameworkError, newRolesError, offerFiltersError, subscribeCallError, suppressedRolesError } from "../../validation/framework.ts";

@@ -1,5 +1,5 @@
 /** How long a framework without a stream lives, and how it ends (5.2, 10.5, 11.1). */
-import { DETACHED_LABEL } from "../../../model/labels.ts";
+import { DETACHED_LABEL } from "../../model/labels.ts";
 import type { FrameworkRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as delivery from "../tasks/delivery.ts";

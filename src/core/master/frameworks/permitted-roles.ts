@@ -1,5 +1,5 @@
 /** The right to act in a role is checked at SUBSCRIBE, and again when a framework uses an offer or the ACLs change (1.7). */
-import { rolesOf } from "../../../model/framework-info.ts";
+import { rolesOf } from "../../model/framework-info.ts";
 import type { Call_Accept } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { denial } from "../../authorization/policy.ts";
 import { inSteps } from "../state/in-steps.ts";

@@ -2,7 +2,7 @@
 import { Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import * as allocation from "../offers/allocation.ts";
 import { say } from "../outbound/to-framework.ts";
-import { capabilitiesOf } from "../../../model/framework-info.ts";
+import { capabilitiesOf } from "../../model/framework-info.ts";
 import * as lifetime from "./lifetime.ts";
 import { inSteps } from "../state/in-steps.ts";
 import type { Input, SubscriptionId } from "../step/input.ts";

@@ -1,7 +1,7 @@
 /** REVIVE and SUPPRESS. Which roles are suppressed is durable, so that a view of the cluster shows it after a failover. */
 import * as allocation from "../offers/allocation.ts";
-import { rolesOf } from "../../../model/framework-info.ts";
-import { sameContent } from "../../../base/same-content.ts";
+import { rolesOf } from "../../model/framework-info.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import type { Subscription, MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 

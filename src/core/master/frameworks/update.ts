@@ -1,15 +1,15 @@
 /** UPDATE_FRAMEWORK: new info for a subscribed framework, all of it or nothing; 200 when it is durable. */
-import { limits } from "../../../model/limits.ts";
+import { limits } from "../../model/limits.ts";
 import type { Change } from "../../registry/change.ts";
 import type { Call_UpdateFramework } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { capabilitiesOf, rolesOf } from "../../../model/framework-info.ts";
-import { readOfferConstraints } from "../../../model/offer-constraints.ts";
+import { capabilitiesOf, rolesOf } from "../../model/framework-info.ts";
+import { readOfferConstraints } from "../../model/offer-constraints.ts";
 import * as allocation from "../offers/allocation.ts";
 import * as mesosEvents from "../outbound/mesos-events.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
 import { denial } from "../../authorization/policy.ts";
-import { sameContent } from "../../../base/same-content.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import type { Subscription, MasterState } from "../state/state.ts";
 import type { Answer } from "../step/output.ts";
 import type { Tx } from "../step/tx.ts";

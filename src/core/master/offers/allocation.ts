@@ -4,15 +4,15 @@
  * while an agent was away is right again when it confirms.
  */
 import { resourcesOf } from "../../registry/tables/tasks.ts";
-import { assert } from "../../../base/assert.ts";
-import { UNRESERVED } from "../../../model/resources/resource-entries.ts";
-import type { Resources } from "../../../model/resources/resources.ts";
+import { assert } from "../../../util/base/assert.ts";
+import { UNRESERVED } from "../../model/resources/resource-entries.ts";
+import type { Resources } from "../../model/resources/resources.ts";
 import type { FrameworkRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { totalOf } from "../../registry/agent-total.ts";
 import { request } from "./allocation-request.ts";
-import { rolesOf } from "../../../model/framework-info.ts";
-import { factsOf } from "../../../model/offer-constraints.ts";
-import { readOfferFilters } from "../../../model/offer-filters.ts";
+import { rolesOf } from "../../model/framework-info.ts";
+import { factsOf } from "../../model/offer-constraints.ts";
+import { readOfferFilters } from "../../model/offer-filters.ts";
 import * as offers from "./offers.ts";
 import { type MasterState, type Subscription, confirmedStream } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";

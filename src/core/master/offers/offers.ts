@@ -1,7 +1,7 @@
 /** Outstanding offers: in this leader's memory only (10.2), each an amount the allocator has set aside. */
-import { limits } from "../../../model/limits.ts";
-import { offerId } from "../../../model/ids.ts";
-import { topLevelOf } from "../../../model/roles.ts";
+import { limits } from "../../model/limits.ts";
+import { offerId } from "../../model/ids.ts";
+import { topLevelOf } from "../../model/roles.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Offer as OfferMessage, OfferID } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";

@@ -1,7 +1,7 @@
 /** Commands that change the revocations and the list of issued credentials in the row `meta` (1.8). */
-import { printable } from "../../../base/printable.ts";
-import { type Caller, readGrant } from "../../../model/caller.ts";
-import { NONE_ISSUED, withIssued } from "../../../model/issued-credentials.ts";
+import { printable } from "../../../util/base/printable.ts";
+import { type Caller, readGrant } from "../../model/caller.ts";
+import { NONE_ISSUED, withIssued } from "../../model/issued-credentials.ts";
 import {
   afterAllTokensRevoked,
   CERTIFICATE_RETENTION_MS,
@@ -9,7 +9,7 @@ import {
   NO_REVOCATIONS,
   unexpired,
   withRevocation,
-} from "../../../model/revocations.ts";
+} from "../../model/revocations.ts";
 import type { RecordIssued, Revocation, Revoke } from "../../../wire/gen/mesarch/v1/credentials.ts";
 import type { Authorities, MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { denial, type Policy } from "../../authorization/policy.ts";

@@ -1,6 +1,6 @@
 /** Operators' orders, and their questions to the leader. */
-import { cleanText } from "../../../base/clean-text.ts";
-import { sameContent } from "../../../base/same-content.ts";
+import { cleanText } from "../../../util/base/clean-text.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import * as agents from "../agents/sessions.ts";
 import { denial } from "../../authorization/policy.ts";
 import { viewFilterFor } from "../../views/view-filter.ts";

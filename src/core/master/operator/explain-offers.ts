@@ -1,5 +1,5 @@
 /** Explains which agents are offered to a framework, and why the others are not. Only the leader's allocator has this information. */
-import { rolesOf } from "../../../model/framework-info.ts";
+import { rolesOf } from "../../model/framework-info.ts";
 import type { ExplainOffers, OfferExplanation } from "../../../wire/gen/mesarch/v1/operator.ts";
 import { findKey } from "../../registry/lookup.ts";
 import type { OperatorAnswer } from "../../views/queries.ts";

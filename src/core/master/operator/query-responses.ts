@@ -1,5 +1,5 @@
 /** Streams long responses to operators. Each part is produced on demand, in its own step (13.9). */
-import { contentSize } from "../../../base/content-size.ts";
+import { contentSize } from "../../../util/base/content-size.ts";
 import { runQuery, type Row } from "../../views/mesos/queries.ts";
 import { visible } from "../../views/mesos/visible.ts";
 import { viewFilterFor } from "../../views/view-filter.ts";

@@ -1,6 +1,6 @@
 /** ACCEPT (Mesos 6): offers are used up, operations run in their order on what is left, the rest is declined. */
-import { MAX_ID_BYTES } from "../../../model/ids.ts";
-import { Resources } from "../../../model/resources/resources.ts";
+import { MAX_ID_BYTES } from "../../model/ids.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import { Offer_Operation_Type as OperationType, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Offer_Operation, OfferID } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call_Accept } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";

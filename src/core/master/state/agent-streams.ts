@@ -1,6 +1,6 @@
 /** Agents' streams to this leader: who is connected, as whom, and when each agent was last heard. */
-import type { Caller } from "../../../model/caller.ts";
-import type { RecentFrameworks } from "../../../model/recent-frameworks.ts";
+import type { Caller } from "../../model/caller.ts";
+import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
 import type { Greeting, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { SessionId } from "../step/input.ts";
 

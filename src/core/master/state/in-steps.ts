@@ -4,8 +4,8 @@
  *
  * What is left stays in the machine; the input that goes on with it only names it.
  */
-import { assert } from "../../../base/assert.ts";
-import { limits } from "../../../model/limits.ts";
+import { assert } from "../../../util/base/assert.ts";
+import { limits } from "../../model/limits.ts";
 import type { Input } from "../step/input.ts";
 import type { MasterState } from "./state.ts";
 import type { Tx } from "../step/tx.ts";

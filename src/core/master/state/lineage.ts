@@ -2,8 +2,8 @@
  * Which batches this registry has seen (9.6). Whoever acts on what a leader says keeps the mark of its newest batch; a
  * registry that lacks the batch of such a mark was set back, and nothing may be concluded from what it holds.
  */
-import { assert } from "../../../base/assert.ts";
-import { epochText } from "../../../base/epoch.ts";
+import { assert } from "../../../util/base/assert.ts";
+import { epochText } from "../../../util/base/epoch.ts";
 import type { BatchMark, Lineage, MetaRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Change } from "../../registry/change.ts";
 import type { Tables } from "../../registry/tables.ts";

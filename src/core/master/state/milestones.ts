@@ -1,5 +1,5 @@
 /** Milestones of a takeover, each reported once: the first new task runs, and all agents are confirmed. */
-import { isTerminal } from "../../../model/task-state.ts";
+import { isTerminal } from "../../model/task-state.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 

@@ -2,11 +2,11 @@
  * What a leader knows beyond the tables: streams, offers, who is confirmed, deadlines. All of it dies with the
  * leadership; the next leader rebuilds it from the registry and from what its peers say again (4.4).
  */
-import type { FairQueue } from "../../../base/fair-queue.ts";
-import { type Epoch, epochText } from "../../../base/epoch.ts";
-import type { Random } from "../../../base/random.ts";
-import { masterInfo } from "../../../model/master-info.ts";
-import type { Resources } from "../../../model/resources/resources.ts";
+import type { FairQueue } from "../../../util/base/fair-queue.ts";
+import { type Epoch, epochText } from "../../../util/base/epoch.ts";
+import type { Random } from "../../../util/base/random.ts";
+import { masterInfo } from "../../model/master-info.ts";
+import type { Resources } from "../../model/resources/resources.ts";
 import type { BatchMark } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { MasterInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Allocator } from "../../allocator/allocator.ts";

@@ -1,5 +1,5 @@
 /** Counters for the metrics of this leadership. Like events, changes of tasks and agents are derived from the rows that a step wrote. */
-import { isTerminal } from "../../../model/task-state.ts";
+import { isTerminal } from "../../model/task-state.ts";
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState, type TaskStatus, TaskStatus_Reason as Reason, TaskStatus_Source as Source } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { Call_Type as CallType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";

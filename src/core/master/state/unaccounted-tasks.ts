@@ -1,5 +1,5 @@
 /** What agents run that the registry does not account for (9.3): counted as used, otherwise left alone. */
-import type { Resources } from "../../../model/resources/resources.ts";
+import type { Resources } from "../../model/resources/resources.ts";
 
 export interface UnaccountedTask {
   readonly resources: Resources;

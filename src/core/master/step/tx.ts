@@ -2,8 +2,8 @@
  * One step's only way to change durable state or to say something. Changes are applied to the tables at once, so that
  * the rest of the step sees them, and collected with their before-images; words are collected in order.
  */
-import { assert } from "../../../base/assert.ts";
-import { limits } from "../../../model/limits.ts";
+import { assert } from "../../../util/base/assert.ts";
+import { limits } from "../../model/limits.ts";
 import type { Atom } from "../../pipeline.ts";
 import { type Change, rowKey } from "../../registry/change.ts";
 import type { Tables } from "../../registry/tables.ts";

@@ -2,11 +2,11 @@
  * Orders to agents. The rows are the orders (a STAGING row, a kill mark, a removed framework); this only says them
  * aloud, as often as needed, to agents that are confirmed (5.4). Repeating an order is harmless.
  */
-import { millisecondsOf } from "../../../model/duration.ts";
-import { limits } from "../../../model/limits.ts";
+import { millisecondsOf } from "../../model/duration.ts";
+import { limits } from "../../model/limits.ts";
 import { type FrameworkInfo, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { taskGraceOf } from "../../../model/kill-grace.ts";
+import { taskGraceOf } from "../../model/kill-grace.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { EXECUTOR_ENDED, end } from "./ended-by-master.ts";
 import { inSteps } from "../state/in-steps.ts";

@@ -2,7 +2,7 @@
  * Tasks ended by the master's word (4.5): the row says so first, then the framework is told, and the row stays until
  * that was written to a subscribed stream.
  */
-import { isTerminal } from "../../../model/task-state.ts";
+import { isTerminal } from "../../model/task-state.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState, type TaskStatus_Reason, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { isExecutor, type Tables, taskIdOf } from "../../registry/tables.ts";

@@ -1,5 +1,5 @@
 /** Finished tasks: a ring of rows per framework, so that the registry does not grow with what is over. */
-import { limits } from "../../../model/limits.ts";
+import { limits } from "../../model/limits.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Change } from "../../registry/change.ts";
 import { isExecutor } from "../../registry/tables.ts";

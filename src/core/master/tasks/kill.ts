@@ -1,10 +1,10 @@
 /** Kill orders (6.4): the mark in the task's row is the order, and is written before anybody hears of it. */
-import { isTerminal } from "../../../model/task-state.ts";
+import { isTerminal } from "../../model/task-state.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { ExecutorInfo_Type as ExecutorType, TaskState } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call_Kill, Call_Shutdown } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import * as delivery from "./delivery.ts";
-import { killGraceOf } from "../../../model/kill-grace.ts";
+import { killGraceOf } from "../../model/kill-grace.ts";
 import * as reconcile from "./reconcile.ts";
 import { isToBeKilled } from "../../registry/task-view.ts";
 import { type Subscription, type MasterState, clusterClock } from "../state/state.ts";

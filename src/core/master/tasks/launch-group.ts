@@ -1,5 +1,5 @@
 /** LAUNCH_GROUP (Mesos 7.2, 6.8): tasks that start together or not at all, under one executor. */
-import { sameContent } from "../../../base/same-content.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import {
   ExecutorInfo_Type as ExecutorType,
   type Offer_Operation_LaunchGroup as LaunchGroup,

@@ -2,10 +2,10 @@
  * Launching one task (6.1, 10.3): a row per task, written before anybody hears of it. A task id that is known already
  * is answered, never launched again, so that an ACCEPT repeated after an unknown outcome does no harm.
  */
-import { newNameError } from "../../../model/ids.ts";
-import { limits } from "../../../model/limits.ts";
-import { hasTooManyValues } from "../../../model/resources/mesos-resources.ts";
-import { Resources } from "../../../model/resources/resources.ts";
+import { newNameError } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { hasTooManyValues } from "../../model/resources/mesos-resources.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { RunGrant, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import {
   type ExecutorInfo,
@@ -16,7 +16,7 @@ import {
   type TaskStatus_Reason,
   TaskStatus_Reason as Reason,
 } from "../../../wire/gen/mesos/v1/mesos.ts";
-import type { Checked } from "../../../model/checked.ts";
+import type { Checked } from "../../model/checked.ts";
 import type { Change } from "../../registry/change.ts";
 import { type Placement, place } from "../executors/placement.ts";
 import * as delivery from "./delivery.ts";
@@ -25,7 +25,7 @@ import * as history from "./history.ts";
 import type { LaunchTrace } from "../step/input.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as reconcile from "./reconcile.ts";
-import { sameContent } from "../../../base/same-content.ts";
+import { sameContent } from "../../../util/base/same-content.ts";
 import { EXECUTORS_FORMAT } from "../../registry/formats.ts";
 import { isSettled, toldState } from "../../registry/task-view.ts";
 import { type Subscription, type MasterState, clusterClock } from "../state/state.ts";

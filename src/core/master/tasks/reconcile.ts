@@ -5,7 +5,7 @@
 import { TaskState, TaskStatus_Reason as Reason, type TaskStatus } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call_Reconcile } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { isTerminal } from "../../../model/task-state.ts";
+import { isTerminal } from "../../model/task-state.ts";
 import { isExecutor, type Tables, taskIdOf } from "../../registry/tables.ts";
 import { isAnyAwaited, isAwaited } from "./unheard-after-restore.ts";
 import { sayStatus, sendUpdate } from "../outbound/to-framework.ts";

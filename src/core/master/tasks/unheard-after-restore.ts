@@ -2,7 +2,7 @@
  * After a restore agents may hold tasks that the registry does not know yet (5.4, 13.2). Until they were heard nothing
  * is said about such a task, or its framework would replace what is adopted a moment later.
  */
-import { parseIssuedId } from "../../../model/ids.ts";
+import { parseIssuedId } from "../../model/ids.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Call } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Subscription, MasterState } from "../state/state.ts";

@@ -1,6 +1,6 @@
 /** Status updates on their way from agents to frameworks, and acknowledgements on their way back (section 7). */
-import { limits } from "../../../model/limits.ts";
-import { isTerminal, mayFollow, stateName } from "../../../model/task-state.ts";
+import { limits } from "../../model/limits.ts";
+import { isTerminal, mayFollow, stateName } from "../../model/task-state.ts";
 import type { TaskUpdate } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import {

@@ -3,9 +3,9 @@
  * heard of for weeks, detached frameworks whose tasks have ended, what ended of removed ones, these with their history, old
  * tombstones. Once a minute all rows are looked through, some in each step, and what is found is worked off.
  */
-import { compareEpochs } from "../../../base/epoch.ts";
-import { limits } from "../../../model/limits.ts";
-import { parseIssuedId } from "../../../model/ids.ts";
+import { compareEpochs } from "../../../util/base/epoch.ts";
+import { limits } from "../../model/limits.ts";
+import { parseIssuedId } from "../../model/ids.ts";
 import type { AgentRecord, FrameworkRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { AgentInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import * as lifetime from "../frameworks/lifetime.ts";

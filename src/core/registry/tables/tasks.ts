@@ -1,6 +1,6 @@
-import { assert } from "../../../base/assert.ts";
-import { Resources } from "../../../model/resources/resources.ts";
-import { taskResources } from "../../../model/resources/task-resources.ts";
+import { assert } from "../../../util/base/assert.ts";
+import { Resources } from "../../model/resources/resources.ts";
+import { taskResources } from "../../model/resources/task-resources.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { isExecutor } from "../indexes.ts";
 import { Launches } from "../launches.ts";

@@ -1,10 +1,10 @@
 /** Parses the parameters of a DockerInfo, which are options of `docker run`. An option that is not listed here is rejected. */
-import { printable } from "../../../base/printable.ts";
-import { accept, type Checked, refuse } from "../../../model/checked.ts";
-import { dockerParameterName } from "../../../model/docker-parameter-name.ts";
-import { splitAssignment } from "../../../model/docker-values.ts";
-import { parseStopTimeout } from "../../../model/kill-grace.ts";
-import { parseSignal } from "../../../model/signals.ts";
+import { printable } from "../../../util/base/printable.ts";
+import { accept, type Checked, refuse } from "../../model/checked.ts";
+import { dockerParameterName } from "../../model/docker-parameter-name.ts";
+import { splitAssignment } from "../../model/docker-values.ts";
+import { parseStopTimeout } from "../../model/kill-grace.ts";
+import { parseSignal } from "../../model/signals.ts";
 import type { Parameter } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { DEFAULTS } from "./defaults.ts";
 import { ISOLATION } from "./isolation.ts";

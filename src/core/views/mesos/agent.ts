@@ -1,8 +1,8 @@
 /** An agent as the Mesos master API reports it. */
-import { agentCapabilities, agentPid } from "../../../model/agent-info.ts";
-import { hostOf } from "../../../model/host-port.ts";
-import { MESOS_VERSION } from "../../../model/master-info.ts";
-import { Resources } from "../../../model/resources/resources.ts";
+import { agentCapabilities, agentPid } from "../../model/agent-info.ts";
+import { hostOf } from "../../model/host-port.ts";
+import { MESOS_VERSION } from "../../model/master-info.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Response_GetAgents_Agent as Agent } from "../../../wire/gen/mesos/v1/master/master.ts";
 import { totalOf } from "../../registry/agent-total.ts";

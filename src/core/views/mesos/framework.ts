@@ -1,5 +1,5 @@
 /** A framework as the Mesos master API reports it. */
-import { compareEpochs } from "../../../base/epoch.ts";
+import { compareEpochs } from "../../../util/base/epoch.ts";
 import type { FrameworkRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Response_GetFrameworks_Framework as Framework } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { Offer } from "../../../wire/gen/mesos/v1/mesos.ts";

@@ -1,7 +1,7 @@
 /** Builds the Mesos message for an offer, for its framework and for operators. */
-import { AGENT_HTTP_PORT } from "../../../model/agent-info.ts";
-import { hostOf } from "../../../model/host-port.ts";
-import type { MesosForm } from "../../../model/resources/resources.ts";
+import { AGENT_HTTP_PORT } from "../../model/agent-info.ts";
+import { hostOf } from "../../model/host-port.ts";
+import type { MesosForm } from "../../model/resources/resources.ts";
 import type { ExecutorID, Offer } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { executorIdOf, type Tables } from "../../registry/tables.ts";
 import type { LiveOffer } from "../live-facts.ts";

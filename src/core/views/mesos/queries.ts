@@ -2,10 +2,10 @@
  * Queries about the whole cluster, evaluated row by row. The caller reads a few rows at a time. Each row is correct when it is read, and
  * an object that exists throughout appears exactly once (13.9). Rows come in the order in which Mesos lists them.
  */
-import { limits } from "../../../model/limits.ts";
-import { ancestorsOf } from "../../../model/roles.ts";
-import { UNRESERVED } from "../../../model/resources/resource-entries.ts";
-import { Resources } from "../../../model/resources/resources.ts";
+import { limits } from "../../model/limits.ts";
+import { ancestorsOf } from "../../model/roles.ts";
+import { UNRESERVED } from "../../model/resources/resource-entries.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type {
   Response_GetAgents_Agent as Agent,
@@ -13,8 +13,8 @@ import type {
   Response_GetFrameworks_Framework as Framework,
 } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { Offer, Resource, Role, Task, TaskState, WeightInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
-import { rolesOf } from "../../../model/framework-info.ts";
-import { isTerminal } from "../../../model/task-state.ts";
+import { rolesOf } from "../../model/framework-info.ts";
+import { isTerminal } from "../../model/task-state.ts";
 import { totalOf } from "../../registry/agent-total.ts";
 import { count } from "../../registry/count.ts";
 import { type FrameworkSnapshot, TablesSnapshot } from "../../registry/tables-snapshot.ts";

@@ -1,6 +1,6 @@
 /** Resources as the Mesos operator API reports them: with their allocation role, and with reservations in both formats. */
-import { UNRESERVED } from "../../../model/resources/resource-entries.ts";
-import { Resources } from "../../../model/resources/resources.ts";
+import { UNRESERVED } from "../../model/resources/resource-entries.ts";
+import { Resources } from "../../model/resources/resources.ts";
 import type { Resource } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 export function reported(resources: Resources): Resource[] {

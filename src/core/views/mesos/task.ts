@@ -1,5 +1,5 @@
 /** A task as the Mesos master API reports it: its definition, its agent, and the states that it went through. */
-import { taskResources } from "../../../model/resources/task-resources.ts";
+import { taskResources } from "../../model/resources/task-resources.ts";
 import type { HistoryRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Response_GetExecutors_Executor as Executor } from "../../../wire/gen/mesos/v1/master/master.ts";
 import { type Resource, type Task, TaskState, type TaskStatus, TaskStatus_Source as Source } from "../../../wire/gen/mesos/v1/mesos.ts";

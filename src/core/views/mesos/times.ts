@@ -1,5 +1,5 @@
 /** Converts times to the wall clock of Mesos messages, which counts from the Unix epoch. */
-import { fromMilliseconds } from "../../../model/duration.ts";
+import { fromMilliseconds } from "../../model/duration.ts";
 import type { TimeInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { LiveFacts } from "../live-facts.ts";
 

@@ -1,5 +1,5 @@
 import test from "ava";
-import { stateName } from "../../../../src/model/task-state.ts";
+import { stateName } from "../../../../src/core/model/task-state.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Agent, Cluster, type Framework } from "../kit/cluster.ts";
 

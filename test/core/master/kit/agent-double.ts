@@ -1,8 +1,8 @@
 /** An agent as the master sees it: it reports truthfully, runs nothing, and says what the test tells it to. */
-import { ANONYMOUS, type Caller } from "../../../../src/model/caller.ts";
-import { Digest } from "../../../../src/model/digest.ts";
-import { Resources } from "../../../../src/model/resources/resources.ts";
-import { isTerminal } from "../../../../src/model/task-state.ts";
+import { ANONYMOUS, type Caller } from "../../../../src/core/model/caller.ts";
+import { Digest } from "../../../../src/core/model/digest.ts";
+import { Resources } from "../../../../src/core/model/resources/resources.ts";
+import { isTerminal } from "../../../../src/core/model/task-state.ts";
 import type { HeldTask, Launch, MasterMessage, Report } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import type { EpochId, Incarnation } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import type { AgentInfo, TaskStatus } from "../../../../src/wire/gen/mesos/v1/mesos.ts";

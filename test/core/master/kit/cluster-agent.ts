@@ -1,7 +1,7 @@
 /** An agent process of a scenario. */
 import assert from "node:assert/strict";
-import { Digest } from "../../../../src/model/digest.ts";
-import { Resources } from "../../../../src/model/resources/resources.ts";
+import { Digest } from "../../../../src/core/model/digest.ts";
+import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { HeldTask, type MasterMessage, Report, TaskUpdate } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import { AgentInfo, TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Cluster } from "./cluster.ts";

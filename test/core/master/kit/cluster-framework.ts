@@ -1,6 +1,6 @@
 /** A framework of a scenario. */
 import assert from "node:assert/strict";
-import { DETACHED_LABEL } from "../../../../src/model/labels.ts";
+import { DETACHED_LABEL } from "../../../../src/core/model/labels.ts";
 import { Offer_Operation, Offer_Operation_Type, FrameworkInfo_Capability_Type as Capability, TaskInfo, TaskState, type TaskStatus } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, Event_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { type Agent, parsed } from "./cluster-agent.ts";

@@ -1,12 +1,12 @@
 /** A leading master over tables in memory, with scripted agents and frameworks, for scenarios about agents. */
 import assert from "node:assert/strict";
-import { seededRandom } from "../../../../src/base/random.ts";
+import { seededRandom } from "../../../../src/util/base/random.ts";
 import type { Input } from "../../../../src/core/master/step/input.ts";
 import { MasterMachine } from "../../../../src/core/master/machine.ts";
 import type { Output } from "../../../../src/core/master/step/output.ts";
 import { type MasterSettings, defaultMasterSettings } from "../../../../src/core/master/step/settings.ts";
 import { Tables, taskIdOf } from "../../../../src/core/registry/tables.ts";
-import { sizeOfChange } from "../../../../src/wire/registry-codec.ts";
+import { sizeOfChange } from "../../../../src/master/registry-codec.ts";
 import type { AgentRecord, TaskRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import type { FrameworkInfo_Capability_Type as Capability } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Agent, type Body, type BodyOf, RESOURCES } from "./cluster-agent.ts";

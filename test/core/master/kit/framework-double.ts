@@ -1,5 +1,5 @@
 /** A scheduler as the master sees it: calls go in, events are kept. */
-import type { Caller } from "../../../../src/model/caller.ts";
+import type { Caller } from "../../../../src/core/model/caller.ts";
 import type { FrameworkInfo, Offer, Offer_Operation, TaskInfo, TaskStatus } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Offer_Operation_Type, TaskState, Value_Type } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { type Call, Call_Type, type Event, Event_Type, type OfferConstraints } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";

@@ -2,8 +2,8 @@
  * A leading master with frameworks and agents around it, all in one process and one step at a time. Every step's words
  * are delivered at once, as if its writes were durable; after every step the invariants are checked.
  */
-import type { Caller } from "../../../../src/model/caller.ts";
-import { type Random, seededRandom } from "../../../../src/base/random.ts";
+import type { Caller } from "../../../../src/core/model/caller.ts";
+import { type Random, seededRandom } from "../../../../src/util/base/random.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";
 import type { Input } from "../../../../src/core/master/step/input.ts";
 import { MasterMachine } from "../../../../src/core/master/machine.ts";
@@ -11,7 +11,7 @@ import type { Output } from "../../../../src/core/master/step/output.ts";
 import { type MasterSettings, defaultMasterSettings } from "../../../../src/core/master/step/settings.ts";
 import type { MasterState } from "../../../../src/core/master/state/state.ts";
 import type { Step } from "../../../../src/core/master/step/tx.ts";
-import { sizeOfChange } from "../../../../src/wire/registry-codec.ts";
+import { sizeOfChange } from "../../../../src/master/registry-codec.ts";
 import type { OperatorRequest } from "../../../../src/wire/gen/mesarch/v1/operator.ts";
 import type { FrameworkInfo } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentDouble, type AgentOptions } from "./agent-double.ts";

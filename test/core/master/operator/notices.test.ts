@@ -1,10 +1,10 @@
 import test from "ava";
-import { seededRandom } from "../../../../src/base/random.ts";
+import { seededRandom } from "../../../../src/util/base/random.ts";
 import { MasterMachine } from "../../../../src/core/master/machine.ts";
 import { defaultMasterSettings } from "../../../../src/core/master/step/settings.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";
 import { Call, Call_Type } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { sizeOfChange } from "../../../../src/wire/registry-codec.ts";
+import { sizeOfChange } from "../../../../src/master/registry-codec.ts";
 
 test("5.1 while no operator listens no views are made; once one does, they are", (t) => {
   const tables = new Tables();

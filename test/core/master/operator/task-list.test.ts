@@ -1,6 +1,6 @@
 import { UNFILTERED } from "../../../../src/core/views/view-filter.ts";
 import test from "ava";
-import { seededRandom } from "../../../../src/base/random.ts";
+import { seededRandom } from "../../../../src/util/base/random.ts";
 import { agentView } from "../../../../src/core/views/records.ts";
 import { tasksPage } from "../../../../src/core/views/task-list.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";

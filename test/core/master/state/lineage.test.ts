@@ -1,5 +1,5 @@
 import test from "ava";
-import { seededRandom } from "../../../../src/base/random.ts";
+import { seededRandom } from "../../../../src/util/base/random.ts";
 import { lacks, newestMark, opening, whySetBack } from "../../../../src/core/master/state/lineage.ts";
 import type { MasterState } from "../../../../src/core/master/state/state.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";

@@ -4,7 +4,7 @@ import { Tx } from "../../../../src/core/master/step/tx.ts";
 import { Pipeline } from "../../../../src/core/pipeline.ts";
 import { type Change, rowKey } from "../../../../src/core/registry/change.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";
-import { limits } from "../../../../src/model/limits.ts";
+import { limits } from "../../../../src/core/model/limits.ts";
 import { TaskRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import { runs } from "../../../support/property-runs.ts";
 

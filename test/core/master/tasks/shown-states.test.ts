@@ -1,10 +1,10 @@
 /** 7.1: an end that its framework has not acknowledged its way to is so for operators, wherever they look. */
-import { ANONYMOUS } from "../../../../src/model/caller.ts";
+import { ANONYMOUS } from "../../../../src/core/model/caller.ts";
 import test from "ava";
 import { finishedTasks } from "../../../../src/core/registry/lookup.ts";
 import { statusView, taskView } from "../../../../src/core/views/records.ts";
 import { read, snapshotEvents, type OperatorCall } from "../../../../src/core/views/queries.ts";
-import { stateName } from "../../../../src/model/task-state.ts";
+import { stateName } from "../../../../src/core/model/task-state.ts";
 import type { OperatorEvent, TaskView } from "../../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Cluster } from "../kit/cluster.ts";

@@ -1,6 +1,6 @@
 import test from "ava";
 import { TaskUpdate } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
-import { sizeOfChange } from "../../../../src/wire/registry-codec.ts";
+import { sizeOfChange } from "../../../../src/master/registry-codec.ts";
 import { TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Agent, Cluster } from "../kit/cluster.ts";
 

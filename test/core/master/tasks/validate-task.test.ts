@@ -1,5 +1,5 @@
 import test from "ava";
-import { Resources } from "../../../../src/model/resources/resources.ts";
+import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { taskError } from "../../../../src/core/validation/task.ts";
 import {
   CheckInfo_Type,

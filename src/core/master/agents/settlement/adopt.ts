@@ -2,12 +2,12 @@
  * Takes over a task that the registry does not know, because it is younger than the task (9.3, 13.2) or forgot it with its
  * agent (4.2).
  */
-import { idError, isLaunchId } from "../../../../model/ids.ts";
-import { limits } from "../../../../model/limits.ts";
-import { hasTooManyValues } from "../../../../model/resources/mesos-resources.ts";
-import { Resources } from "../../../../model/resources/resources.ts";
-import { roleError } from "../../../../model/roles.ts";
-import { isTerminal, mayFollow, progressOf } from "../../../../model/task-state.ts";
+import { idError, isLaunchId } from "../../../model/ids.ts";
+import { limits } from "../../../model/limits.ts";
+import { hasTooManyValues } from "../../../model/resources/mesos-resources.ts";
+import { Resources } from "../../../model/resources/resources.ts";
+import { roleError } from "../../../model/roles.ts";
+import { isTerminal, mayFollow, progressOf } from "../../../model/task-state.ts";
 import type { HeldTask } from "../../../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../../wire/gen/mesos/v1/mesos.ts";

@@ -1,5 +1,5 @@
 /** A list that no honest agent can send (8.12): nothing is concluded from it. */
-import { isTerminal } from "../../../../model/task-state.ts";
+import { isTerminal } from "../../../model/task-state.ts";
 import type { Report } from "../../../../wire/gen/mesarch/v1/agents.ts";
 import type { AgentRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../../wire/gen/mesos/v1/mesos.ts";

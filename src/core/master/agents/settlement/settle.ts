@@ -2,9 +2,9 @@
  * Settles the differences between the registry and an agent's list (9.3), each an ordinary write with its words. A list
  * may be long, so that takes several steps; only after the last of them is the agent confirmed and told anything (9.4).
  */
-import { MAX_ID_BYTES } from "../../../../model/ids.ts";
-import { Resources } from "../../../../model/resources/resources.ts";
-import { isTerminal, stateName } from "../../../../model/task-state.ts";
+import { MAX_ID_BYTES } from "../../../model/ids.ts";
+import { Resources } from "../../../model/resources/resources.ts";
+import { isTerminal, stateName } from "../../../model/task-state.ts";
 import type { HeldTask, Settle } from "../../../../wire/gen/mesarch/v1/agents.ts";
 import type { TaskRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState, TaskStatus_Reason as Reason } from "../../../../wire/gen/mesos/v1/mesos.ts";

@@ -1,0 +1,83 @@
+/**
+ * An agent's work directory:
+ *
+ *     <work dir>
+ *     ├── epoch               two slots, written in turn: highest epoch obeyed, number of starts
+ *     ├── journal             every record since it was last written anew
+ *     ├── journal.new         being written
+ *     ├── reserve             room that is given up when the disk is full
+ *     ├── lock                held by the agent that uses the directory
+ *     ├── masters             those that masters named, for the next start
+ *     ├── identity.pem        its certificate and key, if it got them by a token
+ *     ├── revocations         its copy of the revoked tokens and identities
+ *     ├── executor-key        makes the tokens of executors, if they have some
+ *     ├── http-port           where it served HTTP, if it may choose
+ *     ├── owners/<run id>     whose the sandbox of a forgotten task is, where anybody is asked who it is
+ *     ├── quotas/<run id>     the project by whose quota its sandbox is held to its disk
+ *     ├── disks/<run id>      the file system of its sandbox, if that has one of its own
+ *     ├── fetched             files that were fetched for tasks, kept for others until the agent ends
+ *     ├── runs/<run id>       marks of the task's monitor; the adapter that runs things knows more
+ *     ├── launched/<run id>   the same, of containers that operators launched
+ *     ├── images              a containerd of its own, if the host has none
+ *     ├── networks/<run id>   the network namespace of a run that has one, and what it joined
+ *     ├── ipc/<run id>        the IPC namespace and /dev/shm that the tasks of a group share
+ *     ├── volumes/<name>      named volumes of Docker containers, until an operator removes them
+ *     └── sandboxes/<run id>
+ *         ├── stdout, stderr  the task's output, and older parts of it: see agent/util/log-parts.ts
+ *         ├── .agent-authorities.pem  of an executor: by which it knows this agent
+ *         └── …               what the task itself writes
+ */
+import { join } from "node:path";
+
+export interface WorkPaths {
+  readonly root: string;
+  readonly epoch: string;
+  readonly journal: string;
+  readonly newJournal: string;
+  readonly reserve: string;
+  readonly masters: string;
+  readonly httpPort: string;
+  readonly identity: string;
+  readonly revocations: string;
+  readonly executorKey: string;
+  readonly owners: string;
+  readonly quotas: string;
+  readonly disks: string;
+  readonly fetched: string;
+  readonly runs: string;
+  readonly launched: string;
+  readonly networks: string;
+  readonly ipc: string;
+  readonly images: string;
+  readonly volumes: string;
+  readonly sandboxes: string;
+  sandbox(runId: string): string;
+}
+
+export function workPaths(root: string): WorkPaths {
+  const sandboxes = join(root, "sandboxes");
+  return {
+    root,
+    epoch: join(root, "epoch"),
+    journal: join(root, "journal"),
+    newJournal: join(root, "journal.new"),
+    reserve: join(root, "reserve"),
+    masters: join(root, "masters"),
+    httpPort: join(root, "http-port"),
+    identity: join(root, "identity.pem"),
+    revocations: join(root, "revocations"),
+    executorKey: join(root, "executor-key"),
+    owners: join(root, "owners"),
+    quotas: join(root, "quotas"),
+    disks: join(root, "disks"),
+    fetched: join(root, "fetched"),
+    runs: join(root, "runs"),
+    launched: join(root, "launched"),
+    networks: join(root, "networks"),
+    ipc: join(root, "ipc"),
+    images: join(root, "images"),
+    volumes: join(root, "volumes"),
+    sandboxes,
+    sandbox: (runId) => join(sandboxes, runId),
+  };
+}

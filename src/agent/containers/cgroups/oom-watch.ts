@@ -1,0 +1,60 @@
+/**
+ * Notices that the kernel's OOM killer has struck. Node cannot wait for the events of cgroup v1, so this polls the one counter that
+ * covers the whole host, and checks the runs only when it has changed.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Clock } from "../../../util/async/clock.ts";
+import { numbersIn } from "./control-groups.ts";
+
+const POLL_MS = 250;
+/** The runs are checked after this many polls in any case, because some sandboxed kernels lack the counter. */
+const POLLS_PER_CHECK = 40;
+/** A check reads a few files synchronously. */
+const RUNS_PER_TURN = 25;
+
+export interface OomWatchOptions {
+  readonly clock: Clock;
+  runs(): Iterable<string>;
+  /** Never rejects. */
+  check(runId: string): Promise<void>;
+}
+
+export class OomWatch implements Disposable {
+  readonly #options: OomWatchOptions;
+  #kills: number | undefined;
+  #pollsUntilCheck = 1;
+  #cancel: (() => void) | undefined;
+
+  constructor(options: OomWatchOptions) {
+    this.#options = options;
+    this.#schedule();
+  }
+
+  [Symbol.dispose](): void {
+    this.#cancel?.();
+    this.#cancel = undefined;
+  }
+
+  #schedule(): void {
+    this.#cancel = this.#options.clock.after(POLL_MS, () => {
+      void this.#poll().then(() => this.#cancel && this.#schedule());
+    });
+  }
+
+  async #poll(): Promise<void> {
+    const runs = [...this.#options.runs()];
+    if (runs.length === 0) return;
+    const isDue = --this.#pollsUntilCheck === 0;
+    if (isDue) this.#pollsUntilCheck = POLLS_PER_CHECK;
+    const kills = numbersIn("/proc/vmstat").get("oom_kill");
+    // One poll later, so that a parent that exits because of its child can still log that and return its own status.
+    if (kills !== this.#kills) this.#pollsUntilCheck = 1;
+    this.#kills = kills;
+    if (!isDue) return;
+    for (const [index, runId] of runs.entries()) {
+      if (index % RUNS_PER_TURN === 0) await nextTurn();
+      if (this.#cancel === undefined) return;
+      await this.#options.check(runId);
+    }
+  }
+}

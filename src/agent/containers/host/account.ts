@@ -1,0 +1,118 @@
+import { execFile } from "node:child_process";
+import { userInfo } from "node:os";
+import { promisify } from "node:util";
+import { MesarchError } from "../../../util/base/errors.ts";
+import type { Login, UserIds } from "../../../core/model/run-user.ts";
+import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
+
+/** A user of this host other than the agent's own. */
+export interface Account {
+  readonly name: string;
+  readonly uid: number;
+  readonly gid: number;
+  readonly home?: string | undefined;
+}
+
+/** The user database may be on an unresponsive server, and a slow lookup delays other starts. */
+const LOOKUP_MS = 10_000;
+/** LOGIN_NAME_MAX of Linux. */
+const MAX_NAME_LENGTH = 256;
+/** The exit status of getent(1) for an unknown key. */
+const NOT_FOUND = 2;
+/** The kernel's overflow gid, which owns no files. */
+const NO_GROUP = 65_534;
+
+/**
+ * Returns undefined if `user` is the agent's own user. Rejects with `invalid` for an unknown user, `refused` if the agent cannot switch
+ * to it (see HostTools), `unavailable` if the lookup fails, or a system error.
+ */
+export async function findAccount(user: string | undefined, mayChange: boolean, lookupMs = LOOKUP_MS): Promise<Account | undefined> {
+  if (user === undefined || user === ownName()) return undefined;
+  // An agent that cannot switch users only needs to know whether this user is its own.
+  const account = await lookUp(user, lookupMs).catch((error: unknown) => {
+    if (mayChange) throw error;
+  });
+  if (account?.uid === process.getuid?.()) return undefined;
+  if (mayChange) return account!;
+  if (process.getuid?.() === 0) {
+    throw new MesarchError("refused", `this agent cannot run tasks as ${user}, because it cannot change users`, {
+      remedy:
+        "Install util-linux (setpriv) on its host, or give its container the capabilities that Docker grants by default. Then restart the agent.",
+    });
+  }
+  throw new MesarchError("refused", `only an agent that runs as root can run tasks as ${user}`, {
+    remedy: `This agent can only run tasks that specify user ${ownName()} or no user.`,
+  });
+}
+
+/** Like `findAccount`, for a run. Rejects with `refused` if the run is restricted and its user has uid 0, under whatever name (6.10). */
+export async function findRunAccount(
+  { user, grant }: { readonly user?: string | undefined; readonly grant?: RunGrant | undefined },
+  mayChange: boolean,
+): Promise<Account | undefined> {
+  const account = await findAccount(user, mayChange);
+  if (grant !== undefined) refuseRoot(user ?? "", account?.uid ?? process.getuid?.());
+  return account;
+}
+
+export function refuseRoot(user: string, uid: number | undefined): void {
+  if (uid !== 0) return;
+  throw new MesarchError("refused", `user ${JSON.stringify(user)} resolves to uid 0, and this framework may not run tasks as root`, {
+    remedy: "Set command.user to one of the framework's users.",
+  });
+}
+
+/** Looks up a user with its groups. A number without an account is a uid in no group. Rejects as `findAccount` does. */
+export async function findHostUser(user: string): Promise<Account & UserIds> {
+  const account = await lookUp(user, LOOKUP_MS).catch((error: unknown) => {
+    if (!isId(user) || (error as MesarchError).code !== "invalid") throw error;
+  });
+  if (account === undefined) return { name: user, uid: Number(user), gid: NO_GROUP, groups: [NO_GROUP] };
+  const { stdout } = await promisify(execFile)("id", ["-G", "--", account.name], { timeout: LOOKUP_MS });
+  return { ...account, groups: stdout.trim().split(" ").map(Number) };
+}
+
+/** Rejects with `invalid` for a name that this host does not have. */
+export async function findGroupId(group: string): Promise<number> {
+  if (isId(group)) return Number(group);
+  const { stdout } = await promisify(execFile)("getent", ["group", "--", group], { timeout: LOOKUP_MS }).catch((cause: unknown) => {
+    throw new MesarchError("invalid", `this host has no group ${JSON.stringify(group)}`, { cause });
+  });
+  return Number(stdout.split(":")[2]);
+}
+
+function isId(text: string): boolean {
+  return /^\d{1,10}$/.test(text) && Number(text) < 2 ** 31;
+}
+
+/** Returns the agent's user name, or its uid if it has no name, as in many containers. */
+export function ownName(): string {
+  return ownLogin().name;
+}
+
+export function ownLogin(): Login {
+  try {
+    const { username, homedir } = userInfo();
+    return { name: username, home: homedir };
+  } catch {
+    return { name: String(process.getuid?.()) };
+  }
+}
+
+async function lookUp(user: string, lookupMs: number): Promise<Account> {
+  if (user.includes("\0") || user.length > MAX_NAME_LENGTH) throw new MesarchError("invalid", "the name of the user is not valid");
+  const options = { timeout: lookupMs, killSignal: "SIGKILL" } as const;
+  try {
+    const { stdout } = await promisify(execFile)("getent", ["passwd", "--", user], options);
+    const [name = "", , uid, gid, , home] = stdout.split(":");
+    return { name, uid: Number(uid), gid: Number(gid), home };
+  } catch (cause) {
+    const { code, killed } = cause as { code?: unknown; killed?: boolean };
+    const quoted = JSON.stringify(user);
+    if (code === NOT_FOUND) throw new MesarchError("invalid", `this host has no user ${quoted}`, { cause });
+    // getent could not be started.
+    if (typeof code === "string") throw cause;
+    const why = killed === true ? `no answer within ${lookupMs} ms` : `getent failed (${String(code)})`;
+    throw new MesarchError("unavailable", `user ${quoted} cannot be looked up: ${why}`, { cause });
+  }
+}

@@ -1,0 +1,21 @@
+/** The monitor's script is read once, at startup, and each run gets a copy. An upgrade of the package thus changes no running agent. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { replaceFile } from "../../../util/files/replace-file.ts";
+import { hasProcfs } from "../host/process-table.ts";
+
+const SCRIPT = readFileSync(new URL(hasProcfs ? "./monitor.sh" : "./posix-monitor.sh", import.meta.url));
+
+export function monitorScriptPath(runDirectory: string): string {
+  return join(runDirectory, "monitor.sh");
+}
+
+/** Rejects with a system error. */
+export function writeMonitorScript(runDirectory: string): Promise<void> {
+  return replaceFile(monitorScriptPath(runDirectory), SCRIPT, { mode: 0o600 });
+}
+
+/** False for a run that release aa42bfb4 or an earlier one started. */
+export function hasMonitorScript(runDirectory: string): boolean {
+  return existsSync(monitorScriptPath(runDirectory));
+}

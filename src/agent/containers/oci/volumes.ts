@@ -1,0 +1,121 @@
+/** Prepares the volumes of a container. Otherwise the runtime would create any missing paths as root. */
+import { existsSync } from "node:fs";
+import { chown, lstat } from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
+import { MesarchError } from "../../../util/base/errors.ts";
+import { fileTrouble } from "../../../util/base/file-errors.ts";
+import { makeDirectory } from "../../../util/files/make-directory.ts";
+import { replaceFile } from "../../../util/files/replace-file.ts";
+import { pathComponents } from "../../../core/model/privileges.ts";
+import type { RunContainer, RunVolume } from "../../../core/interfaces/run-container.ts";
+import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
+import { quote } from "../monitor/launch-script.ts";
+import type { ContainerUser } from "./configuration.ts";
+import { mountLine } from "./mount-line.ts";
+import { checkPathInVolume, openInSandbox, stageVolume } from "./volume-sources.ts";
+
+/** Returns the volumes, after creating their sources where required. Rejects with a system error, or `invalid`. */
+export async function prepareVolumes(container: RunContainer, sandbox: string, user: ContainerUser): Promise<RunVolume[]> {
+  const { volumes } = container;
+  await checkTargets(container, sandbox, user);
+  return Promise.all(
+    volumes.map(async (volume) => {
+      const { source, within = sandbox, isMade } = volume;
+      if (!source.startsWith("/")) return { ...volume, source: await makeWithin(within, source, user) };
+      if (isMade === true && !existsSync(source)) await makeDirectory(source, 0o755).catch((cause: unknown) => refuse(source, cause));
+      return volume;
+    }),
+  );
+}
+
+/** Like `prepareVolumes`, for a restricted run. The shell commands mount each source below `directory`, and the volumes refer to those mounts. */
+export async function stageVolumes(
+  container: RunContainer,
+  { sandbox, grant }: { readonly sandbox: string; readonly grant: RunGrant },
+  user: ContainerUser,
+  directory: string,
+): Promise<{ volumes: RunVolume[]; lines: string[] }> {
+  await checkTargets(container, sandbox, user);
+  if (container.root !== undefined) await checkPathsInVolumes(container, user, grant);
+  const volumes = container.volumes.map((volume, at) => ({ ...volume, source: join(directory, String(at)) }));
+  const lines: string[] = [];
+  for (const [at, volume] of container.volumes.entries()) lines.push(...(await stageVolume(volume, sandbox, user, grant, volumes[at]!.source)));
+  return { volumes, lines };
+}
+
+async function checkPathsInVolumes(container: RunContainer, user: ContainerUser, grant: RunGrant): Promise<void> {
+  const { sandbox, workingDirectory, images = [], secrets = [], tmpfs = [], namedVolumes = [], devices = [] } = container;
+  const volumes = container.volumes.map((volume) => ({ ...volume, target: resolve(sandbox, volume.target) }));
+  const mounts = [...images, ...secrets, ...tmpfs, ...namedVolumes, ...devices, ...volumes];
+  const paths = [workingDirectory, ...mounts.map(({ target }) => target)];
+  for (const path of paths) await checkPathInVolume(resolve(sandbox, path), volumes, user, grant);
+}
+
+/** Returns the path of a file below the sandbox, which becomes a directory of the user if it is missing. */
+async function makeWithin(sandbox: string, path: string, user: ContainerUser): Promise<string> {
+  await (await openInSandbox(sandbox, path, user)).close();
+  return join(sandbox, ...pathComponents(path));
+}
+
+async function checkTargets({ root, volumes, images = [], secrets = [] }: RunContainer, sandbox: string, user: ContainerUser): Promise<void> {
+  if (root === undefined) for (const { target } of [...images, ...secrets, ...volumes]) await checkTarget(target, sandbox, user);
+}
+
+/**
+ * Prepares image volumes. The shell commands mount the images below `directory`, and the volumes refer to those mounts. The runtime
+ * cannot mount them itself, because the layer paths of an image may be too long for it.
+ */
+export async function prepareImageVolumes(
+  images: RunContainer["images"] = [],
+  directory: string,
+): Promise<{ volumes: RunVolume[]; lines: string[] }> {
+  const volumes = images.map(({ target, isReadOnly }, at) => ({ source: join(directory, String(at)), target, isReadOnly }));
+  for (const { source } of volumes) await makeDirectory(source, 0o700);
+  return { volumes, lines: images.flatMap(({ mounts }, at) => mounts.map((mount) => mountLine(mount, volumes[at]!.source))) };
+}
+
+/**
+ * Prepares secrets that are mounted as files. The shell commands move them into a ramfs private to this run, which is never swapped out.
+ * Storing them on disk until then is acceptable, because the journal on the same disk also contains them.
+ */
+export async function prepareSecretVolumes(
+  secrets: RunContainer["secrets"] = [],
+  bundle: string,
+  { uid, gid }: ContainerUser,
+): Promise<{ volumes: RunVolume[]; lines: string[] }> {
+  if (secrets.length === 0) return { volumes: [], lines: [] };
+  const [staging, memory] = [join(bundle, "secrets"), join(bundle, "memory")];
+  for (const directory of [staging, memory]) await makeDirectory(directory, 0o700);
+  for (const [at, { data, isReadOnly }] of secrets.entries()) {
+    const file = join(staging, String(at));
+    await replaceFile(file, data, { mode: isReadOnly ? 0o400 : 0o600 });
+    await chown(file, uid, gid);
+  }
+  return {
+    volumes: secrets.map(({ target, isReadOnly }, at) => ({ source: join(memory, String(at)), target, isReadOnly })),
+    lines: [`mount -t ramfs -o mode=700 secrets ${quote(memory)}`, `mv ${quote(staging)}/* ${quote(memory)}`],
+  };
+}
+
+/** Throws `refused`, because a path that a task requests and that cannot be created does not indicate an unhealthy host. */
+function refuse(source: string, cause: unknown): never {
+  throw new MesarchError("refused", `volume ${JSON.stringify(source)} cannot be created on the host: ${fileTrouble(cause)}`, { cause });
+}
+
+/** Checks a mount point of a container that uses the host's root. A path created there would persist and affect other processes. */
+async function checkTarget(target: string, sandbox: string, user: ContainerUser): Promise<void> {
+  const isOnHost = target.startsWith("/");
+  if (isOnHost && existsSync(target)) return;
+  if (isOnHost) {
+    throw new MesarchError(
+      "invalid",
+      `volume ${JSON.stringify(target)}: the mount point does not exist on the host, whose file system a task without an image uses`,
+      {
+        remedy: "Create it on the host, use a path inside the task's sandbox, or use an image.",
+      },
+    );
+  }
+  const mountPoint = join(await makeWithin(sandbox, dirname(target), user), basename(target));
+  const found = await lstat(mountPoint).catch(() => undefined);
+  if (found?.isSymbolicLink() === true) throw new MesarchError("invalid", `volume ${JSON.stringify(target)} is a symbolic link`);
+}

@@ -1,0 +1,534 @@
+import { readdir, rename, rmdir, unlink } from "node:fs/promises";
+import { join } from "node:path";
+import { assert } from "../../util/base/assert.ts";
+import { MesarchError, type ErrorCode } from "../../util/base/errors.ts";
+import { systemClock, type Clock } from "../../util/async/clock.ts";
+import { makeDirectory } from "../../util/files/make-directory.ts";
+import { needsNoNewPrivileges } from "../../core/model/privileges.ts";
+import { loginEnvironment } from "../../core/model/run-user.ts";
+import type {
+  Containers,
+  InnerCommand,
+  InnerCommands,
+  InnerEnd,
+  RunLimits,
+  RunListener,
+  RunSpec,
+  RunState,
+  RunUsage,
+  SharedLimits,
+} from "../../core/interfaces/containers.ts";
+import { type Account, findRunAccount, ownLogin } from "./host/account.ts";
+import { gpuEnvironment } from "./host/gpu-environment.ts";
+import { transferSandbox } from "./host/sandbox-owner.ts";
+import type { ControlGroups } from "./cgroups/control-groups.ts";
+import { exceededMemoryLimit, recordSurvivedOomKills } from "./cgroups/memory-limit.ts";
+import { OomWatch } from "./cgroups/oom-watch.ts";
+import { withSharedLimits } from "./cgroups/shared-group.ts";
+import type { DiskLimiter } from "./disk/host-disk-limits.ts";
+import { type DiskBounds, defaultDiskBounds, DiskUse } from "./disk/disk-use.ts";
+import type { Gpus, RunDevices } from "./host/gpus.ts";
+import { describeGpuEnforcement, type HostTools, describeLimitEnforcement, shortcomingsOf, probeTools } from "./host/host-tools.ts";
+import { InnerProcesses } from "./inner-processes.ts";
+import { inspectRun, isFinal, type Finding } from "./monitor/inspect-run.ts";
+import { KillEnforcer } from "./monitor/kill-enforcer.ts";
+import { type ContainerRuntime, isUnderRuntime, removeContainer } from "./oci/runtime.ts";
+import { processArguments } from "./oci/configuration.ts";
+import { findLaunchFailure } from "./oci/launch-failure.ts";
+import { recordProgram, runtimeFiles } from "./oci/runtime-files.ts";
+import { Visitors } from "./oci/visitors.ts";
+import { findRunUser } from "./oci/granted-user.ts";
+import { effectiveLimits } from "./oci/resource-overrides.ts";
+import { OpenProcessRuns } from "./io/open-process-runs.ts";
+import { append, ledgerPath, readLedger } from "./monitor/ledger.ts";
+import { DEFAULT_PATH } from "./monitor/launch-script.ts";
+import { killOrphanedCommands } from "./orphaned-commands.ts";
+import { Listeners } from "./statistics/listeners.ts";
+import { defaultLogBounds, LogRotation, type LogBounds } from "./io/log-rotation.ts";
+import { makeSandbox, prepareLedger, prepareRun } from "./monitor/prepare-run.ts";
+import { bootId, isRunning } from "./host/process-identity.ts";
+import { hasProcfs } from "./host/process-table.ts";
+import { openRunFiles } from "./io/run-files.ts";
+import { RunWatch } from "./monitor/run-watch.ts";
+import { spawnMonitor } from "./monitor/spawn-monitor.ts";
+import { usageBySession } from "./statistics/usage.ts";
+
+export interface ProcessContainersOptions {
+  /** Holds one directory per run; created if missing. On a local file system, used by one agent at a time. */
+  readonly directory: string;
+  readonly clock?: Clock;
+  readonly logs?: LogBounds;
+  readonly disk?: DiskBounds;
+  /** What holds sandboxes to their limits, for those who look after the host. Default: nothing does. */
+  readonly diskLimiter?: Pick<DiskLimiter, "how" | "except"> | undefined;
+  /** Keeps limits and leaves nothing of a task behind. Without: process groups only. */
+  readonly controlGroups?: ControlGroups | undefined;
+  /** Absent: runs that ask for some get what any other has. */
+  readonly gpus?: Gpus | undefined;
+  /** Makes containers of runs that ask for it. Without: they are refused. */
+  readonly runtime?: ContainerRuntime | undefined;
+  /** Runs the monitors. Default: /bin/sh. */
+  readonly shell?: string;
+  /** Default: what the tools of this host turn out to do. */
+  readonly tools?: HostTools | undefined;
+  /** Failures in the background, all of which are tried again. Default: nobody hears of them. */
+  readonly onProblem?: (about: string, problem: unknown) => void;
+}
+
+interface Order {
+  readonly command: RunSpec;
+  readonly account: Account | undefined;
+  readonly owner: Account | undefined;
+  readonly joined?: readonly string[] | undefined;
+  /** For a plain process. In a container the runtime sets the flag. */
+  readonly noNewPrivileges?: boolean;
+}
+
+/** Control group within that of a run. */
+const VISITORS = "visitors";
+const LAUNCH_ID = /^[0-9a-f]{32}$/;
+/** Marks a directory being removed: its run is gone already. */
+const REMOVED = "removed-";
+
+/** Command tasks as processes, each under a monitor.sh that outlives the agent. See ledger.ts for how they talk. */
+export class ProcessContainers implements Containers, InnerCommands {
+  readonly shortcomings: readonly string[];
+  readonly limits: string;
+  readonly tools: HostTools;
+  /** The way in to them. */
+  readonly streams = new OpenProcessRuns((runId) => this.#directoryOf(runId));
+  readonly #options: ProcessContainersOptions;
+  readonly #clock: Clock;
+  readonly #boot = bootId();
+  readonly #found: readonly string[];
+  readonly #kills: KillEnforcer;
+  readonly #inner: InnerProcesses;
+  readonly #visitors = new Visitors((runDirectory, problem) => this.#report(`processes of ${runDirectory}`, problem));
+  readonly #listeners = new Listeners();
+  #watch: RunWatch | undefined;
+  #rotation: LogRotation | undefined;
+  #disk: DiskUse | undefined;
+  #oom: OomWatch | undefined;
+  #diskLimitOf: (runId: string) => number | undefined = () => undefined;
+  #sharedLimitsOf: SharedLimits = () => undefined;
+  #graceOf: (runId: string) => number | undefined = () => undefined;
+
+  private constructor(options: ProcessContainersOptions, tools: HostTools, found: readonly string[]) {
+    this.shortcomings = shortcomingsOf(tools, options.controlGroups !== undefined);
+    const limits = describeLimitEnforcement(
+      options.controlGroups?.enforces,
+      tools.diskUse ? (options.disk ?? defaultDiskBounds) : undefined,
+      options.diskLimiter,
+    );
+    const gpus = options.gpus && describeGpuEnforcement(options.gpus.hasDevices, options.controlGroups?.enforces, options.runtime !== undefined);
+    this.limits = `${limits}${gpus === undefined ? "" : `; gpus: ${gpus}`}; containers: ${options.runtime === undefined ? "refused, because they need root, control groups and runc" : "supported"}`;
+    this.#options = options;
+    this.#clock = options.clock ?? systemClock;
+    this.#found = found;
+    this.tools = tools;
+    this.#inner = new InnerProcesses(options.directory, tools, options.controlGroups, options.runtime);
+    this.#kills = new KillEnforcer({
+      clock: this.#clock,
+      directoryOf: (runId) => this.#directoryOf(runId),
+      monitorsKill: hasProcfs,
+      signalControlGroup: (...order) => options.controlGroups?.signal(...order),
+      onProblem: (runId, problem) => this.#report(`kill of run ${runId}`, problem),
+    });
+  }
+
+  /** Rejects as the methods do, and with `unavailable` where the host lacks what each task needs. */
+  static async open(options: ProcessContainersOptions): Promise<ProcessContainers> {
+    return translateErrors("open runs", async () => {
+      await makeDirectory(options.directory, 0o700);
+      killOrphanedCommands(options.directory);
+      const names = await readdir(options.directory);
+      for (const name of names.filter((each) => each.startsWith(REMOVED))) await removeLeftover(options, name);
+      for (const runId of names.filter(isLaunchId)) await recoverGpus(options, runId);
+      for (const runId of names.filter(isLaunchId)) await adoptEarlierRun(options, runId);
+      return new ProcessContainers(options, options.tools ?? (await probeTools(DEFAULT_PATH)), names.filter(isLaunchId));
+    });
+  }
+
+  async start(spec: RunSpec, signal?: AbortSignal): Promise<void> {
+    const { gpus, controlGroups } = this.#options;
+    const heldSome = gpus?.holds(spec.runId) === true;
+    try {
+      const limited = await translateErrors(`start run ${spec.runId}`, () => withSharedLimits(spec, controlGroups, this.#sharedLimitsOf));
+      await this.#start(limited, signal);
+    } catch (error) {
+      // What an earlier call began may still have them.
+      if (!heldSome) gpus?.release(spec.runId);
+      throw error;
+    }
+  }
+
+  async #start(spec: RunSpec, signal: AbortSignal | undefined): Promise<void> {
+    const { runId, sandbox } = spec;
+    const runDirectory = this.#directoryOf(runId);
+    await translateErrors(`start run ${runId}`, async () => {
+      const groups = this.#options.controlGroups;
+      if (!groups && spec.limits?.cpuLimit !== undefined) {
+        throw new MesarchError("refused", "its CPU limit cannot be enforced, because this host has no control groups for tasks");
+      }
+      if (spec.terminal !== undefined && !this.tools.terminals) {
+        throw new MesarchError("refused", "this host cannot allocate terminals for tasks", {
+          remedy: "If it runs Linux, install util-linux (script) and coreutils (stty) there, and restart its agent.",
+        });
+      }
+      // What is within another run has what that has.
+      const devices = spec.within === undefined ? await this.#options.gpus?.assign(runId, runDirectory, spec.limits?.gpus ?? 0) : undefined;
+      const limits = { ...effectiveLimits(spec), devices };
+      const controlGroups = spec.within === undefined ? ((await groups?.create(runId, limits, spec.container !== undefined)) ?? []) : [];
+      // From here on groups cannot be made either.
+      groups?.anticipate();
+      const { command, account, owner, joined = [], noNewPrivileges = false } = await this.#command(runDirectory, spec, devices, signal);
+      await prepareRun(runDirectory, command, owner, this.tools);
+      await using files = await openRunFiles(spec, runDirectory, owner);
+      signal?.throwIfAborted();
+      if (files.attended !== undefined) this.streams.attend(runId, files.attended);
+      this.#watch?.add(runId, { kind: "absent" });
+      const onExit = (): void => void this.#watch?.lookAfterMonitor(runId);
+      const shell = this.#options.shell ?? "/bin/sh";
+      const ownGroups = groups?.unit?.monitorGroups;
+      await spawnMonitor(
+        { shell, ownGroups, runDirectory, sandbox, controlGroups, joined, account, noNewPrivileges, tools: this.tools, files },
+        onExit,
+      );
+    });
+  }
+
+  /** What its monitor is to run, as whom, whose its files are, and the control groups of another run that it joins. */
+  async #command(runDirectory: string, spec: RunSpec, devices: RunDevices | undefined, signal: AbortSignal | undefined): Promise<Order> {
+    const { container, user, within } = spec;
+    const { runtime, controlGroups } = this.#options;
+    // A session or nested container of a task that is a container runs inside it, and sees no more of the host than the task.
+    const group = within === undefined ? undefined : controlGroups?.forExec(within, spec.runId);
+    const visitor = { ...spec, user: spec.userInside, group, files: runtimeFiles(runDirectory) };
+    const nested = within !== undefined && spec.attended !== true ? await runtime?.nest(within, runDirectory, visitor) : undefined;
+    const inside = nested?.command ?? (within !== undefined && spec.attended === true ? await runtime?.enter(within, visitor) : undefined);
+    if (inside !== undefined) {
+      await makeDirectory(runDirectory, 0o700);
+      await recordProgram(runDirectory, {
+        kind: nested === undefined ? "session" : "nested",
+        name: processArguments(spec.command)[0]!,
+        group: group!.directory,
+        hasInit: false,
+        sparesChildren: false,
+        hasTerminal: spec.terminal !== undefined,
+      });
+      // What the runtime itself needs is not taken from the container.
+      const joined = await controlGroups?.createInner(within!, VISITORS);
+      return { command: { ...spec, command: inside, environment: {} }, account: undefined, owner: nested?.owner, joined };
+    }
+    if (container === undefined) {
+      const account = await findRunAccount(spec, this.tools.changeUser);
+      const joined = within === undefined ? [] : controlGroups?.limitedBy(within);
+      const environment = {
+        ...loginEnvironment(account ?? ownLogin(), spec.sandbox),
+        ...gpuEnvironment(devices, controlGroups?.enforces.includes("gpus") === true),
+        ...spec.environment,
+      };
+      return { command: { ...spec, environment }, account, owner: account, joined, noNewPrivileges: needsNoNewPrivileges(spec.grant) };
+    }
+    if (runtime === undefined || controlGroups === undefined) {
+      throw new MesarchError("refused", "this host cannot run containers", {
+        remedy: "Its agent needs root, control groups, and runc and unshare (packages runc and util-linux). Then restart it.",
+      });
+    }
+    const owner = await findRunUser(user, container.root?.layers, spec.grant, container.ifUserUnknown);
+    const account = { name: String(owner.uid), uid: owner.uid, gid: owner.gid };
+    await makeDirectory(runDirectory, 0o700);
+    await transferSandbox(spec.sandbox, account, spec.grant !== undefined, signal);
+    await makeSandbox(spec.sandbox, account);
+    const command = await runtime.prepare(runDirectory, spec, owner, controlGroups.forRuntime(spec.runId), devices);
+    // What it starts with is in the runtime's own configuration.
+    return { command: { ...spec, command, environment: {} }, account: undefined, owner: account };
+  }
+
+  async cancel(runId: string): Promise<boolean> {
+    const runDirectory = this.#directoryOf(runId);
+    return translateErrors(`cancel run ${runId}`, async () => {
+      await prepareLedger(runDirectory);
+      this.#watch?.add(runId, { kind: "absent" });
+      return (await append(runDirectory, "start cancelled")).start === "cancelled";
+    });
+  }
+
+  async inspect(runId: string): Promise<RunState> {
+    return translateErrors(`inspect run ${runId}`, async () => (await this.#look(runId)).state);
+  }
+
+  async list(): Promise<string[]> {
+    return translateErrors("list runs", async () => (await readdir(this.#options.directory)).filter(isLaunchId));
+  }
+
+  async kill(runId: string, graceMs: number): Promise<void> {
+    const runDirectory = this.#directoryOf(runId);
+    const seconds = (graceMs / 1000).toFixed(3);
+    await translateErrors(`kill run ${runId}`, async () => {
+      await prepareLedger(runDirectory);
+      this.#watch?.add(runId, { kind: "absent" });
+      const { state, ledger } = await inspectRun(runDirectory, this.#boot);
+      if (isFinal(state)) return;
+      if (Number(seconds) < (ledger.graceSeconds ?? Infinity)) await append(runDirectory, `kill ${seconds}`);
+      this.#kills.enforce(runId, await inspectRun(runDirectory, this.#boot));
+    });
+  }
+
+  async execute(command: InnerCommand, signal: AbortSignal): Promise<InnerEnd> {
+    return translateErrors(`run a command beside ${command.runId}`, () => this.#inner.execute(command, signal));
+  }
+
+  async resize(runId: string, limits: RunLimits): Promise<void> {
+    await translateErrors(`resize run ${runId}`, async () => {
+      const container = await this.#options.runtime?.waitUntilCreated(runId);
+      // A container has the devices that it began with.
+      const devices = container === undefined ? await this.#options.gpus?.assign(runId, this.#directoryOf(runId), limits.gpus ?? 0) : undefined;
+      await this.#options.controlGroups?.resize(runId, { ...limits, devices });
+    });
+  }
+
+  async usage(runIds: readonly string[]): Promise<ReadonlyMap<string, RunUsage>> {
+    const groups = this.#options.controlGroups;
+    // What is in the group of another run is told apart by its session.
+    let sessions: ReadonlyMap<number, RunUsage> | undefined;
+    const found = new Map<string, RunUsage>();
+    for (const runId of runIds) {
+      const state = await this.inspect(runId);
+      if (state.kind !== "running") continue;
+      const ofSession = (): RunUsage | undefined => (hasProcfs ? (sessions ??= usageBySession()).get(state.pid) : {});
+      const usage = groups?.has(runId) === true ? groups.usage(runId) : ofSession();
+      const disk = this.#disk?.bytesOf(runId);
+      if (usage !== undefined) found.set(runId, { ...usage, ...(disk !== undefined && { diskUsedBytes: BigInt(disk) }) });
+    }
+    return found;
+  }
+
+  async listeningPorts(runIds: readonly string[]): Promise<ReadonlyMap<string, readonly number[]>> {
+    const groups = this.#options.controlGroups;
+    return groups === undefined ? new Map() : this.#listeners.of(runIds, (runId) => groups.processesIn(runId));
+  }
+
+  limitDisk(limitOf: (runId: string) => number | undefined): void {
+    this.#diskLimitOf = limitOf;
+  }
+
+  shareLimits(limitsOf: SharedLimits): void {
+    this.#sharedLimitsOf = limitsOf;
+  }
+
+  recordGrace(graceOf: (runId: string) => number | undefined): void {
+    this.#graceOf = graceOf;
+  }
+
+  watch(listener: RunListener): void {
+    assert(!this.#watch, "runs have one listener");
+    const watch = new RunWatch({
+      clock: this.#clock,
+      listener,
+      onProblem: (runId, problem) => this.#report(`run ${runId}`, problem),
+      inspect: (runId) => this.#look(runId),
+      ledgerPath: (runId) => ledgerPath(this.#directoryOf(runId)),
+      onFinding: (runId, finding) => this.#attend(runId, finding),
+    });
+    this.#watch = watch;
+    void watch.adopt(this.#found);
+    const runDirectories = (): string[] => [...watch.live()].map((runId) => this.#directoryOf(runId));
+    this.#rotation = new LogRotation(this.#clock, this.#options.logs ?? defaultLogBounds, runDirectories, (sandbox, problem) =>
+      this.#report(`logs in ${sandbox}`, problem),
+    );
+    const check = (runId: string): Promise<void> =>
+      this.#keepMemoryLimit(runId).catch((problem: unknown) => this.#report(`memory limit of run ${runId}`, problem));
+    if (this.#options.controlGroups !== undefined) this.#oom = new OomWatch({ clock: this.#clock, runs: () => watch.live(), check });
+    if (!this.tools.diskUse) return;
+    this.#disk = new DiskUse({
+      clock: this.#clock,
+      directory: this.#options.directory,
+      intervalMs: this.#diskBounds.intervalMs,
+      runs: () => watch.live(),
+      onCount: (runId, bytes) =>
+        void this.#keepDiskLimit(runId, bytes).catch((problem: unknown) => this.#report(`disk limit of run ${runId}`, problem)),
+      onProblem: (problem) => this.#report("count of the disk that tasks use", problem),
+    });
+  }
+
+  async remove(runId: string): Promise<void> {
+    const runDirectory = this.#directoryOf(runId);
+    this.#inner.end(runId);
+    await translateErrors(`remove run ${runId}`, async () => {
+      await this.#removeGroup(runId);
+      this.#watch?.forget(runId);
+      this.#options.gpus?.release(runId);
+      this.streams.forget(runId);
+      await this.#visitors.removed(runDirectory);
+      await removeContainer(runDirectory);
+      // One step, so that a late monitor finds either its ledger or nothing to write to.
+      const removed = REMOVED + runId;
+      await rename(runDirectory, join(this.#options.directory, removed)).catch(unlessMissing);
+      await removeLeftover(this.#options, removed);
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#watch?.[Symbol.dispose]();
+    this.#disk?.[Symbol.dispose]();
+    this.#oom?.[Symbol.dispose]();
+    this.streams[Symbol.dispose]();
+    this.#kills[Symbol.dispose]();
+    this.#visitors[Symbol.dispose]();
+    await this.#rotation?.[Symbol.asyncDispose]();
+  }
+
+  async #removeGroup(runId: string): Promise<void> {
+    const groups = this.#options.controlGroups;
+    const sharedId = groups?.sharedIdOf(runId);
+    await groups?.remove(runId);
+    const limits = sharedId === undefined ? undefined : this.#sharedLimitsOf(sharedId);
+    if (limits !== undefined) await groups!.share(sharedId!, limits).catch((problem: unknown) => this.#report(`limits of ${sharedId}`, problem));
+  }
+
+  /** Appends only a longer one, which bounds the ledger of an executor whose tasks come and go. */
+  async #recordGrace(runId: string, { state, ledger }: Finding): Promise<void> {
+    const graceMs = state.kind === "running" ? this.#graceOf(runId) : undefined;
+    if (graceMs === undefined) return;
+    const seconds = (graceMs / 1000).toFixed(3);
+    if (Number(seconds) > (ledger.shutdownGraceSeconds ?? -1)) await append(this.#directoryOf(runId), `grace ${seconds}`).catch(unlessMissing);
+  }
+
+  /** What the run's ledger says, and of one that ended what only its control group knows. */
+  async #look(runId: string): Promise<Finding> {
+    const finding = await inspectRun(this.#directoryOf(runId), this.#boot);
+    if (finding.state.kind !== "exited") return finding;
+    const memoryLimit = exceededMemoryLimit(this.#options.controlGroups, runId, finding.ledger);
+    const { returned, ...state } = finding.state;
+    // Of a container it is the runtime that returned: its command may have been ended by a signal.
+    const isSure = returned === true && !isUnderRuntime(this.#directoryOf(runId));
+    const failure = state.killed || memoryLimit !== undefined ? undefined : await findLaunchFailure(this.#directoryOf(runId), state.status);
+    if (failure !== undefined) return { ...finding, state: { ...state, status: failure.status, launchError: failure.cause } };
+    return { ...finding, state: { ...state, ...(isSure && { returned }), ...(memoryLimit !== undefined && { memoryLimit }) } };
+  }
+
+  /** The reason is written first, and the kill follows from it, whichever agent sees that. A kill under way keeps its own. */
+  async #keepDiskLimit(runId: string, bytes: number): Promise<void> {
+    const limit = this.#diskBounds.isEnforced ? this.#diskLimitOf(runId) : undefined;
+    if (limit === undefined || bytes <= limit) return;
+    const runDirectory = this.#directoryOf(runId);
+    const { state, ledger } = await inspectRun(runDirectory, this.#boot);
+    if (state.kind !== "running") return;
+    if (ledger.graceSeconds !== undefined) return this.kill(runId, 0);
+    await append(runDirectory, `exceeded disk ${limit}`);
+    await this.#watch?.look(runId);
+  }
+
+  /** Ends a run of which the kernel has killed only a part. A kill under way keeps its grace. */
+  async #keepMemoryLimit(runId: string): Promise<void> {
+    const groups = this.#options.controlGroups;
+    if (groups?.exceededMemory(runId) === undefined) return;
+    const runDirectory = this.#directoryOf(runId);
+    const { state, ledger } = await inspectRun(runDirectory, this.#boot);
+    const limit = exceededMemoryLimit(groups, runId, ledger);
+    if (limit === undefined || state.kind !== "running" || ledger.graceSeconds !== undefined) return;
+    // The reason survives a reboot, unlike the control group. The kill is due even if it cannot be written.
+    if (ledger.memoryLimit === undefined) await append(runDirectory, `exceeded memory ${limit}`).catch(() => {});
+    await this.kill(runId, 0);
+  }
+
+  get #diskBounds(): DiskBounds {
+    return this.#options.disk ?? defaultDiskBounds;
+  }
+
+  #attend(runId: string, finding: Finding): void {
+    void this.#recordGrace(runId, finding).catch((problem: unknown) => this.#report(`grace period of run ${runId}`, problem));
+    try {
+      if (finding.state.kind === "running") this.#visitors.running(this.#directoryOf(runId), finding.state.pid);
+      if (isFinal(finding.state)) {
+        this.#visitors.ended(this.#directoryOf(runId), finding.ledger.graceSeconds !== undefined);
+        this.#options.gpus?.release(runId);
+        this.streams.ended(runId);
+        this.#inner.end(runId);
+        this.#kills.ended(runId, finding);
+      } else if (finding.ledger.diskLimit !== undefined && finding.ledger.graceSeconds === undefined) {
+        void this.kill(runId, 0).catch((problem: unknown) => this.#report(`kill of run ${runId}`, problem));
+      } else this.#kills.enforce(runId, finding);
+    } catch (problem) {
+      this.#report(`kill of run ${runId}`, problem);
+    }
+  }
+
+  #report(about: string, problem: unknown): void {
+    this.#options.onProblem?.(about, problem);
+  }
+
+  /** A run id becomes a path, so it is checked here. */
+  #directoryOf(runId: string): string {
+    assert(isLaunchId(runId), () => `not a run id: ${JSON.stringify(runId)}`);
+    return join(this.#options.directory, runId);
+  }
+}
+
+/** Brings a run that an earlier release started up to date. A failure must not keep the agent from starting. */
+async function adoptEarlierRun({ directory, controlGroups, onProblem }: ProcessContainersOptions, runId: string): Promise<void> {
+  if (controlGroups === undefined) return;
+  const runDirectory = join(directory, runId);
+  try {
+    await recordSurvivedOomKills(controlGroups, runId, runDirectory, bootId());
+    if (controlGroups.unit === undefined) return;
+    // Its monitor is in the agent's own unit.
+    const { start } = (await readLedger(runDirectory)) ?? {};
+    if (typeof start === "object" && start.boot === bootId() && isRunning(start)) await controlGroups.unit.adopt(start.pid);
+  } catch (problem) {
+    onProblem?.(`run ${runId}`, problem);
+  }
+}
+
+/** Those of a run that goes on are not free. */
+async function recoverGpus({ directory, gpus }: ProcessContainersOptions, runId: string): Promise<void> {
+  const runDirectory = join(directory, runId);
+  if ((await gpus?.recover(runId, runDirectory)) !== true) return;
+  if (isFinal((await inspectRun(runDirectory, bootId())).state)) gpus!.release(runId);
+}
+
+/**
+ * Of a run that is gone already, so that nothing waits for it: what cannot be removed is left to the next start. There are
+ * only files in it. What else somebody put or mounted there is not ours to go down into.
+ */
+async function removeLeftover({ directory, onProblem }: ProcessContainersOptions, name: string): Promise<void> {
+  const path = join(directory, name);
+  try {
+    for (const file of await readdir(path)) await unlink(join(path, file));
+    await rmdir(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") onProblem?.(`removal of ${path}`, error);
+  }
+}
+
+function isLaunchId(name: string): boolean {
+  return LAUNCH_ID.test(name);
+}
+
+function unlessMissing(error: NodeJS.ErrnoException): void {
+  if (error.code !== "ENOENT") throw error;
+}
+
+const CODES: Readonly<Record<string, ErrorCode>> = {
+  ENOSPC: "exhausted",
+  EDQUOT: "exhausted",
+  EMFILE: "exhausted",
+  ENFILE: "exhausted",
+  EAGAIN: "exhausted",
+  ENOMEM: "exhausted",
+  E2BIG: "invalid",
+  ENAMETOOLONG: "invalid",
+  // A NUL byte in a path or an argument.
+  ERR_INVALID_ARG_VALUE: "invalid",
+};
+
+async function translateErrors<T>(operation: string, run: () => Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (typeof code !== "string" || error instanceof MesarchError) throw error;
+    throw new MesarchError(CODES[code] ?? "unavailable", `${operation}: ${message}`, { cause: error });
+  }
+}

@@ -1,0 +1,42 @@
+/** Opens the file of an image archive with the rights of the run that names it. */
+import { constants } from "node:fs";
+import { type FileHandle, open, realpath, stat } from "node:fs/promises";
+import { MesarchError } from "../../util/base/errors.ts";
+import { fileTrouble } from "../../util/base/file-errors.ts";
+import { descriptorPath } from "../../util/files/open-path.ts";
+import { ACCESS, requireAccess, walkPath } from "../util/path-walk.ts";
+import { pathComponents } from "../../core/model/privileges.ts";
+import type { UserIds } from "../../core/model/run-user.ts";
+import type { ArchiveReference } from "./reference.ts";
+
+/** Without O_NONBLOCK, opening a pipe would wait for its writer. */
+const READ = constants.O_RDONLY | constants.O_NONBLOCK;
+
+/** `user` is that of a restricted run. It does not apply to the archives that the operator provides by `--docker-registry`, which have a tag. */
+export async function openArchiveFile({ path, tag }: ArchiveReference, user: UserIds | undefined): Promise<FileHandle> {
+  if (user !== undefined && tag === undefined) {
+    // One message for all causes, so that it does not reveal which files exist.
+    return openAs(path, user).catch((cause: unknown) => {
+      throw new MesarchError("refused", `${path} is not a file that the task's user can read`, { cause });
+    });
+  }
+  return open(path, READ).catch((cause: NodeJS.ErrnoException) => {
+    const remedy = "It must be a file on the agent's host, as written by docker save.";
+    throw new MesarchError(cause.code === "ENOENT" ? "not_found" : "invalid", `${path} cannot be read: ${fileTrouble(cause)}`, { remedy, cause });
+  });
+}
+
+/** Changes whenever the archive is replaced or rewritten. Returns undefined if it does not exist. */
+export async function archiveRevision({ path, tag = "" }: ArchiveReference): Promise<string | undefined> {
+  const stats = await stat(path, { bigint: true }).catch(() => undefined);
+  return stats && `${stats.dev}:${stats.ino}:${stats.size}:${stats.mtimeNs}:${stats.ctimeNs}:${tag}`;
+}
+
+async function openAs(path: string, user: UserIds): Promise<FileHandle> {
+  await using found = await walkPath("/", pathComponents(await realpath(path)), { as: user });
+  const stats = await found.stat();
+  requireAccess(stats, user, ACCESS.read);
+  // Opening a device can have side effects.
+  if (!stats.isFile()) throw new Error("not a regular file");
+  return await open(descriptorPath(found, path), READ);
+}

@@ -1,0 +1,124 @@
+/** Reads an image from an uncompressed tar file that `docker save` wrote, or that contains an OCI image layout. */
+import type { FileHandle } from "node:fs/promises";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { UserIds } from "../../core/model/run-user.ts";
+import { openArchiveFile } from "./archive-file.ts";
+import { type Descriptor, digestOf, readConfigFile } from "./manifest.ts";
+import type { ArchiveReference } from "./reference.ts";
+import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
+import { type Entry, readIndex } from "./tar.ts";
+
+const CHUNK_BYTES = 1024 * 1024;
+const LAYER = "application/vnd.oci.image.layer.v1.tar";
+
+export class ArchiveSource implements Source {
+  readonly name: string;
+  readonly #file: FileHandle;
+  readonly #entries: ReadonlyMap<string, Entry>;
+  readonly #tag: string | undefined;
+  /** Maps digests to paths in the archive, for blobs that are not stored under their digest. */
+  readonly #names = new Map<string, string>();
+
+  private constructor(path: string, file: FileHandle, entries: ReadonlyMap<string, Entry>, tag: string | undefined) {
+    this.name = path;
+    this.#file = file;
+    this.#entries = entries;
+    this.#tag = tag;
+  }
+
+  /** Rejects with `not_found` or `invalid`. */
+  static async open(reference: ArchiveReference, user?: UserIds): Promise<ArchiveSource> {
+    const { path, tag } = reference;
+    const file = await openArchiveFile(reference, user);
+    try {
+      if (!(await file.stat()).isFile()) throw new MesarchError("invalid", "it is not a file");
+      return new ArchiveSource(path, file, await readIndex(file), tag);
+    } catch (error) {
+      await file.close();
+      throw error instanceof MesarchError ? new MesarchError(error.code, `${path}: ${error.message}`, { remedy: error.remedy, cause: error }) : error;
+    }
+  }
+
+  async document(digest: string | undefined): Promise<Uint8Array> {
+    if (digest !== undefined) return this.#readFile(this.#nameOf(digest));
+    // Recent versions of Docker write both formats. The OCI layout has the layers as they were in the registry.
+    const isLayout = this.#entries.has("index.json");
+    const name = isLayout ? "index.json" : "manifest.json";
+    const bytes = await this.#readFile(name);
+    try {
+      return isLayout ? this.#filterIndex(bytes) : await this.#convertDockerManifest(bytes);
+    } catch (cause) {
+      throw cause instanceof MesarchError ? cause : new MesarchError("invalid", `${name} in ${this.name} is damaged`, { cause });
+    }
+  }
+
+  async *read({ digest, size }: Descriptor, offset: number, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
+    const entry = this.#entry(this.#nameOf(digest));
+    for (let at = offset; at < Math.min(size, entry.size);) {
+      signal.throwIfAborted();
+      const { buffer, bytesRead } = await this.#file.read(
+        Buffer.allocUnsafe(CHUNK_BYTES),
+        0,
+        Math.min(CHUNK_BYTES, entry.size - at),
+        entry.offset + at,
+      );
+      if (bytesRead === 0) throw new MesarchError("invalid", `${this.name} is truncated`);
+      at += bytesRead;
+      yield buffer.subarray(0, bytesRead);
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#file.close();
+  }
+
+  /** Restricts the index to the manifests with the requested tag. Returns the whole index if none has it. */
+  #filterIndex(bytes: Uint8Array): Uint8Array {
+    const index = JSON.parse(new TextDecoder().decode(bytes)) as { manifests: { annotations?: Record<string, string> }[] };
+    const tagged = index.manifests.filter(({ annotations = {} }) =>
+      ["io.containerd.image.name", "org.opencontainers.image.ref.name"].some((key) => this.#matchesTag(annotations[key])),
+    );
+    return tagged.length === 0 ? bytes : Buffer.from(JSON.stringify({ ...index, manifests: tagged }));
+  }
+
+  /** Converts Docker's manifest.json to an OCI manifest. The layers are uncompressed, so their digests are the configuration's diff IDs. */
+  async #convertDockerManifest(bytes: Uint8Array): Promise<Uint8Array> {
+    const images = JSON.parse(new TextDecoder().decode(bytes)) as { Config: string; RepoTags?: string[] | null; Layers: string[] }[];
+    const { Config, Layers } = images.find(({ RepoTags }) => RepoTags?.some((tag) => this.#matchesTag(tag))) ?? images[0]!;
+    const config = await this.#readFile(Config);
+    const { diffIds } = readConfigFile(config);
+    const describe = (mediaType: string, digest: string, name: string): Descriptor => {
+      this.#names.set(digest, name);
+      return { mediaType, digest, size: this.#entry(name).size };
+    };
+    const manifest = {
+      schemaVersion: 2,
+      config: describe("application/vnd.oci.image.config.v1+json", digestOf(config), Config),
+      layers: Layers.map((name, at) => describe(LAYER, diffIds[at] ?? "", name)),
+    };
+    return Buffer.from(JSON.stringify(manifest));
+  }
+
+  #matchesTag(tag: string | undefined): boolean {
+    return tag !== undefined && this.#tag !== undefined && (tag === this.#tag || tag.endsWith(`/${this.#tag}`) || tag === this.#tag.split(":")[1]);
+  }
+
+  #nameOf(digest: string): string {
+    return this.#names.get(digest) ?? `blobs/${digest.replace(":", "/")}`;
+  }
+
+  #entry(name: string): Entry {
+    const entry = this.#entries.get(name);
+    if (entry !== undefined) return entry;
+    throw new MesarchError("invalid", `${this.name} has no ${name}`, {
+      remedy: "Create it with docker save, or as a tar file of an OCI image layout.",
+    });
+  }
+
+  async #readFile(name: string): Promise<Uint8Array> {
+    const { offset, size } = this.#entry(name);
+    if (size > MAX_DOCUMENT_BYTES) throw new MesarchError("invalid", `${name} in ${this.name} is too large`);
+    const { buffer, bytesRead } = await this.#file.read(Buffer.alloc(size), 0, size, offset);
+    return buffer.subarray(0, bytesRead);
+  }
+}

@@ -1,0 +1,309 @@
+/** Provides the root file systems of runs. Their images are stored, looked up and removed through containerd. */
+import { chmod, statfs } from "node:fs/promises";
+import { status } from "@grpc/grpc-js";
+import { type Clock, systemClock } from "../../util/async/clock.ts";
+import { runWithPeriodicCheck } from "../util/periodic-check.ts";
+import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
+import { printable } from "../../util/base/printable.ts";
+import { trustHostAuthorities } from "../../util/net/host-trust.ts";
+import { checkFreeSpace, freeFraction } from "../util/free-space.ts";
+import type { Images, RootFileSystem, ImageRequest } from "../../core/interfaces/images.ts";
+import { ImagesService } from "../../wire/gen/containerd/images.ts";
+import { type Info, SnapshotsService } from "../../wire/gen/containerd/snapshots.ts";
+import type { Mount } from "../../wire/gen/containerd/types.ts";
+import { accessProof, privateScope, provesAccess } from "./access.ts";
+import { type Containerd, hasStatus, translateContainerdError, isContainerdDisconnect, isSnapshotConflict } from "./containerd.ts";
+import { ContainerdHost } from "./containerd-host.ts";
+import { readConfigFile } from "./manifest.ts";
+import { hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions } from "./pull.ts";
+import { nameOf, type Reference } from "./reference.ts";
+import { readSandboxCredentials } from "./sandbox-credentials.ts";
+import { SharedWork } from "./shared-work.ts";
+import { Sources, type SourcesOptions } from "./sources.ts";
+
+export interface ImagesOptions extends SourcesOptions {
+  /** The absolute path of the directory for the agent's own containerd. It is created on first use. */
+  readonly directory: string;
+  /** The socket of the containerd to use, or `own`. Default: the host's containerd if there is one, or else the agent's own. */
+  readonly containerd?: string | undefined;
+  /** While less than this share of the disk is free, unused images are removed, except for those in `kept`. */
+  readonly freeShare: number;
+  readonly kept?: readonly string[];
+  /** Called periodically during a slow pull. */
+  readonly onProgress?: (image: string, line: string) => void;
+  /** Called after each successful pull. */
+  readonly onPulled?: (durationMs: number) => void;
+  /** Called when unused images could not be removed. */
+  readonly onPruneError: (error: unknown) => void;
+  /** Overrides the socket of the host's containerd, for tests. */
+  readonly hostSocket?: string;
+}
+
+const HOST_SOCKET = "/run/containerd/containerd.sock";
+/** The labels of a run's snapshots. */
+const [ROOT, RUN, AGENT] = ["containerd.io/gc.root", "mesarch/run", "mesarch/agent"] as const;
+/** Limits the attempts of an operation that is interrupted because containerd died. */
+const MAX_ATTEMPTS = 5;
+const DISK_CHECK_INTERVAL_MS = 1_000;
+const COLLECT_MS = 60_000;
+
+/** Starts no process until the first image is needed. Throws `invalid` if `kept` has an invalid reference. */
+export function openImages(options: ImagesOptions): Images {
+  trustHostAuthorities();
+  return new ContainerdImages(options);
+}
+
+interface Lease {
+  readonly id: string;
+  readonly begun: Promise<void>;
+  users: number;
+}
+
+class ContainerdImages implements Images {
+  readonly #options: ImagesOptions;
+  readonly #clock: Clock;
+  readonly #host: ContainerdHost;
+  readonly #sources: Sources;
+  readonly #pulls = new SharedWork<KnownImage>();
+  readonly #revisions = new SharedWork<string | undefined>();
+  readonly #parts = new SharedWork<void>();
+  readonly #end = new AbortController();
+  readonly #kept: readonly string[];
+  /** The runs that may have a root file system. */
+  readonly #runs = new Set<string>();
+  /** Whether `#runs` includes the runs of earlier agent processes. */
+  #hasRecoveredRuns = false;
+  /** Concurrent pulls share one containerd lease, because they share layers. */
+  #lease: Lease | undefined;
+  #cancel = (): void => {};
+
+  constructor(options: ImagesOptions) {
+    const { directory, containerd: socket, hostSocket = HOST_SOCKET, clock = systemClock } = options;
+    this.#options = options;
+    this.#clock = clock;
+    this.#host = new ContainerdHost({ directory, socket, hostSocket });
+    this.#sources = new Sources(options);
+    this.#kept = (options.kept ?? []).map((reference) => nameOf(this.#sources.parse(reference)));
+    this.#schedule();
+  }
+
+  async rootFor(runId: string, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem> {
+    const reference = this.#sources.parse(request.reference);
+    this.#runs.add(runOf(runId));
+    const { sandbox, user } = request;
+    const usesSandbox = sandbox !== undefined && reference.kind === "registry" && request.credentials === undefined;
+    const { warning, ...fetched } = usesSandbox ? await readSandboxCredentials(sandbox, user) : {};
+    try {
+      return await this.#withContainerd((containerd) => this.#rootFor(containerd, runId, reference, { ...request, ...fetched }, signal), signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      const { code, message, remedy } = toMesarchError(error);
+      const note = warning !== undefined && (code === "refused" || code === "not_found") ? `; ${warning}` : "";
+      throw new MesarchError(code, `image ${printable(request.reference)}: ${message}${note}`, { remedy, cause: error });
+    }
+  }
+
+  async release(runId: string): Promise<void> {
+    // Most tasks have no image, and need not wait for containerd.
+    if (this.#hasRecoveredRuns && !this.#runs.has(runId)) return;
+    await this.#releaseAll((run) => run === runId, `labels."${RUN}"==${JSON.stringify(runId)}`);
+    this.#runs.delete(runId);
+  }
+
+  async releaseOthers(runIds: Iterable<string>): Promise<void> {
+    const present = new Set(runIds);
+    // Runs in `#runs` may have started after the caller made its list.
+    const isOther = (run: string): boolean => !present.has(run) && !this.#runs.has(run);
+    const left = await this.#releaseAll(isOther, `labels."${AGENT}"==${JSON.stringify(this.#options.directory)}`);
+    for (const runId of left) this.#runs.add(runId);
+    this.#hasRecoveredRuns = true;
+  }
+
+  async prune(excluded: readonly string[]): Promise<void> {
+    const kept = new Set([...this.#kept, ...excluded.map((reference) => nameOf(this.#sources.parse(reference)))]);
+    if (!(await this.#host.isUsed())) return;
+    await this.#withContainerd(async (containerd) => {
+      const { images } = await containerd.call(ImagesService.list, {});
+      const used = new Set((await this.#roots(containerd, `labels."${RUN}"`)).map(({ parent }) => parent));
+      const unused = images.filter(({ name, labels }) => !kept.has(name) && !used.has(knownImage(containerd.snapshotter, labels)?.chainId ?? ""));
+      for (const { name } of unused) await containerd.call(ImagesService.delete, { name }).catch(ignoreNotFound);
+      await containerd.collectGarbage();
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#cancel();
+    this.#end.abort(new DOMException("the image store is shutting down", "AbortError"));
+    await this.#host[Symbol.asyncDispose]();
+  }
+
+  /** Retries the work if containerd dies during it. containerd keeps the data that it has received, and every step is idempotent. */
+  async #withContainerd<T>(work: (containerd: Containerd) => Promise<T>, signal: AbortSignal = this.#end.signal): Promise<T> {
+    for (let attempt = 1; ; attempt += 1) {
+      const containerd = await this.#host.getClient(signal);
+      try {
+        return await work(containerd);
+      } catch (error) {
+        if (isContainerdDisconnect(error)) await this.#host.reportLost(containerd);
+        else if (!isSnapshotConflict(error)) throw translateContainerdError(error);
+        if (attempt === MAX_ATTEMPTS) throw translateContainerdError(error);
+      }
+    }
+  }
+
+  async #rootFor(containerd: Containerd, runId: string, reference: Reference, request: ImageRequest, signal: AbortSignal): Promise<RootFileSystem> {
+    const { snapshotter } = containerd;
+    const key = `run-${runId}`;
+    const existing = await containerd.call(SnapshotsService.stat, { snapshotter, key }, { signal }).catch(ignoreNotFound);
+    const existingImage = existing?.info && knownImage(snapshotter, existing.info.labels);
+    if (existingImage !== undefined) {
+      const { mounts } = await containerd.call(SnapshotsService.mounts, { snapshotter, key }, { signal });
+      return this.#describe(containerd, existingImage, mounts);
+    }
+    const name = nameOf(reference);
+    const { isCached, credentials, user } = request;
+    const proof = await accessProof(reference, request);
+    // Checking an archive costs only a stat, so it is done for every run.
+    const revision = isCached && reference.kind === "registry" ? undefined : await this.#revisionOf(reference, credentials, signal);
+    const labelled = { proof, revision: reference.kind === "archive" ? revision : undefined };
+    const pullKey = JSON.stringify([name, credentials, proof, revision]);
+    const pullImage = (): Promise<KnownImage> =>
+      this.#pulls.join(pullKey, (shared) => this.#pull(containerd, reference, request, labelled, shared), signal);
+    const found = (await containerd.call(ImagesService.get, { name }, { signal }).catch(ignoreNotFound))?.image;
+    const prepare = async (known?: KnownImage): Promise<RootFileSystem> => {
+      const image = known ?? (await pullImage());
+      const labels = { ...imageLabels(snapshotter, image), [ROOT]: "mesarch", [RUN]: runOf(runId), [AGENT]: this.#options.directory };
+      const { mounts } = await containerd.call(SnapshotsService.prepare, { snapshotter, key, parent: image.chainId ?? "", labels }, { signal });
+      // A containerd that this agent did not start may have a umask that keeps all users but root out of the root directory.
+      if (containerd.directory !== undefined) await chmod(layersOf(mounts)[0]!, 0o755).catch(() => {});
+      return this.#describe(containerd, image, mounts);
+    };
+    const isCurrent = found !== undefined && (revision === undefined ? isCached : hasRevision(found, revision));
+    const isUsable = isCurrent && (user === undefined || provesAccess(found.labels, proof));
+    return prepare(isUsable ? knownImage(snapshotter, found.labels) : undefined).catch((error: unknown) => {
+      if (!hasStatus(error, status.NOT_FOUND)) throw error;
+      // The image or one of its layers was just removed, or an image that shared its lower layers was removed during the pull.
+      return prepare();
+    });
+  }
+
+  /** Runs that are launched together share one request to the registry. */
+  #revisionOf(reference: Reference, credentials: string | undefined, signal: AbortSignal): Promise<string | undefined> {
+    const key = JSON.stringify([reference, credentials]);
+    return this.#revisions.join(key, (shared) => this.#sources.revision(reference, credentials, shared), signal);
+  }
+
+  async #describe(containerd: Containerd, { config }: KnownImage, mounts: readonly Mount[]): Promise<RootFileSystem> {
+    return {
+      mounts: mounts.map(({ type, source, options }) => ({ type, source, options })),
+      layers: layersOf(mounts),
+      config: readConfigFile(await containerd.read(config)).image,
+    };
+  }
+
+  async #pull(
+    containerd: Containerd,
+    reference: Reference,
+    request: ImageRequest,
+    labels: Pick<PullOptions, "proof" | "revision">,
+    signal: AbortSignal,
+  ): Promise<KnownImage> {
+    const { directory } = containerd;
+    const checkDisk = async (): Promise<void> => (directory === undefined ? undefined : checkFreeSpace(directory));
+    const name = nameOf(reference);
+    const reportProgress = (line: string): void => this.#options.onProgress?.(name, line);
+    const startedAt = this.#clock.now();
+    await using source = await this.#sources.open(reference, request.credentials, request.user);
+    const scope = await privateScope(reference, request);
+    const pullImage = (combined: AbortSignal): Promise<KnownImage> =>
+      this.#withLease(containerd, (lease) =>
+        pull(
+          {
+            containerd,
+            lease,
+            source,
+            name,
+            ...labels,
+            scope,
+            agent: this.#options.directory,
+            parts: this.#parts,
+            reportProgress,
+            clock: this.#clock,
+          },
+          combined,
+        ),
+      );
+    const image = await runWithPeriodicCheck(checkDisk, DISK_CHECK_INTERVAL_MS, pullImage, signal, this.#clock);
+    this.#options.onPulled?.(this.#clock.now() - startedAt);
+    return image;
+  }
+
+  async #withLease<T>(containerd: Containerd, work: (lease: string) => Promise<T>): Promise<T> {
+    const id = `mesarch-${crypto.randomUUID()}`;
+    const lease = (this.#lease ??= { id, begun: containerd.beginLease(id), users: 0 });
+    lease.users += 1;
+    try {
+      await lease.begun;
+      return await work(lease.id);
+    } finally {
+      lease.users -= 1;
+      if (lease.users === 0) {
+        this.#lease = undefined;
+        // The task need not wait for the garbage collection of the blobs that are now unpacked.
+        containerd.endLease(lease.id).catch(() => {});
+      }
+    }
+  }
+
+  /** Removes the snapshots that match both `filter` and `shouldRelease`. Returns the runs that match only `filter`. */
+  async #releaseAll(shouldRelease: (runId: string) => boolean, filter: string): Promise<string[]> {
+    if (!(await this.#host.isUsed())) return [];
+    return this.#withContainerd(async (containerd) => {
+      const roots = (await this.#roots(containerd, filter)).map(({ name, labels }) => ({ name, run: labels[RUN] ?? "" }));
+      const [released, others] = [roots.filter(({ run }) => shouldRelease(run)), roots.filter(({ run }) => !shouldRelease(run))];
+      for (const { name } of released)
+        await containerd.call(SnapshotsService.remove, { snapshotter: containerd.snapshotter, key: name }).catch(ignoreNotFound);
+      // The termination of a task need not wait for garbage collection.
+      if (released.length > 0) containerd.collectGarbage().catch(() => {});
+      return others.map(({ run }) => run);
+    });
+  }
+
+  async #roots(containerd: Containerd, filter: string): Promise<Info[]> {
+    const responses = await containerd.callStreaming(SnapshotsService.list, { snapshotter: containerd.snapshotter, filters: [filter] });
+    return responses.flatMap(({ info }) => info);
+  }
+
+  #schedule(): void {
+    this.#cancel = this.#clock.after(COLLECT_MS, () => {
+      void this.#collect()
+        .catch((error: unknown) => this.#end.signal.aborted || this.#options.onPruneError(error))
+        .then(() => this.#end.signal.aborted || this.#schedule());
+    });
+  }
+
+  async #collect(): Promise<void> {
+    if (!(await this.#host.isUsed())) return;
+    const { directory } = await this.#host.getClient(this.#end.signal);
+    if (directory !== undefined && freeFraction(await statfs(directory)) < this.#options.freeShare) await this.prune([]);
+  }
+}
+
+/** A run can have several root file systems, whose ids have the form `<run id>/<suffix>`. */
+function runOf(runId: string): string {
+  return runId.split("/", 1)[0]!;
+}
+
+/** Ignores NOT_FOUND, and rethrows other errors. */
+function ignoreNotFound(error: unknown): undefined {
+  if (!hasStatus(error, status.NOT_FOUND)) throw error;
+}
+
+function layersOf(mounts: readonly Mount[]): string[] {
+  return mounts.flatMap(({ type, source, options }) => {
+    if (type !== "overlay") return [source];
+    const directories = (name: string): string[] =>
+      options.flatMap((option) => (option.startsWith(`${name}=`) ? option.slice(name.length + 1).split(":") : []));
+    return [...directories("upperdir"), ...directories("lowerdir")];
+  });
+}

@@ -1,0 +1,105 @@
+/** Opens the source of an image: an archive, or a registry with its mirrors and credentials. */
+import { Semaphore } from "../../util/async/semaphore.ts";
+import type { Checked } from "../../core/model/checked.ts";
+import type { UserIds } from "../../core/model/run-user.ts";
+import { ArchiveSource } from "./archive.ts";
+import { archiveRevision } from "./archive-file.ts";
+import { runCredentialHelper } from "./credential-helper.ts";
+import { type Credentials, findEntry, findHelper, type HelperCall } from "./docker-config.ts";
+import type { Timeouts } from "./exchange.ts";
+import { DOCKER_HUB, parseReference, type Reference, type RegistryReference } from "./reference.ts";
+import { RegistrySource } from "./registry.ts";
+import type { Logins } from "./registry-client.ts";
+import { type Endpoint, endpointsOf, type HostOptions, hostSettings } from "./registry-hosts.ts";
+import { SharedWork } from "./shared-work.ts";
+import type { Source } from "./source.ts";
+
+export interface SourcesOptions extends HostOptions, Timeouts {
+  /** The registry of names that have none, as `[scheme://]host[:port][/path]`, or a directory of archives. Default: Docker Hub. */
+  readonly registry?: string | undefined;
+  /** Returns the text of the agent's `config.json`. Called whenever a registry asks for authentication. */
+  readonly credentials?: (() => Promise<string>) | undefined;
+}
+
+/** Tasks can name any number of registries, and each may need its own helper call. */
+const MAX_HELPER_PROCESSES = 4;
+
+export class Sources {
+  readonly #options: SourcesOptions;
+  /** The default registry without its scheme. */
+  readonly #home: string;
+  readonly #homeScheme: string | undefined;
+  readonly #helperCalls = new SharedWork<Checked<Credentials | undefined>>();
+  readonly #helperSlots = new Semaphore(MAX_HELPER_PROCESSES);
+
+  constructor(options: SourcesOptions) {
+    const { registry = DOCKER_HUB } = options;
+    const [prefix = "", scheme] = /^(https?):\/\//.exec(registry) ?? [];
+    this.#options = options;
+    this.#home = registry.startsWith("/") ? registry : registry.slice(prefix.length).replace(/(?<!\/)\/+$/, "");
+    this.#homeScheme = scheme;
+  }
+
+  /** Throws `invalid`. */
+  parse(reference: string): Reference {
+    return parseReference(reference, this.#home);
+  }
+
+  /** `taskConfig` is the task's `config.json`. For `user`, see `ImageRequest`. */
+  open(reference: Reference, taskConfig: string | undefined, user?: UserIds): Promise<Source & AsyncDisposable> {
+    return reference.kind === "archive" ? ArchiveSource.open(reference, user) : this.#openRegistry(reference, taskConfig);
+  }
+
+  /** Returns a value that changes with the content behind the reference, without downloading it. Returns undefined if it is unknown. */
+  async revision(reference: Reference, taskConfig: string | undefined, signal: AbortSignal): Promise<string | undefined> {
+    if (reference.kind === "archive") return archiveRevision(reference);
+    return (await this.#openRegistry(reference, taskConfig)).currentDigest(signal);
+  }
+
+  async #openRegistry(reference: RegistryReference, taskConfig: string | undefined): Promise<RegistrySource> {
+    const { stallMs, clock } = this.#options;
+    return new RegistrySource({
+      reference,
+      endpoints: await this.#endpointsOf(reference),
+      logins: (host, repository, signal) => this.#logins(host, repository, taskConfig, signal),
+      settingsOf: (host) => hostSettings(host, this.#options),
+      stallMs,
+      clock,
+    });
+  }
+
+  async #endpointsOf(reference: RegistryReference): Promise<Endpoint[]> {
+    const { registry, repository } = reference;
+    const endpoints = await endpointsOf(reference, registry === this.#home.split("/")[0] ? this.#homeScheme : undefined, this.#options);
+    const segments = repository.split("/");
+    if ([registry, ...segments.slice(0, -1)].join("/") !== this.#home) return endpoints;
+    // The default registry may be a mirror of Docker Hub, which has the official images below library/.
+    const fallbackRepository = segments.toSpliced(-1, 0, "library").join("/");
+    return endpoints.map((endpoint) => ({ ...endpoint, fallbackRepository }));
+  }
+
+  /** The task's credentials come first. Only the agent's configuration can name a helper. */
+  async #logins(host: string, repository: string, taskConfig: string | undefined, signal: AbortSignal): Promise<Logins> {
+    const agentConfig = await Promise.resolve(this.#options.credentials?.() ?? "{}").catch((error: Error) => error);
+    const ofTask = taskConfig === undefined ? undefined : findEntry(taskConfig, host, repository)?.credentials;
+    if (agentConfig instanceof Error) return { candidates: ofTask === undefined ? [] : [ofTask], warning: agentConfig.message };
+    const entry = findEntry(agentConfig, host, repository);
+    const helper = entry?.isScoped === true ? undefined : findHelper(agentConfig, host);
+    const result = helper && (await this.#callHelper(helper, signal));
+    const candidates = [ofTask, result?.ok === true ? result.value : undefined, entry?.credentials];
+    return { candidates: candidates.filter((each) => each !== undefined), warning: result?.ok === false ? result.error : undefined };
+  }
+
+  #callHelper(call: HelperCall, signal: AbortSignal): Promise<Checked<Credentials | undefined>> {
+    const run = async (shared: AbortSignal): Promise<Checked<Credentials | undefined>> => {
+      await this.#helperSlots.acquire();
+      try {
+        shared.throwIfAborted();
+        return await runCredentialHelper(call, shared);
+      } finally {
+        this.#helperSlots.release();
+      }
+    };
+    return this.#helperCalls.join(`${call.name} ${call.server}`, run, signal);
+  }
+}

@@ -1,0 +1,42 @@
+/** Decides a container's host name, and whether it gets its own `hostname`, `hosts` and `resolv.conf`. */
+import { networksOf } from "../../core/agent/networks.ts";
+import { parameterValues } from "../../core/model/container-requests.ts";
+import { dockerNetworkingOf } from "../../core/model/docker-networking.ts";
+import type { RunSpec } from "../../core/interfaces/containers.ts";
+import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../../core/interfaces/networks.ts";
+import type { ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { ContainerRequest } from "./provisioner.ts";
+
+/** Returns undefined for a container that has the name and the files of its host. */
+export function nameRequestOf(
+  runId: string,
+  { container, group }: ContainerRequest,
+  joined: JoinedNetworks | undefined,
+): NameFilesRequest | undefined {
+  const docker = container && dockerNetworkingOf(container);
+  const hasOwnNetwork = container !== undefined && networksOf(container) !== undefined;
+  // The id of a container is that of its run.
+  const networkName = hasOwnNetwork ? runId : joined && (requestedName(group!.container) ?? group!.runId);
+  const ownName = requestedName(container) ?? (hasOwnNetwork ? undefined : requestedName(group?.container)) ?? networkName;
+  const hostname = parameterValues(container?.docker?.parameters, "uts").includes("host") ? undefined : ownName;
+  if (hostname === undefined && docker === undefined) return undefined;
+  const { domainname, extraHosts = [], dns = {} } = docker ?? {};
+  // A task with a name of its own still finds the other tasks of its group by the group's name.
+  const aliases = hasOwnNetwork || networkName === undefined ? [] : [networkName];
+  return { hostname, domainname, aliases, extraHosts, dns, joined, isDocker: docker !== undefined };
+}
+
+function requestedName(container: ContainerInfo | undefined): string | undefined {
+  return (container && dockerNetworkingOf(container)?.hostname) || container?.hostname || undefined;
+}
+
+/** `spec` must be a container. As in Docker, a HOSTNAME that the image or the task sets is kept. */
+export async function withNames(spec: RunSpec, request: NameFilesRequest, compose: NameFiles): Promise<RunSpec> {
+  const { hostname, domainname } = request;
+  const nameFiles = await compose(request);
+  return {
+    ...spec,
+    environment: { HOSTNAME: nameFiles["hostname"]!.trim(), ...spec.environment },
+    container: { ...spec.container!, ...(hostname !== undefined && { hostname }), ...(domainname !== undefined && { domainname }), nameFiles },
+  };
+}

@@ -1,0 +1,54 @@
+/** The steps that prepare a run. Whatever they create is released with the run, whether or not it starts. */
+import type { Fetcher } from "../../../core/interfaces/fetcher.ts";
+import type { Provisioner } from "../provisioner.ts";
+import { imageOf } from "../run-container.ts";
+import type { Preparation, PreparationStep } from "./pipeline.ts";
+
+export interface StepDependencies {
+  readonly fetcher: Fetcher;
+  readonly provisioner: Provisioner;
+  /** Applies the run's current disk limit to its sandbox. Absent if the host cannot enforce one. */
+  readonly limitDisk?: ((runId: string) => Promise<void>) | undefined;
+}
+
+export function preparationSteps({ fetcher, provisioner, limitDisk }: StepDependencies): readonly PreparationStep[] {
+  const forContainers = (run: PreparationStep["run"]): PreparationStep => ({
+    run: (preparation, signal) => (provisioner.isNeededFor(preparation.containerRequest) ? run(preparation, signal) : preparation),
+    failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason }),
+  });
+  return [
+    ...(limitDisk === undefined ? [] : [limitSandbox(limitDisk)]),
+    fetchUris(fetcher),
+    forContainers((preparation, signal) => provisioner.pullImages(preparation, signal)),
+    forContainers((preparation) => provisioner.joinNetworks(preparation)),
+    forContainers((preparation) => provisioner.joinGroupIpc(preparation)),
+    forContainers((preparation) => provisioner.describeContainer(preparation)),
+    forContainers((preparation) => provisioner.nameContainer(preparation)),
+  ];
+}
+
+/** Must precede every step that writes to the sandbox. */
+function limitSandbox(limitDisk: (runId: string) => Promise<void>): PreparationStep {
+  return {
+    run: (preparation) => limitDisk(preparation.spec.runId).then(() => preparation),
+    failure: (runId, reason) => ({ kind: "provisionFailed", runId, reason: `the disk limit of its sandbox cannot be set: ${reason}` }),
+  };
+}
+
+function fetchUris(fetcher: Fetcher): PreparationStep {
+  const fetch = async (preparation: Preparation, signal: AbortSignal): Promise<Preparation> => {
+    const { runId, sandbox, user, grant } = preparation.spec;
+    const { command, container } = preparation.containerRequest;
+    // The user may exist only in the image. A restricted run must not borrow another account.
+    const mayLackUser = grant === undefined && container !== undefined && imageOf(container) !== undefined;
+    await fetcher.fetch(
+      { runId, sandbox, user, uris: command.uris, ...(grant && { grant }), ...(mayLackUser && { fallbackUser: "nobody" }) },
+      signal,
+    );
+    return preparation;
+  };
+  return {
+    run: (preparation, signal) => (preparation.containerRequest.command.uris.length === 0 ? preparation : fetch(preparation, signal)),
+    failure: (runId, reason) => ({ kind: "fetchFailed", runId, reason }),
+  };
+}

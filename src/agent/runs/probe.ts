@@ -1,0 +1,62 @@
+/** Translates a task's check or health check into a probe that runs on this host. */
+import { hasNetworks, runAddress } from "../../core/agent/networks.ts";
+import type { Output } from "../../core/agent/output.ts";
+import { type CheckKind, runIdOf } from "../../core/agent/state.ts";
+import { hostPort } from "../../core/model/host-port.ts";
+import { valueOf } from "../../core/model/secrets.ts";
+import type { Probe } from "../../core/interfaces/checks.ts";
+import {
+  CheckInfo_Type as Type,
+  type HealthCheck,
+  type HealthCheck_HTTPCheckInfo,
+  type NetworkInfo,
+  NetworkInfo_Protocol as Protocol,
+  type TaskInfo,
+} from "../../wire/gen/mesos/v1/mesos.ts";
+import { commandOf, runSpecOf } from "./run-spec.ts";
+
+interface CheckDefinition extends Pick<HealthCheck, "command" | "tcp"> {
+  readonly type?: number | undefined;
+  readonly http?: Partial<HealthCheck_HTTPCheckInfo> | undefined;
+}
+
+/**
+ * HTTP and TCP checks connect to the loopback address, from inside the task's `networks` if it has any: its own, or those of the
+ * run `groupRunId`. A command runs with the task's user and environment, plus its own variables.
+ */
+export function probeOf(
+  { which, task }: Extract<Output, { kind: "check" }>,
+  sandbox: string,
+  agentId: string,
+  networks?: readonly NetworkInfo[],
+  hostIp = "127.0.0.1",
+  groupRunId?: string,
+): Probe {
+  const { type, command, http, tcp } = definitionOf(task.task!, which);
+  // CheckInfo and HealthCheck number their types identically, and a health check may omit its type.
+  const isCommand = command !== undefined && type !== Type.TCP && type !== Type.HTTP;
+  if (!isCommand) {
+    const { protocol = Protocol.IPv4 } = (type === Type.TCP ? tcp : http) ?? {};
+    const host = protocol === Protocol.IPv6 ? "::1" : "127.0.0.1";
+    const inside = networks && {
+      network: { runId: hasNetworks(task) ? runIdOf(task) : (groupRunId ?? runIdOf(task)), addresses: addressesIn(networks) },
+    };
+    if (type === Type.TCP) return { kind: "tcp", host, port: tcp?.port ?? 0, ...inside };
+    const { scheme = "http", port = 0, path = "" } = http ?? {};
+    return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}`, ...inside };
+  }
+  const { runId, user, grant, environment } = runSpecOf(task, sandbox, agentId, undefined, { MESOS_CONTAINER_IP: runAddress(networks, hostIp) });
+  const checkVariables = command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? [];
+  const inner = { runId, name: which, sandbox, command: commandOf(command), environment: { ...environment, ...Object.fromEntries(checkVariables) } };
+  return { kind: "command", command: { ...inner, ...(user !== undefined && { user }), ...(grant && { grant }) } };
+}
+
+/** Converts both kinds to one shape. CheckInfo has fewer fields than HealthCheck, and nests its command one level deeper. */
+function definitionOf({ check, healthCheck }: TaskInfo, which: CheckKind): CheckDefinition {
+  return which === "health" ? healthCheck! : { ...check, command: check?.command?.command };
+}
+
+/** A network without a name is the task's own loopback interface. */
+function addressesIn(networks: readonly NetworkInfo[]): string[] {
+  return networks.filter(({ name }) => name !== undefined).flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? []));
+}

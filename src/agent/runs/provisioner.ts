@@ -1,0 +1,165 @@
+/** Provisions what a run needs before it starts, apart from fetched files: image roots and networks. They outlive the agent process. */
+import { MesarchError } from "../../util/base/errors.ts";
+import { networkInfosOf, networksOf, runAddress } from "../../core/agent/networks.ts";
+import { splitUser, type UserIds } from "../../core/model/run-user.ts";
+import type { RunSpec } from "../../core/interfaces/containers.ts";
+import type { GroupIpc } from "../../core/interfaces/group-ipc.ts";
+import type { Images } from "../../core/interfaces/images.ts";
+import type { NameFiles, Networks, NetworkRequest } from "../../core/interfaces/networks.ts";
+import type { CommandInfo, ContainerInfo, NetworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { nameRequestOf, withNames } from "./container-names.ts";
+import type { Preparation } from "./preparation/pipeline.ts";
+import { asContainer, imageOf, imageVolumesOf, isContainer, type Isolation } from "./run-container.ts";
+
+export interface ProvisionerOptions {
+  /** If absent, tasks that need an image are rejected. */
+  readonly images?: Images | undefined;
+  readonly networks?: Networks | undefined;
+  /** If absent, containers use the host's name and name files. */
+  readonly nameFiles?: NameFiles | undefined;
+  readonly groupIpc?: GroupIpc | undefined;
+  readonly isolation: Isolation;
+  /** Looks up a user of this host. Without it, restricted runs get no images. */
+  readonly findUser?: (name: string) => Promise<UserIds>;
+}
+
+/** The parts of a task or executor that determine its container. */
+export interface ContainerRequest {
+  readonly command: CommandInfo;
+  readonly container: ContainerInfo | undefined;
+  /** Whether the run uses the IPC namespace of its group. */
+  readonly sharesGroupIpc?: boolean;
+  /** Only for a task of the default executor: the run, sandbox and container that the group's tasks share. */
+  readonly group?: { readonly runId: string; readonly sandbox: string; readonly container: ContainerInfo | undefined } | undefined;
+}
+
+export class Provisioner {
+  readonly #options: ProvisionerOptions;
+
+  constructor(options: ProvisionerOptions) {
+    this.#options = options;
+  }
+
+  isNeededFor(containerRequest: ContainerRequest): boolean {
+    return isContainer(containerRequest.container, this.#options.isolation) || requestedNetworks("", containerRequest) !== undefined;
+  }
+
+  /** Provides the root file system and the image volumes. Rejects with the errors of `Images`, or with the signal's reason. */
+  async pullImages(preparation: Preparation, signal: AbortSignal): Promise<Preparation> {
+    const { images } = this.#options;
+    const { spec, containerRequest } = preparation;
+    const image = containerRequest.container && imageOf(containerRequest.container);
+    const volumes = containerRequest.container === undefined ? [] : imageVolumesOf(containerRequest.container);
+    if (image === undefined && volumes.length === 0) return preparation;
+    if (images === undefined) throw unsupported("container images");
+    const access = { ...(await this.#restriction(spec)), ...(containerRequest.command.uris.length > 0 && { sandbox: spec.sandbox }) };
+    const root = image && (await images.rootFor(spec.runId, { ...image, ...access }, signal));
+    const imageVolumes = [];
+    for (const [at, { target, isReadOnly, image: wanted }] of volumes.entries()) {
+      const { mounts } = await images.rootFor(`${spec.runId}/volume-${at}`, { ...wanted, ...access }, signal);
+      imageVolumes.push({ target, isReadOnly, mounts });
+    }
+    return { ...preparation, provided: { ...preparation.provided, root, images: imageVolumes } };
+  }
+
+  /** Joins the run's own networks, or those of its group. Propagates the errors of `Networks`. */
+  async joinNetworks(preparation: Preparation): Promise<Preparation> {
+    const { networks } = this.#options;
+    const { spec, containerRequest, provided } = preparation;
+    const found = requestedNetworks(spec.runId, containerRequest);
+    if (found === undefined) return preparation;
+    if (networks === undefined) throw unsupported("networks for containers");
+    const network = await networks.join(found.runId, found.wanted);
+    const infos = networkInfosOf(network, found.wanted);
+    const environment = environmentIn(infos, spec, containerRequest.command);
+    return { ...preparation, spec: { ...spec, environment }, provided: { ...provided, network }, networks: infos };
+  }
+
+  /** Propagates the errors of `GroupIpc`. */
+  async joinGroupIpc(preparation: Preparation): Promise<Preparation> {
+    const { group, sharesGroupIpc = false } = preparation.containerRequest;
+    if (group === undefined || !sharesGroupIpc) return preparation;
+    if (this.#options.groupIpc === undefined) throw unsupported("shared memory for task groups");
+    const mebibytes = group.container?.linuxInfo?.shmSize;
+    const groupIpc = await this.#options.groupIpc.join(group.runId, mebibytes === undefined ? undefined : mebibytes * 1024 * 1024);
+    return { ...preparation, provided: { ...preparation.provided, groupIpc } };
+  }
+
+  /** Combines the task's ContainerInfo with what was provided. Throws `invalid`. */
+  describeContainer(preparation: Preparation): Preparation {
+    const { spec, containerRequest, provided } = preparation;
+    const { command, container, group } = containerRequest;
+    return { ...preparation, spec: asContainer(spec, command, container, { ...provided, groupSandbox: group?.sandbox }, this.#options.isolation) };
+  }
+
+  /** Gives a described container its host name and name files. Rejects with a system error. */
+  async nameContainer(preparation: Preparation): Promise<Preparation> {
+    const { nameFiles } = this.#options;
+    const { spec, containerRequest, provided } = preparation;
+    const request = nameRequestOf(spec.runId, containerRequest, provided?.network);
+    return request === undefined || nameFiles === undefined ? preparation : { ...preparation, spec: await withNames(spec, request, nameFiles) };
+  }
+
+  /** Returns the networks that a run joined before an agent restart, or undefined if it has none. Propagates the errors of `Networks`. */
+  async networksOf(runId: string, containerRequest: ContainerRequest): Promise<readonly NetworkInfo[] | undefined> {
+    const found = requestedNetworks(runId, containerRequest);
+    const network = found && (await this.#options.networks?.joined(found.runId));
+    return network && networkInfosOf(network, found.wanted);
+  }
+
+  async #restriction({ grant, user = "" }: RunSpec): Promise<{ readonly user?: UserIds }> {
+    const { findUser } = this.#options;
+    if (grant === undefined) return {};
+    if (findUser === undefined) throw unsupported("container images");
+    return { user: await findUser(splitUser(user).name) };
+  }
+
+  /** Releases the networks of an ended run, which can still be inspected. Propagates the errors of `Networks`. */
+  async freeNetworks(runId: string): Promise<void> {
+    await this.#options.networks?.leave(runId);
+  }
+
+  /** Called at startup. Releases the images of runs not in `runIds`, and the networks and IPC of ended runs. Propagates errors. */
+  async releaseOthers(runIds: readonly string[], isActive: (runId: string) => boolean): Promise<void> {
+    const { images, networks } = this.#options;
+    const leaveAll = async (): Promise<void> => {
+      const ended = ((await networks?.list()) ?? []).filter((runId) => !isActive(runId));
+      await Promise.all(ended.map((runId) => networks!.leave(runId)));
+    };
+    await Promise.all([images?.releaseOthers(runIds), leaveAll(), this.#releaseEndedIpc(isActive)]);
+  }
+
+  async #releaseEndedIpc(isActive: (runId: string) => boolean): Promise<void> {
+    const { groupIpc } = this.#options;
+    const ended = ((await groupIpc?.list()) ?? []).filter((runId) => !isActive(runId));
+    await Promise.all(ended.map((runId) => groupIpc!.release(runId)));
+  }
+
+  /** Releases everything that an ended run holds, once it no longer needs to be inspected. Propagates errors. */
+  async release(runId: string): Promise<void> {
+    await this.freeNetworks(runId);
+    await this.#options.groupIpc?.release(runId);
+    await this.#options.images?.release(runId);
+  }
+}
+
+/** Returns the run's own networks, or else those of its group. */
+function requestedNetworks(runId: string, { container, group }: ContainerRequest): { runId: string; wanted: readonly NetworkRequest[] } | undefined {
+  const [explicit, shared] = [container, group?.container].map((info) => info && networksOf(info));
+  return explicit ? { runId, wanted: explicit } : shared && { runId: group!.runId, wanted: shared };
+}
+
+/** Replaces the host's address in the environment of a run that has joined networks. Variables set by the command take precedence. */
+function environmentIn(infos: readonly NetworkInfo[], { environment }: RunSpec, command: CommandInfo): RunSpec["environment"] {
+  const explicit = new Set(command.environment?.variables.map(({ name }) => name));
+  return {
+    ...environment,
+    ...(!explicit.has("MESOS_CONTAINER_IP") && { MESOS_CONTAINER_IP: runAddress(infos, "") }),
+    // As in Mesos, programs that use libprocess listen on all interfaces.
+    ...(environment["LIBPROCESS_IP"] !== undefined && !explicit.has("LIBPROCESS_IP") && { LIBPROCESS_IP: "0.0.0.0" }),
+  };
+}
+
+function unsupported(feature: string): MesarchError {
+  return new MesarchError("refused", `this agent does not support ${feature}`);
+}

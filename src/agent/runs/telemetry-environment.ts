@@ -1,0 +1,36 @@
+/** The OpenTelemetry variables in a task's environment, which make the task export to the same collector as the agent. */
+import { DEFAULT_PROTOCOL } from "../../telemetry/configuration.ts";
+import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
+import { commandBehind } from "./run-spec.ts";
+
+/** Tasks inherit endpoints and protocols. Variables that may be secret, such as headers and keys, are excluded. */
+const INHERITED_VARIABLES = /^OTEL_EXPORTER_OTLP_((TRACES|METRICS|LOGS)_)?(ENDPOINT|PROTOCOL)$/;
+/** Matches a URL that may contain credentials or an API key. */
+const SECRET = /[@?]/;
+
+type Variables = Readonly<Record<string, string>>;
+
+/** Returns the agent's exporter variables that are safe to pass to tasks, or undefined if the agent exports nothing. */
+export function exporterVariables(agentEnvironment: NodeJS.ProcessEnv): Variables | undefined {
+  const exporter = Object.entries(agentEnvironment as Variables).filter(([name, value]) => INHERITED_VARIABLES.test(name) && value.trim() !== "");
+  const isOff = agentEnvironment["OTEL_SDK_DISABLED"]?.trim().toLowerCase() === "true" || !exporter.some(([name]) => name.endsWith("_ENDPOINT"));
+  if (isOff) return undefined;
+  if (exporter.some(([, value]) => SECRET.test(value))) return {};
+  // SDKs differ in their default protocol, so the agent's default is passed explicitly.
+  return { OTEL_EXPORTER_OTLP_PROTOCOL: DEFAULT_PROTOCOL, ...Object.fromEntries(exporter) };
+}
+
+/** A task that configures its own exporter receives only the resource attributes that identify it. */
+export function telemetryEnvironment(accepted: TaskAccepted, agentId: string, exporter: Variables | undefined): Record<string, string> {
+  if (exporter === undefined) return {};
+  const { launchId, framework, task } = accepted;
+  const ids = {
+    "service.instance.id": launchId,
+    "mesos.task.id": task?.taskId?.value,
+    "mesos.framework.id": framework?.id?.value,
+    "mesos.agent.id": agentId,
+  };
+  const attributes = Object.entries(ids).flatMap(([name, id]) => (id === undefined || id === "" ? [] : [`${name}=${encodeURIComponent(id)}`]));
+  const namesExporter = commandBehind(accepted)?.environment?.variables.some(({ name }) => name?.startsWith("OTEL_EXPORTER_OTLP_")) === true;
+  return { ...(!namesExporter && exporter), OTEL_RESOURCE_ATTRIBUTES: attributes.join(",") };
+}

@@ -1,0 +1,128 @@
+import { constants } from "node:fs";
+import { open, stat, type FileHandle } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { delay } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { inTurn, LogCursor, type LogPart, movedParts } from "../util/log-parts.ts";
+import { isLaunchId } from "../../core/model/ids.ts";
+import { isOwnLog, type TaskLogs } from "../../core/interfaces/task-logs.ts";
+import type { LogChunk, ReadLogRequest } from "../../wire/gen/mesarch/v1/agent_operator.ts";
+
+export interface SandboxLogsOptions {
+  sandbox(launchId: string): string;
+  /** Whether the task of this launch is held and has not ended. */
+  readonly mayStillWrite: (launchId: string) => boolean;
+  readonly clock: Clock;
+  /** How often a followed log is looked at, in milliseconds. Default 100. */
+  readonly pollMs?: number;
+}
+
+const CHUNK_BYTES = 64 * 1024;
+/** Who asks for the last lines with an older version wants ever more, until something begins at 0. */
+const ALL_OF_IT = -(2 ** 40);
+const NOTHING = new Uint8Array();
+/** A log that stays silent is looked at so many times more rarely in the end. */
+const SILENT_POLLS = 8;
+
+/** Reads logs where the monitors write them. */
+export class SandboxLogs implements TaskLogs {
+  readonly #options: SandboxLogsOptions;
+
+  constructor(options: SandboxLogsOptions) {
+    this.#options = options;
+  }
+
+  async *read(request: ReadLogRequest, signal: AbortSignal): AsyncIterable<LogChunk> {
+    const { launchId, stream, follow } = request;
+    if (!isLaunchId(launchId)) throw new MesarchError("invalid", `'${launchId}' is not a launch id`);
+    if (stream !== "stdout" && stream !== "stderr") {
+      throw new MesarchError("invalid", `'${stream}' is not a log`, { remedy: "Ask for stdout or stderr." });
+    }
+    const { clock, pollMs = 100, mayStillWrite } = this.#options;
+    const path = join(this.#options.sandbox(launchId), stream);
+    using cursor = new LogCursor(launchId, stream);
+    let shift = 0;
+    for (let pause = pollMs; ; pause = Math.min(2 * pause, SILENT_POLLS * pollMs)) {
+      // Asked before reading: what was written until the end is then read.
+      const last = !follow || !mayStillWrite(launchId);
+      let emptied = false;
+      for (let again = false; ; again = true) {
+        const look = await inTurn(() => lookAt(path, cursor.position ?? request.offset, cursor.position === undefined));
+        if (look === undefined && !mayStillWrite(launchId)) {
+          throw new MesarchError("not_found", `this agent has no ${stream} of launch ${launchId}`);
+        }
+        // A log that its task empties while it is read ends there, and begins anew for those who follow it.
+        emptied = again && look?.emptied === true;
+        if (look === undefined || emptied) break;
+        const { data, offset, rotated } = look;
+        if (cursor.position === undefined && request.offset < ALL_OF_IT) shift = offset;
+        cursor.position = offset + data.length;
+        if (data.length === 0) break;
+        yield { data, offset: offset - shift, rotated };
+        pause = pollMs;
+      }
+      if (!follow || (last && !emptied)) return;
+      await delay(pause, signal, clock);
+    }
+  }
+}
+
+/**
+ * Undefined if there is none. The sandbox is the task's to change: a link must not make us read what only we may, and
+ * opening a pipe must not wait for its other end, as that holds one of node's few threads. Throws `not_found` for both.
+ */
+async function openLog(path: string): Promise<FileHandle | undefined> {
+  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = constants;
+  const file = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT") return undefined;
+    // ENXIO: a socket.
+    throw error.code === "ELOOP" || error.code === "ENXIO" ? noFile(path) : error;
+  });
+  if (file === undefined || isOwnLog(await file.stat(), await stat(dirname(path)))) return file;
+  await file.close();
+  throw noFile(path);
+}
+
+function noFile(path: string): MesarchError {
+  return new MesarchError("not_found", `${path} is no longer the log of the task: it was replaced by another file`);
+}
+
+/** What a look at a log found. */
+interface Look extends LogChunk {
+  /** The task itself has emptied its log: there is less of it than was read. */
+  readonly emptied: boolean;
+}
+
+/**
+ * The next of what a task has written, empty at its end; undefined if there is no log. Files are closed meanwhile: a reader may
+ * take its time. `first`: the position is as it was asked for.
+ */
+async function lookAt(path: string, from: number, first: boolean): Promise<Look | undefined> {
+  await using log = await openLog(path);
+  if (log === undefined) return undefined;
+  const { parts, end: begin } = await movedParts(path);
+  const all = [...parts, { path, begin, size: (await log.stat()).size }];
+  const [oldest] = all as [LogPart];
+  const end = begin + all.at(-1)!.size;
+  const emptied = !first && from > end;
+  const wanted = emptied ? begin : first ? beginOf(from, oldest.begin, end) : from;
+  const position = Math.max(wanted, oldest.begin);
+  const rotated = emptied || position > wanted;
+  const part = all.find((each) => position < each.begin + each.size);
+  if (part === undefined) return { data: NOTHING, offset: position, rotated, emptied };
+  await using moved = part.path === path ? undefined : await openLog(part.path).catch(() => undefined);
+  const file = part.path === path ? log : moved;
+  // Not the part that was moved there: what comes after it is there all the same.
+  if (file === undefined) return { ...(await lookAt(path, part.begin + part.size, false))!, rotated: true };
+  const offset = position - part.begin;
+  const room = Math.min(CHUNK_BYTES, part.size - offset);
+  const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(room), 0, room, offset);
+  return { data: buffer.subarray(0, bytesRead), offset: position, rotated, emptied };
+}
+
+/** Position that a request means; from 0 is from what there still is. */
+function beginOf(offset: number, oldest: number, end: number): number {
+  if (offset < 0) return Math.max(oldest, end + offset);
+  return offset === 0 ? oldest : Math.min(offset, end);
+}

@@ -1,0 +1,35 @@
+/** Ends a server's stream with an error, also where the other side does not read. */
+import { type Clock, systemClock } from "../../util/async/clock.ts";
+import { limits } from "../../core/model/limits.ts";
+import { toStatus } from "./status.ts";
+
+export interface EndingStream {
+  emit(event: "error", error: unknown): boolean;
+  once(event: "close", listener: () => void): unknown;
+}
+
+/** HTTP/2's REFUSED_STREAM, which clients are told as UNAVAILABLE. */
+const REFUSED_STREAM = 7;
+
+/**
+ * A status goes behind all that was written, so one who reads nothing would keep the stream, and what waits in it, for as
+ * long as the connection lives. After a while it is reset.
+ */
+export function endWithError(stream: EndingStream, thrown: unknown, clock: Clock = systemClock): void {
+  const cancel = clock.after(limits.streamPatienceMs, () => http2StreamOf(stream)?.close(REFUSED_STREAM));
+  stream.once("close", cancel);
+  stream.emit("error", toStatus(thrown));
+}
+
+interface ServerCall {
+  readonly stream?: { close(code: number): void; readonly session?: { readonly socket: object; close(): void } };
+  /** What an interceptor stands before. */
+  readonly nextCall?: ServerCall;
+}
+
+/** grpc-js gives no access to the HTTP/2 stream of a server's call. `stream`: what a handler gets, or `{ call }` in an interceptor. */
+export function http2StreamOf(stream: object): ServerCall["stream"] {
+  let { call } = stream as { readonly call?: ServerCall };
+  while (call?.nextCall !== undefined) call = call.nextCall;
+  return call?.stream;
+}

@@ -1,0 +1,71 @@
+/** The gRPC service that issues certificates and tokens. */
+import type { Server, UntypedServiceImplementation } from "@grpc/grpc-js";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { Identities } from "../../core/interfaces/identities.ts";
+import {
+  ChangeAuthorityRequest,
+  ChangeAuthorityRequest_Change as Change,
+  CreateTokenRequest,
+  EnrollRequest,
+  IdentityServiceService,
+  type IdentityServiceServer,
+} from "../../wire/gen/mesarch/v1/identity.ts";
+import { requireCaller } from "./authentication.ts";
+import { boundedDecode } from "./bounded-decode.ts";
+import { toStatus } from "./status.ts";
+
+const request = { bytes: 16 * 1024 };
+const { enroll, createToken, changeAuthority } = IdentityServiceService;
+const bounded = {
+  enroll: { ...enroll, requestDeserialize: boundedDecode(EnrollRequest, request) },
+  createToken: { ...createToken, requestDeserialize: boundedDecode(CreateTokenRequest, request) },
+  changeAuthority: { ...changeAuthority, requestDeserialize: boundedDecode(ChangeAuthorityRequest, request) },
+};
+
+const changes = new Map<number, string>(Object.entries(Change).map(([name, change]) => [change, name]));
+
+/** `identities` is undefined if this master has no key file. */
+export function serveIdentities(server: Server, identities: Identities | undefined): void {
+  const requireIdentities = (): Identities => {
+    if (identities !== undefined) return identities;
+    throw new MesarchError("refused", "this cluster issues no certificates or tokens", { remedy: "Start its masters with --authority-key." });
+  };
+  const service: IdentityServiceServer = {
+    enroll: (call, callback) => {
+      const host = call
+        .getPeer()
+        .replace(/:\d+$/, "")
+        .replace(/^::ffff:/, "");
+      respondWith(async () => {
+        const caller = requireCaller(call);
+        const response = await requireIdentities().enroll(caller, call.request.request, host);
+        caller.audit?.("enroll", undefined, 200);
+        return response;
+      }, callback);
+    },
+    createToken: (call, callback) => {
+      respondWith(async () => {
+        const caller = requireCaller(call);
+        const token = await requireIdentities().createToken(caller, call.request.grant, call.request.lifeMs);
+        caller.audit?.("create token", call.request, 200);
+        return { token };
+      }, callback);
+    },
+    changeAuthority: (call, callback) => {
+      respondWith(async () => {
+        const caller = requireCaller(call);
+        await requireIdentities().change(caller, call.request.change);
+        caller.audit?.("change authority", { change: changes.get(call.request.change) }, 200);
+        return {};
+      }, callback);
+    },
+  };
+  server.addService(bounded, service as unknown as UntypedServiceImplementation);
+}
+
+function respondWith<T>(handle: () => Promise<T>, callback: (error: ReturnType<typeof toStatus> | null, value?: T) => void): void {
+  handle().then(
+    (value) => callback(null, value),
+    (error: unknown) => callback(toStatus(error)),
+  );
+}

@@ -1,0 +1,193 @@
+/**
+ * Serves files to operators under virtual paths, as Mesos does: `/master/log` and sandboxes. An attached directory may be
+ * writable by other users, so no path is allowed to escape from it.
+ */
+import { constants, type Stats } from "node:fs";
+import { type FileHandle, lstat, open, opendir, readFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { MesarchError } from "../../util/base/errors.ts";
+import { fromMilliseconds } from "../../core/model/duration.ts";
+import type { FileInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { mountOf, O_PATH, realPathOf, descriptorPath } from "../../util/files/open-path.ts";
+
+/** Maximum bytes in one response. Mesos returns 16 memory pages. */
+const MAX_READ_BYTES = 64 * 1024;
+/** Maximum entries in a directory listing. */
+const MAX_LISTED_FILES = 10_000;
+/** Characters of a requested path: room for the longest virtual root and a path of PATH_MAX below it. */
+const MAX_PATH_LENGTH = 16 * 1024;
+/** Segments of a virtual root: a work directory, a task's sandbox, and two for each of 32 nested containers. */
+const MAX_ROOT_DEPTH = 128;
+
+/** Maps virtual paths to real paths. */
+export interface FileRoots extends Iterable<readonly [path: string, real: string]> {
+  get(path: string): string | undefined;
+}
+
+interface Located {
+  readonly root: string;
+  readonly parts: readonly string[];
+}
+
+export class AttachedFiles {
+  readonly #attached = new Map<string, string>();
+  readonly #others: FileRoots;
+
+  /** `others`: additional roots that the caller maintains. */
+  constructor(others: FileRoots = new Map()) {
+    this.#others = others;
+  }
+
+  /** `path` is a file or a directory, and need not exist yet. */
+  attach(virtualPath: string, path: string): void {
+    this.#attached.set(virtualPath, path);
+  }
+
+  detach(virtualPath: string): void {
+    this.#attached.delete(virtualPath);
+  }
+
+  get paths(): Iterable<readonly [path: string, real: string]> {
+    return [...this.#attached, ...this.#others];
+  }
+
+  rootOf(path: string): string | undefined {
+    return this.#find(path)?.root;
+  }
+
+  /** Lists a directory, sorted by name. Returns an empty list for a file. */
+  async list(path: string): Promise<FileInfo[]> {
+    const { root, parts } = this.#locate(path);
+    await using directory = await openWithin(root, parts);
+    if (!(await directory.stat()).isDirectory()) return [];
+    const real = descriptorPath(directory, join(root, ...parts));
+    const names = (await namesOf(real)).sort();
+    const [users, groups] = await Promise.all([namesIn("/etc/passwd"), namesIn("/etc/group")]);
+    // Normalized once, so that the cost of each entry does not depend on how the caller spelled the path.
+    const [displayPath, inner] = [join(path, "/"), join(".", ...parts)];
+    const describe = async (name: string): Promise<FileInfo> => {
+      const { nlink, size, mtimeMs, mode, uid, gid } = await this.#stat(`${real}/${name}`, { root, parts: [inner, name] });
+      const owner = { uid: users.get(String(uid)) ?? String(uid), gid: groups.get(String(gid)) ?? String(gid) };
+      return { path: `${displayPath}${name}`, nlink, size: BigInt(size), mtime: fromMilliseconds(Math.floor(mtimeMs)), mode, ...owner };
+    };
+    // Skip entries that were deleted in the meantime.
+    const files = await Promise.all(names.map((name) => describe(name).catch(() => undefined)));
+    return files.filter((file) => file !== undefined);
+  }
+
+  async read(path: string, offset: number, length = MAX_READ_BYTES): Promise<{ readonly size: number; readonly data: Uint8Array }> {
+    await using file = await this.#open(path);
+    const found = await file.stat();
+    if (found.isDirectory()) throw new MesarchError("invalid", "Cannot read a directory.\n");
+    const wanted = Math.max(0, Math.min(length, MAX_READ_BYTES, found.size - offset));
+    return { size: found.size, data: await partOf(file, offset, wanted) };
+  }
+
+  /** Opens a file for download. The caller must dispose of the result. */
+  async open(path: string): Promise<AsyncDisposable & { readonly size: number; content(): AsyncIterable<Uint8Array> }> {
+    const file = await this.#open(path);
+    const found = await file.stat();
+    if (!found.isDirectory())
+      return { size: found.size, content: () => contentOf(file, path, found.size), [Symbol.asyncDispose]: () => file.close() };
+    await file.close();
+    throw new MesarchError("invalid", "Cannot download a directory.\n");
+  }
+
+  /** Reports the target of a symbolic link only if the target is accessible, and otherwise the link itself. */
+  async #stat(real: string, { root, parts }: Located): Promise<Stats> {
+    const own = await lstat(real);
+    if (!own.isSymbolicLink()) return own;
+    const target = await openWithin(root, parts).catch(() => undefined);
+    if (target === undefined) return own;
+    return target.stat().finally(() => target.close());
+  }
+
+  /** Rejects with the same errors as Mesos. */
+  async #open(path: string): Promise<FileHandle> {
+    const { root, parts } = this.#locate(path);
+    return openWithin(root, parts);
+  }
+
+  /** Splits a virtual path into its attached root and the components below it. */
+  #locate(path: string): Located {
+    if (path.length > MAX_PATH_LENGTH) throw new MesarchError("invalid", `The path is longer than ${MAX_PATH_LENGTH} characters.\n`);
+    const found = this.#find(path);
+    if (found === undefined) throw notFound(path);
+    return found;
+  }
+
+  #find(path: string): Located | undefined {
+    if (path.length > MAX_PATH_LENGTH) return undefined;
+    const parts = path.split("/").filter((part) => part !== "");
+    for (let length = Math.min(parts.length, MAX_ROOT_DEPTH); length > 0; length--) {
+      const prefix = `/${parts.slice(0, length).join("/")}`;
+      const root = this.#attached.get(prefix) ?? this.#others.get(prefix);
+      if (root !== undefined) return { root, parts: parts.slice(length) };
+    }
+    return undefined;
+  }
+}
+
+/**
+ * Inspects the file before opening it, because opening can have side effects: a link may point to a device. It then reopens the
+ * inspected descriptor, because the path may have been redirected in between (TOCTOU).
+ */
+async function openWithin(root: string, parts: readonly string[]): Promise<FileHandle> {
+  const path = join(root, ...parts);
+  await using found = await openAs(path, O_PATH);
+  const stat = await found.stat();
+  if (parts.length > 0 && !(await isWithin(root, path, found, stat))) throw new MesarchError("invalid", `'${path}' is inaccessible.\n`);
+  if (!stat.isFile() && !stat.isDirectory()) throw new MesarchError("invalid", `'${path}' is not a regular file.\n`);
+  // Awaited here because `found` must stay open until the file is reopened.
+  return await openAs(descriptorPath(found, path), constants.O_RDONLY | constants.O_NONBLOCK, path);
+}
+
+function openAs(name: string, flags: number, path = name): Promise<FileHandle> {
+  return open(name, flags).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT" || error.code === "ENOTDIR") throw notFound(path);
+    throw new MesarchError("internal", `Failed to open file at '${path}': ${error.message}.\n`, { cause: error });
+  });
+}
+
+/**
+ * Rejects escapes from the root through `..`, symbolic links and mounts. Also rejects a file that the root's owner could not
+ * read, because the owner may have hard-linked it into the directory.
+ */
+async function isWithin(root: string, name: string, found: FileHandle, { uid, mode }: Stats): Promise<boolean> {
+  await using own = await openAs(root, O_PATH);
+  const [base, path] = await Promise.all([realPathOf(own, root), realPathOf(found, name)]);
+  if (path !== base && !path.startsWith(`${base}/`)) return false;
+  const [baseMount, mount] = await Promise.all([own, found].map(mountOf));
+  const owner = (await own.stat()).uid;
+  return mount === baseMount && (owner === 0 || uid === owner || (mode & constants.S_IROTH) !== 0);
+}
+
+function notFound(path: string): MesarchError {
+  return new MesarchError("not_found", `There is no ${basename(path)} there`);
+}
+
+async function partOf(file: FileHandle, offset: number, length: number): Promise<Uint8Array> {
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset);
+  return buffer.subarray(0, bytesRead);
+}
+
+async function* contentOf(file: FileHandle, path: string, size: number): AsyncGenerator<Uint8Array, void> {
+  for (let offset = 0; offset < size;) {
+    const part = await partOf(file, offset, Math.min(MAX_READ_BYTES, size - offset));
+    if (part.length === 0) throw new MesarchError("unavailable", `${path} became shorter while it was read`);
+    yield part;
+    offset += part.length;
+  }
+}
+
+async function namesOf(directory: string): Promise<string[]> {
+  const names: string[] = [];
+  for await (const { name } of await opendir(directory)) if (names.push(name) === MAX_LISTED_FILES) break;
+  return names;
+}
+
+/** Maps the numeric ids in `/etc/passwd` or `/etc/group` to names. */
+async function namesIn(table: string): Promise<ReadonlyMap<string, string>> {
+  const lines = (await readFile(table, "utf8").catch(() => "")).split("\n").map((line) => line.split(":"));
+  return new Map(lines.map(([name = "", , number = ""]) => [number, name]));
+}

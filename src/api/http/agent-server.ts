@@ -1,0 +1,76 @@
+/** The agent's HTTP server and its routes. */
+import { type AgentFacts, AgentOperator } from "../agent-operator.ts";
+import type { Caller } from "../../core/model/caller.ts";
+import type { HostPort } from "../../core/model/host-port.ts";
+import type { ServerSecurity } from "../../core/interfaces/server-security.ts";
+import type { Logger } from "../../telemetry/logs/logger.ts";
+import { agentCall } from "./endpoints/agent-api.ts";
+import type { ExecutorSessions } from "../executor-sessions.ts";
+import { daemonRoutes, healthRoute } from "./endpoints/daemon-routes.ts";
+import type { Exchange } from "./exchange.ts";
+import { agentState, containers, statistics } from "./legacy/agent-state.ts";
+import { executorCall } from "./endpoints/executor-api.ts";
+import { sendJson } from "./legacy/json.ts";
+import { HttpError } from "./http-error.ts";
+import { type HttpServer, openHttpServer, type Route } from "./server.ts";
+
+/** The agent's name as an optional path prefix. */
+const DAEMON = "slave(1)";
+
+interface AgentRoute {
+  readonly path: string;
+  readonly isPublic?: boolean | undefined;
+  readonly answer: (exchange: Exchange, facts: AgentFacts) => void | Promise<void>;
+}
+
+const routes: readonly AgentRoute[] = [
+  { path: "/api/v1", answer: call },
+  // The list is always empty: slow operations are reported as task states.
+  { path: "/containerizer/debug", answer: (exchange) => sendJson(exchange, '{"pending":[]}') },
+  { path: "/containers", answer: containers },
+  { path: "/monitor/statistics", answer: statistics },
+  { path: "/state", answer: agentState },
+  ...daemonRoutes,
+];
+
+export interface AgentHttpOptions {
+  /** Port 0 selects a free port. */
+  readonly listen: HostPort;
+  /** The advertised host name. */
+  readonly hostname: string;
+  readonly log: Logger;
+  readonly security?: ServerSecurity | undefined;
+  /** Returns undefined until the agent has finished recovery. Requests are rejected until then. */
+  readonly facts: (caller: Caller, path: string) => AgentFacts | undefined;
+  readonly executors: () => ExecutorSessions | undefined;
+}
+
+export function openAgentHttp({ listen, hostname, log, security, facts, executors }: AgentHttpOptions): Promise<HttpServer> {
+  const bound = routes.map(({ path, isPublic, answer }) => ({
+    path,
+    isPublic,
+    handle: async (exchange: Exchange) => {
+      await answer(exchange, recovered(facts(exchange.caller, path)));
+    },
+  }));
+  return openHttpServer({ listen, hostname, daemon: DAEMON, routes: [healthRoute, executorRoute({ executors, log }), ...bound], log, security });
+}
+
+/** Serves only the executor API, on a Unix domain socket whose path does not depend on the agent's port. */
+export function openExecutorSocket(path: string, options: Pick<AgentHttpOptions, "log" | "security" | "executors">): Promise<HttpServer> {
+  return openHttpServer({ ...options, listen: { path }, hostname: "", daemon: DAEMON, routes: [executorRoute(options)] });
+}
+
+function executorRoute({ executors, log }: Pick<AgentHttpOptions, "log" | "executors">): Route {
+  return { path: "/api/v1/executor", isPublic: true, handle: (exchange) => executorCall(exchange, recovered(executors()), log) };
+}
+
+function recovered<T>(part: T | undefined): T {
+  if (part === undefined) throw new HttpError(503, "Agent has not finished recovery");
+  return part;
+}
+
+async function call(exchange: Exchange, facts: AgentFacts): Promise<void> {
+  if (exchange.method !== "POST") throw new HttpError(405, "Only POST is allowed", { Allow: "POST" });
+  await agentCall(exchange, new AgentOperator(facts));
+}

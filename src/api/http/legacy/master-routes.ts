@@ -1,0 +1,63 @@
+/** The master's legacy (v0) endpoints. Read endpoints accept any method, because some clients use POST (Mesos 14.1). */
+import { unsupported } from "../../mesos-operator.ts";
+import { type Call, Call_Type as CallType, Call_UpdateWeights as UpdateWeights } from "../../../wire/gen/mesos/v1/master/master.ts";
+import type { Exchange } from "../exchange.ts";
+import type { MasterRoute, MasterServices } from "../master-server.ts";
+import { JSON_TYPE } from "../media-types.ts";
+import { decodeMessage } from "../messages.ts";
+import { NotLeading, HttpError } from "../http-error.ts";
+import * as show from "./master-state.ts";
+import { pools } from "../../../core/model/pools.ts";
+
+export const legacyRoutes: readonly MasterRoute[] = [
+  { path: "/state", by: "leader", answer: show.state },
+  { path: "/state-summary", by: "leader", answer: show.summary },
+  { path: "/slaves", by: "leader", answer: show.agents },
+  { path: "/frameworks", by: "leader", answer: show.frameworks },
+  { path: "/tasks", by: "leader", answer: show.tasks },
+  { path: "/roles", by: "leader", answer: show.roles },
+  { path: "/weights", by: "leader", answer: (exchange, services) => (exchange.method === "PUT" ? setWeights : show.weights)(exchange, services) },
+  { path: "/teardown", by: "leader", methods: ["POST"], answer: teardown },
+  // These features are not supported: reads return an empty result, and writes are rejected.
+  { path: "/quota", by: "leader", answer: readOnly(CallType.SET_QUOTA) },
+  { path: "/maintenance/schedule", by: "leader", answer: readOnly(CallType.UPDATE_MAINTENANCE_SCHEDULE) },
+  { path: "/maintenance/status", by: "leader", answer: show.emptyObject },
+  { path: "/machine/down", by: "leader", methods: ["POST"], answer: notImplemented(CallType.START_MAINTENANCE) },
+  { path: "/machine/up", by: "leader", methods: ["POST"], answer: notImplemented(CallType.STOP_MAINTENANCE) },
+  { path: "/reserve", by: "leader", methods: ["POST"], answer: notImplemented(CallType.RESERVE_RESOURCES) },
+  { path: "/unreserve", by: "leader", methods: ["POST"], answer: notImplemented(CallType.UNRESERVE_RESOURCES) },
+  { path: "/create-volumes", by: "leader", methods: ["POST"], answer: notImplemented(CallType.CREATE_VOLUMES) },
+  { path: "/destroy-volumes", by: "leader", methods: ["POST"], answer: notImplemented(CallType.DESTROY_VOLUMES) },
+];
+
+function notImplemented(type: number): () => never {
+  return () => {
+    throw new HttpError(501, unsupported(type)!);
+  };
+}
+
+function readOnly(callType: number): MasterRoute["answer"] {
+  return (exchange, services) =>
+    exchange.method === "GET" || exchange.method === "HEAD" ? show.emptyObject(exchange, services) : notImplemented(callType)();
+}
+
+async function teardown(exchange: Exchange, services: MasterServices): Promise<void> {
+  const form = new URLSearchParams((await exchange.body(pools.smallRequestBytes)).toString());
+  const value = form.get("frameworkId");
+  if (!value) throw new HttpError(400, "Expecting frameworkId=ID in the body");
+  await runCommand(exchange, services, { type: CallType.TEARDOWN, teardown: { frameworkId: { value } } });
+}
+
+async function setWeights(exchange: Exchange, services: MasterServices): Promise<void> {
+  const infos = Buffer.concat([Buffer.from('{"weight_infos":'), await exchange.body(pools.operatorCallBytes), Buffer.from("}")]);
+  await runCommand(exchange, services, {
+    type: CallType.UPDATE_WEIGHTS,
+    updateWeights: await decodeMessage(exchange, UpdateWeights, JSON_TYPE, infos),
+  });
+}
+
+async function runCommand(exchange: Exchange, { mesosOperator }: MasterServices, call: Call): Promise<void> {
+  const outcome = await mesosOperator.call(call, exchange.caller, exchange.origin);
+  if (outcome.kind === "notLeading") throw new NotLeading();
+  if (outcome.kind === "status") exchange.answer(outcome.code, outcome.message);
+}

@@ -1,0 +1,101 @@
+/** The master's HTTP server and its routes. */
+import type { LeaderViews } from "../leader-views.ts";
+import type { MesosOperator } from "../mesos-operator.ts";
+import type { SchedulerSessions } from "../scheduler-sessions.ts";
+import type { HostPort } from "../../core/model/host-port.ts";
+import { LEADER_PATH } from "../../core/model/sdk-http.ts";
+import type { ServerSecurity, MasterTlsProvider } from "../../core/interfaces/server-security.ts";
+import type { Logger } from "../../telemetry/logs/logger.ts";
+import { daemonRoutes, healthRoute } from "./endpoints/daemon-routes.ts";
+import type { Exchange } from "./exchange.ts";
+import { LeaderGate, redirect } from "./leader.ts";
+import { watchLeader } from "./endpoints/leader-watch.ts";
+import { legacyRoutes } from "./legacy/master-routes.ts";
+import { operatorCall } from "./endpoints/operator-api.ts";
+import { NotLeading, HttpError } from "./http-error.ts";
+import { Relay } from "./relay.ts";
+import { schedulerCall } from "./endpoints/scheduler-api.ts";
+import { type HttpServer, openHttpServer } from "./server.ts";
+
+export interface MasterServices {
+  readonly schedulers: SchedulerSessions;
+  readonly mesosOperator: MesosOperator;
+  readonly views: LeaderViews;
+  readonly log: Logger;
+}
+
+export interface MasterRoute {
+  /** Matched as a path prefix. The longest matching route wins. */
+  readonly path: string;
+  /** Whether unauthenticated callers may use the route. */
+  readonly isPublic?: boolean | undefined;
+  /** The masters that can serve the route. A standby relays or redirects requests for a "leader" route. */
+  readonly by: "leader" | "any";
+  /** The allowed methods. Default: all. */
+  readonly methods?: readonly string[];
+  readonly answer: (exchange: Exchange, services: MasterServices) => void | Promise<void>;
+}
+
+const routes: readonly MasterRoute[] = [
+  { path: "/api/v1", by: "leader", methods: ["POST"], answer: operatorCall },
+  { path: "/api/v1/scheduler", by: "leader", methods: ["POST"], answer: schedulerCall },
+  { path: "/redirect", isPublic: true, by: "any", answer: toLeader },
+  { path: LEADER_PATH, isPublic: true, by: "any", methods: ["GET"], answer: watchLeader },
+  ...legacyRoutes,
+  ...daemonRoutes.map(({ path, isPublic, answer: own }): MasterRoute => ({
+    path,
+    isPublic,
+    by: "any",
+    answer: (exchange, { mesosOperator }) => own(exchange, mesosOperator.factsFor(exchange.caller)),
+  })),
+];
+
+export interface MasterHttpOptions {
+  /** Port 0 selects a free port. */
+  readonly listen: HostPort;
+  /** The advertised host name. */
+  readonly hostname: string;
+  /** Whether a standby relays requests to the leader instead of redirecting them. */
+  readonly relay: boolean;
+  readonly log: Logger;
+  readonly security?: ServerSecurity | undefined;
+  /** Provides the TLS options for connections to other masters. */
+  readonly toMaster?: MasterTlsProvider | undefined;
+  /** Returns undefined until the master has started. Requests are rejected until then. */
+  readonly services: () => Omit<MasterServices, "log"> | undefined;
+}
+
+export function openMasterHttp({ listen, hostname, relay, log, security, toMaster, services }: MasterHttpOptions): Promise<HttpServer> {
+  const leaderGate = new LeaderGate(relay ? new Relay({ toMaster, allowsPlaintext: security?.tls?.isOptional }) : undefined);
+  const bound = routes.map((route) => ({
+    path: route.path,
+    isPublic: route.isPublic,
+    handle: async (exchange: Exchange) => {
+      const present = services();
+      if (present === undefined) throw new HttpError(503, "This master is still starting");
+      await answer(route, exchange, { ...present, log }, leaderGate);
+    },
+  }));
+  return openHttpServer({ listen, hostname, daemon: "master", routes: [healthRoute, ...bound], log, security });
+}
+
+/** Checks leadership before it validates the request (Mesos 1.6). */
+async function answer(route: MasterRoute, exchange: Exchange, services: MasterServices, leaderGate: LeaderGate): Promise<void> {
+  try {
+    if (route.by === "leader" && !(await leaderGate.isLeading(services.views, exchange.consumer))) throw new NotLeading();
+    if (route.methods?.includes(exchange.method) === false) throw notAllowed(route.methods.join(", "));
+    await route.answer(exchange, services);
+  } catch (error) {
+    if (!(error instanceof NotLeading)) throw error;
+    await leaderGate.answer(exchange, services.views);
+  }
+}
+
+function notAllowed(allow: string): HttpError {
+  return new HttpError(405, `Only ${allow} is allowed`, { Allow: allow });
+}
+
+/** Serves `/redirect`, for clients that look up the leader before their first request. */
+function toLeader({ rest }: Exchange, { views }: MasterServices): void {
+  throw rest === "" ? redirect(views, "") : new HttpError(404, "Not found: /redirect has no subpaths");
+}

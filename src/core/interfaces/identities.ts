@@ -1,0 +1,10 @@
+/** Issues the cluster's certificates and tokens. All methods reject with a `MesarchError`. */
+import type { Caller, EdgeCaller } from "../model/caller.ts";
+import type { ChangeAuthorityRequest_Change as Change, EnrollResponse } from "../../wire/gen/mesarch/v1/identity.ts";
+
+export interface Identities {
+  /** Issues a certificate for the caller. `request` is a PKCS #10 request in DER, and `address` is the caller's address. */
+  enroll(caller: EdgeCaller, request: Uint8Array, address: string): Promise<EnrollResponse>;
+  createToken(caller: EdgeCaller, grant: string, lifeMs: number): Promise<string>;
+  change(caller: Caller, change: Change): Promise<void>;
+}

@@ -1,0 +1,168 @@
+import { InterceptingCall, status as grpcStatus, type CallOptions, type Interceptor } from "@grpc/grpc-js";
+import { noop } from "cockatiel";
+import { Etcd3, type IOptions, type IResponseHeader } from "etcd3";
+import { channelOptions } from "../../wire/channel.ts";
+import { type StoreError, StoreUnavailable } from "../../core/interfaces/store-errors.ts";
+import { storeError } from "./faults.ts";
+import type { EtcdConfig, EtcdTls } from "./options.ts";
+import { askStatus, type MemberStatus } from "./status.ts";
+
+/** How long an answer is listened for. Not shorter: when a call fails, etcd3 closes the connection under all others. */
+export const ANSWER_MAX_MS = 3_000;
+
+/** Missed pulses after which streams to a member are given up: one may be our own stall. */
+const PULSES_MISSED_MAX = 2;
+
+/** Pulses right after some trouble, in milliseconds: to find the next etcd leader as soon as there is one. */
+const HASTY_PULSE_MS = 50;
+/** To a member that did not answer the last one: it has to start, and then takes part in an election, which takes longer. */
+const HASTY_RETRY_MS = 200;
+const HASTE_MS = 3_000;
+
+/** A member without an etcd leader answers at once instead of leaving us waiting. */
+const requireLeader: Interceptor = (options, nextCall) =>
+  new InterceptingCall(nextCall(options), {
+    start(metadata, listener, next) {
+      metadata.set("hasleader", "true");
+      next(metadata, listener);
+    },
+  });
+
+/**
+ * One etcd member: a client of its own, because etcd3 picks a host at random for each call, and a pulse that keeps the
+ * connection warm and notices a member that is silent, apart from the others, or leading.
+ */
+export class Endpoint {
+  readonly address: string;
+  /** Its newest connection; streams may go on with the one before it. */
+  etcd: Etcd3;
+  #formerEtcd: Etcd3 | undefined;
+  /** Takes requests, as of its last good pulse; false from a failure until the next one. */
+  healthy = false;
+  /** As of its last good pulse. */
+  status: MemberStatus | undefined;
+  /** How its last pulse failed, if it did. */
+  trouble: StoreError | undefined;
+  readonly #pulseMs: number;
+  readonly #onTrouble: EtcdConfig["onTrouble"];
+  readonly #onStatus: (endpoint: Endpoint, status: MemberStatus) => void;
+  #timer: NodeJS.Timeout | undefined;
+  #missed = 0;
+  #hastyUntil = 0;
+  #lost = new AbortController();
+  #closed = false;
+
+  /** `onStatus` hears, after each good pulse, what the member says of itself. */
+  constructor(address: string, config: EtcdConfig, onStatus: (endpoint: Endpoint, status: MemberStatus) => void) {
+    this.address = address;
+    this.etcd = new Etcd3(clientOptions(address, config.tls));
+    this.#pulseMs = config.pulseMs;
+    this.#onTrouble = config.onTrouble;
+    this.#onStatus = onStatus;
+    this.#schedule(0);
+  }
+
+  /** Aborts when the member is lost; streams hang on it. A new one after each loss. */
+  get lost(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  /** Something failed, here or elsewhere: look more often for a while. */
+  hasten(): void {
+    const now = performance.now();
+    if (now >= this.#hastyUntil) this.#schedule(HASTY_PULSE_MS);
+    this.#hastyUntil = now + HASTE_MS;
+  }
+
+  /** Options of one call that must be answered within `timeoutMs`. */
+  unary(timeoutMs: number): CallOptions {
+    return { deadline: Date.now() + timeoutMs, interceptors: [requireLeader, this.#sameCluster] };
+  }
+
+  /** Options of a stream that lives until it is cancelled. */
+  streaming(): CallOptions {
+    return { interceptors: [requireLeader, this.#sameCluster] };
+  }
+
+  renewTls(tls: EtcdTls): void {
+    this.#formerEtcd?.close();
+    this.#formerEtcd = this.etcd;
+    this.etcd = new Etcd3(clientOptions(this.address, tls));
+  }
+
+  close(): void {
+    this.#closed = true;
+    clearTimeout(this.#timer);
+    this.#lost.abort();
+    this.etcd.close();
+    this.#formerEtcd?.close();
+  }
+
+  /** Who listens at this address may have changed since the last pulse: what another cluster answers is no answer. */
+  readonly #sameCluster: Interceptor = (options, nextCall) => {
+    const call = new InterceptingCall(nextCall(options), {
+      start: (metadata, _listener, next) =>
+        next(metadata, {
+          onReceiveMessage: (message: { readonly header?: IResponseHeader } | null, pass: (message: unknown) => void) => {
+            const cluster = message?.header?.cluster_id;
+            const isForeign = cluster !== undefined && cluster !== this.status?.clusterId;
+            if (isForeign) call.cancelWithStatus(grpcStatus.UNAVAILABLE, `the member belongs to another etcd cluster (${cluster}) than before`);
+            pass(isForeign ? null : message); // none: without a word the end would not be passed on either
+          },
+        }),
+    });
+    return call;
+  };
+
+  #schedule(afterMs: number): void {
+    if (this.#closed) return;
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => void this.#pulse(), afterMs).unref();
+  }
+
+  async #pulse(): Promise<void> {
+    const overdue = setInterval(() => this.#missedOne(), this.#pulseMs).unref();
+    try {
+      const status = await askStatus(this.etcd, { deadline: Date.now() + ANSWER_MAX_MS });
+      if (this.#closed) return;
+      this.#missed = 0;
+      this.healthy = status.serves;
+      this.status = status;
+      this.trouble = undefined;
+      // To requests it says nothing for as long as it has never known one.
+      if (!status.serves && !status.isLearner) this.#onTrouble(new StoreUnavailable("status", this.address, "no leader", false));
+      this.#onStatus(this, status);
+    } catch (cause) {
+      this.#missedOne();
+      this.trouble = storeError("status", this.address, cause);
+      if (!this.#closed && this.trouble instanceof StoreUnavailable) this.#onTrouble(this.trouble);
+    } finally {
+      clearInterval(overdue);
+    }
+    const hastyMs = this.trouble === undefined ? HASTY_PULSE_MS : HASTY_RETRY_MS;
+    this.#schedule(performance.now() < this.#hastyUntil ? Math.min(hastyMs, this.#pulseMs) : this.#pulseMs);
+  }
+
+  #missedOne(): void {
+    this.healthy = false;
+    this.#missed += 1;
+    if (this.#missed !== PULSES_MISSED_MAX) return;
+    this.#lost.abort();
+    this.#lost = new AbortController();
+  }
+}
+
+function clientOptions(address: string, tls: EtcdTls | undefined): IOptions {
+  return {
+    hosts: address,
+    // etcd3 would repeat writes that were committed and go silent for seconds: repeating is ours.
+    faultHandling: { global: noop, host: () => noop },
+    ...(tls && {
+      credentials: {
+        rootCertificate: Buffer.from(tls.ca),
+        ...(tls.key && tls.certificate && { privateKey: Buffer.from(tls.key), certChain: Buffer.from(tls.certificate) }),
+      },
+    }),
+    grpcOptions: channelOptions.store,
+  };
+}

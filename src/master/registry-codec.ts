@@ -1,0 +1,137 @@
+/** Registry rows: a change and its record to key and bytes, and back. */
+import { type Change, keyPrefixes, type RecordOf, rowKey, type TableName } from "../core/registry/change.ts";
+import { FIRST_FORMAT, NEWEST_FORMAT } from "../core/registry/formats.ts";
+import { isLaunchId } from "../core/model/ids.ts";
+import { taskResources } from "../core/model/resources/task-resources.ts";
+import type { RowWrite } from "../core/interfaces/registry.ts";
+import type { TaskSeal } from "../core/interfaces/task-seal.ts";
+import { CopyingReader } from "../wire/counting-reader.ts";
+import { encoded, type Encoder } from "../wire/encoded.ts";
+import {
+  AgentRecord,
+  CandidateRecord,
+  FrameworkRecord,
+  HeadRecord,
+  HistoryRecord,
+  LeaderRecord,
+  MetaRecord,
+  TaskRecord,
+  WeightRecord,
+} from "../wire/gen/mesarch/v1/registry.ts";
+
+export { FIRST_FORMAT, NEWEST_FORMAT };
+
+export const HEAD_KEY = "head";
+
+interface Codec<T> extends Encoder<T> {
+  decode(reader: CopyingReader): T;
+}
+
+const codecs: { readonly [T in TableName]: Codec<RecordOf[T]> } = {
+  meta: MetaRecord,
+  frameworks: FrameworkRecord,
+  agents: AgentRecord,
+  tasks: TaskRecord,
+  history: HistoryRecord,
+  leaders: LeaderRecord,
+  weights: WeightRecord,
+};
+
+const tableOf = new Map(Object.entries(keyPrefixes).map(([table, prefix]) => [prefix, table as TableName]));
+
+/** Records are values, so their bytes are made once: for the size check, and for the transaction, which takes them. */
+const bytesOfRecords = new WeakMap<object, Uint8Array>();
+
+function bytesOf(change: Change, seal?: TaskSeal): Uint8Array | undefined {
+  if (change.record === undefined) return undefined;
+  let bytes = bytesOfRecords.get(change.record);
+  if (bytes === undefined) {
+    const { record } = seal === undefined ? change : withTask(change, (task) => seal.sealed(task));
+    bytes = encoded(codecs[change.table] as Codec<unknown>, record);
+    bytesOfRecords.set(change.record, bytes);
+  }
+  return bytes;
+}
+
+/** The same change with another record of the task that it is about, if any. */
+function withTask(change: Change, of: (task: TaskRecord) => TaskRecord): Change {
+  if (change.record === undefined) return change;
+  if (change.table === "tasks") return { ...change, record: of(change.record) };
+  if (change.table !== "history" || change.record.task === undefined) return change;
+  return { ...change, record: { ...change.record, task: of(change.record.task) } };
+}
+
+/** Bytes a change adds to a transaction. */
+export function sizeOfChange(change: Change, seal?: TaskSeal): number {
+  return rowKey(change).length + (bytesOf(change, seal)?.length ?? 0) + 16;
+}
+
+export function encodeChange(change: Change, seal?: TaskSeal): RowWrite {
+  const value = bytesOf(change, seal);
+  if (change.record !== undefined) bytesOfRecords.delete(change.record);
+  return value === undefined ? { key: rowKey(change) } : { key: rowKey(change), value };
+}
+
+export type DecodedRow =
+  | { readonly kind: "change"; readonly change: Change }
+  | { readonly kind: "head"; readonly head: HeadRecord }
+  /** A key that is none of ours, or bytes that do not parse (3.10). */
+  | { readonly kind: "foreign"; readonly key: string; readonly reason: string };
+
+export function decodeRow(row: RowWrite, seal?: TaskSeal): DecodedRow {
+  try {
+    if (row.key === HEAD_KEY) {
+      if (row.value === undefined) return { kind: "foreign", key: row.key, reason: "the head row was deleted" };
+      return { kind: "head", head: HeadRecord.decode(row.value) };
+    }
+    const slash = row.key.indexOf("/");
+    const table = tableOf.get(slash < 0 ? row.key : row.key.slice(0, slash));
+    if (table === undefined) return { kind: "foreign", key: row.key, reason: "no row kind of this format" };
+    const id = slash < 0 ? "" : row.key.slice(slash + 1);
+    const record = row.value === undefined ? undefined : codecs[table].decode(new CopyingReader(row.value));
+    const change = { table, id, record } as Change;
+    const doubt = whyForeign(change);
+    if (doubt !== undefined) return { kind: "foreign", key: row.key, reason: doubt };
+    return { kind: "change", change: seal === undefined ? change : withTask(change, (task) => seal.opened(task)) };
+  } catch (error) {
+    return { kind: "foreign", key: row.key, reason: `does not parse: ${String(error)}` };
+  }
+}
+
+/** The record of a candidate key; undefined when no master wrote it (2.1). */
+export function decodeCandidate(key: string, value: Uint8Array): CandidateRecord | undefined {
+  try {
+    const record = CandidateRecord.decode(value);
+    return record.master !== "" && key.startsWith(`cand/${record.master}.${record.incarnation}.`) ? record : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Bytes of another kind often parse: a record must also be about what its key says. */
+function whyForeign({ table, id, record }: Change): string | undefined {
+  if (record === undefined) return undefined;
+  switch (table) {
+    case "tasks":
+      return record.launchId === id && isLaunched(record) ? undefined : "not the task its key names";
+    case "frameworks":
+      return record.info !== undefined && record.standing !== undefined ? undefined : "no framework";
+    case "agents":
+      return record.info !== undefined && record.standing !== undefined ? undefined : "no agent";
+    case "weights":
+      return record.role === id && record.weight > 0 && Number.isFinite(record.weight) ? undefined : "no weight of that role";
+    case "history":
+      return record.task !== undefined && id.startsWith(`${record.task.frameworkId}/`) && isLaunched(record.task)
+        ? undefined
+        : "no finished task of that framework";
+    case "leaders":
+      return record.epoch !== undefined ? undefined : "no leadership";
+    case "meta":
+      return record.clusterId !== "" ? undefined : "names no cluster";
+  }
+}
+
+/** What the tables rely on: a row that only looks like a task would be half in them, and be delivered as a launch. */
+function isLaunched({ launchId, info, agentId }: TaskRecord): boolean {
+  return isLaunchId(launchId) && agentId !== "" && info !== undefined && taskResources(info).ok;
+}

@@ -1,0 +1,78 @@
+/** Audits changes and denied requests, as JSON lines in a dedicated file. Denials also go to the daemon's log. */
+import { ANONYMOUS } from "../core/model/caller.ts";
+import type { ServerSecurity } from "../core/interfaces/server-security.ts";
+import { LogFile } from "../telemetry/logs/log-file.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
+import { Repeats } from "../telemetry/logs/repeats.ts";
+
+/** Caller-supplied strings and objects are truncated to this many characters. */
+const MAX_FIELD_LENGTH = 2_000;
+
+/** Auditing never blocks a call: lines that cannot be written are dropped, and their count is logged. Throws if the file cannot be opened. */
+export function openAuditLog(
+  path: string,
+  log: Pick<Logger, "warn">,
+  onRotation: (reopen: () => void) => void,
+): NonNullable<ServerSecurity["audit"]> {
+  const onDropped = (lines: number): void => log.warn("audit log lines were dropped: they could not be written", { lines });
+  const file = new LogFile({ target: path, onDropped });
+  onRotation(() => {
+    try {
+      file.reopen();
+    } catch (error) {
+      log.warn("the audit log cannot be reopened; its lines still go to the old file", { error });
+    }
+  });
+  const repeats = new Repeats();
+  return ({ principal, kind }, from) =>
+    (what, on, code, answer = "") => {
+      const target = truncated(on);
+      // Repeated denials are coalesced, because a denied caller may retry many times a second.
+      const key = JSON.stringify([principal, hostOf(from), what, target]);
+      const repeated = isDenial(code) ? repeats.take(key, answer, performance.now()) : 0;
+      if (repeated === undefined) return;
+      const line = { time: new Date().toISOString(), principal, kind: kind ?? "anybody", from, what, on: target, code };
+      file.write(`${JSON.stringify({ ...line, ...(answer && { answer: answer.slice(0, MAX_FIELD_LENGTH) }), ...(repeated > 0 && { repeated }) })}\n`);
+    };
+}
+
+/** Wraps `audit` to also log denials. A repeated denial is logged once a minute, with the number of repeats. */
+export function logDenials(log: Pick<Logger, "info">, audit: ServerSecurity["audit"]): NonNullable<ServerSecurity["audit"]> {
+  const repeats = new Repeats();
+  return (caller, from) => {
+    const record = audit?.(caller, from);
+    return (what, on, code, answer = "") => {
+      record?.(what, on, code, answer);
+      if (!isDenial(code)) return;
+      const { principal, kind } = caller;
+      // An unauthenticated caller can vary its request at will, so its denials share one key.
+      const repeated = repeats.take(JSON.stringify([principal, hostOf(from), code === 401 || what]), "", performance.now());
+      if (repeated === undefined) return;
+      const why = answer.slice(0, MAX_FIELD_LENGTH);
+      log.info("a caller was refused", { principal, kind: kind ?? "anybody", from, what, why, ...(repeated > 0 && { repeated }) });
+    };
+  };
+}
+
+/** Adds auditing to a server's security settings, even if the server does not authenticate callers. */
+export function audited(security: ServerSecurity | undefined, audit: ServerSecurity["audit"]): ServerSecurity | undefined {
+  return audit === undefined ? security : { callerOf: () => ANONYMOUS, ...security, audit };
+}
+
+function isDenial(code: number): boolean {
+  return code === 401 || code === 403;
+}
+
+/** Strips the port, which differs for each connection. */
+function hostOf(from: string): string {
+  return from.replace(/:\d+$/, "");
+}
+
+function truncated(on: unknown): unknown {
+  const text = JSON.stringify(on, jsonReplacer) ?? "";
+  return text === "" ? undefined : text.length > MAX_FIELD_LENGTH ? `${text.slice(0, MAX_FIELD_LENGTH)}…` : JSON.parse(text);
+}
+
+function jsonReplacer(key: string, value: unknown): unknown {
+  return key === "_unknownFields" ? undefined : typeof value === "bigint" ? Number(value) : value;
+}

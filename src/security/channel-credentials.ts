@@ -1,0 +1,95 @@
+/** Credentials for gRPC clients whose certificate may be renewed during the lifetime of a channel. */
+import type { Socket } from "node:net";
+import { createSecureContext } from "node:tls";
+import { ChannelCredentials } from "@grpc/grpc-js";
+import { certificateError } from "../util/base/connection-errors.ts";
+import { memoized } from "../util/base/memoized.ts";
+import type { Kind } from "../core/model/caller.ts";
+import { isIp } from "../core/model/host-port.ts";
+import type { TlsMaterial, MasterTlsProvider } from "../core/interfaces/server-security.ts";
+import { expectServer } from "./certificate-grants.ts";
+
+export interface IdentityCredentials {
+  /** Returns the current TLS material, as the same object until it changes. Returns undefined if there is no identity yet. */
+  readonly material: () => TlsMaterial | undefined;
+  /** The kind of certificate that the server must present. */
+  readonly server: Kind;
+  /** Whether plaintext is allowed to this address, while a cluster migrates to TLS. Default: TLS is always required. */
+  readonly isOptional?: (address: string) => boolean;
+  /** Warns when the certificate of a server is rejected here, once for each cause until a handshake succeeds. */
+  readonly log?: { warn(message: string): void };
+}
+
+/** The grpc-js interface that secures connections. `connect` receives each new socket. */
+interface Connector {
+  connect(socket: Socket): Promise<unknown>;
+  /** The TLS options. */
+  readonly connectionOptions?: { servername?: string | undefined; host?: string | undefined };
+}
+
+type ConnectorArguments = Parameters<ChannelCredentials["_createSecureConnector"]>;
+
+export function identityCredentials({ material, server, isOptional = () => false, log }: IdentityCredentials): ChannelCredentials {
+  const check = { checkServerIdentity: expectServer(server) };
+  const plain = ChannelCredentials.createInsecure();
+  let used: TlsMaterial | undefined;
+  let secure: ChannelCredentials | undefined;
+  const newest = (): ChannelCredentials => {
+    const now = material();
+    if (now !== undefined && now !== used) {
+      secure = ChannelCredentials.createSsl(Buffer.from(now.ca), bytesOf(now.key), bytesOf(now.cert), check);
+      used = now;
+    }
+    // Without an identity no CA is trusted: those of the host do not vouch for members of the cluster.
+    return (secure ??= ChannelCredentials.createSsl(Buffer.alloc(0), null, null, check));
+  };
+  const create = (...args: ConnectorArguments): object => {
+    let isPlainNext = false;
+    let lastCause: string | undefined;
+    const connect = async (socket: Socket): Promise<unknown> => {
+      const mayBePlain = isOptional(args[0].path);
+      const isPlain = mayBePlain && (isPlainNext || material() === undefined);
+      isPlainNext = false;
+      try {
+        const connection = await withoutIpServername((isPlain ? plain : newest())._createSecureConnector(...args)).connect(socket);
+        if (!isPlain) lastCause = undefined;
+        return connection;
+      } catch (error) {
+        const cause = certificateError(String(error));
+        // Without an identity there is no CA to verify against, so the server is not at fault.
+        if (cause !== undefined && material() === undefined) throw new Error("no identity yet", { cause: error });
+        if (cause !== undefined && cause !== lastCause) log?.warn(`TLS handshake failed: the ${server} at ${args[0].path} ${cause}`);
+        lastCause = cause ?? lastCause;
+        isPlainNext = mayBePlain;
+        throw error;
+      }
+    };
+    return Object.assign(newest()._createSecureConnector(...args), { connect });
+  };
+  // This base object never connects, so it gets an empty CA list: loading the host's CAs would be slow.
+  const base = ChannelCredentials.createSsl(Buffer.alloc(0), null, null, check);
+  return Object.create(base, { _createSecureConnector: { value: create } }) as ChannelCredentials;
+}
+
+/** The equivalent of `identityCredentials` for TLS connections that are not gRPC channels. */
+export function masterTlsOptions(material: IdentityCredentials["material"]): MasterTlsProvider {
+  const checkServerIdentity = expectServer("master");
+  return (withClientCertificate) => {
+    const now = material();
+    return now && { secureContext: (withClientCertificate ? authenticatedContext : anonymousContext)(now), checkServerIdentity };
+  };
+}
+
+/** Secure contexts are cached, because creating one takes longer than opening a connection. */
+const authenticatedContext = memoized(({ ca, key, cert }: TlsMaterial) => createSecureContext({ ca, key, cert }));
+const anonymousContext = memoized(({ ca }: TlsMaterial) => createSecureContext({ ca }));
+
+/** A client that has no certificate yet presents none. */
+const bytesOf = (pem: string): Buffer | null => (pem === "" ? null : Buffer.from(pem));
+
+/** TLS does not allow an IP address as the server name (SNI). */
+function withoutIpServername(connector: Connector): Connector {
+  const { connectionOptions: options } = connector;
+  if (options?.servername !== undefined && isIp(options.servername)) Object.assign(options, { host: options.servername, servername: undefined });
+  return connector;
+}

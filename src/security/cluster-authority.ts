@@ -1,0 +1,266 @@
+/**
+ * The master's side of the built-in CA. It creates the CA if none exists, maintains the master's own certificate, and issues
+ * certificates to clients. Any master that has the key file can issue, whether or not it leads.
+ */
+import { delay } from "../util/async/abort.ts";
+import type { Clock } from "../util/async/clock.ts";
+import { MesarchError, toMesarchError } from "../util/base/errors.ts";
+import { denial, type Policy } from "../core/authorization/policy.ts";
+import { type Caller, type EdgeCaller, type Grant, type Kind, readGrant, TOKEN_LIFE_MS } from "../core/model/caller.ts";
+import type { Identities } from "../core/interfaces/identities.ts";
+import type { TlsMaterial } from "../core/interfaces/server-security.ts";
+import { ChangeAuthorityRequest_Change as Change, type EnrollResponse } from "../wire/gen/mesarch/v1/identity.ts";
+import type { Authorities } from "../wire/gen/mesarch/v1/registry.ts";
+import { Authority, certificatesOf, keyName, tokenInfo, TokenReader } from "./authority.ts";
+import { identityText, isDue, readIdentity } from "./own-identity.ts";
+import { type Revocations, revokedReason } from "../core/model/revocations.ts";
+import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
+import { certificateLineage, issuedIdentity, issuedToken, tokenLineage } from "./issuance.ts";
+import { IssuedRecorder } from "./issued-recorder.ts";
+import { Shares } from "../util/base/shares.ts";
+import { consumerOf } from "../core/model/consumer.ts";
+import { loadCertificates } from "./lazy-modules.ts";
+
+/** Access to the CA's state in the registry. */
+export interface AuthorityRecords {
+  current(): Authorities | undefined;
+  /** Whether this master is the leader, and can therefore write. */
+  readonly isLeading: boolean;
+  /** Compare-and-swap: rejects if this master is not the leader, or if the stored value is no longer `before`. */
+  write(authorities: Authorities, before: Authorities | undefined): Promise<void>;
+  revocations?(): Revocations | undefined;
+  /** Asks the leader to list these credentials, and to remove what has expired. */
+  recordIssued?(entries: IssuedCredential[]): Promise<void>;
+}
+
+export interface ClusterAuthorityOptions {
+  /** The contents of the key file. */
+  readonly keyFile: string;
+  /** If the key file does not unlock the stored CA, replace that CA. This invalidates all its certificates and tokens. */
+  readonly mayReset?: boolean;
+  readonly master: string;
+  /** Names and addresses by which others may reach this master. */
+  readonly hosts: readonly string[];
+  readonly policy: Policy;
+  readonly clock: Clock;
+  readonly log: { info(message: string, fields?: object): void; warn(message: string, fields?: object): void };
+}
+
+/** The kinds of caller that may request a certificate. Masters issue their own. */
+const ENROLLED: readonly (Kind | undefined)[] = ["framework", "viewer", "operator", "admin", "agent"];
+/** Limits on pending requests: in total, and for each principal. */
+const MAX_PENDING = 1_000;
+const MAX_PENDING_PER_PRINCIPAL = 20;
+/** The pause after each request. Issuing takes several milliseconds of CPU, and this process may be the leader. */
+const PAUSE_MS = 25;
+const CHECK_INTERVAL_MS = 60 * 60_000;
+const RETRY_MS = 5_000;
+
+export class ClusterAuthority implements Identities, Disposable {
+  readonly #options: ClusterAuthorityOptions;
+  #records: AuthorityRecords | undefined;
+  #record: Authorities | undefined;
+  #authority: Authority | undefined;
+  #tokens: TokenReader | undefined;
+  readonly #recorder: IssuedRecorder;
+  #material: (TlsMaterial & { readonly since: number; readonly until: number }) | undefined;
+  /** The tail of a serial queue. Requests run one at a time, because issuing is CPU-intensive. */
+  #last: Promise<unknown> = Promise.resolve();
+  #waiting = 0;
+  readonly #joining = new Shares(MAX_PENDING / 2);
+  readonly #renewing = new Shares(MAX_PENDING / 2, MAX_PENDING_PER_PRINCIPAL);
+  readonly #ready = Promise.withResolvers<void>();
+  #cancelCheck: () => void = () => {};
+  #lastWarning = "";
+
+  constructor(options: ClusterAuthorityOptions) {
+    this.#options = options;
+    this.#recorder = new IssuedRecorder(async (entries) => this.#records?.recordIssued?.(entries), options.clock);
+  }
+
+  /** Must be called before `check`. */
+  attach(records: AuthorityRecords): void {
+    this.#records = records;
+  }
+
+  /** Reloads the CA and renews this master's certificate if needed. Call it when the stored CA may have changed, or on becoming leader. */
+  check(): void {
+    this.#scheduleCheck(CHECK_INTERVAL_MS);
+    this.#enqueue(() => this.#refresh()).then(
+      () => (this.#lastWarning = ""),
+      (error: unknown) => {
+        this.#scheduleCheck(RETRY_MS);
+        const { message, remedy } = toMesarchError(error);
+        if (message !== this.#lastWarning) this.#options.log.warn(`this master has no certificate: ${message}`, { remedy });
+        this.#lastWarning = message;
+      },
+    );
+  }
+
+  #scheduleCheck(ms: number): void {
+    this.#cancelCheck();
+    this.#cancelCheck = this.#options.clock.after(ms, () => this.check());
+  }
+
+  /** Resolves when this master has its first certificate. */
+  get ready(): Promise<void> {
+    return this.#ready.promise;
+  }
+
+  /** Returns this master's TLS material, or undefined until the registry has been read. */
+  material(): TlsMaterial | undefined {
+    return this.#material;
+  }
+
+  /** Returns undefined if this cluster did not issue the token. */
+  async read(token: string): Promise<Grant | undefined> {
+    if (this.#tokens === undefined) throw new MesarchError("unavailable", "this master has not read the registry yet");
+    return this.#tokens.read(token, this.#options.clock.wall());
+  }
+
+  /** `address` is the source address of the request. */
+  async enroll(caller: EdgeCaller, request: Uint8Array, address: string): Promise<EnrollResponse> {
+    if (!ENROLLED.includes(caller.kind as Kind) || caller.isGuest === true)
+      throw new MesarchError("refused", "requesting a certificate requires a token or a certificate issued by this cluster");
+    // Many agents may join with one token, which names no principal: they are counted by address.
+    const consumer = consumerOf({ ...caller, address });
+    const shares = caller.principal === "" ? this.#joining : this.#renewing;
+    if (!shares.tryAcquire(consumer)) throw tooMany();
+    const { response, entries } = await this.#enqueue(() => this.#certificateFor(caller, request, address)).finally(() => shares.release(consumer));
+    await this.#recorder.record(entries);
+    return response;
+  }
+
+  async #certificateFor(
+    caller: EdgeCaller,
+    request: Uint8Array,
+    address: string,
+  ): Promise<{ response: EnrollResponse; entries: IssuedCredential[] }> {
+    const authority = this.#requireAuthority();
+    const { publicKeyIn } = await loadCertificates();
+    // An agent that joins with a shared token is named after its key. The name is stable, and no other agent can claim it.
+    const principal = caller.principal || keyName(publicKeyIn(request));
+    const grant = { ...caller, kind: caller.kind as Kind, principal };
+    const hosts = caller.kind === "agent" && address !== "" ? [address] : [];
+    const { credential } = caller;
+    const revocations = this.#records?.revocations?.();
+    // The request has waited for its turn, and only now is the name of a joining agent known.
+    const revoked = credential && revocations && revokedReason(revocations.version!.tokenGeneration, revocations.entries, grant, credential);
+    if (revoked !== undefined)
+      throw new MesarchError("unauthenticated", revoked, { remedy: "Ask an admin to create a new token with mesarch token create." });
+    const now = this.#options.clock.wall();
+    const lineage = certificateLineage(credential);
+    const response = { certificates: await authority.issue(request, grant, hosts, now, lineage), authorities: await authority.trustedBy(grant.kind) };
+    return { response, entries: issuedIdentity({ ...grant, principal: caller.principal }, lineage, credential, now) };
+  }
+
+  async createToken(caller: EdgeCaller, text: string, lifeMs: number): Promise<string> {
+    this.#requireManagePermission(caller);
+    const grant = readGrant(text);
+    if (grant === undefined || !ENROLLED.includes(grant.kind))
+      throw new MesarchError("invalid", "tokens can only be created for frameworks, viewers, operators, admins and agents");
+    if (grant.principal === "" && grant.kind !== "agent")
+      throw new MesarchError("invalid", `a token for a ${grant.kind} needs the name of its principal`);
+    if (!(lifeMs >= TOKEN_LIFE_MS.min && lifeMs <= TOKEN_LIFE_MS.max))
+      throw new MesarchError("invalid", "a token's lifetime must be between 1 minute and 3650 days");
+    const now = this.#options.clock.wall();
+    const lineage = tokenLineage(caller, grant, lifeMs, this.#records?.revocations?.()?.version?.stamp ?? 0);
+    const token = await this.#requireAuthority().token(grant, lifeMs, now, lineage);
+    await this.#recorder.record(issuedToken(grant, tokenInfo(token)!, caller.principal, now));
+    return token;
+  }
+
+  async change(caller: Caller, change: Change): Promise<void> {
+    this.#requireManagePermission(caller);
+    const before = this.#requireAuthority() && this.#record!;
+    const after = await this.#changed(before, change);
+    await this.#records!.write(after, before);
+    // Apply the change locally before responding, so that the caller can rely on it, at least on this master.
+    await this.#enqueue(() => this.#refresh());
+  }
+
+  async #changed(before: Authorities, change: Change): Promise<Authorities> {
+    switch (change) {
+      case Change.CHANGE_REPLACE:
+        return Authority.next(before, this.#options.keyFile, this.#options.clock.wall());
+      case Change.CHANGE_FORGET_EARLIER: {
+        const { signedByPrevious: _, ...last } = before.issuers.at(-1)!;
+        return { ...before, issuers: [last] };
+      }
+      case Change.CHANGE_REVOKE_TOKENS:
+        return { ...before, tokenGeneration: before.tokenGeneration + 1 };
+      default:
+        throw new MesarchError("invalid", "the request does not specify a change");
+    }
+  }
+
+  #requireManagePermission(caller: Caller): void {
+    // This applies even if anonymous callers may do everything else: their tokens would stay valid after authentication is required.
+    const denied = caller.kind === undefined ? "only an authenticated admin may do this" : denial(this.#options.policy, caller, "manageIdentities");
+    if (denied !== undefined) throw new MesarchError("refused", denied, { remedy: "Log in with mesarch login, as an admin." });
+  }
+
+  #requireAuthority(): Authority {
+    if (this.#authority === undefined) throw new MesarchError("unavailable", "this master has not read the cluster's authority yet");
+    return this.#authority;
+  }
+
+  async #refresh(): Promise<void> {
+    const { keyFile, clock, log } = this.#options;
+    let record = this.#records?.current();
+    if (record === undefined) {
+      if (this.#records?.isLeading !== true) return;
+      record = await Authority.next(undefined, keyFile, clock.wall());
+      await this.#records!.write(record, undefined);
+      log.info("the cluster now has a built-in certificate authority: the masters issue its certificates and tokens");
+    }
+    if (record !== this.#record) {
+      const opened = await Authority.open(record, keyFile).catch((error: unknown) => {
+        const isLocked = toMesarchError(error).code === "refused";
+        if (isLocked && this.#options.mayReset === true && this.#records?.isLeading === true) return undefined;
+        throw error;
+      });
+      if (opened === undefined) {
+        const before = record;
+        record = { ...(await Authority.next(undefined, keyFile, clock.wall())), tokenGeneration: before.tokenGeneration + 1 };
+        await this.#records!.write(record, before);
+        log.warn("the cluster has a new authority: everyone with a certificate from the previous one needs a new token");
+      }
+      this.#authority = opened ?? (await Authority.open(record, keyFile));
+      this.#tokens = new TokenReader(certificatesOf(this.#authority.trusted), record.tokenGeneration);
+      this.#record = record;
+      // The current certificate stays in use until the new one is ready.
+      await this.#renew(this.#authority);
+    } else if (this.#material === undefined || isDue(this.#material, clock.wall())) await this.#renew(this.#authority!);
+  }
+
+  async #renew(authority: Authority): Promise<void> {
+    const { master: principal, hosts, clock } = this.#options;
+    const { makeRequest } = await loadCertificates();
+    const { key, request } = await makeRequest();
+    const chain = await authority.issue(request, { kind: "master", principal }, hosts, clock.wall());
+    const identity = readIdentity(identityText({ key, chain, authorities: authority.trusted }));
+    if (!identity.ok) throw new Error(identity.error);
+    const { since, until } = identity.value;
+    // The chain includes the CA certificates, so that a client that knows only a CA's fingerprint can obtain that certificate.
+    this.#material = { key, cert: chain + authority.trusted, ca: authority.trusted, since, until };
+    this.#ready.resolve();
+  }
+
+  async #enqueue<T>(act: () => Promise<T>): Promise<T> {
+    if (this.#waiting >= MAX_PENDING) throw tooMany();
+    this.#waiting += 1;
+    const done = this.#last.then(act).finally(() => (this.#waiting -= 1));
+    this.#last = done.catch(() => {}).then(() => delay(PAUSE_MS, undefined, this.#options.clock));
+    return done;
+  }
+
+  [Symbol.dispose](): void {
+    this.#cancelCheck();
+    this.#recorder[Symbol.dispose]();
+  }
+}
+
+function tooMany(): MesarchError {
+  return new MesarchError("exhausted", "too many concurrent certificate requests; try again");
+}

@@ -1,0 +1,136 @@
+/** Obtains certificates from the masters. A token authenticates the first request, and the current certificate each renewal. */
+import { X509Certificate } from "node:crypto";
+import { connect, type DetailedPeerCertificate } from "node:tls";
+import { type Client, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { certificateError } from "../util/base/connection-errors.ts";
+import { MesarchError, toMesarchError } from "../util/base/errors.ts";
+import { parseHostPort } from "../core/model/host-port.ts";
+import { openClient } from "../wire/channel.ts";
+import { type EnrollResponse, IdentityServiceService } from "../wire/gen/mesarch/v1/identity.ts";
+import { certificatesOf, claimsOf, fingerprint, tokenInfo } from "./authority.ts";
+import { identityCredentials } from "./channel-credentials.ts";
+import { type Identity, identityText, readIdentity } from "./own-identity.ts";
+import { certificateInfo } from "./credential-info.ts";
+import { loadCertificates } from "./lazy-modules.ts";
+
+const TIMEOUT_MS = 10_000;
+const { enroll } = IdentityServiceService;
+
+/** Obtains a first identity. Pass an existing `key` to reuse it, so that an agent keeps its name. Rejects with a `MesarchError`. */
+export async function enrolByToken(masters: readonly string[], token: string, key?: string): Promise<Identity> {
+  const claims = claimsOf(token.trim());
+  if (claims === undefined)
+    throw new MesarchError("invalid", "this is not a mesarch cluster token", { remedy: "Create one with mesarch token create." });
+  return tryEachMaster(masters, async (address) => {
+    // The token pins the CA, so the token is sent only to a master of the cluster that issued it.
+    const ca = await fetchPinnedCa(address, claims.ca);
+    const material = { key: "", cert: "", ca };
+    const channel = identityCredentials({ material: () => material, server: "master" });
+    const metadata = new Metadata();
+    metadata.set("authorization", `Bearer ${token.trim()}`);
+    return requestCertificate(openClient(address, { kind: "client", credentials: channel }), metadata, key);
+  });
+}
+
+/** Obtains a new certificate for the same key. */
+export async function renew(masters: readonly string[], { key, chain: cert, authorities: ca }: Identity): Promise<Identity> {
+  const material = { key, cert, ca };
+  return tryEachMaster(masters, (address) =>
+    requestCertificate(
+      openClient(address, { kind: "client", credentials: identityCredentials({ material: () => material, server: "master" }) }),
+      new Metadata(),
+      key,
+    ),
+  );
+}
+
+/**
+ * For an agent that has a certificate and is started with a token. If something was revoked between the two, the masters are
+ * asked to renew the certificate, and the token is used if they refuse. Resolves with undefined if there is no need to ask.
+ */
+export async function replaceIfRevoked(masters: readonly string[], present: Identity, token: string, now: number): Promise<Identity | undefined> {
+  const given = tokenInfo(token.trim());
+  const own = certificateInfo(certificatesOf(present.chain)[0]!.toLegacyObject());
+  if (given === undefined || given.expiresMs <= now || given.stamp <= own.stamp) return undefined;
+  return renew(masters, present).catch((error: unknown) => {
+    if (toMesarchError(error).code !== "unauthenticated") throw error;
+    return enrolByToken(masters, token, present.key);
+  });
+}
+
+/** Tries each master in turn, even after a rejection: a master may be lagging, or configured differently from the others. */
+async function tryEachMaster<T>(masters: readonly string[], act: (address: string) => Promise<T>): Promise<T> {
+  const errors: MesarchError[] = [];
+  for (const address of masters) {
+    try {
+      return await act(address);
+    } catch (error) {
+      errors.push(toMesarchError(error));
+    }
+  }
+  const refusal = errors.find(({ code }) => code === "unauthenticated" || code === "refused");
+  if (refusal !== undefined) throw refusal;
+  throw new MesarchError(
+    "unavailable",
+    `no master can issue a certificate right now: ${errors.map(({ message }, i) => `${masters[i]}: ${message}`).join("; ")}`,
+  );
+}
+
+async function requestCertificate(client: Client, metadata: Metadata, existingKey: string | undefined): Promise<Identity> {
+  const { makeRequest } = await loadCertificates();
+  const { key, request } = await makeRequest(existingKey);
+  const { promise, resolve, reject } = Promise.withResolvers<EnrollResponse>();
+  const deadline = Date.now() + TIMEOUT_MS;
+  client.makeUnaryRequest(enroll.path, enroll.requestSerialize, enroll.responseDeserialize, { request }, metadata, { deadline }, (error, response) =>
+    error === null ? resolve(response!) : reject(enrolmentError(error)),
+  );
+  try {
+    const { certificates: chain, authorities } = await promise;
+    const identity = readIdentity(identityText({ key, chain, authorities }));
+    if (!identity.ok) throw new MesarchError("internal", `the certificate cannot be used: ${identity.error}`);
+    return identity.value;
+  } finally {
+    client.close();
+  }
+}
+
+function enrolmentError({ code, details }: ServiceError): MesarchError {
+  const cause = code === 14 ? certificateError(details) : undefined;
+  if (cause !== undefined) return new MesarchError("unavailable", `it ${cause}`);
+  return new MesarchError(code === 16 ? "unauthenticated" : code === 7 ? "refused" : "unavailable", details);
+}
+
+/** Searches a master's certificate chain for a CA with one of the given fingerprints, and returns that certificate in PEM. */
+function fetchPinnedCa(address: string, wanted: readonly string[]): Promise<string> {
+  const target = parseHostPort(address);
+  if (target === undefined) return Promise.reject(new MesarchError("invalid", `${address} is not a valid address`));
+  return new Promise((resolve, reject) => {
+    // Verification can be off: nothing is sent on this connection, and the certificate must match a fingerprint in the token.
+    const socket = connect({ ...target, ALPNProtocols: ["h2"], rejectUnauthorized: false });
+    const fail = (why: string): void => {
+      socket.destroy();
+      reject(new MesarchError("unavailable", why));
+    };
+    socket.setTimeout(TIMEOUT_MS, () => fail("it does not answer"));
+    socket.once("error", ({ message }) => fail(`TLS is not available (${message}): was it started with --authority-key?`));
+    socket.once("secureConnect", () => {
+      const seen = new Set<string>();
+      let each: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
+      while (each?.raw !== undefined && !seen.has(each.fingerprint256)) {
+        if (wanted.includes(fingerprint(each.raw))) {
+          socket.destroy();
+          return resolve(new X509Certificate(each.raw).toString());
+        }
+        seen.add(each.fingerprint256);
+        each = each.issuerCertificate;
+      }
+      fail("it does not belong to the cluster that issued the token");
+    });
+  });
+}
+
+/** Whether the token is unexpired and names only CAs that the identity does not trust. */
+export function isForOtherCa(token: string, { authorities }: Identity, now: number): boolean {
+  const claims = claimsOf(token.trim());
+  return claims !== undefined && claims.until > now && !certificatesOf(authorities).some(({ raw }) => claims.ca.includes(fingerprint(raw)));
+}

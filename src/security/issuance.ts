@@ -1,0 +1,58 @@
+/** Decides the lineage of a new token or certificate, and how it appears in the list of issued credentials (1.8). */
+import type { CredentialInfo } from "../core/model/access.ts";
+import { type EdgeCaller, type Grant, grantText, TOKEN_LIFE_MS } from "../core/model/caller.ts";
+import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
+import { CERTIFICATE_DAYS } from "./authority.ts";
+import { type Lineage, newCredentialId } from "./credential-info.ts";
+
+const MAX_LISTED_GRANT = 1_024;
+
+/**
+ * `mesarch run` creates a short-lived framework token in the admin's own name each time. Such a token descends from the admin's
+ * credential and is revoked with it. All other tokens are independent of their creator.
+ */
+export function tokenLineage({ principal, credential }: EdgeCaller, grant: Grant, lifeMs: number, stamp: number): Lineage {
+  const isDelegated = credential !== undefined && grant.kind === "framework" && grant.principal === principal && lifeMs === TOKEN_LIFE_MS.min;
+  return { id: newCredentialId(), parents: isDelegated ? [credential.id, ...credential.parents] : [], stamp };
+}
+
+/** A renewal keeps the lineage, whatever key it is for. A token starts a new identity. */
+export function certificateLineage(presented: CredentialInfo | undefined): Lineage {
+  if (presented?.type === "certificate") return presented;
+  return { id: newCredentialId(), parents: presented === undefined ? [] : [presented.id, ...presented.parents], stamp: presented?.stamp ?? 0 };
+}
+
+/** A delegated token is not listed. */
+export function issuedToken(grant: Grant, token: CredentialInfo, createdBy: string, nowMs: number): IssuedCredential[] {
+  if (token.parents.length > 0) return [];
+  return listed(grant, token, nowMs, { isToken: true, expiresMs: token.expiresMs, createdBy, tokenGeneration: token.generation ?? 0 });
+}
+
+/** The token is included, because it may have been created without a master. Agents and delegated identities are not listed. */
+export function issuedIdentity(grant: Grant, lineage: Lineage, presented: CredentialInfo | undefined, nowMs: number): IssuedCredential[] {
+  const token = presented?.type === "token" ? issuedToken(grant, presented, "", nowMs) : [];
+  if (grant.kind === "agent" || lineage.parents.length > 1) return token;
+  const expiresMs = nowMs + CERTIFICATE_DAYS * 86_400_000;
+  return [...token, ...listed(grant, lineage, nowMs, { isToken: false, expiresMs, createdBy: "", tokenGeneration: 0 })];
+}
+
+type Details = Pick<IssuedCredential, "isToken" | "expiresMs" | "createdBy" | "tokenGeneration">;
+
+function listed(grant: Grant, { id, parents, stamp }: Lineage, nowMs: number, details: Details): IssuedCredential[] {
+  const { kind, principal } = grant;
+  const texts = [grantText(grant), grantText({ kind, principal }), grantText({ kind, principal: principal.slice(0, 100).toWellFormed() })];
+  const text = texts.find(({ length }) => length <= MAX_LISTED_GRANT)!;
+  const { expiresMs, createdBy } = details;
+  return [
+    {
+      ...details,
+      id,
+      grant: text,
+      parents: [...parents],
+      stamp,
+      issuedMs: Math.floor(nowMs),
+      expiresMs: Math.floor(expiresMs),
+      createdBy: createdBy.slice(0, 256),
+    },
+  ];
+}

@@ -1,0 +1,75 @@
+/** Encrypts the secrets of tasks with a key derived from the --authority-key file. */
+import { createHash } from "node:crypto";
+import type { TaskSeal } from "../core/interfaces/task-seal.ts";
+import { type TaskRecord, TaskSecrets } from "../wire/gen/mesarch/v1/registry.ts";
+import { Credential, type Secret, type TaskInfo } from "../wire/gen/mesos/v1/mesos.ts";
+import { hasSecrets } from "../core/model/secrets.ts";
+import { mapFields } from "../core/model/map-fields.ts";
+import { decrypted, encrypted, deriveKey } from "./sealed.ts";
+
+/** The salt is fixed, not per cluster, because all masters need the same key before they have read the registry. */
+const SALT = Buffer.from("secrets of tasks");
+
+/** Part of the seal's id, so that a master that decrypts fewer fields than this version is treated as having a different key. */
+const FORMAT = "2";
+
+type Change = (secret: Secret) => Secret;
+type Sealed = Pick<TaskRecord, "info" | "sealedSecrets">;
+
+export class KeyFileSeal implements TaskSeal {
+  readonly id: string;
+  readonly #key: Buffer;
+  /** A cache, because a task is stored again on every state change. An empty entry means that the task has no secrets. */
+  readonly #cache = new WeakMap<TaskInfo, Sealed>();
+
+  private constructor(key: Buffer) {
+    this.#key = key;
+    this.id = createHash("sha256").update(key).update(FORMAT).digest("hex").slice(0, 16);
+  }
+
+  /** `keyFile` is the contents of the key file. */
+  static async of(keyFile: string): Promise<KeyFileSeal> {
+    return new KeyFileSeal(await deriveKey(keyFile, SALT));
+  }
+
+  sealed(record: TaskRecord): TaskRecord {
+    const { info, sealedSecrets } = record;
+    if (info === undefined || sealedSecrets !== undefined) return record;
+    let sealed = this.#cache.get(info);
+    if (sealed === undefined) this.#cache.set(info, (sealed = this.#seal(info)));
+    return sealed.info === undefined ? record : { ...record, ...sealed };
+  }
+
+  opened(record: TaskRecord): TaskRecord {
+    if (record.sealedSecrets === undefined) return record;
+    const bytes = decrypted(record.sealedSecrets, this.#key);
+    if (bytes === undefined) return record;
+    const secrets = TaskSecrets.decode(Uint8Array.from(bytes)).secrets.values();
+    const next: Change = (empty) => secrets.next().value ?? empty;
+    return { ...record, info: withCredentials(withSecrets(record.info!, next), next), sealedSecrets: undefined };
+  }
+
+  #seal(whole: TaskInfo): Sealed {
+    // Fast path: most tasks have no secrets.
+    if (!hasSecrets(whole)) return {};
+    const secrets: Secret[] = [];
+    const take: Change = (secret) => {
+      secrets.push(secret);
+      return {};
+    };
+    const info = withCredentials(withSecrets(whole, take), take);
+    return { info, sealedSecrets: encrypted(TaskSecrets.encode({ secrets }).finish(), this.#key) };
+  }
+}
+
+/** Maps the secrets in environment variables, volumes and image credentials. */
+function withSecrets(info: TaskInfo, change: Change): TaskInfo {
+  return mapFields(info, (name, value) => (name === "secret" || name === "config" ? change(value as Secret) : value));
+}
+
+/** Maps the legacy Mesos image credentials, which are not `Secret`s. They are stored last, because older rows were sealed without them. */
+function withCredentials(info: TaskInfo, change: Change): TaskInfo {
+  const changed = (credential: Credential): Credential =>
+    Credential.decode(change({ value: { data: Credential.encode(credential).finish() } }).value?.data ?? new Uint8Array());
+  return mapFields(info, (name, value) => (name === "credential" ? changed(value as Credential) : value));
+}

@@ -1,0 +1,41 @@
+/** Fetches the JWKS of an external issuer, with limits on time and size. Redirects are not followed. */
+import { errorChain, MesarchError } from "../util/base/errors.ts";
+import { sendRequest } from "../util/net/send-request.ts";
+
+const TIMEOUT_MS = 5_000;
+const MAX_BYTES = 1024 * 1024;
+/** Kubernetes serves only the first type, and many other servers only the second. */
+const ACCEPT = "application/jwk-set+json, application/json";
+
+export interface KeyRequest {
+  /** Sent as `Authorization: Bearer …`. */
+  readonly bearerToken?: string | undefined;
+  readonly timeoutMs?: number;
+}
+
+export async function fetchKeys(url: string, { bearerToken, timeoutMs = TIMEOUT_MS }: KeyRequest = {}): Promise<string> {
+  const headers = { accept: ACCEPT, ...(bearerToken !== undefined && { authorization: `Bearer ${bearerToken}` }) };
+  const failed = (why: string, cause?: unknown): MesarchError => new MesarchError("unavailable", `${url}: ${why}`, { cause });
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const finished = new AbortController();
+  try {
+    const response = await sendRequest({ url: new URL(url), headers }, AbortSignal.any([timeout, finished.signal]));
+    if (response.statusCode === 401 || response.statusCode === 403)
+      throw failed(`the server responded with status ${response.statusCode}: it needs a valid bearer token in --jwt-keys-token-file`);
+    if (response.statusCode !== 200) throw failed(`the server responded with status ${response.statusCode}`);
+    const parts: Uint8Array[] = [];
+    let size = 0;
+    for await (const part of response as AsyncIterable<Buffer>) {
+      size += part.length;
+      if (size > MAX_BYTES) throw failed("the response is larger than 1 MiB");
+      parts.push(part);
+    }
+    timeout.throwIfAborted();
+    return Buffer.concat(parts).toString();
+  } catch (error) {
+    if (error instanceof MesarchError) throw error;
+    throw failed(timeout.aborted ? `no answer within ${timeoutMs / 1000} s` : errorChain(error)[0]!, error);
+  } finally {
+    finished.abort();
+  }
+}

@@ -1,0 +1,45 @@
+/** Images on hosts with a strict umask, or with a work directory that cannot hold overlay mounts. */
+import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "ava";
+import { rejectsOverlay } from "../../../src/agent/images/overlay-probe.ts";
+import { buildImage, ImageWorld, missingPrerequisite, run, shellLayer, randomRunId } from "./image-world.ts";
+import { SmallRegistry } from "./small-registry.ts";
+
+const Images = { possible: missingPrerequisite === undefined };
+const Overlay = { possible: Images.possible && !(await rejectsOverlay(tmpdir(), ImageWorld.never)) };
+
+test.serial.runIf(Images.possible)("with umask 027, every user can enter the layers of an image", async (t) => {
+  await using registry = await SmallRegistry.serve(buildImage([await shellLayer()]));
+  const before = process.umask(0o027);
+  t.teardown(() => process.umask(before));
+  await using world = await ImageWorld.make();
+  const { layers } = await world.rootFor(randomRunId(), `${registry.address}/app`);
+  for (const layer of layers) t.is((await stat(layer)).mode & 0o777, 0o755);
+});
+
+test.serial.runIf(Overlay.possible)("an image can be mounted when the work directory is itself on an overlay", async (t) => {
+  await using registry = await SmallRegistry.serve(buildImage([await shellLayer()]));
+  const directory = await mkdtemp(join(tmpdir(), "mesarch-ovl-"));
+  t.teardown(() => rm(directory, { recursive: true }));
+  const program = `
+    import { ImageWorld } from ${JSON.stringify(import.meta.resolve("./image-world.ts"))};
+    await using world = await ImageWorld.make({}, process.cwd() + "/m");
+    await world.rootFor("run", "${registry.address}/app");
+    await world.reopen();
+    console.log(await world.runIn(await world.rootFor("run", "${registry.address}/app"), "/bin/sh", "-c", "echo written > /file; busybox cat /file"));`;
+  const script = 'mkdir l u w m; mount -t overlay -o lowerdir=l,upperdir=u,workdir=w overlay m; exec "$@"';
+  const { stdout } = await run("unshare", ["--mount", "sh", "-ec", script, "sh", process.execPath, "--input-type=module", "-e", program], {
+    cwd: directory,
+  });
+  t.is(stdout.trim(), "written");
+});
+
+test.serial.runIf(Overlay.possible)("the overlay probe leaves nothing behind, and other failures do not count as a rejection", async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), "mesarch-ovl-"));
+  t.teardown(() => rm(directory, { recursive: true }));
+  t.false(await rejectsOverlay(directory, ImageWorld.never));
+  t.false(await rejectsOverlay(join(directory, "missing"), ImageWorld.never));
+  t.deepEqual(await readdir(directory), []);
+});

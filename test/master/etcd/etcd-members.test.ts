@@ -1,0 +1,63 @@
+/** Endpoints that are not all members of the store, or not yet. */
+import test from "ava";
+import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { connectStore } from "../../../src/master/etcd/store.ts";
+import { follow, loadAll, Master, never, rows, type StoreWorld } from "../../contracts/store-world.ts";
+import { EtcdGateway } from "../../support/etcd-gateway.ts";
+import { TcpProxy } from "../../support/tcp-proxy.ts";
+
+const portOf = (endpoint: string): number => Number(new URL(endpoint).port);
+
+test("a member that is a cluster of its own is asked nothing, from the start or later, and is named once", async (t) => {
+  await using stack = new AsyncDisposableStack();
+  const etcd = stack.use(await EtcdCluster.start({ members: 2 }));
+  const stray = stack.use(await EtcdCluster.start({ members: 1 }));
+  const others = [stack.use(await TcpProxy.start(portOf(stray.endpoints[0]!))), stack.use(await TcpProxy.start(portOf(etcd.endpoints[0]!)))];
+  const doubts: string[] = [];
+  const named = Promise.withResolvers<void>();
+  const onDoubt = (doubt: string): void => {
+    doubts.push(doubt);
+    if (doubts.length === 2) named.resolve();
+  };
+  const endpoints = [...others.map(({ port }) => `http://127.0.0.1:${port}`), etcd.endpoints[0]!, etcd.endpoints[1]!, etcd.endpoints[1]!];
+  const world = { connect: () => stack.use(connectStore({ endpoints, onDoubt })) };
+  const master = await Master.join(world as unknown as StoreWorld, "a");
+  const watch = follow(master.store, master.head + 1);
+  await master.commit(...rows(2, "before"));
+  t.deepEqual(doubts.map((doubt) => /^etcd member (\S+) is not used: it belongs to etcd cluster/.exec(doubt)?.[1]), [endpoints[0]]);
+
+  others[1]!.leadTo(portOf(stray.endpoints[0]!));
+  for (let n = 0; n < 20; n += 1) await master.commit(...rows(2, `after ${n}`));
+  await named.promise;
+  t.true(await master.store.keepAlive(never()));
+  await watch.until(master.head);
+  t.is((await loadAll(master.store)).headModRevision, master.head);
+  t.is(await new EtcdGateway(stray).get("mesarch/meta"), undefined, "nothing was written there");
+  t.is(doubts.length, 2);
+  await watch.stop();
+});
+
+test("2.7 a lease lasts as long as etcd says, which is more where its elections take long", async (t) => {
+  await using etcd = await EtcdCluster.start({ members: 1, electionMs: 5_000 });
+  await using store = connectStore({ endpoints: etcd.endpoints });
+  t.is(await store.grantLease(5, never()), 8);
+  t.is(await store.grantLease(20, never()), 20);
+});
+
+test("one member of three is the store if no other answers for a while, and not at once", async (t) => {
+  await using etcd = await EtcdCluster.start({ members: 1 });
+  const [first, second] = await freePorts(2);
+  await using store = connectStore({ endpoints: [`http://127.0.0.1:${first}`, `http://127.0.0.1:${second}`, ...etcd.endpoints], readPatienceMs: 500 });
+  await t.throwsAsync(store.candidates(never()), { name: "StoreUnavailable", message: /too few have answered yet/ });
+  t.is(await store.grantLease(5, never()), 5);
+  t.deepEqual(await store.candidates(never()), []);
+
+  // It may be a stray one: a registry is used there, but not created.
+  const [meta, head] = [Buffer.from("meta"), Buffer.from("head")];
+  await t.throwsAsync(store.bootstrap(meta, head, never()), { name: "StoreUnavailable", message: /contains no registry, and none is created/ });
+  await using certain = connectStore({ endpoints: etcd.endpoints });
+  const { revision } = await certain.bootstrap(meta, head, never());
+  const found = await store.bootstrap(Buffer.from("other"), head, never());
+  t.deepEqual([Buffer.from(found.meta), found.revision], [meta, revision]);
+});
