@@ -62,7 +62,7 @@ export class ExecutorSessions {
   }
 
   /** Checks the peer before its call is read. Returns a refusal if it cannot be any executor of this agent. */
-  admit({ caller, isLocal: isLocal }: Peer): Status | undefined {
+  admit({ caller, isLocal }: Peer): Status | undefined {
     if (caller.kind === "anybody") return isLocal && this.#hasRunWithoutToken() ? undefined : { code: 401, message: NO_TOKEN };
     const reason = denial({}, caller, "serveExecutor", { owner: caller.principal });
     return reason === undefined ? undefined : { code: 403, message: reason };
@@ -116,7 +116,7 @@ export class ExecutorSessions {
   }
 
   /** Rejects unknown executors here: the machine does not check tokens, and may know the executor by the time it processes the call. */
-  #denial(call: Call, { caller, isLocal: isLocal }: Peer): Status | undefined {
+  #denial(call: Call, { caller, isLocal }: Peer): Status | undefined {
     if (caller.kind === undefined) return undefined;
     const run = this.#runOf(call);
     // An executor that was given no token may call without one, from this host.

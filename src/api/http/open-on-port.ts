@@ -12,7 +12,7 @@ export interface PortRequest {
 
 /** Opens the server and, unless the port is fixed, falls back to a free port, so that several daemons can share a host by default. */
 export async function openOnPort(
-  { listen, isPortFixed, previousPort: previousPort = listen.port }: PortRequest,
+  { listen, isPortFixed, previousPort = listen.port }: PortRequest,
   open: (listen: HostPort) => Promise<HttpServer>,
   log: Logger,
 ): Promise<HttpServer> {

@@ -71,7 +71,7 @@ export class Relay {
 
   /** `withCertificate` presents this master's certificate, which makes the leader trust the caller header. */
   async #connectToLeader(host: string, port: number, withCertificate: boolean): Promise<Socket> {
-    const { toMaster, allowsPlaintext: allowsPlaintext = true } = this.#options;
+    const { toMaster, allowsPlaintext = true } = this.#options;
     const tls = toMaster?.(withCertificate);
     if (tls === undefined) {
       if (!allowsPlaintext) throw new HttpError(503, "This master has no certificate yet; try again");
