@@ -4,8 +4,6 @@ import { assert } from "../../util/base/assert.ts";
 import { MesarchError, type ErrorCode } from "../../util/base/errors.ts";
 import { systemClock, type Clock } from "../../util/async/clock.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
-import { needsNoNewPrivileges } from "../../core/model/privileges.ts";
-import { loginEnvironment } from "../../core/model/run-user.ts";
 import type {
   Containers,
   InnerCommand,
@@ -18,26 +16,20 @@ import type {
   RunUsage,
   SharedLimits,
 } from "../../core/interfaces/containers.ts";
-import { type Account, findRunAccount, ownLogin } from "./host/account.ts";
-import { gpuEnvironment } from "./host/gpu-environment.ts";
-import { transferSandbox } from "./host/sandbox-owner.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import { exceededMemoryLimit, recordSurvivedOomKills } from "./cgroups/memory-limit.ts";
 import { OomWatch } from "./cgroups/oom-watch.ts";
 import { withSharedLimits } from "./cgroups/shared-group.ts";
 import type { DiskLimiter } from "./disk/host-disk-limits.ts";
 import { type DiskBounds, defaultDiskBounds, DiskUse } from "./disk/disk-use.ts";
-import type { Gpus, RunDevices } from "./host/gpus.ts";
+import type { Gpus } from "./host/gpus.ts";
 import { describeGpuEnforcement, type HostTools, describeLimitEnforcement, shortcomingsOf, probeTools } from "./host/host-tools.ts";
 import { InnerProcesses } from "./inner-processes.ts";
 import { inspectRun, isFinal, type Finding } from "./monitor/inspect-run.ts";
 import { KillEnforcer } from "./monitor/kill-enforcer.ts";
 import { type ContainerRuntime, isUnderRuntime, removeContainer } from "./oci/runtime.ts";
-import { processArguments } from "./oci/configuration.ts";
 import { findLaunchFailure } from "./oci/launch-failure.ts";
-import { recordProgram, runtimeFiles } from "./oci/runtime-files.ts";
 import { Visitors } from "./oci/visitors.ts";
-import { findRunUser } from "./oci/granted-user.ts";
 import { effectiveLimits } from "./oci/resource-overrides.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
 import { append, ledgerPath, readLedger } from "./monitor/ledger.ts";
@@ -45,13 +37,14 @@ import { DEFAULT_PATH } from "./monitor/launch-script.ts";
 import { killOrphanedCommands } from "./orphaned-commands.ts";
 import { Listeners } from "./statistics/listeners.ts";
 import { defaultLogBounds, LogRotation, type LogBounds } from "./io/log-rotation.ts";
-import { makeSandbox, prepareLedger, prepareRun } from "./monitor/prepare-run.ts";
+import { prepareLedger, prepareRun } from "./monitor/prepare-run.ts";
 import { bootId, isRunning } from "./host/process-identity.ts";
 import { hasProcfs } from "./host/process-table.ts";
 import { openRunFiles } from "./io/run-files.ts";
 import { RunWatch } from "./monitor/run-watch.ts";
 import { spawnMonitor } from "./monitor/spawn-monitor.ts";
 import { usageBySession } from "./statistics/usage.ts";
+import { planCommand } from "./plan-command.ts";
 
 export interface ProcessContainersOptions {
   /** Holds one directory per run; created if missing. On a local file system, used by one agent at a time. */
@@ -75,17 +68,6 @@ export interface ProcessContainersOptions {
   readonly onProblem?: (about: string, problem: unknown) => void;
 }
 
-interface Order {
-  readonly command: RunSpec;
-  readonly account: Account | undefined;
-  readonly owner: Account | undefined;
-  readonly joined?: readonly string[] | undefined;
-  /** For a plain process. In a container the runtime sets the flag. */
-  readonly noNewPrivileges?: boolean;
-}
-
-/** Control group within that of a run. */
-const VISITORS = "visitors";
 const LAUNCH_ID = /^[0-9a-f]{32}$/;
 /** Marks a directory being removed: its run is gone already. */
 const REMOVED = "removed-";
@@ -181,7 +163,13 @@ export class ProcessContainers implements Containers, InnerCommands {
       const controlGroups = spec.within === undefined ? ((await groups?.create(runId, limits, spec.container !== undefined)) ?? []) : [];
       // From here on groups cannot be made either.
       groups?.anticipate();
-      const { command, account, owner, joined = [], noNewPrivileges = false } = await this.#command(runDirectory, spec, devices, signal);
+      const {
+        command,
+        account,
+        owner,
+        joined = [],
+        noNewPrivileges = false,
+      } = await planCommand({ ...this.#options, tools: this.tools }, { spec, runDirectory, devices }, signal);
       await prepareRun(runDirectory, command, owner, this.tools);
       await using files = await openRunFiles(spec, runDirectory, owner);
       signal?.throwIfAborted();
@@ -195,54 +183,6 @@ export class ProcessContainers implements Containers, InnerCommands {
         onExit,
       );
     });
-  }
-
-  /** What its monitor is to run, as whom, whose its files are, and the control groups of another run that it joins. */
-  async #command(runDirectory: string, spec: RunSpec, devices: RunDevices | undefined, signal: AbortSignal | undefined): Promise<Order> {
-    const { container, user, within } = spec;
-    const { runtime, controlGroups } = this.#options;
-    // A session or nested container of a task that is a container runs inside it, and sees no more of the host than the task.
-    const group = within === undefined ? undefined : controlGroups?.forExec(within, spec.runId);
-    const visitor = { ...spec, user: spec.userInside, group, files: runtimeFiles(runDirectory) };
-    const nested = within !== undefined && spec.attended !== true ? await runtime?.nest(within, runDirectory, visitor) : undefined;
-    const inside = nested?.command ?? (within !== undefined && spec.attended === true ? await runtime?.enter(within, visitor) : undefined);
-    if (inside !== undefined) {
-      await makeDirectory(runDirectory, 0o700);
-      await recordProgram(runDirectory, {
-        kind: nested === undefined ? "session" : "nested",
-        name: processArguments(spec.command)[0]!,
-        group: group!.directory,
-        hasInit: false,
-        sparesChildren: false,
-        hasTerminal: spec.terminal !== undefined,
-      });
-      // What the runtime itself needs is not taken from the container.
-      const joined = await controlGroups?.createInner(within!, VISITORS);
-      return { command: { ...spec, command: inside, environment: {} }, account: undefined, owner: nested?.owner, joined };
-    }
-    if (container === undefined) {
-      const account = await findRunAccount(spec, this.tools.changeUser);
-      const joined = within === undefined ? [] : controlGroups?.limitedBy(within);
-      const environment = {
-        ...loginEnvironment(account ?? ownLogin(), spec.sandbox),
-        ...gpuEnvironment(devices, controlGroups?.enforces.includes("gpus") === true),
-        ...spec.environment,
-      };
-      return { command: { ...spec, environment }, account, owner: account, joined, noNewPrivileges: needsNoNewPrivileges(spec.grant) };
-    }
-    if (runtime === undefined || controlGroups === undefined) {
-      throw new MesarchError("refused", "this host cannot run containers", {
-        remedy: "Its agent needs root, control groups, and runc and unshare (packages runc and util-linux). Then restart it.",
-      });
-    }
-    const owner = await findRunUser(user, container.root?.layers, spec.grant, container.ifUserUnknown);
-    const account = { name: String(owner.uid), uid: owner.uid, gid: owner.gid };
-    await makeDirectory(runDirectory, 0o700);
-    await transferSandbox(spec.sandbox, account, spec.grant !== undefined, signal);
-    await makeSandbox(spec.sandbox, account);
-    const command = await runtime.prepare(runDirectory, spec, owner, controlGroups.forRuntime(spec.runId), devices);
-    // What it starts with is in the runtime's own configuration.
-    return { command: { ...spec, command, environment: {} }, account: undefined, owner: account };
   }
 
   async cancel(runId: string): Promise<boolean> {
