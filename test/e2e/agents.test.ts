@@ -1,6 +1,7 @@
 /** Tasks survive when their agent is killed, duplicated or copied, or has a corrupt journal or a full disk. */
+import { execFileSync } from "node:child_process";
 import { watch } from "node:fs";
-import { cp, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
@@ -122,7 +123,7 @@ test.serial("an agent started on a copy of a running agent's work directory is r
   await using scheduler = await cluster.scheduler();
   const running = await services(cluster, scheduler, 2, agent.name);
   const copied = join(cluster.directory, "copied");
-  await cp(agent.workDirectory, copied, { recursive: true, verbatimSymlinks: true });
+  execFileSync("cp", ["-RPp", agent.workDirectory, copied]);
   const [port] = await freePorts(1);
   const copy = cluster.agent("agent-1", port!, copied).start();
   t.not((await copy.exited).code, 0);

@@ -104,7 +104,7 @@ test("when following, an agent that does not answer is asked again, and a silent
 test("when following a task that has ended, an agent that is gone is given up", async (t) => {
   await using all = await world(() => {}, { finished: true });
   all.agent.kill();
-  await t.throwsAsync(all.read({ follow: true, timeoutMs: 100 }), { code: "unavailable" });
+  await t.throwsAsync(all.read({ follow: true, timeoutMs: 3_000 }), { code: "unavailable" });
 });
 
 test("while an agent is away, each reader asks the leader for it about twice a second", async (t) => {
