@@ -1,5 +1,6 @@
 /** Installing a package removes the files of the running daemons, so they must have loaded all of their code at startup. */
-import { cp, mkdir, rm, symlink, writeFile } from "node:fs/promises";
+import { execFileSync } from "node:child_process";
+import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
 import { get } from "node:https";
 import { dirname, join } from "node:path";
 import test from "ava";
@@ -16,7 +17,8 @@ const root = join(import.meta.dirname, "../..");
 async function installCopy(directory: string): Promise<string> {
   const code = dirname(dirname(mesarch.at(-1)));
   await mkdir(directory);
-  for (const path of [code, "package.json"]) await cp(join(root, path), join(directory, path), { recursive: true });
+  // Node copies these thousands of files one at a time, which takes too long on a busy host.
+  execFileSync("cp", ["-R", "--parents", code, "package.json", directory], { cwd: root });
   await symlink(join(root, "node_modules"), join(directory, "node_modules"));
   return directory;
 }

@@ -29,7 +29,7 @@ export const Container = host(
 );
 
 const HIDE_TOOLS = `
-  PATH=$PATH:$0/bin:$0/usr/bin
+  PATH=$0/bin:$PATH:$0/usr/bin
   mkdir -p "$0/busybox"
   busybox --install -s "$0/busybox" 2> /dev/null || true
   : >> "$0/busybox/node"
