@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import test from "ava";
 import { TestAuthority } from "../../support/test-authority.ts";
 
-const load = (path: string): string => `(await import(${JSON.stringify(import.meta.resolve(`../../src/${path}`))}))`;
+const load = (path: string): string => `(await import(${JSON.stringify(import.meta.resolve(`../../../src/${path}`))}))`;
 
 const exportSpan = (protocol: string): string => `
   Object.assign(process.env, { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: url, OTEL_EXPORTER_OTLP_PROTOCOL: "${protocol}", OTEL_TRACES_SAMPLER: "always_on", OTEL_BSP_SCHEDULE_DELAY: "1" });
@@ -34,12 +34,13 @@ async function reachesServer(program: string, isTrusted: boolean): Promise<boole
   server.on("connection", (socket) => socket.on("close", () => outcome.resolve(false)));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `https://localhost:${(server.address() as AddressInfo).port}`;
-  const script = `const url = "${url}"; try { ${program} } catch (error) { console.error(error) } setInterval(() => {}, 1000);`;
+  // An exporter sends in the background, so the client stays alive unless it fails.
+  const script = `const url = "${url}"; try { ${program} } catch { process.exit(1) } setInterval(() => {}, 1000);`;
   const env = { PATH: process.env["PATH"], ...(isTrusted && { SSL_CERT_FILE: ca.path }) };
   const client = spawn(process.execPath, ["--input-type=module", "-e", script], { env, stdio: "ignore" });
   const exited = once(client, "exit");
   try {
-    return await Promise.race([outcome.promise, exited.then(() => Promise.reject(new Error("the client exited without connecting")))]);
+    return await Promise.race([outcome.promise, exited.then(() => false)]);
   } finally {
     client.kill("SIGKILL");
     await exited;
