@@ -9,4 +9,5 @@ if ! command -v iptables || ! [ -d /usr/lib/cni ]; then
   scripts/install/unpack-debian.sh containernetworking-plugins iptables $libraries
 fi >/dev/null
 scripts/install/packages.sh tools/clients
+if command -v javac >/dev/null; then scripts/install/mesos-jars.sh --with-old; fi
 exit 0

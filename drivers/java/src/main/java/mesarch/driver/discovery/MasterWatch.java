@@ -1,0 +1,67 @@
+package mesarch.driver.discovery;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.security.cert.CertificateException;
+import javax.net.ssl.SSLException;
+import mesarch.driver.http.Address;
+import mesarch.driver.http.Connection;
+import mesarch.driver.http.Response;
+import mesarch.driver.http.Security;
+import mesarch.driver.runtime.Backoff;
+import mesarch.driver.runtime.Log;
+import mesarch.driver.runtime.Threads;
+import mesarch.driver.wire.Fields;
+
+/** Keeps a stream of LeaderView messages open to one master. */
+final class MasterWatch implements Closeable {
+  /** The stream has no heartbeats, so it is reopened after this long to detect a lost host. */
+  private static final int REOPEN_MS = 60_000;
+
+  private final Address address;
+  private final Security security;
+  private final LeaderTracker tracker;
+  private final Thread thread;
+  private volatile Connection connection;
+
+  MasterWatch(Address address, Security security, LeaderTracker tracker) {
+    this.address = address;
+    this.security = security;
+    this.tracker = tracker;
+    this.thread = Threads.start("watch-" + address, this::run);
+  }
+
+  @Override
+  public void close() {
+    thread.interrupt();
+    Connection current = connection;
+    if (current != null) current.close();
+  }
+
+  private void run() throws InterruptedException {
+    for (Backoff backoff = new Backoff(); ; Thread.sleep(backoff.nextMs())) {
+      try (Connection opened = new Connection(address, security, REOPEN_MS)) {
+        connection = opened;
+        if (Thread.interrupted()) return;
+        Response response = opened.request("/mesarch/v1/leader", null);
+        while (response.status == 200) {
+          tracker.onView(address, Fields.of(response.nextRecord()));
+          backoff.reset();
+        }
+        onRejected(response.status, response.text());
+      } catch (IOException | IllegalArgumentException e) {
+        if (e instanceof SSLException && e.getCause() instanceof CertificateException) {
+          tracker.onFailure(address, "its certificate is not trusted; check MESARCH_CA or MESARCH_IDENTITY (" + Log.describe(e) + ")", true);
+        } else {
+          tracker.onFailure(address, Log.describe(e), false);
+        }
+      }
+    }
+  }
+
+  private void onRejected(int status, String text) {
+    if (status == 404) tracker.onFailure(address, "not the HTTP port of a mesarch master", false);
+    else if (text.startsWith("This port takes HTTPS only")) tracker.onFailure(address, "requires TLS; set MESARCH_CA or MESARCH_IDENTITY", true);
+    else tracker.onFailure(address, text, status == 401 || status == 403);
+  }
+}

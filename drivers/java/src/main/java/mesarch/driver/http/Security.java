@@ -1,0 +1,110 @@
+package mesarch.driver.http;
+
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.Paths;
+import java.security.GeneralSecurityException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import mesarch.driver.runtime.Log;
+
+/** The TLS settings and credentials of a client. Files are read again when they are used, so they can be renewed. */
+public final class Security {
+  private final String serverKind;
+  private final Supplier<List<Path>> pemFiles;
+  private final String fixedAuthorization;
+  private final Path tokenFile;
+  private String loadedPem;
+  private SSLContext context;
+
+  private Security(String serverKind, Supplier<List<Path>> pemFiles, String fixedAuthorization, Path tokenFile) {
+    this.serverKind = serverKind;
+    this.pemFiles = pemFiles;
+    this.fixedAuthorization = fixedAuthorization;
+    this.tokenFile = tokenFile;
+  }
+
+  /** `password` is `principal:secret`, or null. A token takes precedence over it. Throws if a configured file is unusable. */
+  public static Security forScheduler(Map<String, String> env, String password) throws IOException {
+    List<Path> files = new ArrayList<>();
+    for (String name : Arrays.asList("MESARCH_IDENTITY", "MESARCH_CA")) {
+      if (isSet(env, name)) files.add(Paths.get(env.get(name)));
+    }
+    String authorization = null;
+    if (isSet(env, "MESARCH_TOKEN")) authorization = bearer(env.get("MESARCH_TOKEN"));
+    else if (password != null) authorization = "Basic " + Base64.getEncoder().encodeToString(password.getBytes(StandardCharsets.UTF_8));
+    Path tokenFile = isSet(env, "MESARCH_TOKEN_FILE") ? Paths.get(env.get("MESARCH_TOKEN_FILE")) : null;
+    Security security = new Security("master", () -> files, authorization, tokenFile);
+    security.context();
+    security.authorization();
+    return security;
+  }
+
+  /** Uses TLS whenever the agent keeps its CA certificates in the sandbox. */
+  public static Security forExecutor(Map<String, String> env) throws IOException {
+    Path authorities = Paths.get(env.getOrDefault("MESOS_SANDBOX", "."), ".agent-authorities.pem");
+    String name = "MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
+    Supplier<List<Path>> files = () -> Files.isReadable(authorities) ? Collections.singletonList(authorities) : Collections.emptyList();
+    return new Security("agent", files, isSet(env, name) ? bearer(env.get(name)) : null, null);
+  }
+
+  /** Returns null if the client has neither a token nor a password. */
+  String authorization() throws IOException {
+    return tokenFile == null ? fixedAuthorization : bearer(read(tokenFile));
+  }
+
+  /** Returns the socket itself if TLS is not configured. */
+  Socket secure(Socket socket, Address address) throws IOException {
+    SSLContext current = context();
+    if (current == null) return socket;
+    SSLSocket secured = (SSLSocket) current.getSocketFactory().createSocket(socket, address.host, address.port, true);
+    SSLParameters parameters = secured.getSSLParameters();
+    parameters.setEndpointIdentificationAlgorithm("HTTPS");
+    secured.setSSLParameters(parameters);
+    secured.startHandshake();
+    return secured;
+  }
+
+  private synchronized SSLContext context() throws IOException {
+    List<Path> files = pemFiles.get();
+    if (files.isEmpty()) return null;
+    StringBuilder pem = new StringBuilder();
+    for (Path file : files) pem.append(read(file)).append('\n');
+    if (pem.toString().equals(loadedPem)) return context;
+    try {
+      context = TlsContexts.fromPem(pem.toString(), serverKind);
+    } catch (GeneralSecurityException | IllegalArgumentException e) {
+      throw new IOException("cannot use " + files + " for TLS: " + Log.describe(e), e);
+    }
+    loadedPem = pem.toString();
+    return context;
+  }
+
+  private static boolean isSet(Map<String, String> env, String name) {
+    return !env.getOrDefault(name, "").isEmpty();
+  }
+
+  private static String bearer(String token) throws IOException {
+    if (!token.trim().matches("[!-~]+")) throw new IOException("the token is empty or contains invalid characters");
+    return "Bearer " + token.trim();
+  }
+
+  private static String read(Path file) throws IOException {
+    try {
+      return new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
+    } catch (IOException e) {
+      throw new IOException("cannot read " + file + " (" + e.getClass().getSimpleName() + ")", e);
+    }
+  }
+}
