@@ -1,0 +1,98 @@
+/** Builds the Java driver and the example programs beside this file, and runs them. */
+import { execFile, spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { existsSync, readdirSync } from "node:fs";
+import { chmod, copyFile, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { createInterface } from "node:readline";
+import { promisify } from "node:util";
+import type { ExecutionContext } from "ava";
+import { Collector } from "../support/collector.ts";
+
+const run = promisify(execFile);
+const ROOT = join(import.meta.dirname, "../..");
+const JARS = {
+  current: ["mesos-1.11.0.jar", "protobuf-java-3.5.0.jar"],
+  old: ["mesos-1.0.0.jar", "protobuf-java-2.6.1.jar"],
+};
+const FETCHED = [...JARS.current, ...JARS.old].map((name) => join(ROOT, ".tools/mesos-jars", name));
+const DRIVER = "mesarch-mesos-driver.jar";
+
+export interface JavaOptions {
+  readonly env?: Readonly<Record<string, string>>;
+  /** The Mesos jar on the class path. Default: current. */
+  readonly mesos?: keyof typeof JARS;
+  readonly jvmFlags?: readonly string[];
+}
+
+export class JavaProgram {
+  readonly lines = new Collector<string>();
+  readonly log = new Collector<string>();
+  readonly child: ChildProcessWithoutNullStreams;
+
+  constructor(args: readonly string[], env: JavaOptions["env"]) {
+    const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("MESARCH_"));
+    this.child = spawn("java", ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", ...args], { env: { ...Object.fromEntries(inherited), ...env } });
+    createInterface(this.child.stdout).on("line", this.lines.add);
+    createInterface(this.child.stderr).on("line", this.log.add);
+  }
+
+  send(command: string): void {
+    this.child.stdin.write(`${command}\n`);
+  }
+
+  matching(prefix: string): string[] {
+    return this.lines.items.filter((line) => line.startsWith(prefix));
+  }
+
+  /** Waits for the nth line with this prefix, and returns the rest of it. */
+  async printed(prefix: string, nth = 1): Promise<string> {
+    await this.lines.until(`line ${nth} with "${prefix}"`, () => this.matching(prefix).length >= nth, 60_000);
+    return this.matching(prefix)[nth - 1]!.slice(prefix.length).trim();
+  }
+}
+
+export class JavaPrograms implements AsyncDisposable {
+  /** scripts/test fetches the jars where it can. */
+  static readonly possible = FETCHED.every((jar) => existsSync(jar)) && spawnSync("javac", ["--release", "8", "-version"]).status === 0;
+
+  /** Holds the jars and classes. Tasks of any user can read it. */
+  readonly directory: string;
+
+  private constructor(directory: string) {
+    this.directory = directory;
+  }
+
+  static async build(): Promise<JavaPrograms> {
+    await run(join(ROOT, "scripts/build/java-driver.sh"));
+    const programs = new JavaPrograms(await mkdtemp(join(tmpdir(), "mesarch-java-")));
+    await chmod(programs.directory, 0o755);
+    for (const jar of [...FETCHED, join(ROOT, "drivers/java/target", DRIVER)]) await copyFile(jar, join(programs.directory, basename(jar)));
+    const folder = join(import.meta.dirname, "java/example");
+    const sources = readdirSync(folder).map((name) => join(folder, name));
+    await run("javac", ["-J-XX:TieredStopAtLevel=1", "--release", "8", "-cp", programs.#classPath("current"), "-d", programs.directory, ...sources]);
+    return programs;
+  }
+
+  get driverJar(): string {
+    return join(this.directory, DRIVER);
+  }
+
+  /** The program ends with the test. Its output is shown if the test fails. */
+  start(t: ExecutionContext, name: string, args: readonly string[], { env, mesos = "current", jvmFlags = [] }: JavaOptions = {}): JavaProgram {
+    const program = new JavaProgram([...jvmFlags, "-cp", this.#classPath(mesos), `example.${name}`, ...args], env);
+    t.teardown(() => {
+      if (!t.passed) console.error([`--- ${name}`, ...program.lines.items, ...program.log.items].join("\n"));
+      program.child.kill("SIGKILL");
+    });
+    return program;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await rm(this.directory, { recursive: true, force: true });
+  }
+
+  #classPath(mesos: keyof typeof JARS): string {
+    return [DRIVER, ...JARS[mesos], "."].map((name) => join(this.directory, name)).join(":");
+  }
+}
