@@ -63,7 +63,7 @@ final class Subscription implements Closeable {
     return outcomes;
   }
 
-  /** Tells the master that the stream is about to be closed on purpose (10.5). */
+  /** Notifies the master that the stream is about to be closed on purpose (10.5). */
   void announceClose() {
     try (Connection connection = new Connection(leader.address, security, CLOSE_TIMEOUT_MS)) {
       byte[] call = new Call(Call.Type.REQUEST, new Encoder()).encode(frameworkId);
