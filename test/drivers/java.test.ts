@@ -14,6 +14,8 @@ import { eventually } from "../support/eventually.ts";
 import { FakeZooKeeper } from "../support/fake-zookeeper.ts";
 import { type JavaOptions, type JavaProgram, JavaPrograms } from "./java-programs.ts";
 
+const StatePrograms = { possible: JavaPrograms.possible && ZooKeeperServer.isInstalled };
+
 let programs: JavaPrograms;
 test.before(async (t) => {
   t.timeout(110_000);
@@ -203,7 +205,7 @@ test.serial.runIf(JavaPrograms.possible)("an invalid address is an error, and an
   t.is(await unreachable.printed("exit"), "DRIVER_STOPPED");
 });
 
-test.serial.runIf(JavaPrograms.possible && ZooKeeperServer.isInstalled)("ZooKeeperState compares and swaps across a ZooKeeper restart", async (t) => {
+test.serial.runIf(StatePrograms.possible)("ZooKeeperState compares and swaps across a ZooKeeper restart", async (t) => {
   await using zookeeper = await ZooKeeperServer.start();
   const program = programs.start(t, "ExampleState", [zookeeper.address]);
   t.is(await program.printed("missing"), "0 false");
