@@ -142,6 +142,13 @@ export const agentOptions = {
   }),
   seccompProfile: path({ doc: "Seccomp profile in Docker's JSON format that replaces the built-in filter of containers; read when the agent starts", group: tasks }),
   killGrace: duration({ doc: "Time between SIGTERM and SIGKILL when neither the task nor the kill request sets it", default: "3s", max: hour, group: tasks }),
+  executorRegistrationTimeout: duration({
+    doc: "Time that a custom executor has to subscribe after its process starts; otherwise it is killed and its tasks fail",
+    default: "1min",
+    min: 1_000,
+    max: 24 * hour,
+    group: tasks,
+  }),
   gcDelay: duration({ doc: "How long to keep the sandbox of a finished task", default: "1week", group: tasks }),
   gcDiskHeadroom: decimal({
     doc: "Fraction of the disk to keep free; below it, the oldest sandboxes are deleted early, as are unused container images",

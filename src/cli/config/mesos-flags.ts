@@ -42,6 +42,7 @@ export function mesosAgentFlags(config: AgentConfig): MesosFlag[] {
     external_log_file: config.logFile,
     containerizers: "mesos",
     http_executor_domain_sockets: String(config.domainSocketLocation !== undefined),
+    executor_registration_timeout: seconds(config.executorRegistrationTimeout),
     fetcher_cache_size: `${config.fetcherCacheSize}B`,
     fetcher_stall_timeout: seconds(config.fetcherStallTimeout),
     container_disk_watch_interval: seconds(config.containerDiskWatchInterval),

@@ -84,7 +84,12 @@ export async function runAgent(config: AgentConfig, { signal, onHangup }: Omit<D
       ports: { intervalMs: config.containerPortsWatchInterval, isEnforced: config.enforceContainerPorts },
       disk: { intervalMs: config.containerDiskWatchInterval, isEnforced: config.enforceContainerDiskQuota },
       diskLimits: config.diskLimits,
-      timings: { updateRetryMs: config.updateRetry, updateRetryMaxMs: config.updateRetryMax, killGraceMs: config.killGrace },
+      timings: {
+        updateRetryMs: config.updateRetry,
+        updateRetryMaxMs: config.updateRetryMax,
+        killGraceMs: config.killGrace,
+        executorRegistrationMs: config.executorRegistrationTimeout,
+      },
     },
     { telemetry },
   );
