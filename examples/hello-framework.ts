@@ -2,16 +2,17 @@
  * A framework in a few lines: runs a command five times, wherever there is room, and tells how each went. Masters may die
  * meanwhile; it does not notice.
  *
- *     npx mesarch dev                           # in one terminal
- *     node examples/hello-framework.ts          # in another; MESARCH_MASTERS names other masters
+ *     npx mesarch dev                             # in one terminal
+ *     node examples/hello-framework.ts [COMMAND]  # in another; MESARCH_MASTERS names other masters
  */
 import { commandTask, connectScheduler, fits, isTerminal, TaskState, taskStateName } from "mesarch";
 
 const masters = process.env["MESARCH_MASTERS"] ?? "127.0.0.1:6050,127.0.0.1:6051,127.0.0.1:6052";
 const session = await connectScheduler({ masters, framework: { name: "hello" }, autoAcknowledge: true });
 
+const command = process.argv[2] ?? "echo hello; sleep 1";
 let count = 0;
-const newTask = () => commandTask({ id: `hello-${(count += 1)}`, command: `echo hello from task ${count}; sleep 1` });
+const newTask = () => commandTask({ id: `hello-${(count += 1)}`, command });
 const waiting = Array.from({ length: 5 }, newTask);
 // By their ids, as an update may come more than once.
 const open = new Set(waiting.map(({ taskId }) => taskId?.value));
