@@ -28,6 +28,7 @@ export const commands: readonly CommandEntry[] = [
   { name: "run", summary: "run a command on the cluster and follow its output", group: use, load: () => import("./commands/run.ts") },
   { name: "task", summary: "list, inspect and kill tasks; show their output", group: use, load: () => import("./commands/task.ts") },
   { name: "framework", summary: "list frameworks; explain their offers; remove one with its tasks", group: use, load: () => import("./commands/framework.ts") },
+  { name: "classpath", summary: "print the path of the Java driver's jar, for JVM frameworks", group: use, load: () => import("./commands/classpath.ts") },
   { name: "status", summary: "show the state of the cluster", group: operate, load: () => import("./commands/status.ts") },
   { name: "leader", summary: "show past leaders; hand leadership over", group: operate, load: () => import("./commands/leader.ts") },
   { name: "trace", summary: "show the timeline of a task or of a failover", group: operate, load: () => import("./commands/trace.ts") },

@@ -3,7 +3,7 @@ import { readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 /** Found by walking up: sources and build lie at different depths. */
-function packageFile(): string | undefined {
+export function packageFile(): string | undefined {
   for (let folder = import.meta.dirname; ; folder = dirname(folder)) {
     const file = join(folder, "package.json");
     if (statSync(file, { throwIfNoEntry: false }) !== undefined) return file;

@@ -1,7 +1,7 @@
 /** Follows docs/production.md on the guest, with the files and commands of the page itself, for its first host only. */
 import { execFile } from "node:child_process";
 import { hash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -31,7 +31,9 @@ export async function installPackage(guest: Guest, prefix = "/usr", checkout = r
     // npm would build the checkout again.
     const manifest = JSON.parse(await readFile(join(checkout, "package.json"), "utf8"));
     const copy = join(directory, "package");
-    for (const path of manifest.files) await cp(join(checkout, path), join(copy, path), { recursive: true });
+    // The Java driver's jar may not have been built.
+    const paths = manifest.files.filter((path) => existsSync(join(checkout, path)));
+    for (const path of paths) await cp(join(checkout, path), join(copy, path), { recursive: true });
     await writeFile(join(copy, "package.json"), JSON.stringify({ ...manifest, scripts: {} }));
     const { stdout: archive } = await run("npm", ["pack", "--silent"], { cwd: copy });
     // A guest that was kept may have it already.
