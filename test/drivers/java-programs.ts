@@ -68,8 +68,9 @@ export class JavaPrograms implements AsyncDisposable {
     const programs = new JavaPrograms(await mkdtemp(join(tmpdir(), "mesarch-java-")));
     await chmod(programs.directory, 0o755);
     for (const jar of [...FETCHED, join(ROOT, "drivers/java/target", DRIVER)]) await copyFile(jar, join(programs.directory, basename(jar)));
-    const folder = join(import.meta.dirname, "java/example");
-    const sources = readdirSync(folder).map((name) => join(folder, name));
+    const folder = join(import.meta.dirname, "java");
+    const names = readdirSync(folder, { recursive: true, encoding: "utf8" });
+    const sources = names.filter((name) => name.endsWith(".java")).map((name) => join(folder, name));
     await run("javac", ["-J-XX:TieredStopAtLevel=1", "--release", "8", "-cp", programs.#classPath("current"), "-d", programs.directory, ...sources]);
     return programs;
   }

@@ -36,6 +36,11 @@ test.serial.runIf(JavaPrograms.possible)("the jar has Java 8 byte code and names
   }
 });
 
+test.serial.runIf(JavaPrograms.possible)("the driver's classes pass their unit checks", async (t) => {
+  const checks = programs.start(t, "UnitChecks", [programs.directory]);
+  t.is(await checks.printed("failed:"), "[]");
+});
+
 test.serial.runIf(JavaPrograms.possible)("a framework given one address keeps its executor through failures of leaders and its agent", async (t) => {
   const [agentHttp, ...httpPorts] = await freePorts(4);
   const cluster = await ownCluster(t, { agents: 1, etcd: { members: 1 }, httpPorts, agentFlags: [`--http-port=${agentHttp}`] });

@@ -38,7 +38,10 @@ public final class ExampleExecutor implements Executor {
 
   public void killTask(ExecutorDriver driver, TaskID task) {
     report(driver, task, TaskState.TASK_KILLED);
-    if (task.getValue().equals("last")) driver.stop();
+    if (!task.getValue().equals("last")) return;
+    // An interrupt must not make stop() lose the update.
+    Thread.currentThread().interrupt();
+    driver.stop();
   }
 
   public void frameworkMessage(ExecutorDriver driver, byte[] data) {

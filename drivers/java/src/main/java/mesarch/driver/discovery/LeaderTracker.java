@@ -4,7 +4,6 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -34,7 +33,8 @@ public final class LeaderTracker implements Closeable {
   private final Security security;
   private final Listener listener;
   private final LeaderViews views = new LeaderViews();
-  private final Map<Address, MasterWatch> watches = new HashMap<>();
+  /** The master that was listed least recently comes first. */
+  private final Map<Address, MasterWatch> watches = new LinkedHashMap<>();
   private final Map<String, String> states = new LinkedHashMap<>();
   private final Set<Address> refusing = new LinkedHashSet<>();
   private List<Address> configured = Collections.emptyList();
@@ -81,13 +81,14 @@ public final class LeaderTracker implements Closeable {
   void onView(Address from, Fields view) {
     Leader leader;
     synchronized (this) {
+      if (!watches.containsKey(from)) return;
       refusing.remove(from);
       if (views.isOtherCluster(view)) {
         states.put(from.toString(), "belongs to another cluster");
         return;
       }
       states.put(from.toString(), views.apply(from, view));
-      LeaderViews.mastersIn(view).forEach(this::watch);
+      watch(LeaderViews.mastersIn(view));
       leader = views.leader();
       notifyAll();
     }
@@ -96,6 +97,7 @@ public final class LeaderTracker implements Closeable {
 
   void onFailure(Address from, String reason, boolean isRefusal) {
     synchronized (this) {
+      if (!watches.containsKey(from)) return;
       states.put(from.toString(), reason);
       if (isRefusal) refusing.add(from);
       else refusing.remove(from);
@@ -106,13 +108,33 @@ public final class LeaderTracker implements Closeable {
 
   private synchronized void configure(List<Address> masters) {
     configured = masters;
-    masters.forEach(this::watch);
+    watch(masters);
   }
 
-  private void watch(Address address) {
-    if (isClosed || watches.containsKey(address) || watches.size() >= MAX_MASTERS) return;
-    states.put(address.toString(), "no response yet");
-    watches.put(address, new MasterWatch(address, security, this));
+  private void watch(List<Address> listed) {
+    if (isClosed) return;
+    for (Address address : listed) {
+      MasterWatch watch = watches.remove(address);
+      if (watch == null) {
+        if (watches.size() >= MAX_MASTERS && !evictOne(listed)) continue;
+        states.put(address.toString(), "no response yet");
+        watch = new MasterWatch(address, security, this);
+      }
+      watches.put(address, watch);
+    }
+  }
+
+  /** Stops watching the master that was listed least recently. Returns false if every master is listed, configured or leading. */
+  private boolean evictOne(List<Address> listed) {
+    Leader leader = views.leader();
+    for (Address address : watches.keySet()) {
+      if (listed.contains(address) || configured.contains(address) || (leader != null && leader.address.equals(address))) continue;
+      watches.remove(address).close();
+      states.remove(address.toString());
+      refusing.remove(address);
+      return true;
+    }
+    return false;
   }
 
   private void pollZooKeeper() throws InterruptedException {

@@ -62,7 +62,8 @@ public final class ExecutorSession {
 
   /** Waits until the agent has stored every update. */
   public synchronized void flush() {
-    if (!Threads.await(this, FLUSH_TIMEOUT_MS, () -> isClosed || outbox.isEmpty())) Log.print("stopping with unacknowledged updates");
+    boolean isFlushed = Threads.awaitUninterruptibly(this, FLUSH_TIMEOUT_MS, () -> isClosed || outbox.isEmpty());
+    if (!isFlushed) Log.print("stopping with unacknowledged updates");
   }
 
   public synchronized void close() {

@@ -51,12 +51,15 @@ public final class Security {
     return security;
   }
 
-  /** Uses TLS whenever the agent keeps its CA certificates in the sandbox. */
+  /** Uses TLS whenever the agent keeps its CA certificates in the sandbox. Throws if that file is unusable. */
   public static Security forExecutor(Map<String, String> env) throws IOException {
     Path authorities = Paths.get(env.getOrDefault("MESOS_SANDBOX", "."), ".agent-authorities.pem");
     String name = "MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
-    Supplier<List<Path>> files = () -> Files.isReadable(authorities) ? Collections.singletonList(authorities) : Collections.emptyList();
-    return new Security("agent", files, isSet(env, name) ? bearer(env.get(name)) : null, null);
+    // Only a file that is known to be absent permits plaintext.
+    Supplier<List<Path>> files = () -> Files.notExists(authorities) ? Collections.emptyList() : Collections.singletonList(authorities);
+    Security security = new Security("agent", files, isSet(env, name) ? bearer(env.get(name)) : null, null);
+    security.context();
+    return security;
   }
 
   /** Returns null if the client has neither a token nor a password. */

@@ -14,6 +14,8 @@ public final class Callbacks {
 
   private static final long MAX_QUEUED_BYTES = 64 << 20;
   private static final int OVERHEAD_BYTES = 512;
+  /** The error callback may never return: it may call System.exit, with a shutdown hook that waits for join(). */
+  private static final long LAST_CALLBACK_TIMEOUT_MS = 5_000;
 
   private final Lifecycle lifecycle;
   private final Runnable abort;
@@ -46,8 +48,9 @@ public final class Callbacks {
     });
   }
 
-  /** Runs the error callback of an aborted driver, and then lets join() return. */
+  /** Runs the error callback of an aborted driver, and lets join() return when it ends or times out. */
   public void postLast(Callback callback) {
+    lifecycle.finishWithin(LAST_CALLBACK_TIMEOUT_MS);
     executor.execute(() -> {
       invoke(callback);
       lifecycle.finish();

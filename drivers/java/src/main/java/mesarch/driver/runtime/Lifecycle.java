@@ -1,12 +1,15 @@
 package mesarch.driver.runtime;
 
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.apache.mesos.Protos.Status;
 
-/** The status of a driver. {@link #join} returns only after {@link #finish}, so that the last calls are sent before the JVM exits. */
+/** The status of a driver. {@link #join} waits for {@link #finish}, so that the last calls are sent before the JVM exits. */
 public final class Lifecycle {
   private final CountDownLatch finished = new CountDownLatch(1);
   private Status status = Status.DRIVER_NOT_STARTED;
+  /** True if the driver has failed, and has nothing left to send. */
+  private volatile boolean hasFailed;
 
   public synchronized Status status() {
     return status;
@@ -50,8 +53,18 @@ public final class Lifecycle {
     finished.countDown();
   }
 
+  /** Marks the driver as failed, and finishes after the timeout unless {@link #finish} is called first. */
+  void finishWithin(long timeoutMs) {
+    hasFailed = true;
+    Threads.start("finish", () -> {
+      if (!finished.await(timeoutMs, TimeUnit.MILLISECONDS)) finish();
+    });
+  }
+
   /** Like the native method, it cannot be interrupted. The thread's interrupt flag is preserved. */
   public Status join() {
+    // The caller may be the error callback, or a shutdown hook for which that callback waits.
+    if (hasFailed && status() == Status.DRIVER_STOPPED) return Status.DRIVER_STOPPED;
     boolean interrupted = false;
     while (status() != Status.DRIVER_NOT_STARTED && finished.getCount() > 0) {
       try {

@@ -1,6 +1,7 @@
 package mesarch.driver.runtime;
 
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 
 /** Background threads, which never keep the JVM alive, and timed waits. */
@@ -23,6 +24,39 @@ public final class Threads {
     thread.setDaemon(true);
     thread.start();
     return thread;
+  }
+
+  /** Runs `body` on a new thread, and waits for it uninterruptibly. Returns false if it is still running after the timeout. */
+  public static boolean runWithin(String name, long timeoutMs, Body body) {
+    AtomicBoolean isDone = new AtomicBoolean();
+    start(name, () -> {
+      try {
+        body.run();
+      } finally {
+        synchronized (isDone) {
+          isDone.set(true);
+          isDone.notifyAll();
+        }
+      }
+    });
+    synchronized (isDone) {
+      return awaitUninterruptibly(isDone, timeoutMs, isDone::get);
+    }
+  }
+
+  /** Like {@link #await}, but an interrupt does not end the wait. The thread's interrupt flag is preserved. */
+  public static boolean awaitUninterruptibly(Object monitor, long timeoutMs, BooleanSupplier condition) {
+    long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
+    boolean interrupted = false;
+    try {
+      while (!await(monitor, TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime()), condition)) {
+        if (!Thread.interrupted()) return false;
+        interrupted = true;
+      }
+      return true;
+    } finally {
+      if (interrupted) Thread.currentThread().interrupt();
+    }
   }
 
   /** Waits on a monitor that the caller holds until the condition is true, the time is up, or the thread is interrupted. */

@@ -1,6 +1,8 @@
 package mesarch.driver.scheduler;
 
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.List;
 import mesarch.driver.wire.Encoder;
 import mesarch.driver.wire.Fields;
 import org.apache.mesos.Protos.ExecutorID;
@@ -33,6 +35,8 @@ public final class Call {
   final byte[] arguments;
   /** True if an earlier attempt had an unknown outcome. */
   boolean mayBeApplied;
+  /** True if the call neither waits for other calls nor delays them (10.8). The queue sets it. */
+  boolean isIndependent;
 
   Call(Type type, Encoder arguments) {
     this.type = type;
@@ -41,6 +45,18 @@ public final class Call {
 
   byte[] encode(String frameworkId) {
     return new Encoder().id(1, frameworkId).number(2, type.number).bytes(type.field, type.field == 0 ? null : arguments).toBytes();
+  }
+
+  /** Returns the TaskInfo of each task that the call launches. */
+  List<Fields> launchedTasks() {
+    List<Fields> tasks = new ArrayList<>();
+    if (type != Type.ACCEPT) return tasks;
+    for (byte[] encoded : Fields.of(arguments).repeated(2)) {
+      Fields operation = Fields.of(encoded);
+      Fields launch = operation.has(2) ? operation.message(2) : operation.message(7).message(2);
+      for (byte[] task : launch.repeated(1)) tasks.add(Fields.of(task));
+    }
+    return tasks;
   }
 
   public static Call launch(Collection<OfferID> offers, Collection<TaskInfo> tasks, Filters filters) {

@@ -3,6 +3,7 @@ package mesarch.driver.scheduler;
 import java.io.Closeable;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import mesarch.driver.runtime.Backoff;
 import mesarch.driver.runtime.Threads;
 
@@ -17,8 +18,11 @@ final class CallSender implements Closeable {
   private static final long STREAM_END_WAIT_MS = 2_000;
 
   private final CallQueue queue = new CallQueue();
+  private final Backoff backoff = new Backoff();
   private final Listener listener;
   private Subscription subscription;
+  /** When the paused calls are repeated, on the scale of System.nanoTime. */
+  private long resumeAtNanos;
   private boolean isClosed;
 
   CallSender(Listener listener) {
@@ -38,12 +42,13 @@ final class CallSender implements Closeable {
   /** Null pauses the sender. */
   synchronized void use(Subscription current) {
     subscription = current;
+    resumeAtNanos = System.nanoTime();
     notifyAll();
   }
 
   /** Returns true if every call had its response in time. */
   synchronized boolean flush(long timeoutMs) {
-    return Threads.await(this, timeoutMs, () -> isClosed || queue.isEmpty());
+    return Threads.awaitUninterruptibly(this, timeoutMs, () -> isClosed || queue.isEmpty());
   }
 
   @Override
@@ -53,15 +58,13 @@ final class CallSender implements Closeable {
   }
 
   private void run() throws InterruptedException {
-    Backoff backoff = new Backoff();
     while (true) {
       Subscription current;
       List<Call> batch;
       synchronized (this) {
-        while (!isClosed && (subscription == null || queue.isEmpty())) wait();
-        if (isClosed) return;
+        batch = awaitBatch();
+        if (batch == null) return;
         current = subscription;
-        batch = queue.nextBatch();
       }
       List<String> texts = new ArrayList<>();
       List<Outcome> outcomes = current.send(batch, texts);
@@ -70,11 +73,37 @@ final class CallSender implements Closeable {
       }
       synchronized (this) {
         notifyAll();
-        if (queue.settle(batch, outcomes)) backoff.reset();
-        else if (!outcomes.contains(Outcome.NOT_SUBSCRIBED)) awaitChange(current, backoff.nextMs());
-        else if (!awaitChange(current, STREAM_END_WAIT_MS)) current.close();
+        boolean wasPaused = queue.hasPausedCalls();
+        queue.settle(batch, outcomes);
+        if (!queue.hasPausedCalls()) {
+          backoff.reset();
+        } else if (outcomes.contains(Outcome.NOT_SUBSCRIBED)) {
+          if (!awaitChange(current, STREAM_END_WAIT_MS)) current.close();
+          queue.resume();
+        } else if (texts.size() < batch.size()) {
+          // The connection failed, so independent calls wait too.
+          awaitChange(current, backoff.nextMs());
+          queue.resume();
+        } else if (!wasPaused) {
+          resumeAtNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoff.nextMs());
+        }
       }
     }
+  }
+
+  /** Returns null once the sender is closed. The caller holds the lock. */
+  private List<Call> awaitBatch() throws InterruptedException {
+    while (!isClosed) {
+      long pauseNanos = resumeAtNanos - System.nanoTime();
+      if (queue.hasPausedCalls() && pauseNanos <= 0) queue.resume();
+      if (subscription != null) {
+        List<Call> batch = queue.nextBatch();
+        if (!batch.isEmpty()) return batch;
+      }
+      if (queue.hasPausedCalls()) TimeUnit.NANOSECONDS.timedWait(this, pauseNanos);
+      else wait();
+    }
+    return null;
   }
 
   private boolean awaitChange(Subscription current, long timeoutMs) {

@@ -15,9 +15,12 @@ enum Outcome {
   UNKNOWN;
 
   private static final Pattern NO_SUBSCRIPTION = Pattern.compile("Framework (cannot be found|is not subscribed)|The stream ");
+  /** Starts the response to an ACCEPT of several steps, some of which may have launched tasks. */
+  private static final String ENDED_MIDWAY = "The subscription ended during this call";
 
   static Outcome of(int status, String text) {
     if (status / 100 == 2) return APPLIED;
+    if (status == 400 && text.startsWith(ENDED_MIDWAY)) return UNKNOWN;
     if (status == 307 || ((status == 400 || status == 403) && NO_SUBSCRIPTION.matcher(text).lookingAt())) return NOT_SUBSCRIBED;
     if (status == 401 || status == 404 || status == 408 || status == 429 || status == 503) return RETRY;
     return status / 100 == 4 || status == 501 ? REJECTED : UNKNOWN;

@@ -19,11 +19,7 @@ final class RejectedAccept {
     Encoder decline = new Encoder();
     for (byte[] offer : accept.repeated(1)) decline.bytes(1, offer);
     calls.add(new Call(Call.Type.DECLINE, decline));
-    for (byte[] encoded : accept.repeated(2)) {
-      Fields operation = Fields.of(encoded);
-      List<byte[]> tasks = operation.has(2) ? operation.message(2).repeated(1) : operation.message(7).message(2).repeated(1);
-      for (byte[] task : tasks) report(Fields.of(task), call.mayBeApplied, reason, nowSeconds);
-    }
+    for (Fields task : call.launchedTasks()) report(task, call.mayBeApplied, reason, nowSeconds);
   }
 
   private void report(Fields task, boolean mayBeRunning, String reason, double nowSeconds) {

@@ -13,6 +13,7 @@ import mesarch.driver.http.Connection;
 import mesarch.driver.http.Response;
 import mesarch.driver.http.Security;
 import mesarch.driver.runtime.Log;
+import mesarch.driver.runtime.Threads;
 import mesarch.driver.wire.Encoder;
 
 /** One subscription to one leader: the event stream, and a second connection for calls. */
@@ -65,11 +66,17 @@ final class Subscription implements Closeable {
 
   /** Notifies the master that the stream is about to be closed on purpose (10.5). */
   void announceClose() {
-    try (Connection connection = new Connection(leader.address, security, CLOSE_TIMEOUT_MS)) {
-      byte[] call = new Call(Call.Type.REQUEST, new Encoder()).encode(frameworkId);
-      connection.request(PATH, call, streamHeader, extension(new Encoder().number(8, 1)));
-    } catch (IOException e) {
-      Log.print("cannot announce the end of the subscription: " + Log.describe(e));
+    byte[] call = new Call(Call.Type.REQUEST, new Encoder()).encode(frameworkId);
+    try (Connection connection = new Connection(leader.address, security, 0)) {
+      // Socket timeouts apply to each step separately, and not at all to name resolution.
+      boolean isDone = Threads.runWithin("close", CLOSE_TIMEOUT_MS, () -> {
+        try {
+          connection.request(PATH, call, streamHeader, extension(new Encoder().number(8, 1)));
+        } catch (IOException e) {
+          Log.print("cannot announce the end of the subscription: " + Log.describe(e));
+        }
+      });
+      if (!isDone) Log.print("the master did not confirm the end of the subscription in time");
     }
   }
 
