@@ -20,6 +20,7 @@ export const META = "meta";
 export const NEVER = "never";
 export const CANDIDATES = "cand/";
 export const STORE_ENTRIES = "k/";
+export const TASKS = "t/";
 export const DEFAULT_PREFIX = "mesarch/";
 
 /** Keys from `start` up to, not including, `end`. */

@@ -1,7 +1,8 @@
 import type { IKeyValue, IRangeRequest } from "etcd3";
 import type { Row } from "../../core/interfaces/registry.ts";
 import type { EtcdClient } from "./client.ts";
-import { HEAD, keyBetween, META, STORE_ENTRIES, type KeyRange, type KeySpace } from "./keys.ts";
+import { HEAD, META, STORE_ENTRIES, type KeySpace } from "./keys.ts";
+import { LoadPlan } from "./load-plan.ts";
 import { revision } from "./transactions.ts";
 
 /** Rows asked for at once: enough to make a read of this size, between these bounds. */
@@ -16,10 +17,6 @@ const PAGE_ROWS_FIRST = 64;
 const STORE_PAGE_ROWS_MAX = 64;
 /** A page that is not answered in time is requested again with this many rows. The following pages double from there. */
 const RETRY_PAGE_ROWS = 2;
-
-/** A range with more pages than this is divided: etcd walks to its end for every page, to count. */
-const PAGES_UNDIVIDED = 4;
-const PIECES_MAX = 16;
 
 export interface Loaded {
   readonly revision: number;
@@ -39,12 +36,12 @@ export async function loadRows(
   const first = await client.repeat("load", (etcd, options) => etcd.kv.range({ key: keys.key(HEAD) }, options), repeat);
   const at = revision(first.header.revision);
   const entries = keys.below(STORE_ENTRIES);
-  const pending: KeyRange[] = keys.rows.flatMap((range) => splitAround(range, entries)).reverse();
+  const plan = new LoadPlan(keys);
   let limit = PAGE_ROWS_FIRST;
   let window = PAGE_ROWS_MAX;
   let metaModRevision = 0;
 
-  for (let range = pending.pop(); range !== undefined; range = pending.pop()) {
+  for (let range = plan.next; range !== undefined; range = plan.next) {
     const { start, end } = range;
     const maxRows = start.compare(entries.start) >= 0 && end.compare(entries.end) <= 0 ? STORE_PAGE_ROWS_MAX : PAGE_ROWS_MAX;
     let attempts = 0;
@@ -60,40 +57,13 @@ export async function loadRows(
       if (meta !== undefined) metaModRevision = revision(meta.mod_revision);
       limit = nextLimit(page.kvs);
     }
-    const left = Number(page.count) - page.kvs.length;
-    if (left > 0) pending.push(...divide({ start: after(page.kvs.at(-1)!.key), end }, Math.ceil(left / Math.min(limit, maxRows))).reverse());
+    plan.advance({ keys: page.kvs.map(({ key }) => key), count: Number(page.count) }, Math.min(limit, maxRows));
   }
   const headModRevision = first.kvs[0] === undefined ? 0 : revision(first.kvs[0].mod_revision);
   return { revision: at, headModRevision, metaModRevision, clusterId: first.header.cluster_id };
 }
 
-/** Returns the parts of `range` before, in and after `inner`, or the range itself if it does not contain `inner`. */
-function splitAround(range: KeyRange, inner: KeyRange): KeyRange[] {
-  if (range.start.compare(inner.start) >= 0 || range.end.compare(inner.end) <= 0) return [range];
-  return [{ start: range.start, end: inner.start }, inner, { start: inner.end, end: range.end }];
-}
-
 function nextLimit(page: readonly IKeyValue[]): number {
   const bytes = page.reduce((sum, row) => sum + row.key.length + row.value.length, 0);
   return Math.min(PAGE_ROWS_MAX, Math.max(PAGE_ROWS_MIN, Math.floor((PAGE_BYTES * page.length) / bytes)));
-}
-
-/** Pieces of a range, in order, none empty by its bounds. Where the rows really lie shows when a piece is read. */
-function divide(range: KeyRange, pages: number): KeyRange[] {
-  if (pages <= PAGES_UNDIVIDED) return [range];
-  const pieces = Math.min(PIECES_MAX, pages);
-  const pieceRanges: KeyRange[] = [];
-  let start = range.start;
-  for (let piece = 1; piece <= pieces; piece += 1) {
-    const end = piece === pieces ? range.end : keyBetween(range, piece, pieces);
-    if (Buffer.compare(start, end) >= 0 || Buffer.compare(end, range.end) > 0) continue;
-    pieceRanges.push({ start, end });
-    start = end;
-  }
-  return pieceRanges;
-}
-
-/** The next possible key. */
-function after(key: Buffer): Buffer {
-  return Buffer.concat([key, Buffer.from([0])]);
 }
