@@ -95,7 +95,7 @@ export class MasterNode {
     const random = new Chance(seed, life).random;
     const peers = new SimPeerLinks(network, process, this.address, (peer) => doorOf(peer, "peers"), new Chance(seed, `peers/${life}`).random);
     const master = new Master(
-      { ...defaultMasterOptions, rehearsals: 0, ...options, name: this.name, address: this.address },
+      { ...defaultMasterOptions, warmUpRounds: 0, ...options, name: this.name, address: this.address },
       { store, peers, clock: process.clock, random, telemetry: silentTelemetry(`master/${this.name}`, write, (message, epoch) => this.#heard(message, epoch)) },
     );
     this.#process = process;

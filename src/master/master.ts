@@ -40,7 +40,7 @@ import { MasterReport } from "./reporting/master-report.ts";
 import type { MasterOptions } from "./options.ts";
 import { OwnCandidate } from "./election/own-candidate.ts";
 import { tellReach } from "./election/reach.ts";
-import { rehearse } from "./standby/rehearsal.ts";
+import { warmUp } from "./standby/warm-up.ts";
 import { tellOutages } from "./standby/store-outage.ts";
 import { type KnownCandidate, Watchtower } from "./election/watchtower.ts";
 import { TaskSites } from "../api/task-sites.ts";
@@ -259,14 +259,14 @@ export class Master implements AsyncDisposable {
     this.#scope.run((inner) => this.#lease.run(inner));
     this.#scope.run((inner) => this.#watchCandidates(inner));
     this.#scope.run((inner) => tellOutages(this.#deps, this.views, this.#lease, inner));
-    this.#scope.run((inner) => this.#rehearse(inner));
+    this.#scope.run((inner) => this.#warmUp(inner));
     while (!signal.aborted && !this.#stopping.signal.aborted) await this.#oneRound(signal);
   }
 
-  /** Practises leading, once, unless there is a leadership to attend to. */
-  async #rehearse(signal: AbortSignal): Promise<void> {
+  /** Runs the warm-up once. It is aborted if this master becomes the leader. */
+  async #warmUp(signal: AbortSignal): Promise<void> {
     using both = anySignal([signal, this.#leads.signal]);
-    await rehearse(this.#options, this.#deps.random, both.signal);
+    await warmUp(this.#options, this.#deps.random, both.signal);
   }
 
   /** Follows until it leads or its key is lost; leads until that ends. */

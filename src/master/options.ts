@@ -36,8 +36,8 @@ export interface MasterOptions {
   readonly stopGraceMs: number;
   /** A leader hearing under half as many agents as its best peer for this long hands over (2.16). */
   readonly cutOffMs: number;
-  /** Leaderships a standby practises on scratch tables after its start, so that what takes over is compiled already. */
-  readonly rehearsals: number;
+  /** The leaderships that a master runs on scratch tables after its start, so that the code of a takeover is already compiled. */
+  readonly warmUpRounds: number;
   /** The format of the registry, if this master creates it (13.1). */
   readonly initialFormat: number;
   /** Weights for roles that have none in the registry. */
@@ -66,7 +66,7 @@ export const defaultMasterOptions: Omit<MasterOptions, "name" | "address"> = Obj
   compactAfterMs: 5 * 60_000,
   stopGraceMs: 10_000,
   cutOffMs: 5_000,
-  rehearsals: 40,
+  warmUpRounds: 40,
   initialFormat: STATE_ROWS_FORMAT,
   weights: new Map(),
   machine: defaultMasterSettings,

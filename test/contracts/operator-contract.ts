@@ -31,7 +31,7 @@ async function next({ events }: EventStream, type: Event_Type, wanted: (event: E
 export function operatorContract(test: TestFn, name: string, open: (rig: Rig) => OperatorTransport): void {
   const suite = (title: string, run: (t: ExecutionContext, transport: OperatorTransport, rig: Rig) => Promise<void>): void => {
     test(`${name}: ${title}`, async (t) => {
-      await using rig = await Rig.start({ rehearsals: 0 });
+      await using rig = await Rig.start({ warmUpRounds: 0 });
       await run(t, open(rig), rig);
       t.is(await rig.trouble(), undefined);
     });

@@ -10,7 +10,7 @@ import type { SchedulerTransport } from "../support/scheduler-transports.ts";
 export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) => SchedulerTransport | Promise<SchedulerTransport>): void {
   const suite = (title: string, run: (t: ExecutionContext, transport: SchedulerTransport, rig: Rig) => Promise<void>): void => {
     test(`${name}: ${title}`, async (t) => {
-      await using rig = await Rig.start({ rehearsals: 0 });
+      await using rig = await Rig.start({ warmUpRounds: 0 });
       using transport = await open(rig);
       await run(t, transport, rig);
       t.is(await rig.trouble(), undefined);

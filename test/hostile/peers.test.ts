@@ -40,7 +40,7 @@ class Trio implements AsyncDisposable {
     const address = `127.0.0.1:${door.port}`;
     const store = new MemoryStore(this.server);
     const random = seededRandom(this.masters.length + 1);
-    master = new Master({ ...defaultMasterOptions, rehearsals: 0, name, address }, { store, peers, clock: this.#clock, random, telemetry });
+    master = new Master({ ...defaultMasterOptions, warmUpRounds: 0, name, address }, { store, peers, clock: this.#clock, random, telemetry });
     master.start();
     this.masters.push({ master, address, telemetry });
     this.#ends.push(() => master.stop(), () => door.close());

@@ -110,7 +110,7 @@ export class Rig implements AsyncDisposable, Way {
     rig.http = httpDoor.port;
     const http = { hostname: "127.0.0.1", ip: "127.0.0.1", port: rig.http };
     rig.master = new Master(
-      { ...defaultMasterOptions, ...LONG_TIMEOUTS, rehearsals: 0, name: "m1", address: rig.address, http, ...options },
+      { ...defaultMasterOptions, ...LONG_TIMEOUTS, warmUpRounds: 0, name: "m1", address: rig.address, http, ...options },
       { store: rig.store, peers, clock: systemClock, random: seededRandom(1), telemetry: rig.telemetry, drills: doors.drills, mesos: { flags: rig.flags, files: rig.files, build: {} } },
     );
     rig.master.start();

@@ -61,7 +61,7 @@ export class Masters implements AsyncDisposable {
     const telemetry = new TelemetryRecorder();
     const process = new SimProcess(this.#schedule, `master/${name}`, name);
     const master = new Master(
-      { ...defaultMasterOptions, rehearsals: 0, name, address, ...options },
+      { ...defaultMasterOptions, warmUpRounds: 0, name, address, ...options },
       { store, peers: this.linksOf(process, address), clock: this.clock, random: seededRandom(this.#seed++), telemetry, seal: this.seal },
     );
     const node = { name, address, master, store, telemetry, process };

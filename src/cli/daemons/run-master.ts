@@ -126,7 +126,7 @@ async function processOptions(config: MasterConfig, reloadContext: ReloadContext
       leaseTtlSeconds: config.leaseTtl / 1000,
       heartbeatMs: config.peerHeartbeat,
       suspicion: { ...defaultSuspicionSettings, silenceMs: config.peerSilence },
-      rehearsals: config.warmUp ? defaultMasterOptions.rehearsals : 0,
+      warmUpRounds: config.warmUp ? defaultMasterOptions.warmUpRounds : 0,
       weights: new Map(config.weights.map((pair) => pair.split("=") as [string, string]).map(([role, weight]) => [role, Number(weight)])),
       rateLimits: config.rateLimits === undefined ? undefined : await rateLimitsOf(config.rateLimits),
       machine: {

@@ -11,7 +11,7 @@ function subscribe(client: RawClient, headers: string, body: string): void {
 }
 
 test("J1 to J10: JSON may have nulls, quoted numbers and booleans, a single value for a list, white space and unknown fields", async (t) => {
-  await using rig = await Rig.start({ rehearsals: 0 });
+  await using rig = await Rig.start({ warmUpRounds: 0 });
   const agent = new RawAgent(rig, "a");
   agent.greet();
   await agent.confirmed();
@@ -61,7 +61,7 @@ test("J1 to J10: JSON may have nulls, quoted numbers and booleans, a single valu
 });
 
 test("J6, J8 the Accept header selects the response format", async (t) => {
-  await using rig = await Rig.start({ rehearsals: 0 });
+  await using rig = await Rig.start({ warmUpRounds: 0 });
   const body = JSON.stringify({ type: "SUBSCRIBE", subscribe: { framework_info: { user: "root", name: "f" } } });
   for (const [accept, type] of [
     ["", "json"],

@@ -24,7 +24,7 @@ async function launch(all: Awaited<ReturnType<typeof pair>>, taskId: string) {
 }
 
 test("Mesos 14.3: an empty cluster reports empty lists", async (t) => {
-  await using rig = await Rig.start({ rehearsals: 0 });
+  await using rig = await Rig.start({ warmUpRounds: 0 });
   const state = await json(rig, "/master/state");
   const lists = ["slaves", "recovered_slaves", "frameworks", "completed_frameworks", "orphan_tasks", "unregistered_frameworks"];
   for (const list of lists) t.deepEqual(state[list], [], list);
@@ -45,7 +45,7 @@ test("Mesos 14.3: an empty cluster reports empty lists", async (t) => {
 });
 
 test("Mesos 14.3: the endpoints report a framework's tasks, an agent's resources and the task counts", async (t) => {
-  await using rig = await Rig.start({ rehearsals: 0 });
+  await using rig = await Rig.start({ warmUpRounds: 0 });
   const all = await pair(rig, "web");
   await launch(all, "t1");
   const id = all.agent.agentId;
@@ -81,7 +81,7 @@ test("Mesos 14.3: the endpoints report a framework's tasks, an agent's resources
 });
 
 test("Mesos 14.3: /state reports the master's log file only if there is one", async (t) => {
-  await using rig = await Rig.start({ rehearsals: 0 });
+  await using rig = await Rig.start({ warmUpRounds: 0 });
   t.false("external_log_file" in (await json(rig, "/state")));
   const { values } = compile(masterOptions, { flags: { logFile: "/var/log/mesarch.log" } });
   rig.flags.push(...mesosFlags(values));
@@ -90,21 +90,21 @@ test("Mesos 14.3: /state reports the master's log file only if there is one", as
 });
 
 test("Mesos 14.4: /state and /state-summary report the configured cluster name", async (t) => {
-  await using rig = await Rig.start({ rehearsals: 0 });
+  await using rig = await Rig.start({ warmUpRounds: 0 });
   t.false("cluster" in (await json(rig, "/state")));
   rig.flags.push(...mesosFlags(compile(masterOptions, { flags: { cluster: "west" } }).values));
   for (const path of ["/state", "/state-summary"]) t.is((await json(rig, path)).cluster, "west", path);
 });
 
 test("R6: jsonp wraps the response in the named callback, and rejects anything but a function name", async (t) => {
-  await using rig = await Rig.start({ rehearsals: 0 });
+  await using rig = await Rig.start({ warmUpRounds: 0 });
   const { text, type } = await get(rig, "/tasks?jsonp=angular.callbacks._0");
   t.deepEqual([text, type], ['angular.callbacks._0({"tasks":[]});', "text/javascript"]);
   t.is((await get(rig, "/state?jsonp=alert(1)//")).status, 400);
 });
 
 test("Mesos 14.1: /teardown and /weights work, and invalid operations are rejected with a message", async (t) => {
-  await using rig = await Rig.start({ rehearsals: 0 });
+  await using rig = await Rig.start({ warmUpRounds: 0 });
   await pair(rig, "web");
   const post = (path: string, body: string, method = "POST") => get(rig, path, { method, body });
   t.is((await post("/weights", '[{"role":"ads","weight":2.5}]', "PUT")).status, 200);

@@ -9,7 +9,7 @@ for (const [name, addressOf] of [
   ["HTTP", (rig: Rig) => `http://127.0.0.1:${rig.http}`],
 ] as const) {
   test(`${name}: an agent that offer constraints exclude is offered once the constraints are removed`, async (t) => {
-    await using rig = await Rig.start({ rehearsals: 0 });
+    await using rig = await Rig.start({ warmUpRounds: 0 });
     const agent = new RawAgent(rig, "a");
     agent.greet();
     await agent.confirmed();

@@ -11,9 +11,9 @@ import { NumberedCall, SchedulerEvents } from "../../wire/gen/mesarch/v1/schedul
 import { type Offer, TaskInfo, type TaskState, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, type Event } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 
-const FRAMEWORK = { value: "rehearsal" };
+const FRAMEWORK = { value: "warm-up" };
 
-export class RehearsalAgent {
+export class WarmUpAgent {
   /** The latest launch that the leader sent. */
   launch: Launch | undefined;
   readonly #name: string;
@@ -81,7 +81,7 @@ export class RehearsalAgent {
   }
 }
 
-export class RehearsalFramework {
+export class WarmUpFramework {
   readonly #sessions: SchedulerSessions;
   readonly #offers: Offer[] = [];
   readonly #unacknowledged: TaskStatus[] = [];

@@ -20,12 +20,12 @@ import type { MasterOptions } from "../options.ts";
 import { decodeRow } from "../registry-codec.ts";
 import { RegistryWriter } from "../registry-writer.ts";
 import { FailoverRecord } from "../reporting/failover-record.ts";
-import { RehearsalAgent, RehearsalFramework } from "./rehearsal-clients.ts";
+import { WarmUpAgent, WarmUpFramework } from "./warm-up-clients.ts";
 
-export type RehearsalOptions = Pick<MasterOptions, "machine" | "rehearsals" | "batchLimit">;
+export type WarmUpOptions = Pick<MasterOptions, "machine" | "warmUpRounds" | "batchLimit">;
 
 const AGENTS = 5;
-const NAME = "rehearsal";
+const NAME = "warm-up";
 
 /** Time stands still, so no timeout expires and no timer outlives the warm-up. */
 const frozenClock: Clock = {
@@ -37,27 +37,27 @@ const frozenClock: Clock = {
   },
 };
 
-/** Runs `rehearsals` leaderships and yields to the event loop after each action. Stops when aborted. Returns the scratch tables. */
-export async function rehearse(options: RehearsalOptions, random: Random, signal: AbortSignal): Promise<Tables> {
+/** Runs `warmUpRounds` leaderships and yields to the event loop after each action. Stops when aborted. Returns the scratch tables. */
+export async function warmUp(options: WarmUpOptions, random: Random, signal: AbortSignal): Promise<Tables> {
   const tables = new Tables();
-  if (options.rehearsals === 0 || signal.aborted) return tables;
-  const rehearsal = new Rehearsal(options, random, tables);
-  for (let round = 0; round < options.rehearsals && !signal.aborted; round += 1) await rehearsal.lead(signal);
+  if (options.warmUpRounds === 0 || signal.aborted) return tables;
+  const cluster = new WarmUpCluster(options, random, tables);
+  for (let round = 0; round < options.warmUpRounds && !signal.aborted; round += 1) await cluster.lead(signal);
   return tables;
 }
 
-class Rehearsal {
-  readonly #options: RehearsalOptions;
+class WarmUpCluster {
+  readonly #options: WarmUpOptions;
   readonly #random: Random;
   readonly #tables: Tables;
   readonly #telemetry = telemetryOff(createLogger({ service: NAME, role: NAME, name: NAME, level: "silent", destination: { write: () => {} } }));
   readonly #agentSessions: AgentSessions;
   readonly #schedulerSessions: SchedulerSessions;
-  readonly #agents: readonly RehearsalAgent[];
-  readonly #framework: RehearsalFramework;
+  readonly #agents: readonly WarmUpAgent[];
+  readonly #framework: WarmUpFramework;
   #revision = 0;
 
-  constructor(options: RehearsalOptions, random: Random, tables: Tables) {
+  constructor(options: WarmUpOptions, random: Random, tables: Tables) {
     this.#options = options;
     this.#random = random;
     this.#tables = tables;
@@ -65,8 +65,8 @@ class Rehearsal {
     const numbers = new Numbers();
     this.#agentSessions = new AgentSessions(numbers, {}, undefined, frozenClock);
     this.#schedulerSessions = new SchedulerSessions(numbers, frozenClock, random, this.#telemetry);
-    this.#agents = Array.from({ length: AGENTS }, (_, index) => new RehearsalAgent(`a${index}`, this.#agentSessions, tables));
-    this.#framework = new RehearsalFramework(this.#schedulerSessions);
+    this.#agents = Array.from({ length: AGENTS }, (_, index) => new WarmUpAgent(`a${index}`, this.#agentSessions, tables));
+    this.#framework = new WarmUpFramework(this.#schedulerSessions);
   }
 
   async lead(signal: AbortSignal): Promise<void> {
