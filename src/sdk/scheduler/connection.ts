@@ -280,7 +280,7 @@ export class SchedulerConnection {
   /** Ends the session at the program's request. The leader is notified, so that it does not suspect an outage (10.5). */
   close(reason?: unknown): void {
     if (this.#over.signal.aborted) return;
-    this.#subscription?.close(CLOSED, this.#encode(++this.#lastNumber, emptyRequestCall(), {}, { closing: true }));
+    this.#subscription?.close(CLOSED, this.#encode(++this.#lastNumber, emptyRequestCall(), {}, { closing: true }), this.#options.clock);
     this.end(reason);
   }
 

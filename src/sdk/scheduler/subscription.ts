@@ -1,8 +1,12 @@
 /** One scheduler stream to one leader, from SUBSCRIBE to whatever ends it. */
+import type { Clock } from "../../util/async/clock.ts";
 import type { Reply, SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import type { InstanceStatus } from "../../wire/gen/mesarch/v1/store.ts";
 import type { Event } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Ending, SchedulerStream, Transport } from "../transport/transport.ts";
+
+/** How long a master has to receive the notice of a close. Without the notice, it sees a stream that broke. */
+export const CLOSE_TIMEOUT_MS = 1_000;
 
 export interface SubscriptionHandlers {
   readonly onEvent: (event: Event) => void;
@@ -57,11 +61,18 @@ export class Subscription {
   }
 
   /** Like `cancel`, but the master first gets `notice`, an encoded NumberedCall with `closing` (10.5). */
-  close(reason: string, notice: Uint8Array): void {
+  close(reason: string, notice: Uint8Array, clock: Clock): void {
     if (!this.#open || this.#stream.close === undefined) return this.cancel(reason);
     this.#open = false;
     this.#isClosing = true;
-    void this.#stream.close(notice).then(() => this.#end({ reason, broke: false }));
+    const cancelTimeout = clock.after(CLOSE_TIMEOUT_MS, () => {
+      this.#stream.cancel();
+      this.#end({ reason, broke: false });
+    });
+    void this.#stream.close(notice).then(() => {
+      cancelTimeout();
+      this.#end({ reason, broke: false });
+    });
   }
 }
 

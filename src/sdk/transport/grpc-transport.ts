@@ -7,7 +7,7 @@ import { ClusterServiceClient, type LeaderView } from "../../wire/gen/mesarch/v1
 import { SchedulerEvents, SchedulerServiceClient, SchedulerServiceService, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import type { Channels } from "./channels.ts";
 import { grpcRefusal } from "../errors.ts";
-import { CLOSE_TIMEOUT_MS, type Ending, type SchedulerStream, type StreamHandlers, type Transport } from "./transport.ts";
+import type { Ending, SchedulerStream, StreamHandlers, Transport } from "./transport.ts";
 
 type Batch = readonly Uint8Array[];
 
@@ -70,9 +70,7 @@ export class GrpcTransport implements Transport {
       close: async (notice) => {
         outbox.close();
         stream.end([notice]);
-        const timer = setTimeout(ended.resolve, CLOSE_TIMEOUT_MS);
         await ended.promise;
-        clearTimeout(timer);
         stream.cancel();
       },
     };

@@ -12,7 +12,7 @@ import { type HttpResponse, type HttpClient, describeHttpError, MAX_REDIRECTS, t
 import { HttpPipeline } from "./http-pipeline.ts";
 import { onRecords } from "./http-records.ts";
 import { headersOf } from "../tracing.ts";
-import { CLOSE_TIMEOUT_MS, type Ending, type SchedulerStream, type StreamHandlers } from "./transport.ts";
+import type { Ending, SchedulerStream, StreamHandlers } from "./transport.ts";
 
 const PATH = "/api/v1/scheduler";
 const PROTOBUF = "application/x-protobuf";
@@ -102,7 +102,7 @@ export class HttpSchedulerStream implements SchedulerStream {
     // Apache Mesos does not distinguish a close from a lost connection.
     if (id !== undefined && this.#deduplicatesCalls) {
       const { headers, ...rest } = toRequest(NumberedCall.decode(notice));
-      const limits = { silenceMs: CLOSE_TIMEOUT_MS, signal: AbortSignal.timeout(CLOSE_TIMEOUT_MS) };
+      const limits = { silenceMs: 0, signal: this.#closed.signal };
       await this.#client.follow(this.#address, { ...rest, ...limits, headers: { ...headers, "Mesos-Stream-Id": id } }).catch(() => {});
     }
     this.#close();

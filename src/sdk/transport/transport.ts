@@ -29,13 +29,10 @@ export interface SchedulerStream {
   cancel(): void;
   /**
    * Like `cancel`, but first sends `notice`, an encoded NumberedCall with `closing` (10.5). Resolves when the master has received
-   * it, or after `CLOSE_TIMEOUT_MS`; never rejects. Absent: the transport can only cancel.
+   * it, or the stream has ended; never rejects. Absent: the transport can only cancel.
    */
   close?(notice: Uint8Array): Promise<void>;
 }
-
-/** How long a master has to receive the notice of a close. Without the notice, it sees a stream that broke. */
-export const CLOSE_TIMEOUT_MS = 1_000;
 
 export interface Transport extends Disposable {
   /** Opens a scheduler's stream to the master at `host:port`, beginning with `subscribe`, an encoded NumberedCall. */
