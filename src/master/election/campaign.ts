@@ -73,8 +73,9 @@ export class Campaign {
   #accusedAt: number | undefined;
   /** Whom a transaction under way deposes, and what gives it up. */
   #deposing: { readonly accused: readonly KnownCandidate[]; readonly over: AbortController } | undefined;
-  /** Where the head stood at the last two canaries: who has folded up to the older one follows closely. */
+  /** The last two samples of the head. A master that has folded up to the older one follows closely. */
   #heads: readonly [number, number];
+  #headsSampledAt: number;
   readonly #queuedAt: number;
 
   constructor(options: CampaignOptions, fence: Fence) {
@@ -83,6 +84,7 @@ export class Campaign {
     this.#news = new Wakeup(options.clock);
     this.#fence = fence;
     this.#heads = [options.follower.headModRevision, options.follower.headModRevision];
+    this.#headsSampledAt = this.#queuedAt;
   }
 
   /** Something changed: candidates, verdicts or the fold. */
@@ -269,6 +271,17 @@ export class Campaign {
     return last === -Infinity ? this.#queuedAt : Math.min(last, this.#queuedAt);
   }
 
+  /**
+   * Two barriers can be moments apart: they are aligned to the wall clock, and an answer may come just before the next tick.
+   * The samples must be further apart, because the heartbeats that are compared with the older one lag behind the head.
+   */
+  #sampleHead(): void {
+    const { clock, follower, canaryMs } = this.#options;
+    if (clock.now() - this.#headsSampledAt < canaryMs / 2) return;
+    this.#headsSampledAt = clock.now();
+    this.#heads = [this.#heads[1], follower.headModRevision];
+  }
+
   /** Proves, while queued, that the store answers and the key is there (2.6). */
   async #canary(signal: AbortSignal): Promise<void> {
     const { store, follower, watchtower, lease, clock, canaryMs } = this.#options;
@@ -283,7 +296,7 @@ export class Campaign {
         }
         lease.proved(sentAt);
         watchtower.barrierPassed();
-        this.#heads = [this.#heads[1], follower.headModRevision];
+        this.#sampleHead();
         // The store answers, so what the leader wrote should have come by now (3.15).
         follower.expect(this.#options.report.leaderWrote, STILL_QUEUED_MS);
         this.#options.onCandidates(result.candidates, result.revision);

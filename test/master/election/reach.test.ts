@@ -2,7 +2,7 @@
 import test from "ava";
 import type { AgentMessage } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { CandidateRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
-import { AgentClient, Masters, type Node } from "../masters.ts";
+import { AgentClient, Masters, type Node, SchedulerClient } from "../masters.ts";
 
 /** Agents that keep a stream to this master. */
 function agentsOf(node: Node, count: number): AgentClient[] {
@@ -80,6 +80,32 @@ test("2.15 a handover passes over a master that no agent reaches while another h
   void masters.node("m3").master.stop();
   await masters.run(200);
   t.deepEqual(masters.leaders(), ["m1"]);
+});
+
+test("2.15 a master whose heartbeat lags one batch follows closely, even if two idle barriers were moments apart", async (t) => {
+  await using masters = new Masters();
+  Object.assign(masters.clock, { alignsTicks: true });
+  await masters.start(["m1", "m2", "m3"]);
+  for (const name of ["m1", "m3"]) agentsOf(masters.node(name), 1);
+  const runToSecond = (offsetMs: number): Promise<void> => masters.run(1_000 - (masters.clock.wall() % 1_000) + offsetMs);
+  await runToSecond(1_500);
+
+  // The answer to m2's next barrier arrives after a batch, and 20 ms before the following barrier.
+  const { store } = masters.node("m2");
+  const { barrier } = store;
+  const answer = Promise.withResolvers<void>();
+  store.barrier = (...args) => barrier.apply(store, args).finally(() => answer.promise);
+  await runToSecond(950);
+  masters.cut("m2", "m3");
+  const framework = new SchedulerClient(masters.node("m1"), "f1");
+  await masters.run(30);
+  t.true(framework.subscribed);
+  answer.resolve();
+  await masters.run(30);
+
+  void masters.node("m1").master.stop();
+  await masters.run(100);
+  t.deepEqual(masters.leaders(), ["m3"]);
 });
 
 test("2.15 where all reach alike, or none is reached, the next in line leads", async (t) => {
