@@ -19,6 +19,12 @@ export interface PlantedBug extends SourceBug {
   readonly inRotation?: true;
 }
 
+const WITHOUT_REPAIR = {
+  file: "src/core/master/agents/settlement/stranded.ts",
+  find: "return found.concat(membersOfPartialGroups(tables, agentId));",
+  replace: "return [];",
+};
+
 export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a deposed leader speaks on",
@@ -432,8 +438,20 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: "src/core/master/agents/settlement/settle.ts",
     find: "    inSteps(state, next, unstarted.values(), (each, row) => markRest(state, each, row), GROUP_COST);\n",
     replace: "",
+    also: [WITHOUT_REPAIR],
     breaks: ["I33"],
     seeds: 60,
+  },
+  {
+    name: "6.9 a task's end commits without the kill marks of its group",
+    file: "src/core/master/tasks/updates.ts",
+    find: "    markRest(state, tx, row);\n    end(state, tx, row, KILLED_BEFORE_START);",
+    replace: "    end(state, tx, row, KILLED_BEFORE_START);\n    markRest(state, tx, row);",
+    also: [WITHOUT_REPAIR],
+    breaks: ["I33"],
+    seeds: 1,
+    firstSeed: 4314336,
+    plan: "partial-group",
   },
   {
     name: "a vote counts however old it is",

@@ -6,7 +6,7 @@ import type { Call_Kill, Call_Shutdown } from "../../../wire/gen/mesos/v1/schedu
 import * as delivery from "./delivery.ts";
 import { killGraceOf } from "../../model/kill-grace.ts";
 import * as reconcile from "./reconcile.ts";
-import { isToBeKilled } from "../../registry/task-view.ts";
+import { isToBeKilled, mayRun } from "../../registry/task-view.ts";
 import { type Subscription, type MasterState, clusterClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 
@@ -30,13 +30,18 @@ export function shutdownCall(state: MasterState, tx: Tx, { frameworkId }: Subscr
 /**
  * A task ended before it started: what its agent has not taken yet of the same group never starts either (6.9), nor is an
  * executor kept that is left without a task (6.8). Where that follows from another row, no mark is written (4.1).
+ *
+ * Call it before writing the task's end. Any prefix of a step may commit (3.8), and the agent repeats its message only until the
+ * end is durable. The marks cannot share the end's atom, because a whole group may already fill a batch.
  */
-export function markRest(state: MasterState, tx: Tx, { agentId, runId, group }: TaskRecord): void {
+export function markRest(state: MasterState, tx: Tx, { launchId, agentId, runId, group }: TaskRecord): void {
   if (runId === undefined) return;
   const { tables, unaccounted } = state;
-  const isIdle = !tables.agentIndex(agentId).runningIn.has(runId) && !unaccounted.hasTasksOf(agentId, runId);
+  const stored = tables.tasks.get(launchId);
+  const otherTasks = (tables.agentIndex(agentId).runningIn.get(runId) ?? 0) - (stored !== undefined && mayRun(stored) ? 1 : 0);
+  const isIdle = otherTasks === 0 && !unaccounted.hasTasksOf(agentId, runId);
   const executor = isIdle ? tables.tasks.get(runId) : undefined;
-  const others = group === undefined ? [] : tables.tasksOf(agentId, group.id);
+  const others = group === undefined ? [] : tables.tasksOf(agentId, group.id).filter((member) => member !== stored);
   // The default executor is over with its last task. Another one that was taken may have had some, and wait for more.
   const isOver = executor?.info?.executor?.type === ExecutorType.DEFAULT;
   for (const record of executor === undefined ? others : [executor]) {

@@ -66,8 +66,8 @@ export function received(state: MasterState, tx: Tx, { session, update: sent }: 
   const record = isNews ? taken(tx, row, update, status, next) : withLatest(row, update);
   if (record !== row) {
     if (state.readOnly !== "") return updateRefused(state, row);
+    if (row.latestState === TaskState.TASK_STAGING && isTerminal(next) && status.source === Source.SOURCE_AGENT) markRest(state, tx, row);
     commit(state, tx, row, record);
-    if (row.latestState === TaskState.TASK_STAGING && isTerminal(next) && status.source === Source.SOURCE_AGENT) markRest(state, tx, record);
   }
   if (isExecutor(record)) {
     // No framework acknowledges it. Only the end is news to it, and only once.
@@ -121,8 +121,8 @@ function forgot(state: MasterState, tx: Tx, { agentId, phase, session }: AgentSt
   if (state.readOnly !== "") return void state.forgottenMeanwhile.set(launchId, session);
   if (row.latestState === TaskState.TASK_STAGING && isToBeKilled(state.tables, row)) {
     // The answer to the kill of a launch that it never took (6.4).
-    end(state, tx, row, KILLED_BEFORE_START);
     markRest(state, tx, row);
+    end(state, tx, row, KILLED_BEFORE_START);
   } else if (isTerminal(row.state) || isFrameworkRemoved(state.tables, row.frameworkId)) {
     if (!isTerminal(row.latestState)) allocation.taskFreed(state, tx, row);
     history.retire(state, tx, row);

@@ -5,6 +5,7 @@ import { isSame } from "../identity.ts";
 import { isExpired } from "../retention.ts";
 import type { AgentStream, MasterState } from "../../state/state.ts";
 import { mustAdopt } from "../../operations/adoption.ts";
+import { possiblyStranded } from "./stranded.ts";
 
 /**
  * Its tasks may be unknown to a registry that is younger than they are, new to this agent or restored (13.2), or that
@@ -27,6 +28,7 @@ export function listNeeded(
   if (stream.adopting) return "infos";
   const sameProcess = row?.incarnation !== undefined && report.incarnation !== undefined && isSame(row.incarnation, report.incarnation);
   if (!sameProcess || mustAdopt(state, stream, row, report)) return "list";
+  if (possiblyStranded(state.tables, stream.agentId).length > 0) return "list";
   const { digest } = state.tables.agentIndex(stream.agentId);
   return report.tasks?.count === digest.count && report.tasks.sum === digest.sumText ? "nothing" : "list";
 }

@@ -13,7 +13,8 @@ import * as history from "../../tasks/history.ts";
 import { type HeldStanding, type RowStanding, type Verdict, verdictOn } from "./table.ts";
 import { type Ending, KILLED_BEFORE_START, end } from "../../tasks/ended-by-master.ts";
 import { isDeliverable, isFrameworkRemoved, isToBeKilled } from "../../../registry/task-view.ts";
-import { markRest } from "../../tasks/kill.ts";
+import { mark, markRest } from "../../tasks/kill.ts";
+import { isComplete, isStranded, type Listed, possiblyStranded } from "./stranded.ts";
 import { afterwards, inSteps } from "../../state/in-steps.ts";
 import type { AgentStream, MasterState } from "../../state/state.ts";
 import type { UnaccountedTask } from "../../state/unaccounted-tasks.ts";
@@ -78,7 +79,7 @@ export function settle(
       if (row === undefined) return;
       const verdict = verdictOn(standingOf(state, agent, row, undefined), "absent");
       carryOut(state, next, orders, verdict, launchId, row);
-      if (verdict.end !== undefined && row.latestState === TaskState.TASK_STAGING && !isWhole(groups.get(row.group?.id)))
+      if (verdict.end !== undefined && row.latestState === TaskState.TASK_STAGING && !isComplete(groups.get(row.group?.id)))
         unstarted.set(hostOf(row), row);
       if (verdict.alarm !== undefined) vanished += 1;
     },
@@ -105,6 +106,7 @@ export function settle(
     state.unaccounted.set(agentId, strangers);
     // What cannot be delivered any more shares that with its group. Its executor may have tasks that the registry only now heard of.
     inSteps(state, next, unstarted.values(), (each, row) => markRest(state, each, row), GROUP_COST);
+    markStranded(state, next, agentId, { launchIds: listed, groups });
     if (vanished > 1) problems.add(`${vanished} started tasks are no longer on it`);
     problems.tell(next, agentId);
     afterwards(state, next, (last) => {
@@ -117,9 +119,13 @@ function hostOf({ group, runId = "" }: TaskRecord): string {
   return group?.id ?? runId;
 }
 
-/** What its agent lacks of such a group it has had: the others count only those that are not forgotten (6.9). */
-function isWhole(held: readonly HeldTask[] = []): boolean {
-  return held.length > 0 && held.length === held[0]!.group?.size;
+/** Writes the kill marks that an interrupted settlement, or an older version, did not commit. */
+function markStranded(state: MasterState, tx: Tx, agentId: string, listed: Listed): void {
+  const markIfStranded = (next: Tx, launchId: string): void => {
+    const row = state.tables.tasks.get(launchId);
+    if (row !== undefined && isStranded(state, row, listed)) mark(state, next, row, undefined);
+  };
+  inSteps(state, tx, possiblyStranded(state.tables, agentId), markIfStranded, ENTRY_COST);
 }
 
 function carryOut(state: MasterState, tx: Tx, orders: Orders, verdict: Verdict, launchId: string, row: TaskRecord | undefined): void {
