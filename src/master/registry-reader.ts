@@ -113,10 +113,14 @@ export class RegistryLoader {
         else this.#apply(changeOf(task, decoded.state!));
         return;
       }
-      case "foreign":
-        // A task whose state row is invalid is ignored too: in its first state, it could be launched again.
-        this.#takePending(launchOfStateKey(row.key));
+      case "foreign": {
+        // A task whose state row is invalid is ignored too: in its first state, it could be launched again. It is also
+        // reported, because operators delete the reported keys, and deleting only the state row would bring the task back.
+        const record = this.#takePending(launchOfStateKey(row.key));
+        const key = record && rowKey({ table: "tasks", id: record.launchId, record });
+        if (key !== undefined) this.#onForeign({ kind: "foreign", key, reason: "its state row is invalid" });
         this.#onForeign(decoded);
+      }
     }
   }
 

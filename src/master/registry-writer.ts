@@ -49,7 +49,7 @@ export class RegistryWriter implements RowEncoder {
 
   #task(change: ChangeOf<"tasks">, stored: TaskRecord | undefined, format: number): EncodedWrite[] {
     const { id, record } = change;
-    if (stored === undefined) return [this.#whole(change, true)];
+    if (stored === undefined) return change.isAdopted ? [this.#whole(change, true), deletion(stateKey(id))] : [this.#whole(change, true)];
     if (record !== undefined && fitsStateRow(format, stored, record)) return [stateWrite(change, record)];
     // A state row that was left behind would override the new row.
     return [this.#whole(change, false), deletion(stateKey(id))];

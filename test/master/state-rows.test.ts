@@ -163,8 +163,34 @@ test("4.6 a task whose state row is damaged is ignored, so that it is not launch
   ]);
   const { tables, foreign } = replica.load();
   t.is(tables.tasks.size, 0);
-  t.deepEqual(foreign, [orphan, stateKey(launchId!)]);
+  t.deepEqual(foreign, [orphan, `t/${launchId}`, stateKey(launchId!)]);
 });
+
+for (const [name, suffix] of [
+  ["row", ""],
+  ["state row", "/s"],
+]) {
+  test(`4.6 adopting a task whose ${name} was damaged deletes its old state row`, (t) => {
+    const s = converted();
+    launch(s, "t1");
+    const replica = new Replica(s.tables);
+    replica.add(...s.steps);
+    replica.commit();
+    const { launchId, frameworkId, agentId, info } = [...s.tables.tasks.values()][0]!;
+    replica.server.apply([{ key: `t/${launchId}${suffix}`, value: Uint8Array.of(0xff) }]);
+    t.is(replica.load().tables.tasks.size, 0);
+    for (const tables of [s.tables, replica.standby]) tables.apply({ table: "tasks", id: launchId, record: undefined });
+
+    const framework = s.tables.frameworks.get(frameworkId)!.info;
+    const held = HeldTask.fromPartial({ launchId, frameworkId, taskId: "t1", role: "*", state: TaskState.TASK_KILLING });
+    const tx = new Tx(s.tables, s.now, new RegistryWriter());
+    t.is(adopt(s.state, tx, { agentId, term: 1 }, { ...held, framework, info }), undefined);
+    replica.add(tx.finish());
+    replica.commit();
+    const { tables, foreign } = replica.load();
+    t.deepEqual([contents(tables), contents(replica.standby), foreign], [contents(s.tables), contents(s.tables), []]);
+  });
+}
 
 test("4.6, 13.1 a state row keeps the fields of a newer version", (t) => {
   const record = TaskRecord.fromPartial({ info: { name: "t" } });

@@ -56,7 +56,10 @@ export const keyPrefixes: { readonly [T in TableName]: string } = {
  *
  * Records are values: never changed in place once they are in a change or a table.
  */
-export type Change = { [T in TableName]: { readonly table: T; readonly id: string; readonly record: RecordOf[T] | undefined } }[TableName];
+export type Change = { [T in TableName]: { readonly table: T; readonly id: string; readonly record: RecordOf[T] | undefined } }[TableName] & {
+  /** Set on a new task whose launch id is not new. etcd may still have its state row, if a load ignored the task as damaged (4.6). */
+  readonly isAdopted?: true;
+};
 
 export function rowKey({ table, id }: Change): string {
   return table === "meta" ? "meta" : `${keyPrefixes[table]}/${id}`;

@@ -26,6 +26,7 @@ interface TaskChange {
   readonly table: "tasks";
   readonly id: string;
   readonly record: TaskRecord;
+  readonly isAdopted?: true;
 }
 
 /**
@@ -56,7 +57,7 @@ export function adopt(
   const over = state.tables.taskById(held.frameworkId, held.taskId);
   if (over !== undefined) history.retireShown(state, tx, over, true);
   history.deleteEntry(state, tx, held.launchId);
-  put(state, tx, task);
+  put(state, tx, { ...task, isAdopted: true });
   return undefined;
 }
 
