@@ -2,8 +2,9 @@
 import type { MemberReport } from "../../master/etcd/inspect.ts";
 import { doubtsOf, storeCluster } from "../../master/etcd/membership.ts";
 import { isLoopback } from "../../core/model/host-port.ts";
+import { limits } from "../../core/model/limits.ts";
 import { counted, measuredSize } from "../output/render.ts";
-import { failure, type Finding, ok, orElse, warning } from "./finding.ts";
+import { failure, type Finding, ok, orElse, someOf, warning } from "./finding.ts";
 import { FASTER_DISK, MAX_SYNC_MS } from "./host-checks.ts";
 
 /** Launches are refused at 80 %. */
@@ -22,6 +23,7 @@ export function checkEtcdMembers(members: readonly MemberReport[], hasClientCert
     ...checkMembership(members),
     ...reached.flatMap(checkSpace),
     ...reached.flatMap(checkSyncs),
+    ...checkBatches(reached),
     ...exposed.map(({ address }) => warning("etcd-security", `${address} accepts clients without a certificate`, remedy)),
   ];
 }
@@ -72,4 +74,12 @@ function checkSyncs({ address, metrics }: MemberReport): Finding[] {
   return [
     slowShare > 0.01 ? warning("etcd-sync", `${message}; 99 % should take less than ${MAX_SYNC_MS} ms`, FASTER_DISK) : ok("etcd-sync", message),
   ];
+}
+
+/** etcd's default limit works, so this is only a hint and does not change the exit code. */
+function checkBatches(members: readonly MemberReport[]): Finding[] {
+  const limited = members.filter(({ acceptsLargeBatches }) => acceptsLargeBatches === false).map(({ address }) => address);
+  if (limited.length === 0) return [];
+  const remedy = `To save processor time under heavy load, start etcd with --max-txn-ops=${limits.etcdTransactionOps}.`;
+  return [{ ...ok("etcd-batches", `transactions are limited to small batches by ${someOf(limited)}`), remedy }];
 }

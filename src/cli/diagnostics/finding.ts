@@ -12,6 +12,7 @@ export type Check =
   | "etcd-members"
   | "etcd-space"
   | "etcd-sync"
+  | "etcd-batches"
   | "etcd-security"
   | "cluster"
   | "masters"
@@ -24,7 +25,7 @@ export interface Finding {
   /** `failure`: something does not work now. `warning`: it is a risk. `skipped`: the check could not be made. */
   readonly status: "ok" | "warning" | "failure" | "skipped";
   readonly message: string;
-  /** Every finding that is not `ok` has one. */
+  /** Every finding that is not `ok` has one. On an `ok` finding it is an optional improvement. */
   readonly remedy?: string;
 }
 

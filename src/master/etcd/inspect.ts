@@ -3,8 +3,10 @@ import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { get as secureGet } from "node:https";
 import { createInterface } from "node:readline";
+import { limits } from "../../core/model/limits.ts";
 import { ANSWER_MAX_MS, Endpoint } from "./endpoint.ts";
 import { storeError } from "./faults.ts";
+import { HEAD, KeySpace } from "./keys.ts";
 import { compileEtcdOptions, type EtcdOptions, type EtcdTls } from "./options.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
 
@@ -19,6 +21,8 @@ export interface MemberReport {
   readonly alarms: readonly string[];
   /** etcd's own samples, by name and labels. Empty if `/metrics` cannot be read. */
   readonly metrics: ReadonlyMap<string, number>;
+  /** Whether its `--max-txn-ops` allows the largest batch (3.19). Undefined if that could not be determined. */
+  readonly acceptsLargeBatches?: boolean | undefined;
 }
 
 const WANTED_METRICS = /^(etcd_(?:disk_wal_fsync_duration_seconds|server_quota_backend_bytes)\S*) (\S+)$/;
@@ -29,17 +33,32 @@ export async function inspectMember(address: string, options: EtcdOptions): Prom
   try {
     const status = await askStatus(etcd, { deadline: Date.now() + ANSWER_MAX_MS });
     const deadline = Date.now() + ANSWER_MAX_MS;
-    const [members, alarms, metrics] = await Promise.all([
+    const [members, alarms, metrics, acceptsLargeBatches] = await Promise.all([
       etcd.cluster.memberList({}, { deadline }).catch(() => undefined),
       etcd.maintenance.alarm({ action: "Get" }, { deadline }).catch(() => undefined),
       readMetrics(address, options.tls).catch(() => new Map<string, number>()),
+      probeOperationLimit(endpoint, new KeySpace(options.prefix), deadline),
     ]);
     const voters = members?.members.filter(({ isLearner }) => !isLearner).length;
-    return { address, status, voters, alarms: alarms?.alarms.map(({ alarm }) => String(alarm).toUpperCase()) ?? [], metrics };
+    const alarmNames = alarms?.alarms.map(({ alarm }) => String(alarm).toUpperCase()) ?? [];
+    return { address, status, voters, alarms: alarmNames, metrics, acceptsLargeBatches };
   } catch (error) {
     return { address, status: undefined, error: storeError("status", address, error).message, alarms: [], metrics: new Map() };
   } finally {
     endpoint.close();
+  }
+}
+
+/** etcd does not report its limit, but it also counts the operations of a branch that is not taken. So this reads and writes nothing. */
+async function probeOperationLimit({ etcd }: Endpoint, keys: KeySpace, deadline: number): Promise<boolean | undefined> {
+  const read = { request_range: { key: keys.key(HEAD), serializable: true } };
+  // A batch also writes the head.
+  const failure = Array.from({ length: limits.largeBatchRows + 1 }, () => read);
+  try {
+    await etcd.kv.txn({ compare: [], success: [], failure }, { deadline });
+    return true;
+  } catch (error) {
+    return String(error).includes("too many operations") ? false : undefined;
   }
 }
 

@@ -2,6 +2,8 @@
 import test from "ava";
 import { EtcdCluster } from "../../../src/cli/dev/etcd-cluster.ts";
 import { limits } from "../../../src/core/model/limits.ts";
+import { inspectMember } from "../../../src/master/etcd/inspect.ts";
+import { eventually } from "../../support/eventually.ts";
 import { follow, loadAll, Master, never, rows } from "../../contracts/store-world.ts";
 import { EtcdWorld } from "./etcd-world.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
@@ -21,6 +23,8 @@ test.serial("3.19 a local etcd accepts the largest batch, and a watch delivers i
   await watch.until(master.head);
   t.deepEqual(watch.changes.items.map(({ writes }) => writes.length), [limits.largeBatchRows + 1]);
   await watch.stop();
+  const { endpoints } = cluster;
+  await eventually("an inspection to confirm it", async () => (await inspectMember(endpoints[0], { endpoints })).acceptsLargeBatches);
 });
 
 for (const latencyMs of [300, 800]) {
