@@ -59,6 +59,7 @@ export class SimCluster {
       agentPingTimeoutMs: plan.agentPingTimeoutMs,
       agentPingIntervalMs: plan.agentPingTimeoutMs / 5,
       offerTimeoutMs: plan.offerTimeoutMs,
+      historyPerFramework: plan.historySlots ?? defaultMasterSettings.historyPerFramework,
     };
     const initialFormat = plan.oldFormat === true ? FIRST_FORMAT : defaultMasterOptions.initialFormat;
     const mastersWorld = { seed, time, network, server, write, options: { ...(plan.smallBatches && SMALL_BATCHES), machine, initialFormat, heartbeatMs, compactAfterMs: COMPACT_AFTER_MS, canaryMs: Math.max(defaultMasterOptions.canaryMs, 4 * heartbeatMs), suspicion: { ...defaultSuspicionSettings, silenceMs: 4 * heartbeatMs } }, storeMs: storeMs / 2, abandonedLands: plan.abandonedLands };

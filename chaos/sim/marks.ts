@@ -45,6 +45,7 @@ const observed = [
   "message answered by an executor",
   "executor told to shut down",
   "task ended for its health",
+  "finished task evicted from the history",
 ] as const;
 
 export const allMarks: readonly string[] = [...observed, ...sdkMarks, ...Object.keys(loggedMarks)];
@@ -65,6 +66,8 @@ class Look {
   readonly #executors = new Map<string, string>();
   readonly #newsOf = new Map<string, string>();
   readonly #agents = new Map<string, RowChange & { readonly table: "agent" }>();
+  /** The launch id in each slot of the history. */
+  readonly #slots = new Map<string, string | undefined>();
   #epoch = "";
 
   constructor(reached: (name: (typeof observed)[number]) => void) {
@@ -80,6 +83,7 @@ class Look {
         for (const row of value.rows) this.#row(row);
         return;
       case "restored":
+        this.#slots.clear();
         return this.#reached("store set back to a backup");
       case "fault":
         if (value.name === "broken" && value.on) this.#reached("something broken for good");
@@ -134,9 +138,15 @@ class Look {
 
   #row(row: RowChange): void {
     if (row.table === "framework" && row.standing === "removed" && !this.#tornDown.has(row.id)) this.#reached("framework removed by its deadline");
+    if (row.table === "history") this.#slot(row.id, row.task?.launch);
     if (row.table !== "agent") return;
     if (row.standing === "gone" && this.#agents.get(row.id)?.standing === "unreachable") this.#reached("agent that is unreachable marked as gone");
     this.#agents.set(row.id, row);
+  }
+
+  #slot(id: string, launch: string | undefined): void {
+    if (launch !== undefined && (this.#slots.get(id) ?? launch) !== launch) this.#reached("finished task evicted from the history");
+    this.#slots.set(id, launch);
   }
 
   #late(actor: string): void {

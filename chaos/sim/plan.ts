@@ -93,6 +93,8 @@ export interface Plan {
   readonly heartbeatMs: number;
   /** Scales the leader's batch limits and pacing down, so that a small cluster reaches them (3.19, 3.20). */
   readonly smallBatches?: true;
+  /** Makes each framework's history so small that finished tasks evict one another (4.6). */
+  readonly historySlots?: number;
   /** A framework's call that takes longer is a flaw. Only for plans without faults. */
   readonly maxCallMs?: number;
   /** The registry starts in the first format, as an earlier release created it. The order `convert` raises it. */
@@ -120,6 +122,8 @@ const OLD_FORMAT = 0.6;
 const AVERSIONS = 0.5;
 /** The share of the seeds that have `smallBatches`. */
 const SMALL_BATCHES = 0.5;
+/** The share of the seeds that have `historySlots`, and their number. */
+const SMALL_HISTORY = { share: 0.3, slots: 8 } as const;
 /** From healing to a handover on purpose. */
 export const HANDOVER_MS = 20_000;
 /** In how many of the seeds. */
@@ -168,6 +172,7 @@ export function drawPlan(seed: number, durationMs = 600_000): Plan {
     heartbeatMs: drawHeartbeat(new Chance(seed, "heartbeats")),
     ...(new Chance(seed, "batches").happens(SMALL_BATCHES) && { smallBatches: true as const }),
     ...(new Chance(seed, "format").happens(OLD_FORMAT) && { oldFormat: true as const }),
+    ...(new Chance(seed, "history").happens(SMALL_HISTORY.share) && { historySlots: SMALL_HISTORY.slots }),
     faults: [],
     actions: [],
     orders: [],
@@ -182,8 +187,8 @@ export function drawPlan(seed: number, durationMs = 600_000): Plan {
   return { ...plan, faults: [...drawFaults(plan), ...handover], actions: [...drawActions(plan), ...drawMeddling(plan), ...dealingNames.flatMap((name) => drawDealings(plan, name))], orders };
 }
 
-/** The plan without reservations, volumes, quota and maintenance, and with the default batch sizes. */
-export function tasksOnly({ smallBatches: _small, ...plan }: Plan): Plan {
+/** The plan without reservations, volumes, quota and maintenance, and with the default sizes of batches and history. */
+export function tasksOnly({ smallBatches: _small, historySlots: _slots, ...plan }: Plan): Plan {
   const frameworks = plan.frameworks.map(({ volumes: _, ...framework }) => framework);
   return { ...plan, frameworks, orders: plan.orders.filter(({ name }) => !isResourceOrder(name)) };
 }

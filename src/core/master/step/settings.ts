@@ -1,5 +1,6 @@
 /** Timings and policies of a leading master. Milliseconds unless the name says otherwise. */
 import type { Policy } from "../../authorization/policy.ts";
+import { limits } from "../../model/limits.ts";
 import type { Address, DomainInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 export interface MasterSettings {
@@ -21,6 +22,8 @@ export interface MasterSettings {
   readonly resubscribeWindowMs: number;
   /** Unreachable agents are pruned after this many seconds of cluster clock (4.2). */
   readonly unreachableRetentionSeconds: number;
+  /** The slots of each framework's history. They determine its keys, so only the simulation uses another number. */
+  readonly historyPerFramework: number;
   /** Default kill grace when the task names none. */
   readonly killGraceMs: number;
   /** What an executor has to end its tasks and itself, where it names nothing. */
@@ -43,6 +46,7 @@ export const defaultMasterSettings: MasterSettings = Object.freeze({
   lostByMasterGraceSeconds: 600,
   resubscribeWindowMs: 30_000,
   unreachableRetentionSeconds: 14 * 24 * 3600,
+  historyPerFramework: limits.historyPerFramework,
   killGraceMs: 3_000,
   executorShutdownMs: 5_000,
   filterGpuResources: true,

@@ -1,5 +1,4 @@
 /** Finished tasks: a ring of rows per framework, so that the registry does not grow with what is over. */
-import { limits } from "../../model/limits.ts";
 import type { HistoryRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Change } from "../../registry/change.ts";
 import { fitsStateRow, historyId } from "../../registry/state-rows.ts";
@@ -26,7 +25,7 @@ export function retire(state: MasterState, tx: Tx, last: TaskRecord): void {
   // An older version may have adopted the task without deleting its entry.
   deleteEntry(state, tx, last.launchId);
   const number = state.tables.frameworkIndex(last.frameworkId).nextHistory;
-  const slot = number % limits.historyPerFramework;
+  const slot = number % state.settings.historyPerFramework;
   const stored = state.tables.tasks.get(last.launchId);
   const keepsRows = stored !== undefined && fitsStateRow(state.tables.meta?.format ?? 0, stored, last);
   const record: HistoryRecord = { task: last, at: clusterClock(state, tx.now), number, slot: keepsRows ? slot : undefined };
@@ -35,8 +34,8 @@ export function retire(state: MasterState, tx: Tx, last: TaskRecord): void {
 }
 
 /** A launch that is adopted after a restore may already be in the history. It can have only one entry, which may use its rows (4.6). */
-export function deleteEntry({ tables }: MasterState, tx: Tx, launchId: string): void {
+export function deleteEntry({ tables, settings }: MasterState, tx: Tx, launchId: string): void {
   const entry = tables.history.ofLaunch(launchId);
   if (entry === undefined) return;
-  tx.put({ table: "history", id: historyId(entry.task!.frameworkId, entry.number % limits.historyPerFramework), record: undefined });
+  tx.put({ table: "history", id: historyId(entry.task!.frameworkId, entry.number % settings.historyPerFramework), record: undefined });
 }
