@@ -443,14 +443,10 @@ export const plantedBugs: readonly PlantedBug[] = [
     seeds: 60,
   },
   {
-    name: "6.9 a task's end commits without the kill marks of its group",
-    file: "src/core/master/tasks/updates.ts",
-    find: "    markRest(state, tx, row);\n    end(state, tx, row, KILLED_BEFORE_START);",
-    replace: "    end(state, tx, row, KILLED_BEFORE_START);\n    markRest(state, tx, row);",
-    also: [WITHOUT_REPAIR],
+    name: "6.9 the kill marks of a group are lost with an interrupted settlement",
+    ...WITHOUT_REPAIR,
     breaks: ["I33"],
-    seeds: 1,
-    firstSeed: 4314336,
+    seeds: 20,
     plan: "partial-group",
   },
   {

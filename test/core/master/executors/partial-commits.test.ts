@@ -74,7 +74,10 @@ const reports: Record<string, (group: Group) => void> = {
 
 for (const [name, report] of Object.entries(reports)) {
   for (const [taskIds, marked] of [
-    [["a", "b", "c"], ["a", "c"]],
+    [
+      ["a", "b", "c"],
+      ["a", "c"],
+    ],
     [["b"], ["e"]],
   ] as const) {
     test(`6.9 if ${name}, its end is committed after the kill marks of ${marked.join(" and ")}`, (t) => {
