@@ -1,7 +1,8 @@
 /** `npm run sim:bugs`: plants each known bug in a copy of the source, and expects a red run within its seeds. */
 import { spawn } from "node:child_process";
 import { withPlanted } from "../plant-bug.ts";
-import { type PlantedBug, plantedBugs } from "./planted-bugs.ts";
+import type { PlantedBug } from "./bugs/planted-bug.ts";
+import { plantedBugs } from "./planted-bugs.ts";
 import { bugsForCommit } from "./rotation.ts";
 import { BUGS_USAGE, type Hunt, parseHunt } from "./usage.ts";
 

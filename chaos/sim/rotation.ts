@@ -1,5 +1,6 @@
 /** Selects the planted bugs that CI runs for a commit. */
-import { type PlantedBug, plantedBugs } from "./planted-bugs.ts";
+import type { PlantedBug } from "./bugs/planted-bug.ts";
+import { plantedBugs } from "./planted-bugs.ts";
 
 const BUGS_PER_COMMIT = 3;
 
