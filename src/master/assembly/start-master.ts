@@ -25,6 +25,7 @@ import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { EtcdTroubles } from "./etcd-troubles.ts";
 import { audited } from "../../security/audit-log.ts";
 import { openOnPort, type PortRequest } from "../../api/http/open-on-port.ts";
+import { applyHeapSettings } from "./heap-settings.ts";
 import { publishLeader } from "./publish-leader.ts";
 import { useAuthority } from "./use-authority.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
@@ -82,6 +83,7 @@ export interface RunningMaster {
 
 /** Starts a master and resolves once its servers are listening. Rejects if a port is in use or the options are invalid. */
 export async function startMaster(options: MasterProcessOptions, telemetry: Telemetry): Promise<RunningMaster> {
+  applyHeapSettings();
   // Invalid etcd options are rejected first, before anything is opened that would keep the process alive.
   const etcdErrors = new EtcdTroubles(options.etcd.endpoints, systemClock);
   const onStoreError = (error: StoreUnavailable): void => {
