@@ -122,8 +122,11 @@ const OLD_FORMAT = 0.6;
 const AVERSIONS = 0.5;
 /** The share of the seeds that have `smallBatches`. */
 const SMALL_BATCHES = 0.5;
-/** The share of the seeds that have `historySlots`, and their number. */
-const SMALL_HISTORY = { share: 0.3, slots: 8 } as const;
+/**
+ * The share of the seeds with `smallBatches` that also have `historySlots`, and their number. As in the product, it exceeds the
+ * rows of a batch, so no task is evicted by the batch that moves it to the history.
+ */
+const SMALL_HISTORY = { share: 0.6, slots: 8 } as const;
 /** From healing to a handover on purpose. */
 export const HANDOVER_MS = 20_000;
 /** In how many of the seeds. */
@@ -154,6 +157,7 @@ export function drawPlan(seed: number, durationMs = 600_000): Plan {
   const agents = shape.integer(1, 5);
   const sdk = new Chance(seed, "sdk");
   const frameworks = Array.from({ length: shape.integer(1, 3) }, (_, i) => drawFramework(shape, sdk, `f${i + 1}`));
+  const hasSmallBatches = new Chance(seed, "batches").happens(SMALL_BATCHES);
   const cluster = {
     seed,
     durationMs,
@@ -170,9 +174,9 @@ export function drawPlan(seed: number, durationMs = 600_000): Plan {
     offerTimeoutMs: shape.pick([0, 0, 20_000]),
     // The product's own 100 ms are the smaller part: with them heartbeats are most of what a run costs.
     heartbeatMs: drawHeartbeat(new Chance(seed, "heartbeats")),
-    ...(new Chance(seed, "batches").happens(SMALL_BATCHES) && { smallBatches: true as const }),
+    ...(hasSmallBatches && { smallBatches: true as const }),
     ...(new Chance(seed, "format").happens(OLD_FORMAT) && { oldFormat: true as const }),
-    ...(new Chance(seed, "history").happens(SMALL_HISTORY.share) && { historySlots: SMALL_HISTORY.slots }),
+    ...(hasSmallBatches && new Chance(seed, "history").happens(SMALL_HISTORY.share) && { historySlots: SMALL_HISTORY.slots }),
     faults: [],
     actions: [],
     orders: [],

@@ -84,4 +84,13 @@ export const agentBugs: readonly PlantedBug[] = [
     firstSeed: 21,
     plan: "restored-row",
   },
+  {
+    name: "9.2 the report of an unreachable agent is taken for a repetition of its row",
+    file: "src/core/master/agents/registration.ts",
+    find: '    row.standing?.$case === "in" &&\n',
+    replace: "",
+    breaks: ["I29"],
+    seeds: 3,
+    plan: "returning-agent",
+  },
 ];

@@ -55,4 +55,13 @@ export const registryBugs: readonly PlantedBug[] = [
     seeds: 1,
     firstSeed: 11,
   },
+  {
+    name: "4.6 a task that is evicted from the history leaves its rows behind",
+    file: "src/master/registry-writer.ts",
+    find: "stored?.slot === undefined ? [] : deleteTaskRows(stored.task!.launchId)",
+    replace: "stored?.slot === undefined || record !== undefined ? [] : deleteTaskRows(stored.task!.launchId)",
+    breaks: ["end"],
+    seeds: 2,
+    plan: "full-history",
+  },
 ];
