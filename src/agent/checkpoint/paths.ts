@@ -18,6 +18,7 @@
  *     ├── fetched             files that were fetched for tasks, kept for others until the agent ends
  *     ├── runs/<run id>       marks of the task's monitor; the adapter that runs things knows more
  *     ├── launched/<run id>   the same, of containers that operators launched
+ *     ├── runs/spare-*        directories for future runs, also in launched
  *     ├── images              a containerd of its own, if the host has none
  *     ├── networks/<run id>   the network namespace of a run that has one, and what it joined
  *     ├── ipc/<run id>        the IPC namespace and /dev/shm that the tasks of a group share

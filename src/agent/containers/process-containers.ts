@@ -42,7 +42,9 @@ import { bootId, isRunning } from "./host/process-identity.ts";
 import { hasProcfs } from "./host/process-table.ts";
 import { openRunFiles } from "./io/run-files.ts";
 import { RunWatch } from "./monitor/run-watch.ts";
-import { spawnMonitor } from "./monitor/spawn-monitor.ts";
+import { MONITOR_ENVIRONMENT, spawnMonitor } from "./monitor/spawn-monitor.ts";
+import { SPARE_PREFIX, SpareDirectories } from "./monitor/spare-directories.ts";
+import { Spawner } from "./monitor/spawner.ts";
 import { usageBySession } from "./statistics/usage.ts";
 import { planCommand } from "./plan-command.ts";
 
@@ -87,6 +89,8 @@ export class ProcessContainers implements Containers, InnerCommands {
   readonly #inner: InnerProcesses;
   readonly #visitors = new Visitors((runDirectory, problem) => this.#report(`processes of ${runDirectory}`, problem));
   readonly #listeners = new Listeners();
+  readonly #spawner = new Spawner(MONITOR_ENVIRONMENT);
+  readonly #spares: SpareDirectories;
   #watch: RunWatch | undefined;
   #rotation: LogRotation | undefined;
   #disk: DiskUse | undefined;
@@ -108,6 +112,7 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.#clock = options.clock ?? systemClock;
     this.#found = found;
     this.tools = tools;
+    this.#spares = new SpareDirectories(options.directory);
     this.#inner = new InnerProcesses(options.directory, tools, options.controlGroups, options.runtime);
     this.#kills = new KillEnforcer({
       clock: this.#clock,
@@ -124,7 +129,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       await makeDirectory(options.directory, 0o700);
       killOrphanedCommands(options.directory);
       const names = await readdir(options.directory);
-      for (const name of names.filter((each) => each.startsWith(REMOVED))) await removeLeftover(options, name);
+      for (const name of names.filter((each) => each.startsWith(REMOVED) || each.startsWith(SPARE_PREFIX))) await removeLeftover(options, name);
       for (const runId of names.filter(isLaunchId)) await recoverGpus(options, runId);
       for (const runId of names.filter(isLaunchId)) await adoptEarlierRun(options, runId);
       return new ProcessContainers(options, options.tools ?? (await probeTools(DEFAULT_PATH)), names.filter(isLaunchId));
@@ -170,6 +175,8 @@ export class ProcessContainers implements Containers, InnerCommands {
         joined = [],
         noNewPrivileges = false,
       } = await planCommand({ ...this.#options, tools: this.tools }, { spec, runDirectory, devices }, signal);
+      // These runs have log copiers. The directory of a container exists by now.
+      if (hasProcfs && spec.attended !== true && spec.container === undefined) await this.#spares.moveTo(runDirectory);
       // In a new ledger the grace period costs no further write, and no inspection after that.
       const graceMs = this.#graceOf(runId);
       await prepareRun(runDirectory, command, owner, this.tools, graceMs === undefined ? [] : [`grace ${secondsText(graceMs)}`]);
@@ -182,6 +189,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       const ownGroups = groups?.unit?.monitorGroups;
       await spawnMonitor(
         { shell, ownGroups, runDirectory, sandbox, controlGroups, joined, account, noNewPrivileges, tools: this.tools, files },
+        this.#spawner,
         onExit,
       );
     });
@@ -318,7 +326,8 @@ export class ProcessContainers implements Containers, InnerCommands {
     this.streams[Symbol.dispose]();
     this.#kills[Symbol.dispose]();
     this.#visitors[Symbol.dispose]();
-    await this.#rotation?.[Symbol.asyncDispose]();
+    this.#spawner[Symbol.dispose]();
+    await Promise.all([this.#rotation?.[Symbol.asyncDispose](), this.#spares[Symbol.asyncDispose]()]);
   }
 
   async #removeGroup(runId: string): Promise<void> {

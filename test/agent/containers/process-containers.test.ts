@@ -69,8 +69,10 @@ test("13.10 of a removed run only files go; what else was put there is left, and
   await mkdir(join(host.runs, runId, "mounted", "inside"), { recursive: true });
   await containers.remove(runId);
   t.deepEqual(await containers.list(), []);
+  await mkdir(join(host.runs, "spare-1"));
   await using next = await host.open();
   t.deepEqual(await next.list(), []);
+  t.false(existsSync(join(host.runs, "spare-1")), "the spare directories of an earlier agent are removed");
   t.deepEqual(await readdir(kept), ["inside"]);
   t.is(problems.length, 2);
 });

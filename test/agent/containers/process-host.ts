@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { appendFile, mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { appendFile, mkdir, mkdtemp, readFile, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isFinal } from "../../../src/agent/containers/monitor/inspect-run.ts";
@@ -25,7 +25,12 @@ export class ProcessHost implements ContractHost {
   }
 
   static async make(options: Partial<ProcessContainersOptions> = {}): Promise<ProcessHost> {
-    return new ProcessHost(await mkdtemp(join(tmpdir(), "mesarch-runs-")), options);
+    const directory = await mkdtemp(join(tmpdir(), "mesarch-runs-"));
+    if (options.shell !== "/bin/bash") return new ProcessHost(directory, options);
+    // On a real host it runs under this name, which puts it into POSIX mode.
+    const shell = join(directory, "sh");
+    await symlink(options.shell, shell);
+    return new ProcessHost(directory, { ...options, shell });
   }
 
   get runs(): string {

@@ -6,8 +6,7 @@
 start_copiers() {
   copiers=
   [ ! -p "$run/stdout" ] || return 0
-  # Any user may open them by name, but only through a process that has them: the run directory is private.
-  if ! { echo starting > "$run/stdout.copier" && echo starting > "$run/stderr.copier" && mkfifo -m 666 "$run/stdout.pipe" "$run/stderr.pipe"; }; then
+  if ! { echo starting > "$run/stdout.copier" && echo starting > "$run/stderr.copier" && make_pipes; }; then
     rm -f "$run/stdout.pipe" "$run/stderr.pipe"
     return 0
   fi
@@ -16,6 +15,12 @@ start_copiers() {
   for stream in $copiers; do
     if [ -n "$BASH_VERSION" ]; then start_supervisor; else supervise_in_subshell & fi
   done
+}
+
+# Most runs have them already: see spare-directories.ts. Any user may open them by name, but only through a process that has them,
+# because the run directory is private.
+make_pipes() {
+  [ -p "$run/stdout.pipe" ] && [ -p "$run/stderr.pipe" ] || mkfifo -m 666 "$run/stdout.pipe" "$run/stderr.pipe"
 }
 
 # Saves the start of another shell. Not for bash, which exits if it cannot fork, nor below `command eval`, to which the

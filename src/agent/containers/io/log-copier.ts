@@ -20,6 +20,7 @@ import { MesarchError } from "../../../util/base/errors.ts";
 import { isRunning, type ProcessIdentity, signalProcess } from "../host/process-identity.ts";
 import { processTable } from "../host/process-table.ts";
 import { DEFAULT_PATH } from "../monitor/launch-script.ts";
+import { readLedger } from "../monitor/ledger.ts";
 import { openOutput } from "../monitor/prepare-run.ts";
 
 export type LogStream = "stdout" | "stderr";
@@ -82,10 +83,15 @@ export async function repairCopier(runDirectory: string, stream: LogStream): Pro
   if (record === undefined) return;
   if (isStopped(record.copier)) signalProcess(record.copier, "SIGCONT");
   if (!hasEnded(record)) return;
+  // The copiers of a run that has exited have done their work.
+  if ((await readLedger(runDirectory))?.exit !== undefined) return;
+  // The run can be removed at any step.
+  await startSupervisor(runDirectory, stream).catch(unlessMissing);
+}
+
+async function startSupervisor(runDirectory: string, stream: LogStream): Promise<void> {
   const sandbox = join(runDirectory, "sandbox");
-  const { uid, gid } = (await stat(sandbox).catch(unlessMissing)) ?? {};
-  // The run was removed meanwhile.
-  if (uid === undefined || gid === undefined) return;
+  const { uid, gid } = await stat(sandbox);
   // If the task has replaced its log with something else, its output is discarded: the task must not block.
   await using log = await openOutput(sandbox, stream, { name: String(uid), uid, gid }).catch((error: unknown) => {
     if (error instanceof MesarchError) return undefined;

@@ -7,7 +7,7 @@
 #
 # The agent starts it as leader of a session, with the sandbox as working directory and output. SIGUSR1 means: look for
 # a kill request. Appends to the ledger are atomic and the first entry of a kind wins, so marks cost no process. Nothing
-# is executed on the way to the command but mkfifo and the launcher. All is in functions, so that the shell has read the file
+# is executed on the way to the command but the launcher, and mkfifo if needed. All is in functions, so that the shell has read the file
 # before it begins. The variable LOG_COPIER holds more of them: see io/log-copier.sh.
 
 # Sets pid and born (start time in clock ticks) of the calling process, subshells included.
@@ -228,7 +228,7 @@ record_exit() {
     [ -d "$run" ] || exit
     command eval 'sleep 1'
   done
-  sync "$ledger" "$run"
+  exec sync "$ledger" "$run"
 }
 
 # Whether systemd may have signalled the task itself. In the agent's scope it does not: see systemd/keeper.sh.

@@ -8,6 +8,9 @@ import { hasProcfs, PS_ENVIRONMENT } from "../host/process-table.ts";
 import { LOG_COPIER_ENVIRONMENT } from "../io/log-copier.ts";
 import type { RunFiles } from "../io/run-files.ts";
 import { monitorScriptPath } from "./monitor-script.ts";
+import type { Spawner } from "./spawner.ts";
+
+export const MONITOR_ENVIRONMENT: NodeJS.ProcessEnv = { PATH: DEFAULT_PATH, ...(hasProcfs ? LOG_COPIER_ENVIRONMENT : PS_ENVIRONMENT) };
 
 export interface MonitorSpec {
   /** Runs monitor.sh: dash, bash, or another POSIX shell. */
@@ -29,19 +32,34 @@ export interface MonitorSpec {
  * Spawns a detached monitor that outlives this process and holds none of its resources. `onExit` is called if the monitor exits while
  * this process is running. Rejects with a system error, in which case nothing was spawned.
  */
-export async function spawnMonitor(spec: MonitorSpec, onExit: () => void): Promise<void> {
+export async function spawnMonitor(spec: MonitorSpec, spawner: Spawner, onExit: () => void): Promise<void> {
   const { stdout, stderr, input } = spec.files;
   const args = [
     ...(spec.joined.length === 0 ? [] : joinGroupsPrefix(spec.joined)),
     ...launcher(spec.account, spec.tools, !hasProcfs, spec.noNewPrivileges),
   ];
   const groupsOrBootId = hasProcfs ? spec.controlGroups.join(" ") : bootId();
-  const [program, ...before] = [...(spec.ownGroups === undefined ? [] : joinGroupsPrefix(spec.ownGroups)), spec.shell];
-  const monitor = spawn(program, [...before, monitorScriptPath(spec.runDirectory), spec.runDirectory, groupsOrBootId, ...args], {
+  const argv = [spec.shell, monitorScriptPath(spec.runDirectory), spec.runDirectory, groupsOrBootId, ...args];
+  const request = { argv, cwd: spec.sandbox, groups: spec.ownGroups ?? [], stdout, stderr };
+  // A run with input has pipes, which the spawner cannot pass on.
+  const result = hasProcfs && input === undefined ? await spawner.spawn(request, onExit) : "failed";
+  if (result === "started") return;
+  // A second monitor is harmless, because only one can take the start mark.
+  await spawnDirectly(spec, argv, onExit).catch((error: unknown) => {
+    if (result === "failed") throw error;
+    // The first monitor may be running, so the start mark has to decide.
+    onExit();
+  });
+}
+
+async function spawnDirectly(spec: MonitorSpec, argv: readonly string[], onExit: () => void): Promise<void> {
+  const { stdout, stderr, input } = spec.files;
+  const [program, ...rest] = [...(spec.ownGroups === undefined ? [] : joinGroupsPrefix(spec.ownGroups)), ...argv];
+  const monitor = spawn(program!, rest, {
     argv0: "sh",
     cwd: spec.sandbox,
     detached: true,
-    env: { PATH: DEFAULT_PATH, ...(hasProcfs ? LOG_COPIER_ENVIRONMENT : PS_ENVIRONMENT) },
+    env: MONITOR_ENVIRONMENT,
     // The monitor uses descriptor 3 itself: see INPUT.
     stdio: ["ignore", stdout, stderr, ...(input === undefined ? [] : (["ignore", input] as const))],
   });

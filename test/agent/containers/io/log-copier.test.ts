@@ -125,7 +125,7 @@ test.runIf(OtherUsers.possible)("the log of another user is written even if setp
   t.is(await host.output(spec.runId), "written\n");
 });
 
-test("the copier of a run that is being removed is not repaired", async (t) => {
+test("the copier of a run that has exited, or is being removed, is not repaired", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   const spec = host.shell(`echo ready; ${awaitFile("go")}`);
@@ -134,8 +134,14 @@ test("the copier of a run that is being removed is not repaired", async (t) => {
   await createFile(spec, "go");
   await eventually(() => !isRunning(before.supervisor) && !isRunning(before.copier), "the end of the copier");
   const runDirectory = join(host.runs, spec.runId);
+  // A repair would create the log again.
+  await unlink(join(spec.sandbox, "stdout"));
+  await repairCopier(runDirectory, "stdout");
+  t.false(existsSync(join(spec.sandbox, "stdout")));
+  await unlink(join(runDirectory, "ledger"));
   await unlink(join(runDirectory, "sandbox"));
   await repairCopier(runDirectory, "stdout");
+  await host.leave(spec.runId, "exit 0 0");
   t.deepEqual(await readRecord(runDirectory, "stdout"), before);
 });
 
