@@ -236,6 +236,10 @@ export class Master implements AsyncDisposable {
     return this.#leadership !== undefined;
   }
 
+  get taskCount(): number {
+    return this.#follower.tables.tasks.size;
+  }
+
   get condition(): MasterCondition {
     const { view, obstacles } = this.views;
     const leadership = this.#leadership;

@@ -1,33 +1,74 @@
-/**
- * Tunes V8's garbage collector for a master, whose heap is large and long-lived. V8 reads these flags at each collection, so they
- * take effect in a running process. They apply to the whole process, so only the start of a master daemon sets them.
- */
-import { setFlagsFromString } from "node:v8";
+/** Decides the flags of V8's garbage collector for a master. `tune-heap.ts` applies them. */
+
+const MIB = 2 ** 20;
 
 /** V8 does not keep its flags stable, and prints an error for an unknown one. These were measured with the V8 of Node 24. */
 const MEASURED_V8_MAJOR = "13";
 
-const FLAGS: readonly string[] = [
-  // By default the heap may grow to four times its live data before a full collection.
-  "--heap-growing-percent=50",
+/** The live heap of a master without tasks, and what a small task adds to it. */
+const BASE_BYTES = 50 * MIB;
+const TASK_BYTES = 1_200;
+
+/** A small heap may grow to this size before a full collection. Collecting it earlier costs 6 % of a busy leader's processor time. */
+const SMALL_HEAP_BYTES = 200 * MIB;
+const MIN_GROWTH_PERCENT = 50;
+/** V8's own maximum, which it would also allow a large heap. */
+const MAX_GROWTH_PERCENT = 300;
+
+/** The young generation has two semi-spaces. V8 would grow each to 64 MiB, although a task's rows outlive even that. */
+const SEMI_SPACE_BYTES = 16 * MIB;
+/** Each minor collection visits the pages of the old generation, so a large heap may have a semi-space of this fraction of its size. */
+const SEMI_SPACE_SHARE = 1 / 16;
+
+export interface HeapState {
+  /** The size of the old generation after the last full collection, or 0 before the first. */
+  readonly survivedBytes: number;
+  /** V8 applies the growth to what survives the next collection. The number of tasks predicts that while the cluster grows. */
+  readonly tasks: number;
+  readonly semiSpaceBytes: number;
+}
+
+interface Setting {
+  readonly flag: (heap: HeapState) => string;
+  /** If the operator gave Node one of these options, the flag is not set. */
+  readonly overriddenBy: readonly string[];
+}
+
+const SETTINGS: readonly Setting[] = [
+  { flag: (heap) => `--heap-growing-percent=${growthPercent(heap)}`, overriddenBy: ["heap-growing-percent"] },
+  // V8 reads `--max-semi-space-size` only at startup. A growth factor of 1 has the same effect later.
+  {
+    flag: (heap) => `--semi-space-growth-factor=${2 * heap.semiSpaceBytes <= semiSpaceLimit(heap) ? 2 : 1}`,
+    overriddenBy: ["max-semi-space-size", "min-semi-space-size", "semi-space-growth-factor"],
+  },
   // By default every 64 MB of new buffers start a full collection, during which each further buffer runs a marking step.
   // With a large heap, that stalls the event loop for long enough to cost the leadership.
-  "--external-memory-accounted-in-global-limit",
+  { flag: () => "--external-memory-accounted-in-global-limit", overriddenBy: ["external-memory-accounted-in-global-limit"] },
 ];
 
-/** Returns the flags to set. A flag among `nodeArguments`, with any value, is left as the operator gave it. */
-export function heapFlags(v8Version: string, nodeArguments: readonly string[]): string[] {
-  if (v8Version.split(".")[0] !== MEASURED_V8_MAJOR) return [];
-  const given = new Set(nodeArguments.map(flagName));
-  return FLAGS.filter((flag) => !given.has(flagName(flag)));
+/** Returns the function that gives the flags for a state of the heap. `nodeOptions` are from the command line and `NODE_OPTIONS`. */
+export function heapFlags(v8Version: string, nodeOptions: readonly string[]): (heap: HeapState) => string[] {
+  const given = new Set(nodeOptions.map(optionName));
+  const isMeasured = v8Version.split(".")[0] === MEASURED_V8_MAJOR;
+  const settings = SETTINGS.filter(({ overriddenBy }) => isMeasured && !overriddenBy.some((name) => given.has(name)));
+  return (heap) => settings.map(({ flag }) => flag(heap));
 }
 
-/** Node accepts neither flag in `NODE_OPTIONS`. The heap sizes that it accepts there remain the upper limits. */
-export function applyHeapSettings(): void {
-  for (const flag of heapFlags(process.versions.v8, process.execArgv)) setFlagsFromString(flag);
+function liveBytes({ survivedBytes, tasks }: HeapState): number {
+  return Math.max(survivedBytes, BASE_BYTES + tasks * TASK_BYTES);
 }
 
-/** V8 treats `_` as `-`, and `--no-NAME` as a value of NAME. */
-function flagName(argument: string): string {
-  return argument.replaceAll("_", "-").replace(/^--?(no-?)?|=.*$/g, "");
+/** The result is a multiple of 10, so that the flag rarely changes. */
+function growthPercent(heap: HeapState): number {
+  const percent = Math.round((SMALL_HEAP_BYTES / liveBytes(heap) - 1) * 10) * 10;
+  return Math.min(Math.max(percent, MIN_GROWTH_PERCENT), MAX_GROWTH_PERCENT);
+}
+
+function semiSpaceLimit(heap: HeapState): number {
+  return Math.max(SEMI_SPACE_BYTES, liveBytes(heap) * SEMI_SPACE_SHARE);
+}
+
+/** V8 treats `_` as `-`, and `--no-NAME` as a value of NAME. `NODE_OPTIONS` may quote an option. */
+function optionName(option: string): string {
+  return option.replaceAll("_", "-").replace(/^"?--?(no-?)?|[="].*$/g, "");
 }

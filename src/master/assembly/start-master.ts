@@ -25,8 +25,8 @@ import type { Telemetry } from "../../telemetry/telemetry.ts";
 import { EtcdTroubles } from "./etcd-troubles.ts";
 import { audited } from "../../security/audit-log.ts";
 import { openOnPort, type PortRequest } from "../../api/http/open-on-port.ts";
-import { applyHeapSettings } from "./heap-settings.ts";
 import { publishLeader } from "./publish-leader.ts";
+import { tuneHeap } from "./tune-heap.ts";
 import { useAuthority } from "./use-authority.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { masterReadiness } from "../reporting/readiness.ts";
@@ -83,7 +83,6 @@ export interface RunningMaster {
 
 /** Starts a master and resolves once its servers are listening. Rejects if a port is in use or the options are invalid. */
 export async function startMaster(options: MasterProcessOptions, telemetry: Telemetry): Promise<RunningMaster> {
-  applyHeapSettings();
   // Invalid etcd options are rejected first, before anything is opened that would keep the process alive.
   const etcdErrors = new EtcdTroubles(options.etcd.endpoints, systemClock);
   const onStoreError = (error: StoreUnavailable): void => {
@@ -147,6 +146,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   security?.useRevocations?.(() => running.revocations.current);
   security?.useEndedSessions?.(() => running.revocations.endedSessions);
   if (security?.authority !== undefined) useAuthority(security.authority, running, credentials);
+  const stopTuning = tuneHeap(() => running.taskCount);
   running.start();
   const publication = http && options.zooKeeper && publishLeader(options.zooKeeper, http, running.views, telemetry.log);
   return {
@@ -163,6 +163,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
     publishAt: (url) => publication?.moveTo(url),
     async stop() {
       await running.stop();
+      stopTuning();
       security?.[Symbol.dispose]();
       await Promise.all([publication?.stop(), close()]);
     },

@@ -1,26 +1,65 @@
 import test from "ava";
-import { spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
 import { heapFlags } from "../../../src/master/assembly/heap-settings.ts";
 
+const MIB = 2 ** 20;
 const V8 = "13.6.233.17-node.37";
-const GROWTH = "--heap-growing-percent=50";
-const EXTERNAL = "--external-memory-accounted-in-global-limit";
+const EMPTY = { survivedBytes: 0, tasks: 0, semiSpaceBytes: MIB };
+const [GROWTH, SEMI_SPACE, EXTERNAL] = ["--heap-growing-percent", "--semi-space-growth-factor", "--external-memory-accounted-in-global-limit"];
 
-test("a master bounds the growth of its heap, also if the operator sets a heap size", (t) => {
-  t.deepEqual(heapFlags(V8, []), [GROWTH, EXTERNAL]);
-  t.deepEqual(heapFlags(V8, ["--max-old-space-size=8192"]), [GROWTH, EXTERNAL]);
+function flags(heap, nodeOptions = []) {
+  return Object.fromEntries(heapFlags(V8, nodeOptions)({ ...EMPTY, ...heap }).map((flag) => flag.split("=")));
+}
+
+test("a small heap may grow as much as V8 allows, and a large one by half", (t) => {
+  t.deepEqual(
+    [0, 25_000, 100_000, 500_000].map((tasks) => flags({ tasks })[GROWTH]),
+    ["300", "150", "50", "50"],
+  );
 });
 
-test("a flag that the operator gave to Node is not overridden, in any spelling", (t) => {
-  for (const given of ["--heap-growing-percent=0", "--heap_growing_percent=200"]) t.deepEqual(heapFlags(V8, [given]), [EXTERNAL]);
-  t.deepEqual(heapFlags(V8, ["--no-external-memory-accounted-in-global-limit"]), [GROWTH]);
+test("a heap that is large for its number of tasks grows by half", (t) => {
+  t.is(flags({ tasks: 10, survivedBytes: 400 * MIB })[GROWTH], "50");
+});
+
+test("a semi-space does not grow beyond 16 MiB, unless the heap is large", (t) => {
+  t.is(flags({ semiSpaceBytes: 8 * MIB })[SEMI_SPACE], "2");
+  t.is(flags({ semiSpaceBytes: 9 * MIB, tasks: 100_000 })[SEMI_SPACE], "1");
+  t.is(flags({ semiSpaceBytes: 16 * MIB, tasks: 500_000 })[SEMI_SPACE], "2");
+});
+
+test("an option that the operator gave to Node is not overridden, in any spelling", (t) => {
+  const remaining = (option) => Object.keys(flags({}, [option]));
+  t.deepEqual(remaining("--max-old-space-size=8192"), [GROWTH, SEMI_SPACE, EXTERNAL]);
+  t.deepEqual(remaining("--heap_growing_percent=200"), [SEMI_SPACE, EXTERNAL]);
+  t.deepEqual(remaining('"--max-semi-space-size=64"'), [GROWTH, EXTERNAL]);
+  t.deepEqual(remaining("--no-external-memory-accounted-in-global-limit"), [GROWTH, SEMI_SPACE]);
 });
 
 test("another major version of V8 keeps its defaults", (t) => {
-  t.deepEqual(heapFlags("14.1.146.11-node.13", []), []);
+  t.deepEqual(heapFlags("14.1.146.11-node.13", [])(EMPTY), []);
 });
 
-test("this Node knows every flag that a master sets", (t) => {
-  const { status, stderr } = spawnSync(process.execPath, [...heapFlags(process.versions.v8, []), "--eval", "0"], { encoding: "utf8" });
-  t.is(status, 0, stderr);
+/** Allocates 100 MB that survive, a little in each turn of the event loop, and prints the largest semi-space in MiB. */
+const ALLOCATE = `
+  import { getHeapSpaceStatistics } from "node:v8";
+  import { tuneHeap } from "${new URL("../../../src/master/assembly/tune-heap.ts", import.meta.url).href}";
+  tuneHeap(() => 0);
+  const live = [];
+  let largest = 0;
+  for (let turn = 0; turn < 400; turn += 1) {
+    for (let i = 0; i < 256; i += 1) live.push(new Array(128).fill(i));
+    await new Promise(setImmediate);
+    const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+    largest = Math.max(largest, young.space_used_size + young.space_available_size);
+  }
+  process.stdout.write(String(Math.round(largest / 2 ** 20)));
+`;
+
+test.runIf(process.versions.v8.startsWith("13."))("V8 accepts the flags at run time, and keeps its semi-space within the limit", async (t) => {
+  const args = ["--no-warnings", "--input-type=module", "--eval", ALLOCATE];
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, NODE_OPTIONS: "" } });
+  t.is(stderr, "");
+  t.true(Number(stdout) >= 1 && Number(stdout) <= 16, stdout);
 });
