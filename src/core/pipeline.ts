@@ -44,7 +44,10 @@ export class Pipeline<Write, Message> {
   #rows = 0;
   #bytes = 0;
   #inFlight: PipelineBatch<Write, Message> | undefined;
-  #inFlightAtoms: Atom<Write>[] = [];
+  /** The steps that the batch in flight completes. */
+  #inFlightSteps: QueuedStep<Write, Message>[] = [];
+  /** The number of atoms of its first step that were durable before the batch in flight. */
+  #durableAtoms = 0;
 
   /** `rowKey` identifies the row of a write. Within a batch, the last write to a row replaces the others (3.2). */
   constructor(bounds: Bounds, rowKey: (write: Write) => string, effectOf: (write: Write) => RowEffect = () => "update") {
@@ -86,26 +89,26 @@ export class Pipeline<Write, Message> {
     const rows = new Map<string, Write>();
     const created = new Set<string>();
     const messages: Message[] = [];
-    const atoms: Atom<Write>[] = [];
+    this.#durableAtoms = this.#queue[0]!.taken;
+    let atoms = 0;
     let bytes = 0;
     let completedSteps = 0;
     for (const step of this.#queue) {
       for (; step.taken < step.atoms.length; step.taken += 1) {
         const atom = step.atoms[step.taken]!;
         const fits = rows.size + atom.writes.length <= maxRows && bytes + atom.bytes <= this.#bounds.bytes;
-        if (!fits && atoms.length > 0) break;
+        if (!fits && atoms > 0) break;
         this.#merge(atom, rows, created);
         this.#count(atom, -1);
         bytes += atom.bytes;
-        atoms.push(atom);
+        atoms += 1;
       }
       if (step.taken < step.atoms.length) break;
       for (const message of step.messages) messages.push(message);
       completedSteps += 1;
     }
-    this.#queue = this.#queue.slice(completedSteps);
-    this.#inFlight = { writes: [...rows.values()], bytes, atoms: atoms.length, messages };
-    this.#inFlightAtoms = atoms;
+    this.#inFlightSteps = this.#queue.splice(0, completedSteps);
+    this.#inFlight = { writes: [...rows.values()], bytes, atoms, messages };
     return this.#inFlight;
   }
 
@@ -113,22 +116,29 @@ export class Pipeline<Write, Message> {
   complete(): readonly Message[] {
     const batch = this.#inFlight;
     this.#inFlight = undefined;
-    this.#inFlightAtoms = [];
+    this.#inFlightSteps = [];
     return batch?.messages ?? [];
   }
 
-  /** Returns the batch in flight to the front of the queue. The caller must know that it can never become durable. */
+  /**
+   * Returns the batch in flight to the front of the queue. The caller must know that it can never become durable. Its steps stay
+   * separate, so that a reply is not labelled with the revision of writes that came several batches after it.
+   */
   requeue(): void {
-    const atoms = this.#inFlightAtoms;
-    this.#queue.unshift({ atoms, messages: this.complete(), taken: 0 });
-    for (const atom of atoms) this.#count(atom, 1);
+    this.#queue = this.#inFlightSteps.concat(this.#queue);
+    for (const [i, step] of this.#queue.entries()) {
+      const durable = i === 0 ? this.#durableAtoms : 0;
+      for (const atom of step.atoms.slice(durable, step.taken)) this.#count(atom, 1);
+      step.taken = durable;
+    }
+    this.complete();
   }
 
   /** Discards everything that is not yet durable, including the batch in flight. */
   clear(): void {
     this.#queue = [];
     this.#inFlight = undefined;
-    this.#inFlightAtoms = [];
+    this.#inFlightSteps = [];
     this.#rows = 0;
     this.#bytes = 0;
   }

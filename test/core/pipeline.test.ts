@@ -44,7 +44,7 @@ test("3.8 an atom is never split; a step larger than a batch speaks only after i
   t.deepEqual(p.complete(), ["all"]);
 });
 
-test("3.19 a requeued batch is handed out again in parts, before later steps, and its messages wait for all parts", (t) => {
+test("3.19 a requeued batch is handed out again in parts, before later steps, and each message waits only for its own step", (t) => {
   const p = pipeline();
   p.push([atom({ key: "a", value: 1 })], ["a"]);
   p.push([atom({ key: "b", value: 1 }), atom({ key: "c", value: 1 })], ["b and c"]);
@@ -52,8 +52,24 @@ test("3.19 a requeued batch is handed out again in parts, before later steps, an
   p.requeue();
   t.is(p.rows, 3);
   const rounds = [1, 2, 3].map(() => [p.next(1)!.writes[0]!.key, p.complete()]);
-  t.deepEqual(rounds, [["a", []], ["b", ["a"]], ["c", ["b and c"]]]);
+  t.deepEqual(rounds, [["a", ["a"]], ["b", []], ["c", ["b and c"]]]);
   t.is(p.next(), undefined);
+});
+
+test("3.19 a requeued batch does not repeat the atoms of its first step that are already durable", (t) => {
+  const p = pipeline();
+  const atoms = (...keys: string[]) => keys.map((key) => atom({ key, value: 1 }));
+  p.push(atoms("a", "b", "c"), ["first"]);
+  p.push(atoms("d", "e"), ["second"]);
+  p.next(1);
+  p.complete();
+  for (const rows of [3, 1]) {
+    p.next(rows);
+    p.requeue();
+    t.deepEqual([p.rows, p.bytes], [4, 40]);
+  }
+  const rounds = [1, 2].map(() => [p.next(2)!.writes.map(({ key }) => key).join(), p.complete()]);
+  t.deepEqual(rounds, [["b,c", ["first"]], ["d,e", ["second"]]]);
 });
 
 test("3.7 clear gives up what is not durable, in flight or not", (t) => {
