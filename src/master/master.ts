@@ -220,8 +220,11 @@ export class Master implements AsyncDisposable {
   /** Hands over if it leads, then ends (2.15). */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    if (this.#leadership !== undefined) await this.#leadership.handOver("stop");
-    else if (this.#fence !== undefined) await removeKey(this.#deps.store, this.#fence, this.#deps.clock, this.#deps.telemetry);
+    const leadership = this.#leadership;
+    if (leadership !== undefined) {
+      await leadership.handOver("stop");
+      await leadership.yieldToSuccessor();
+    } else if (this.#fence !== undefined) await removeKey(this.#deps.store, this.#fence, this.#deps.clock, this.#deps.telemetry);
     await this.#scope.stop();
     this.#verbosity.set(0, 0);
     using bounded = withDeadline(undefined, 1_000, this.#deps.clock);
@@ -428,6 +431,7 @@ export class Master implements AsyncDisposable {
       this.#own.next();
       this.#hint = "";
       this.#watchtower.beat();
+      await leadership.yieldToSuccessor();
       await removeKey(store, fence, clock, telemetry);
     }
   }

@@ -201,3 +201,40 @@ test("2.15 once all is said nothing more is written, so that the next leader lac
   await masters.run(200);
   t.deepEqual(masters.leaders(), ["m2"]);
 });
+
+/** Returns once m2 leads. `hasMovedOn` is true if m1 has since queued again or stopped. */
+async function handedOver(names: readonly string[], order: (leader: Node) => void): Promise<{ masters: Masters; hasMovedOn: () => boolean }> {
+  const masters = new Masters();
+  await masters.start(names);
+  await masters.run(1_000);
+  let hasStopped = false;
+  void masters.node("m1").master.done.then(() => (hasStopped = true));
+  order(masters.node("m1"));
+  await masters.run(50);
+  return { masters, hasMovedOn: () => hasStopped || hasKey(masters, "m1") };
+}
+
+for (const [what, order] of orders) {
+  test(`2.15 ${what}: the old leader stays idle during the takeover, and continues after 300 ms`, async (t) => {
+    const { masters, hasMovedOn } = await handedOver(["m1", "m2", "m3"], order);
+    await using _ = masters;
+    await masters.run(200);
+    t.deepEqual([masters.leaders(), hasMovedOn()], [["m2"], false]);
+    await masters.run(100);
+    t.true(hasMovedOn());
+  });
+
+  test(`2.15 ${what}: the old leader does not wait if its successor has no standby`, async (t) => {
+    const { masters, hasMovedOn } = await handedOver(["m1", "m2"], order);
+    await using _ = masters;
+    t.deepEqual([masters.leaders(), hasMovedOn()], [["m2"], true]);
+  });
+
+  test(`2.15 ${what}: the old leader stops waiting when its successor dies`, async (t) => {
+    const { masters, hasMovedOn } = await handedOver(["m1", "m2", "m3", "m4"], order);
+    await using _ = masters;
+    masters.kill("m2");
+    await masters.run(150);
+    t.deepEqual([masters.node("m3").master.leading, hasMovedOn()], [true, true]);
+  });
+}

@@ -70,6 +70,8 @@ export interface LeadershipDeps {
 const RECORD_AFTER_MS = 500;
 /** How long a handover leaves its key to the successor. */
 const SUCCESSION_MS = 100;
+/** How long a master that has handed over stays idle. A takeover in a small cluster is complete by then. */
+const YIELD_MS = 300;
 /** How often it is looked whether the store still answers who hands over. */
 const LOOK_MS = 50;
 
@@ -218,6 +220,19 @@ export class Leadership {
     record.reached("key_removed");
     loop.end({ kind: "handedOver" });
     record.close();
+  }
+
+  /**
+   * Call it after a handover, before queueing again or exiting. Both would give etcd, the other masters and the agents more work
+   * during the takeover. It waits only while the same successor is first in the queue and has a standby (2.15).
+   */
+  async yieldToSuccessor(): Promise<void> {
+    if (!this.#drained || this.#queued()) return;
+    const { clock, watchtower } = this.#deps;
+    const until = clock.now() + YIELD_MS;
+    const successor = watchtower.candidates[0]?.key;
+    while (watchtower.candidates.length > 1 && watchtower.candidates[0]!.key === successor && clock.now() < until)
+      await delay(LOOK_MS, undefined, clock);
   }
 
   /** What was admitted is waited for as long as the store answers, within the grace; a second without an answer ends that. */

@@ -36,6 +36,7 @@ test.serial("the store lost, a master moved, an agent retired: each documented c
   const running = await services(cluster, scheduler, 2);
   const { clusterId } = await cluster.operator.status();
   await succeeds(cluster, "leader step-down");
+  await cluster.whole();
   t.regex((await run(cluster, "master list")).text, /m1[^]*m2/);
 
   // A supervised master starts again, and founds another cluster on what is empty now.
