@@ -93,7 +93,10 @@ function encoded(number: number, type: Call_Type): Uint8Array {
 const call = (number: number): Uint8Array => encoded(number, Call_Type.REVIVE);
 const numberOf = ({ frameworkId }: Call): number => Number(frameworkId?.value);
 
-/** What every `Transport` must do; `name` tells runs in one file apart. */
+/**
+ * What every `Transport` must do; `name` tells runs in one file apart. The tests are serial: together they make the turns of the
+ * event loop so long that a TLS handshake can exceed the connection timeout on a busy machine.
+ */
 export function transportContract(test: TestFn, name: string, open: () => TransportWorld): void {
   function subscribe(transport: Transport, address: string, number = 0) {
     const said = new Collector<number>();
@@ -114,7 +117,7 @@ export function transportContract(test: TestFn, name: string, open: () => Transp
     return { revisions, ended, stop };
   }
 
-  test(`${name}: what is said on a scheduler's stream arrives in order, both ways, SUBSCRIBE first`, async (t) => {
+  test.serial(`${name}: what is said on a scheduler's stream arrives in order, both ways, SUBSCRIBE first`, async (t) => {
     await using world = open();
     const { api, address } = await world.serve();
     const { stream, said } = subscribe(world.transport, address);
@@ -129,7 +132,7 @@ export function transportContract(test: TestFn, name: string, open: () => Transp
     t.deepEqual(said.items, numbers);
   });
 
-  test(`${name}: no answer overtakes the events that were told before it`, async (t) => {
+  test.serial(`${name}: no answer overtakes the events that were told before it`, async (t) => {
     await using world = open();
     const { api, address } = await world.serve();
     const { stream, items } = subscribe(world.transport, address);
@@ -142,7 +145,7 @@ export function transportContract(test: TestFn, name: string, open: () => Transp
     t.deepEqual(items.items, ["event", "event", "reply"]);
   });
 
-  test(`${name}: a stream that the master ends is not broken, and ends after what was said on it`, async (t) => {
+  test.serial(`${name}: a stream that the master ends is not broken, and ends after what was said on it`, async (t) => {
     await using world = open();
     const { api, address } = await world.serve();
     const { said, ended, stream } = subscribe(world.transport, address);
@@ -154,7 +157,7 @@ export function transportContract(test: TestFn, name: string, open: () => Transp
     t.notThrows(() => stream.send(call(1)));
   });
 
-  test(`${name}: a stream that is cancelled ends at the master; others of its connection go on`, async (t) => {
+  test.serial(`${name}: a stream that is cancelled ends at the master; others of its connection go on`, async (t) => {
     await using world = open();
     const { api, address } = await world.serve();
     const left = subscribe(world.transport, address, 1);
@@ -168,7 +171,7 @@ export function transportContract(test: TestFn, name: string, open: () => Transp
     t.deepEqual(left.said.items, []);
   });
 
-  test(`${name}: of streams that are opened one after the other none overtakes`, async (t) => {
+  test.serial(`${name}: of streams that are opened one after the other none overtakes`, async (t) => {
     await using world = open();
     const { api, address } = await world.serve();
     const numbers = Array.from({ length: 30 }, (_, i) => i);
@@ -178,7 +181,7 @@ export function transportContract(test: TestFn, name: string, open: () => Transp
     t.deepEqual(arrived, numbers);
   });
 
-  test(`${name}: a master that dies breaks streams and watches; one that follows at its address is reached`, async (t) => {
+  test.serial(`${name}: a master that dies breaks streams and watches; one that follows at its address is reached`, async (t) => {
     await using world = open();
     const { api, address, kill } = await world.serve();
     const { ended } = subscribe(world.transport, address);
@@ -203,7 +206,7 @@ export function transportContract(test: TestFn, name: string, open: () => Transp
     t.is(next.api.watchers, 1);
   });
 
-  test(`${name}: where nobody listens a stream breaks, later than the call that opens it`, async (t) => {
+  test.serial(`${name}: where nobody listens a stream breaks, later than the call that opens it`, async (t) => {
     await using world = open();
     const { address, kill } = await world.serve();
     kill();
@@ -212,7 +215,7 @@ export function transportContract(test: TestFn, name: string, open: () => Transp
     t.true((await ended).broke);
   });
 
-  test(`${name}: a watch is told at once, and of each change until it is stopped`, async (t) => {
+  test.serial(`${name}: a watch is told at once, and of each change until it is stopped`, async (t) => {
     await using world = open();
     const { api, address } = await world.serve();
     const { revisions, stop } = watch(world.transport, address);
