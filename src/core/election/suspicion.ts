@@ -184,6 +184,17 @@ export class Suspicion {
     return verdicts;
   }
 
+  /** Whether every other candidate is alive, and none of them hands over or accuses a candidate. */
+  isCalm(now: number): boolean {
+    for (const suspect of this.#candidates) {
+      if (suspect.master === this.#self) continue;
+      const peer = this.#peerOf(suspect);
+      if (peer === undefined || peer.handingOver || this.verdict(now, suspect) !== "alive") return false;
+      for (const verdict of peer.verdicts.values()) if (isAccusation(verdict)) return false;
+    }
+    return true;
+  }
+
   /** Candidates that consent to be replaced. */
   handingOver(): ReadonlySet<string> {
     return new Set(this.#candidates.filter((suspect) => this.consents(suspect)).map(({ key }) => key));

@@ -9,7 +9,7 @@ const MEASURED_V8_MAJOR = "13";
 const BASE_BYTES = 50 * MIB;
 const TASK_BYTES = 1_200;
 
-/** A small heap may grow to this size before a full collection. Collecting it earlier costs 6 % of a busy leader's processor time. */
+/** A small heap may grow to this size before a full collection. Collecting it earlier costs about 5 % of a busy leader's processor time. */
 const SMALL_HEAP_BYTES = 200 * MIB;
 const MIN_GROWTH_PERCENT = 50;
 /** V8's own maximum, which it would also allow a large heap. */

@@ -67,6 +67,8 @@ export class Watchtower implements AsyncDisposable {
   /** Incarnations being probed; true: a link to it closed again since. */
   readonly #probing = new Map<string, boolean>();
   #lastVerdicts = "";
+  /** Whether nothing was suspected when `onChange` was last called. */
+  #wasCalm = false;
   /** From here on nobody is believed without a proof (2.19). */
   #proofsOnly = false;
   #lastBeatAt: number;
@@ -189,7 +191,7 @@ export class Watchtower implements AsyncDisposable {
     const { clock, heartbeatMs } = this.#options;
     this.#lastBeatAt = this.#present();
     this.beat();
-    this.#reconsider();
+    this.#afterHeartbeat();
     this.#cancelBeat = clock.after(untilTick(clock, heartbeatMs), () => this.#beatLoop());
   }
 
@@ -222,7 +224,7 @@ export class Watchtower implements AsyncDisposable {
     this.#suspicion.heard(this.#present(), heartbeat);
     const queued = this.#queued(beat.master, beat.incarnation, beat.candidateKey);
     if (queued !== undefined) this.#options.onPeer(asQueued(beat, queued), queued.record);
-    this.#reconsider();
+    this.#afterHeartbeat();
   }
 
   /** Whether that master itself said it. Older ones cannot prove it; where the row under the name has a secret, it takes that. */
@@ -271,11 +273,24 @@ export class Watchtower implements AsyncDisposable {
     }
   }
 
+  /** Nearly all heartbeats only postpone the next deadline. Those do not wake the campaign. */
+  #afterHeartbeat(): void {
+    if (this.#closed) return;
+    const now = this.#present();
+    if (this.#wasCalm && this.#isCalm(now)) this.#timer.armAt(this.#suspicion.nextDeadline(now));
+    else this.#reconsider();
+  }
+
+  #isCalm(now: number): boolean {
+    return this.#closedAt.size === 0 && this.#suspicion.isCalm(now);
+  }
+
   #reconsider(): void {
     if (this.#closed) return;
     const now = this.#present();
     if (String([...this.#suspicion.verdicts(now)]) !== this.#lastVerdicts) this.beat();
     this.#timer.armAt(this.#suspicion.nextDeadline(now));
+    this.#wasCalm = this.#isCalm(now);
     this.#options.onChange();
   }
 }

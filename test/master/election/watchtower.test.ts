@@ -6,7 +6,7 @@ import { defaultSuspicionSettings } from "../../../src/core/election/suspicion.t
 import { Watchtower } from "../../../src/master/election/watchtower.ts";
 import type { PeerLinks, PeerListener } from "../../../src/core/interfaces/peers.ts";
 import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
-import { PeerHeartbeat } from "../../../src/wire/gen/mesarch/v1/peers.ts";
+import { PeerHeartbeat, Verdict_Kind } from "../../../src/wire/gen/mesarch/v1/peers.ts";
 import { CandidateRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 
 /** Time may also pass while this process does not run: no timer fires meanwhile. */
@@ -54,7 +54,7 @@ const beatOf = (master: string, more: object = {}): PeerHeartbeat =>
   PeerHeartbeat.fromPartial({ master, incarnation: `${master}-i1`, candidateKey: keyOf(master), address: `${master}:6050`, ...more });
 
 /** Of m2; m1 leads, and both are queued. */
-function watchtower() {
+function watchtower(onChange = () => {}) {
   const clock = new PausingClock(10_000);
   const links = new FakeLinks();
   const peers: PeerHeartbeat[] = [];
@@ -66,7 +66,7 @@ function watchtower() {
     suspicion: defaultSuspicionSettings,
     log: new TelemetryRecorder().log,
     ownState: () => beatOf("m2"),
-    onChange: () => {},
+    onChange,
     onUnreadable: () => {},
     onPeer: (beat) => void peers.push(beat),
   });
@@ -165,4 +165,29 @@ test("2.19 a master that starts later believes no more than the others", (t) => 
   links.listener.heard(beatOf("m3", { proofsOnly: true }), true);
   links.listener.heard(beatOf("m1"), false);
   t.deepEqual(peers.map(({ master }) => master), ["m1", "m1", "m3"]);
+});
+
+test("2.9 heartbeats that change nothing do not wake the campaign, and silence still wakes it on time", async (t) => {
+  let changes = 0;
+  const { clock, links, tower, run } = watchtower(() => void (changes += 1));
+  await run(100);
+  changes = 0;
+  await run(2_000);
+  links.listener.heard(beatOf("m1"), false);
+  clock.advance(defaultSuspicionSettings.silenceMs - 1);
+  t.is(changes, 0);
+  clock.advance(1);
+  t.true(changes > 0);
+  t.deepEqual([...tower.deposable()], [keyOf("m1")]);
+});
+
+test("2.9 a handover or an accusation wakes the campaign immediately, and so does its end", async (t) => {
+  for (const news of [{ handingOver: true }, { verdicts: [{ candidateKey: keyOf("m2"), kind: Verdict_Kind.KIND_SILENT }] }]) {
+    let changes = 0;
+    const { links, run } = watchtower(() => void (changes += 1));
+    await run(500);
+    changes = 0;
+    const counts = [news, {}, {}].map((more) => (links.listener.heard(beatOf("m1", more), false), changes));
+    t.deepEqual(counts, [1, 2, 2]);
+  }
 });
