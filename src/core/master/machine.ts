@@ -152,7 +152,7 @@ export class MasterMachine {
       recentLosses: { at: new Map(), away: new Set(), unexcused: new Set() },
       agents: new AgentStreams(),
       listening: new ListeningTime(now),
-      pacing: { withOrders: new FairQueue(), others: new FairQueue(), led: new Set() },
+      pacing: { withOrders: new FairQueue(), others: new FairQueue(), led: new Set(), offersPausedUntil: now },
       pings: new Pings(),
       losses: [],
       unaccounted: new UnaccountedTasks(),

@@ -6,6 +6,7 @@
 import { type Checked, accept, refuse } from "./checked.ts";
 
 const WORD = 0x1_0000_0000;
+const HEX_BYTES: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
 export class Digest {
   #count = 0;
@@ -97,6 +98,7 @@ function word(id: string, start: number): number {
   return value;
 }
 
+/** Uses a table, because `toString(16)` is several times slower for numbers above 2^30. */
 function hex(value: number): string {
-  return value.toString(16).padStart(8, "0");
+  return HEX_BYTES[value >>> 24]! + HEX_BYTES[(value >>> 16) & 0xff]! + HEX_BYTES[(value >>> 8) & 0xff]! + HEX_BYTES[value & 0xff]!;
 }

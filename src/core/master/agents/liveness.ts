@@ -10,6 +10,7 @@ import { afterwards, inSteps } from "../state/in-steps.ts";
 import * as mesosEvents from "../outbound/mesos-events.ts";
 import * as notices from "../outbound/operator-events.ts";
 import * as offers from "../offers/offers.ts";
+import { hasConfirmationBacklog } from "../state/confirmation-backlog.ts";
 import * as feedback from "../operations/feedback.ts";
 import * as settled from "../tasks/ended-by-master.ts";
 import { mayRun, toldState } from "../../registry/task-view.ts";
@@ -46,9 +47,9 @@ export function pong(
   identity.answered(state, tx, stream, sequence);
 }
 
-/** Deadline `ping`. While mute nothing is promised to anybody, so nobody is pinged (3.6). */
+/** Deadline `ping`. A stalled leader sends no pings (3.6), and neither does one with a backlog of agents to confirm (5.3). */
 export function pingDue(state: MasterState, tx: Tx): void {
-  if (state.stalled) return scheduleTurn(state, tx.now);
+  if (state.stalled || hasConfirmationBacklog(state, tx.now)) return scheduleTurn(state, tx.now);
   const { pings, listening } = state;
   const streams = pings.nextTurn(state.agents.open);
   scheduleTurn(state, tx.now);

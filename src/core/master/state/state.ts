@@ -59,6 +59,8 @@ export interface Pacing {
   readonly others: FairQueue<SessionId>;
   /** At most `limits.unconfirmedAgents`. */
   readonly led: Set<SessionId>;
+  /** During a confirmation backlog, nothing is allocated before this time, in monotonic milliseconds. */
+  offersPausedUntil: number;
 }
 
 /** What was found to be over and still has to leave the registry (4.2). */
