@@ -57,7 +57,7 @@ const ALLOCATE = `
   process.stdout.write(String(Math.round(largest / 2 ** 20)));
 `;
 
-test.runIf(process.versions.v8.startsWith("13."))("V8 accepts the flags at run time, and keeps its semi-space within the limit", async (t) => {
+test("V8 accepts the flags at run time, and keeps its semi-space within the limit", async (t) => {
   const args = ["--no-warnings", "--input-type=module", "--eval", ALLOCATE];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, NODE_OPTIONS: "" } });
   t.is(stderr, "");
