@@ -108,7 +108,8 @@ await_copiers() {
     polls=0 enough=
     until is_copied || [ "$polls" = 3000 ]; do
       polls=$((polls + 1))
-      [ "$polls" -lt 10 ] || command eval 'sleep 0.01' || break
+      # A copier that is late is usually waiting for a processor, so more polls without a pause would only delay it.
+      [ "$polls" -lt 3 ] || command eval 'sleep 0.01' || break
     done
   done
 }

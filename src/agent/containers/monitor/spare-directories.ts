@@ -33,7 +33,7 @@ export class SpareDirectories implements AsyncDisposable {
     this.#parent = parent;
   }
 
-  /** Moves a spare directory to `runDirectory`, unless there is none or the run has files already. Never rejects. */
+  /** Moves a spare directory to `runDirectory`, unless none is left or the run already has files. Never rejects. */
   async moveTo(runDirectory: string): Promise<void> {
     const name = this.#names.pop();
     this.#startsUntilBatch -= 1;

@@ -18,7 +18,13 @@ test.runIf(hasProcfs)(
     await rename(join(cwd, "stdout"), join(cwd, "log"));
     await symlink("other", join(cwd, "stdout"));
     using spawner = new Spawner({ PATH: DEFAULT_PATH });
-    const request = (script: string, ...args: string[]) => ({ argv: ["sh", "-c", script, ...args], cwd, groups: [], stdout: log.fd, stderr: log.fd });
+    const request = (script: string, ...args: string[]) => ({
+      argv: ["sh", "-c", script, ...args],
+      cwd,
+      groups: [cwd],
+      stdout: log.fd,
+      stderr: log.fd,
+    });
     /** Returns the output of the script once its exit is reported. */
     const outputOf = async (script: string, ...args: string[]): Promise<string> => {
       await log.truncate(0);
@@ -31,6 +37,7 @@ test.runIf(hasProcfs)(
     const text = "it's $HOME; }\n`x` \\ *";
     t.is(await outputOf('printf %s "$0"; [ -e log ] && [ ! -e /proc/$$/fd/3 ] && echo " done" >&2', text), `${text} done\n`);
     t.false(existsSync(join(cwd, "other")));
+    t.is(await readFile(join(cwd, "cgroup.procs"), "utf8"), "0\n", "the process has joined its group");
     t.is(await spawner.spawn({ ...request("true"), cwd: join(cwd, "missing") }, () => t.fail()), "failed");
 
     const first = identify(Number(await outputOf("echo $PPID")))!;
