@@ -9,7 +9,9 @@ import { DEFAULT_PATH } from "../../../../src/agent/containers/monitor/launch-sc
 import { Spawner } from "../../../../src/agent/containers/monitor/spawner.ts";
 import { eventually } from "../observed-runs.ts";
 
-test.runIf(hasProcfs)(
+const Procfs = { possible: hasProcfs };
+
+test.runIf(Procfs.possible)(
   "the spawner writes only to the files that the agent opened, reports exits and failures, and is replaced when it dies",
   async (t) => {
     const cwd = await mkdtemp(join(tmpdir(), "mesarch-spawner-"));
