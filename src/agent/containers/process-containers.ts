@@ -175,7 +175,7 @@ export class ProcessContainers implements Containers, InnerCommands {
         joined = [],
         noNewPrivileges = false,
       } = await planCommand({ ...this.#options, tools: this.tools }, { spec, runDirectory, devices }, signal);
-      // These runs have log copiers. The directory of a container exists by now.
+      // Attended runs need no log pipes, and a container's directory already has files.
       if (hasProcfs && spec.attended !== true && spec.container === undefined) await this.#spares.moveTo(runDirectory);
       // In a new ledger the grace period costs no further write, and no inspection after that.
       const graceMs = this.#graceOf(runId);

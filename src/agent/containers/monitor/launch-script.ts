@@ -24,7 +24,8 @@ export function isExportable(name: string): boolean {
 
 /**
  * Resets the process state of each task, independently of the agent's. After this, the launcher and the monitor, a task inherits only
- * the agent's groups (unless the user changes), hard limits, CPU affinity and view of the file system.
+ * the agent's groups (unless the user changes), hard limits, CPU affinity and view of the file system. For most tasks, those are
+ * as of the start of the spawner.
  */
 const resetState = (limits: RunLimits | undefined): readonly string[] => [
   "umask 022",

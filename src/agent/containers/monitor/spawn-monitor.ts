@@ -7,6 +7,7 @@ import { bootId } from "../host/process-identity.ts";
 import { hasProcfs, PS_ENVIRONMENT } from "../host/process-table.ts";
 import { LOG_COPIER_ENVIRONMENT } from "../io/log-copier.ts";
 import type { RunFiles } from "../io/run-files.ts";
+import { append } from "./ledger.ts";
 import { monitorScriptPath } from "./monitor-script.ts";
 import type { Spawner } from "./spawner.ts";
 
@@ -30,9 +31,9 @@ export interface MonitorSpec {
 
 /**
  * Spawns a detached monitor that outlives this process and holds none of its resources. `onExit` is called if the monitor exits while
- * this process is running. Rejects with a system error, in which case nothing was spawned.
+ * this process is running. Rejects with a system error, in which case the command will never run.
  */
-export async function spawnMonitor(spec: MonitorSpec, spawner: Spawner, onExit: () => void): Promise<void> {
+export async function spawnMonitor(spec: MonitorSpec, spawner: Pick<Spawner, "spawn">, onExit: () => void): Promise<void> {
   const { stdout, stderr, input } = spec.files;
   const args = [
     ...(spec.joined.length === 0 ? [] : joinGroupsPrefix(spec.joined)),
@@ -45,11 +46,17 @@ export async function spawnMonitor(spec: MonitorSpec, spawner: Spawner, onExit: 
   const result = hasProcfs && input === undefined ? await spawner.spawn(request, onExit) : "failed";
   if (result === "started") return;
   // A second monitor is harmless, because only one can take the start mark.
-  await spawnDirectly(spec, argv, onExit).catch((error: unknown) => {
-    if (result === "failed") throw error;
-    // The first monitor may be running, so the start mark has to decide.
+  await spawnDirectly(spec, argv, onExit).catch(async (error: unknown) => {
+    if (result === "failed" || (await cancelStart(spec.runDirectory))) throw error;
+    // The first monitor may be running.
     onExit();
   });
+}
+
+/** Returns true if no monitor has taken the start mark, and none can any more. */
+async function cancelStart(runDirectory: string): Promise<boolean> {
+  const ledger = await append(runDirectory, "start cancelled").catch(() => undefined);
+  return ledger?.start === "cancelled";
 }
 
 async function spawnDirectly(spec: MonitorSpec, argv: readonly string[], onExit: () => void): Promise<void> {

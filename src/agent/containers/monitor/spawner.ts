@@ -2,14 +2,15 @@
  * A small, long-lived shell that forks monitors for the agent. A fork of the agent itself costs several times as much, grows with its
  * memory, and blocks its event loop.
  *
- * The shell reads one command a line, and answers each with one line. It has no state that must survive, and exits with the agent.
+ * The shell reads one command a line, and responds to each with one line. It has no state that must survive, and exits with the agent.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import type { Socket } from "node:net";
 import { getPriority } from "node:os";
 import { createInterface } from "node:readline";
-import { exists } from "../host/process-table.ts";
+import { type Clock, backgroundClock } from "../../../util/async/clock.ts";
+import { exists, processTable } from "../host/process-table.ts";
 import { quote } from "./launch-script.ts";
 
 export interface SpawnRequest {
@@ -18,12 +19,12 @@ export interface SpawnRequest {
   readonly cwd: string;
   /** The control groups that the process joins. */
   readonly groups: readonly string[];
-  /** Descriptors of regular files, to which the process appends. They must stay open until the request is answered. */
+  /** Descriptors of regular files, to which the process appends. They must stay open until `spawn` resolves. */
   readonly stdout: number;
   readonly stderr: number;
 }
 
-/** The result is unknown if the shell died before it answered. */
+/** The result is unknown if the shell died or stalled before it responded. */
 export type SpawnResult = "started" | "failed" | "unknown";
 
 /**
@@ -50,20 +51,27 @@ reap() {
 
 /** The end of a process is noticed within this time. */
 const POLL_MS = 1_000;
-/** A shell that has not answered for so many polls is killed. */
-const MAX_SILENT_POLLS = 10;
+/** A shell that has not responded for so many polls is abandoned. */
+const MAX_STALLED_POLLS = 10;
+
+interface Child {
+  readonly parent: Shell;
+  readonly onExit: () => void;
+}
 
 export class Spawner implements Disposable {
   readonly #environment: NodeJS.ProcessEnv;
-  /** The exit callbacks of the processes that were running at the last poll, by pid. */
-  readonly #children = new Map<number, () => void>();
+  readonly #clock: Clock;
+  /** The processes that were running at the last poll, by pid. */
+  readonly #children = new Map<number, Child>();
   #shell: Shell | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelPoll: (() => void) | undefined;
   #isDisposed = false;
 
   /** @param environment is that of every spawned process. */
-  constructor(environment: NodeJS.ProcessEnv) {
+  constructor(environment: NodeJS.ProcessEnv, clock: Clock = backgroundClock) {
     this.#environment = environment;
+    this.#clock = clock;
   }
 
   /** Starts a process in a session of its own. Rejects with `invalid` for a NUL byte. */
@@ -71,19 +79,19 @@ export class Spawner implements Disposable {
     const command = ["start", ...[cwd, groups.join(" ")].map(quote), stdout, stderr, ...argv.map(quote)].join(" ");
     const shell = this.#currentShell();
     if (shell === undefined) return "failed";
-    const answer = await shell.run(command);
-    if (answer === undefined) return "unknown";
-    if (answer === "") return "failed";
-    const pid = Number(answer);
+    const response = await shell.run(command);
+    if (response === undefined) return "unknown";
+    if (response === "") return "failed";
+    const pid = Number(response);
     // An earlier child with this pid has exited since the last poll.
-    this.#children.get(pid)?.();
-    this.#children.set(pid, onExit);
+    this.#children.get(pid)?.onExit();
+    this.#children.set(pid, { parent: shell, onExit });
     return "started";
   }
 
   [Symbol.dispose](): void {
     this.#isDisposed = true;
-    clearInterval(this.#timer);
+    this.#cancelPoll?.();
     this.#children.clear();
     this.#shell?.end();
   }
@@ -92,18 +100,26 @@ export class Spawner implements Disposable {
     if (this.#isDisposed) return undefined;
     // A task's niceness is reset relative to the agent's.
     if (this.#shell?.isOpen !== true || this.#shell.priority !== getPriority()) {
-      this.#shell?.end();
+      this.#shell?.abandon();
       this.#shell = Shell.start(this.#environment);
     }
-    this.#timer ??= setInterval(() => void this.#poll(), POLL_MS).unref();
+    if (this.#cancelPoll === undefined) this.#schedulePoll();
     return this.#shell;
   }
 
+  #schedulePoll(): void {
+    this.#cancelPoll = this.#clock.after(POLL_MS, () => {
+      this.#schedulePoll();
+      void this.#poll();
+    });
+  }
+
   async #poll(): Promise<void> {
-    if (this.#shell?.killIfSilent() === true || this.#children.size === 0) return;
+    if (this.#shell?.abandonIfStalled() === true || this.#children.size === 0) return;
     await this.#shell?.run("reap");
-    for (const [pid, onExit] of this.#children) {
-      if (exists(pid)) continue;
+    for (const [pid, { parent, onExit }] of this.#children) {
+      // The children of a shell that has ended belong to pid 1, which in a container may never reap them.
+      if (exists(pid) && (parent.isOpen || processTable.fieldsOf(pid).state !== "Z")) continue;
       this.#children.delete(pid);
       onExit();
     }
@@ -115,9 +131,9 @@ class Shell {
   readonly #process: ChildProcess;
   readonly #input: Socket;
   readonly #output: Socket;
-  /** One for each unanswered command, oldest first. */
-  readonly #waiting: ((answer: string | undefined) => void)[] = [];
-  #silentPolls = 0;
+  /** One for each command without a response, oldest first. */
+  readonly #waiting: ((response: string | undefined) => void)[] = [];
+  #stalledPolls = 0;
 
   private constructor(shell: ChildProcess) {
     this.#process = shell;
@@ -125,11 +141,9 @@ class Shell {
     this.#output = shell.stdout as Socket;
     this.#input.on("error", () => {}).write(FUNCTIONS);
     createInterface(this.#output)
-      .on("error", () => shell.kill("SIGKILL"))
-      .on("line", (line) => this.#answer(line));
-    shell.once("close", () => {
-      while (this.#waiting.length > 0) this.#answer(undefined);
-    });
+      .on("error", () => this.abandon())
+      .on("line", (line) => this.#respond(line));
+    shell.once("close", () => this.abandon());
     this.#input.unref();
     this.#keepProcessAlive(false);
   }
@@ -157,7 +171,7 @@ class Shell {
     return this.#input.writable;
   }
 
-  /** Returns the answer, or undefined if the shell has exited. */
+  /** Returns the response, or undefined if the shell has exited or was abandoned. */
   async run(command: string): Promise<string | undefined> {
     if (!this.isOpen) return undefined;
     const { promise, resolve } = Promise.withResolvers<string | undefined>();
@@ -167,11 +181,11 @@ class Shell {
     return promise;
   }
 
-  /** Called at each poll. Returns whether a command is unanswered since the previous call. */
-  killIfSilent(): boolean {
-    if (this.#waiting.length > 0) this.#silentPolls += 1;
-    if (this.#silentPolls > MAX_SILENT_POLLS) this.#process.kill("SIGKILL");
-    return this.#silentPolls > 1;
+  /** Called at each poll. Returns whether a response has been pending since the previous call. */
+  abandonIfStalled(): boolean {
+    if (this.#waiting.length > 0) this.#stalledPolls += 1;
+    if (this.#stalledPolls > MAX_STALLED_POLLS) this.abandon();
+    return this.#stalledPolls > 1;
   }
 
   /** The shell exits after the commands that it has received. */
@@ -179,8 +193,16 @@ class Shell {
     this.#input.end();
   }
 
-  #answer(line: string | undefined): void {
-    this.#silentPolls = 0;
+  /** Kills the shell, and does not wait for its end: on a hung disk, it may outlast the signal. */
+  abandon(): void {
+    this.#process.kill("SIGKILL");
+    this.#input.destroy();
+    this.#output.destroy();
+    while (this.#waiting.length > 0) this.#respond(undefined);
+  }
+
+  #respond(line: string | undefined): void {
+    this.#stalledPolls = 0;
     this.#waiting.shift()?.(line);
     if (this.#waiting.length === 0) this.#keepProcessAlive(false);
   }
