@@ -146,9 +146,12 @@ export class TestCluster implements AsyncDisposable {
     return leader.name;
   }
 
-  /** Makes the leader hand over to a standby, and returns the name of the new leader. */
+  /** Makes the leader hand over to a standby, and returns the name of the new leader once the old one is a standby. */
   async stepDown(): Promise<string> {
-    await this.operator.stepDown();
+    const { from } = await this.operator.stepDown();
+    await this.#waitFor(`${from.name} as a standby`, async () =>
+      (await this.operator.masters(QUERY)).find(({ name, role }) => name === from.name && role === "standby"),
+    );
     return this.leader();
   }
 
