@@ -58,12 +58,13 @@ test("the etcd of the manual setup serves a master, and rejects clients without 
   const config = block("etcd-endpoints:");
   writeFileSync(file("mesarch.yaml"), config);
   const master = startMaster(masterPort, `--config=${file("mesarch.yaml")}`);
-  await master.logged(/^the cluster now has a built-in certificate authority/);
+  await master.logged("leading");
   t.false(master.log.some(({ msg }) => NO_CERTIFICATE.test(msg)));
 
   const etcdFlags = [...config.matchAll(/^(etcd-\w+): \[?([^\]\n]+)/gm)].map(([, name, value]) => `--${name}=${value}`);
   const login = async (kind: string, name: string): Promise<{ key: string; cert: string }> => {
-    const token = await run("token", "create", kind, name, authorityKey, ...etcdFlags);
+    // The first leader creates the authority.
+    const token = await eventually("a token", () => run("token", "create", kind, name, authorityKey, ...etcdFlags));
     await eventually("a login", async () => (await runCliInProcess(masters, "login", `--identity=${file(name)}`, token)).code === 0);
     const { key, chain } = loadIdentity(file(name))!;
     return { key, cert: chain };

@@ -61,5 +61,6 @@ test("V8 accepts the flags at run time, and keeps its semi-space within the limi
   const args = ["--no-warnings", "--input-type=module", "--eval", ALLOCATE];
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, NODE_OPTIONS: "" } });
   t.is(stderr, "");
-  t.true(Number(stdout) >= 1 && Number(stdout) <= 16, stdout);
+  const isTuned = heapFlags(process.versions.v8, [])(EMPTY).length > 0;
+  t.true(Number(stdout) >= 1 && (!isTuned || Number(stdout) <= 16), stdout);
 });

@@ -20,7 +20,7 @@ const IDS = ["a", "b", "c", "d"];
 
 /** On the loop clock, a stall of the process does not expire the timeout of a close. */
 function connectAll(masters: string, options: Partial<SchedulerOptions> = {}): Promise<SchedulerSession[]> {
-  const clock = loopClock();
+  const clock = loopClock(10);
   return Promise.all(IDS.map((id) => connectScheduler({ masters, clock, framework: { id, name: id, failoverTimeoutSeconds: 0 }, ...options })));
 }
 
@@ -61,7 +61,7 @@ for (const scheme of ["", "http://"]) {
   test.serial(`10.5 a close over ${transport} times out if the master's response does not arrive`, async (t) => {
     await using rig = await Rig.start();
     await using proxy = await TcpProxy.start(portOf(rig));
-    const clock = loopClock();
+    const clock = loopClock(10);
     const sessions = await connectAll(`${scheme}127.0.0.1:${proxy.port}`, { clock });
     proxy.delayAnswers(2 * WAIT_TIMEOUT_MS);
     const startedAt = clock.now();
