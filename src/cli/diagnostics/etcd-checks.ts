@@ -81,5 +81,5 @@ function checkBatches(members: readonly MemberReport[]): Finding[] {
   const limited = members.filter(({ acceptsLargeBatches }) => acceptsLargeBatches === false).map(({ address }) => address);
   if (limited.length === 0) return [];
   const remedy = `To save processor time under heavy load, start etcd with --max-txn-ops=${limits.etcdTransactionOps}.`;
-  return [{ ...ok("etcd-batches", `transactions are limited to small batches by ${someOf(limited)}`), remedy }];
+  return [{ ...ok("etcd-batches", `--max-txn-ops is too low for large batches on ${someOf(limited)}`), remedy }];
 }

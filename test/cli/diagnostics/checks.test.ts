@@ -68,7 +68,7 @@ test("doctor reports an etcd that other hosts can use without a certificate", (t
 test("doctor hints at --max-txn-ops without reporting a problem, and only for a member that is known to need it", (t) => {
   const members = [member(1, { acceptsLargeBatches: true }), member(2, { acceptsLargeBatches: false }), member(3)];
   const hints = (some) => checkEtcdMembers(some, true).filter(({ check }) => check === "etcd-batches");
-  t.like(hints(members), [{ status: "ok", message: "transactions are limited to small batches by https://h2:2379" }]);
+  t.like(hints(members), [{ status: "ok", message: "--max-txn-ops is too low for large batches on https://h2:2379" }]);
   t.regex(hints(members)[0].remedy, /--max-txn-ops=1024/);
   t.deepEqual(hints([members[0], members[2]]), []);
 });
