@@ -12,6 +12,8 @@ const AGENTS = 50_000;
 const LAUNCHES_PER_SECOND = 20;
 /** One round of pings. */
 const STEADY_MS = 15_000;
+/** Each master has about half a core here. V8's default of four collector threads would leave its main thread a fifth of that. */
+const ONE_COLLECTOR_THREAD = "--v8-pool-size=1";
 
 /** The state of one run. */
 interface Run {
@@ -27,12 +29,13 @@ interface Clients {
 export const scale: Benchmark = (context) => {
   const findings = new PartialFindings("scale", context.progress);
   const conditions = [
-    `scale: ${sceneConditions}`,
+    `scale: ${sceneConditions}; masters run with ${ONE_COLLECTOR_THREAD}`,
     `scale: after the tasks have started, ${LAUNCHES_PER_SECOND} short tasks a second, and a page of ${PAGE_ROWS} tasks or agents every 100 ms; ` +
       "steps in processor time, stalls and collections in wall-clock time",
   ];
   return findings.collect(conditions, async () => {
-    await using scene = await ScaleScene.start(context, context.agents?.at(-1) ?? AGENTS);
+    const masterArgs = [ONE_COLLECTOR_THREAD, ...context.masterArgs];
+    await using scene = await ScaleScene.start({ ...context, masterArgs }, context.agents?.at(-1) ?? AGENTS);
     const run = { scene, findings };
     try {
       await build(run);
