@@ -70,5 +70,8 @@ function semiSpaceLimit(heap: HeapState): number {
 
 /** V8 treats `_` as `-`, and `--no-NAME` as a value of NAME. `NODE_OPTIONS` may quote an option. */
 function optionName(option: string): string {
-  return option.replaceAll("_", "-").replace(/^"?--?(no-?)?|[="].*$/g, "");
+  return option
+    .replaceAll("_", "-")
+    .replace(/^"?--?(no-?)?/, "")
+    .split(/[="]/, 1)[0]!;
 }
