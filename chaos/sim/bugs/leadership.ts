@@ -120,7 +120,9 @@ export const leadershipBugs: readonly PlantedBug[] = [
     find: "if (this.#follower.headModRevision > won.revision) {",
     replace: "if (Number.isNaN(won.revision)) {",
     breaks: ["I24"],
-    seeds: 1,
-    firstSeed: 18381808,
+    seeds: 4,
+    // A slow store delays the answer to m2's election. Meanwhile m2 loses its key, and m3 commits the updates that m1 never received.
+    // m2 is then cut from the store, so that operators have a minute to read its tables.
+    plan: "late-election",
   },
 ];
