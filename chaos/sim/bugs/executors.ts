@@ -23,8 +23,9 @@ export const executorBugs: readonly PlantedBug[] = [
     find: "if (!other.ended && (!isMember(task) || other.given === false)) killTask(other);",
     replace: "if (!other.ended && other.given === false) killTask(other);",
     breaks: ["I13", "I29", "I33"],
-    seeds: 10,
-    firstSeed: 110,
+    seeds: 4,
+    // Four frameworks each kill one task of a group of services. Only groups in the default executor expose the bug.
+    plan: "group-kills",
   },
   {
     name: "an executor without a process stays for ever",

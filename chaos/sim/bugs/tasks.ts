@@ -25,8 +25,8 @@ export const taskBugs: readonly PlantedBug[] = [
     find: '} else if (standing?.$case === "disconnectedAt") {',
     replace: '} else if (standing?.$case === "disconnectedAt" && now < 0) {',
     breaks: ["I20", "I29", "end"],
-    firstSeed: 98,
-    seeds: 40,
+    seeds: 3,
+    plan: "absent-framework",
   },
   {
     name: "a removed framework comes back",
