@@ -51,7 +51,8 @@ export const executorBugs: readonly PlantedBug[] = [
     find: "return members.size === 0 && executor?.heard.length === 0;",
     replace: "return members.size === 0 || executor === undefined;",
     breaks: ["I35"],
-    seeds: 10,
+    seeds: 4,
+    plan: "idle-executors",
   },
   {
     name: "an executor without a stream ends after a minute, though nobody has anything to say to it",
