@@ -60,7 +60,8 @@ export const executorBugs: readonly PlantedBug[] = [
     find: "const isExpected = !listenedOnce &&",
     replace: "const isExpected = connection === undefined &&",
     breaks: ["I35"],
-    seeds: 20,
+    seeds: 4,
+    plan: "disconnected-executors",
   },
   {
     name: "a check that could not be carried out says that its task is ill",
