@@ -1,4 +1,5 @@
 /** I42: under any leader, what frameworks launch and reserve never takes a role above its limit. Headroom is not checked here. */
+import type { Call } from "../history/calls.ts";
 import type { Amounts, RowChange } from "../history/event.ts";
 import { parseReservedKey, sumOf } from "../history/reservations.ts";
 import type { Evidence } from "./evidence.ts";
@@ -18,11 +19,11 @@ export function quota(evidence: Evidence): readonly Verdict[] {
   const tally = new Tally("I42");
   const { commits } = evidence.registry;
   const roles = new Set(commits.flatMap(({ value }) => value.rows.flatMap((row) => (row.table === "quota" ? Object.keys(row.limits ?? {}) : []))));
-  for (const role of roles) withinLimit(tally, commits, role);
+  for (const role of roles) withinLimit(tally, commits, role, evidence.calls("setQuota"));
   return [tally.verdict()];
 }
 
-function withinLimit(tally: Tally, commits: readonly Commit[], role: string): void {
+function withinLimit(tally: Tally, commits: readonly Commit[], role: string, updates: readonly Call<"setQuota">[]): void {
   const consumption = new Consumption(role);
   let limits: Amounts = {};
   let slack: Amounts = {};
@@ -37,7 +38,11 @@ function withinLimit(tally: Tally, commits: readonly Commit[], role: string): vo
     if (isRestore(commit)) continue;
     for (const name of Object.keys(byFrameworks)) {
       // The launch may have come before or after an update in the same batch.
-      const limit = Math.max(limitsBefore[name] ?? Infinity, limits[name] ?? Infinity);
+      const limit = Math.max(
+        limitsBefore[name] ?? Infinity,
+        limits[name] ?? Infinity,
+        ...(name === "cpus" ? cpuLimitsWithin(commit, role, updates) : []),
+      );
       if (limit === Infinity) continue;
       tally.tested();
       const consumed = consumption.total[name] ?? 0;
@@ -45,6 +50,14 @@ function withinLimit(tally: Tally, commits: readonly Commit[], role: string): vo
         tally.violated(`role ${role} consumes ${consumed} ${name} at revision ${commit.revision}, above its limit of ${limit}`, commit);
     }
   }
+}
+
+/** A batch has only the last write of the quota row (3.2). The limits of earlier updates in it show in the calls that it acknowledged. */
+function cpuLimitsWithin({ epoch, revision, value }: Commit, role: string, updates: readonly Call<"setQuota">[]): number[] {
+  if (!value.rows.some(({ table }) => table === "quota")) return [];
+  return updates
+    .filter((call) => call.value.role === role && call.outcome === "ok" && call.epoch === epoch && call.revision === revision)
+    .map(({ value: { cpus } }) => (cpus === 0 ? Infinity : Math.round(cpus * 1_000)));
 }
 
 /** The consumption of a role and its descendants, computed from the rows (16.2). */

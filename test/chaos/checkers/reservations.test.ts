@@ -1,5 +1,7 @@
 /** Histories that the checkers of operations, volumes, quota and drains must accept and reject. */
 import test from "ava";
+import { Evidence } from "../../../chaos/checkers/evidence.ts";
+import { quota as checkQuota } from "../../../chaos/checkers/quota.ts";
 import type { OperationRow, RowChange } from "../../../chaos/history/event.ts";
 import { calm, SMALL, type Story, TOTAL } from "../history-builder.ts";
 import { accepted, rejected } from "../verdicts.ts";
@@ -101,6 +103,16 @@ test("I42: a launch stays within the limit of the parent role under the next lea
     launch(calm().commit({ table: "quota", id: "all", limits: { db: { cpus } } }), "t1").failsOver("m2", "1-40");
   accepted(t, launch(limited(2_000), "t2"), "I42");
   rejected(t, launch(limited(1_500), "t2"), "I42", /role db consumes 2000 cpus .* above its limit of 1500/);
+});
+
+test("I42: a launch may use a limit that was raised and lowered again within its batch", (t) => {
+  const quota = { table: "quota", id: "all", limits: { db: { cpus: 500 } } };
+  const task = { task: "t1", framework: "f1", agent: "s1", state: "TASK_STAGING", latest: "TASK_STAGING", role: "db", unreserved: SMALL };
+  const raisedTo = (cpus: number): Story =>
+    calm().commit(quota).call("setQuota", ADMIN, { role: "db", cpus }).commit(quota, { table: "task", id: "l1", task }).ok();
+  const outcome = (story: Story): string => checkQuota(new Evidence(story.events))[0].outcome;
+  t.is(outcome(raisedTo(1)), "held");
+  t.is(outcome(raisedTo(0.9)), "violated");
 });
 
 test("I46: a drain kills at its deadline, and finishes", (t) => {
