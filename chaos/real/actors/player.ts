@@ -87,6 +87,8 @@ export class Player {
   #serial = 0;
   #launched = 0;
   #working = true;
+  /** A recovery lasts until the next launch (I28), so a new leader gets a job even if the framework has enough of them. */
+  #needsProbeJob = false;
   #over = false;
 
   constructor(options: PlayerOptions) {
@@ -138,6 +140,7 @@ export class Player {
         if (open.length > 0) this.#session.reconcile(open);
         for await (const event of this.#session.events()) {
           if (event.type === "offers") for (const offer of event.offers) this.#offers.set(offer.id?.value ?? "", { offer, since: performance.now() });
+          if (event.type === "leaderChanged") this.#needsProbeJob = this.#options.wants.jobs > 0;
           if (event.type === "rescinded") for (const id of event.offerIds) this.#offers.delete(id);
           if (event.type === "update") this.#updated(event.status);
           if (event.type === "operationUpdate") this.#operationUpdated(event.status);
@@ -194,7 +197,7 @@ export class Player {
     const largest = this.#largest();
     const jobs = this.#open().filter(({ service }) => !service).length;
     let services = this.#missingServices();
-    let job = this.#working && jobs < wants.jobs;
+    let job = this.#working && (jobs < wants.jobs || this.#needsProbeJob);
     for (const [id, { offer, since }] of this.#offers) {
       const room = fits(offer, largest);
       if (room > 0 && services > 0) {
@@ -202,7 +205,7 @@ export class Player {
         services -= count;
         this.#launch(offer, room, Array.from({ length: count }, () => this.#newTask(true, offer)));
       } else if (room > 0 && job) {
-        job = false;
+        job = this.#needsProbeJob = false;
         if (!(chance.happens(wants.volumes ?? 0) && this.#operate(offer))) this.#launch(offer, room, [this.#newTask(false, offer)]);
       } else if (performance.now() - since > HOLD_MS) {
         this.#offers.delete(id);
