@@ -84,8 +84,15 @@ function endIsHeard(tally: Tally, evidence: Evidence, launch: Launch, { settleMs
   // An agent's update is told by the agent, which has to be there.
   if (due > evidence.horizon || !evidence.isInReach(launch.agent)) return;
   const heard = evidence.updates(task).filter(({ value }) => isEnd(value.state));
+  if (heard.length === 0 && wasRemovalUndone(evidence, launch)) return;
   if (heard.length === 0) tally.violated(`${task} ended as ${end.row?.state ?? end.past}, and ${framework} never heard of it`, end.commit);
   else if (heard[0]!.t > due) tally.violated(`${task} ended as ${end.row?.state ?? end.past}, and ${framework} heard of it too late`, end.commit, heard[0]);
+}
+
+/** Agents discard the updates of a removed framework. A restore can bring the framework back, but not those updates (13.2). */
+function wasRemovalUndone({ registry }: Evidence, { framework, versions }: Launch): boolean {
+  const retirements = versions.filter(({ row, undone }) => row === undefined && undone === true);
+  return retirements.some(({ revision }) => registry.frameworks.get(framework)?.findLast((version) => version.revision <= revision)?.standing === "removed");
 }
 
 /** In a current reading that began after the answer, a task is missing only if it has ended. */

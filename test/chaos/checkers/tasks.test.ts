@@ -1,7 +1,7 @@
 /** I6, I7 and I8: launches, states and starts. */
 import test from "ava";
 import { calm, SMALL, type Story } from "../history-builder.ts";
-import { accepted, rejected, untested } from "../verdicts.ts";
+import { accepted, rejected, untested, violated } from "../verdicts.ts";
 
 const done = (story: Story): Story => story.after(20_000).phase("final");
 
@@ -52,6 +52,17 @@ test("I6: an end that its framework never hears of is found", (t) => {
   const story = (): Story => calm().running("t1").exits("t1").journals("t1", "TASK_FINISHED").written("t1");
   rejected(t, done(story()), "I6", /t1 ended as TASK_FINISHED, and f1 never heard of it/);
   accepted(t, done(story().after(5_000).told("t1").acknowledge("t1").ok().forgets("t1").past("t1")), "I6");
+});
+
+test("I6: an end that was discarded with its framework need not be heard after a restore", (t) => {
+  const restored = (discard: (story: Story) => Story): Story => {
+    const story = calm().running("t1").exits("t1").journals("t1", "TASK_FINISHED").written("t1");
+    const backup = story.revision;
+    return done(discard(story).restored(backup).subscribes());
+  };
+  const isMissed = (story: Story): boolean => violated(story.events).some((finding) => /never heard of it/.test(finding));
+  t.false(isMissed(restored((story) => story.framework("f1", "removed").forgets("t1").past("t1"))));
+  t.true(isMissed(restored((story) => story.forgets("t1").past("t1"))));
 });
 
 test("I6: a framework that is away, or a time that is too short, is no reason to complain", (t) => {
