@@ -20,7 +20,14 @@ test("2.7 a lease is renewed through etcd's gRPC proxy", async (t) => {
   const address = `127.0.0.1:${port}`;
   const proxy = stack.adopt(new LocalProcess(), async (child) => void (await child.end("SIGKILL")));
   proxy.spawn({
-    command: [binary.path, "grpc-proxy", "start", `--endpoints=${new URL(etcd.endpoints[0]!).host}`, `--listen-addr=${address}`],
+    command: [
+      binary.path,
+      "grpc-proxy",
+      "start",
+      `--endpoints=${new URL(etcd.endpoints[0]!).host}`,
+      `--listen-addr=${address}`,
+      `--advertise-client-url=${address}`,
+    ],
     env: etcdEnv(binary),
     cwd: etcd.directory,
     logFile: join(etcd.directory, "proxy.log"),
