@@ -70,10 +70,16 @@ test("changes are audited and measured, and invalid input names its field and ch
       .map((line) => JSON.parse(line) as { what: string; code: number })
       .flatMap(({ what, code }) => (code < 300 ? [what] : []));
   await eventually("the last audit entry", () => accepted().includes("STOP_MAINTENANCE"));
-  t.deepEqual(accepted(), [
-    ...["register agent", "SET_QUOTA", "RESERVE_RESOURCES", "CREATE_VOLUMES", "DRAIN_AGENT"],
-    ...["UPDATE_MAINTENANCE_SCHEDULE", "START_MAINTENANCE", "cancelDrain", "STOP_MAINTENANCE"],
-  ]);
+  // The agent registers again at any time after its machine is up, or after its link broke.
+  const [first, ...rest] = accepted();
+  t.is(first, "register agent");
+  t.deepEqual(
+    rest.filter((what) => what !== "register agent"),
+    [
+      ...["SET_QUOTA", "RESERVE_RESOURCES", "CREATE_VOLUMES", "DRAIN_AGENT"],
+      ...["UPDATE_MAINTENANCE_SCHEDULE", "START_MAINTENANCE", "cancelDrain", "STOP_MAINTENANCE"],
+    ],
+  );
   for (const pattern of [
     /quota +eng +guarantee disk/,
     /operation .* FINISHED +CREATE/i,
