@@ -90,8 +90,11 @@ function endIsHeard(tally: Tally, evidence: Evidence, launch: Launch, { settleMs
 }
 
 /** Agents discard the updates of a removed framework. A restore can bring the framework back, but not those updates (13.2). */
-function wasRemovalUndone({ registry }: Evidence, { framework, versions }: Launch): boolean {
-  const retirements = versions.filter(({ row, undone }) => row === undefined && undone === true);
+function wasRemovalUndone({ registry }: Evidence, launch: Launch): boolean {
+  const { framework, versions } = launch;
+  // An end that was recorded after the restore cannot have been discarded.
+  const endedAt = registry.knownEnd(launch)?.revision ?? Infinity;
+  const retirements = versions.filter(({ row, undone, revision }) => row === undefined && undone === true && revision > endedAt);
   return retirements.some(({ revision }) => registry.frameworks.get(framework)?.findLast((version) => version.revision <= revision)?.standing === "removed");
 }
 

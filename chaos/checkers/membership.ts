@@ -37,12 +37,20 @@ function leaving(evidence: Evidence, policy: Policy): Verdict {
     const since = Math.max(begun.get(commit.epoch ?? "") ?? -Infinity, heard(agent, commit));
     if (commit.t - since < policy.unreachableAfterMs - SLACK_MS) {
       tally.violated(`${agent} is unreachable at revision ${version.revision}, ${Math.round(commit.t - since)} ms after epoch ${commit.epoch} could hear it`, commit);
+    } else if (isUndisturbed(evidence, agent, commit)) {
+      tally.violated(`${agent} is unreachable at revision ${version.revision}, although it obeyed epoch ${commit.epoch} and no fault followed`, commit);
     }
   }
   notInMasses(tally, evidence, verdicts, policy);
   sentAway(tally, evidence);
   inTheirWords(tally, evidence);
   return tally.verdict();
+}
+
+/** The history has no pings. But an agent that has reached the leader of a commit responds to them until a fault occurs. */
+function isUndisturbed(evidence: Evidence, agent: string, { epoch, t }: Commit): boolean {
+  const obeyed = evidence.of("agentObeys").findLast((event) => event.value.agent === agent && event.epoch === epoch && event.t <= t);
+  return obeyed !== undefined && !evidence.faults.all.some(({ from, to }) => from <= t && to >= obeyed.t);
 }
 
 function* departures(evidence: Evidence): Generator<[agent: string, version: AgentVersion]> {

@@ -211,6 +211,11 @@ export class Story {
     return this.starts(agent).obeys(agent).agent(agent, "in", total);
   }
 
+  /** A network fault makes the agent unreachable. */
+  cutOff(agent: string): this {
+    return this.fault("cutAgentFromAll", `link/${agent}`).agent(agent, "unreachable").over("cutAgentFromAll");
+  }
+
   subscribes(framework = "f1", { failoverTimeoutMs = 600_000, partitionAware = true } = {}): this {
     this.call("subscribe", `framework/${framework}`, { framework, failoverTimeoutMs, partitionAware });
     return this.framework(framework, "subscribed").ok().subscribed(framework);

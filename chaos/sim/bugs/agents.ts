@@ -93,4 +93,13 @@ export const agentBugs: readonly PlantedBug[] = [
     seeds: 3,
     plan: "returning-agent",
   },
+  {
+    name: "5.5 the turns of a ping interval omit agents",
+    file: "src/core/master/state/pings.ts",
+    find: "take(Math.ceil(open.size / this.#turns))",
+    replace: "take(Math.floor(open.size / this.#turns))",
+    breaks: ["I22"],
+    seeds: 1,
+    plan: "idle-agents",
+  },
 ];

@@ -106,7 +106,7 @@ test("I12: an exit that never reaches the registry is found", (t) => {
 });
 
 test("I12: an exit on an agent that stays away is nobody's to tell", (t) => {
-  const story = calm().running("t1").running("t2").finished("t2").exits("t1").after(80_000).agent("s1", "unreachable");
+  const story = calm().running("t1").running("t2").finished("t2").exits("t1").after(80_000).cutOff("s1");
   accepted(t, story.after(20_000).phase("final"), "I12");
 });
 

@@ -91,7 +91,7 @@ test("I3: an update told before it is written is found, and one written long bef
 test("I3: unreachable is what follows from the agent's row", (t) => {
   const story = (): Story => calm().running("t1").after(80_000);
   rejected(t, story().toldByMaster("t1", "TASK_UNREACHABLE"), "I3", /s1 is not unreachable/);
-  accepted(t, story().agent("s1", "unreachable").toldByMaster("t1", "TASK_UNREACHABLE"), "I3", { beatGapMs: Infinity });
+  accepted(t, story().cutOff("s1").toldByMaster("t1", "TASK_UNREACHABLE"), "I3", { beatGapMs: Infinity });
 });
 
 test("I3: a kill without a mark is found, unless the task had ended", (t) => {

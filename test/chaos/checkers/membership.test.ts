@@ -87,29 +87,35 @@ test("I21: an agent that is gone stays gone, and gets no task", (t) => {
 });
 
 test("I22: an agent that was heard a minute ago is not unreachable", (t) => {
-  rejected(t, calm().after(60_000).agent("s1", "unreachable"), "I22", /s1 is unreachable at revision 13, 600.. ms after epoch 1-5 could hear it/);
-  accepted(t, calm().after(75_000).agent("s1", "unreachable"), "I22");
+  rejected(t, calm().after(60_000).cutOff("s1"), "I22", /s1 is unreachable at revision 13, 600.. ms after epoch 1-5 could hear it/);
+  accepted(t, calm().after(75_000).cutOff("s1"), "I22");
+});
+
+test("I22: an agent that reached the leader does not become unreachable without a fault", (t) => {
+  rejected(t, calm().after(75_000).agent("s1", "unreachable"), "I22", /s1 is unreachable .* no fault followed/);
+  const recovered = calm().fault("killMaster", "master/m1").leads("m2", "1-20").over("killMaster").commit().obeys("s1");
+  rejected(t, recovered.after(75_000).agent("s1", "unreachable"), "I22", /obeyed epoch 1-20 and no fault followed/);
 });
 
 test("I22: a new leader gives everybody a full window of its own", (t) => {
   const story = (): Story => calm().after(70_000).leads("m2", "1-20").commit();
-  rejected(t, story().after(10_000).agent("s1", "unreachable"), "I22", /1000. ms after epoch 1-20 could hear it/);
-  accepted(t, story().after(75_000).agent("s1", "unreachable"), "I22");
+  rejected(t, story().after(10_000).cutOff("s1"), "I22", /1000. ms after epoch 1-20 could hear it/);
+  accepted(t, story().after(75_000).cutOff("s1"), "I22");
 });
 
 test("I22: an update shows that its agent was heard", (t) => {
-  const story = calm().after(70_000).running("t1").after(10_000).agent("s1", "unreachable");
+  const story = calm().after(70_000).running("t1").after(10_000).cutOff("s1");
   rejected(t, story, "I22", /s1 is unreachable/, silent);
 });
 
 test("I22: windows are what the masters were set to", (t) => {
-  accepted(t, calm().after(10_000).agent("s1", "unreachable"), "I22", { policy: { unreachableAfterMs: 10_000 } });
+  accepted(t, calm().after(10_000).cutOff("s1"), "I22", { policy: { unreachableAfterMs: 10_000 } });
 });
 
 test("I22: two agents in one minute are too many for a small cluster", (t) => {
-  const story = (): Story => calm().joins("s2").joins("s3").after(80_000).agent("s1", "unreachable");
-  rejected(t, story().after(10_000).agent("s2", "unreachable"), "I22", /2 agents became unreachable within 10001 ms, and 1 may/);
-  accepted(t, story().after(60_000).agent("s2", "unreachable"), "I22");
+  const story = (): Story => calm().joins("s2").joins("s3").after(80_000).cutOff("s1");
+  rejected(t, story().after(10_000).cutOff("s2"), "I22", /2 agents became unreachable within 10003 ms, and 1 may/);
+  accepted(t, story().after(60_000).cutOff("s2"), "I22");
 });
 
 test("I22: only an operator makes an agent gone", (t) => {
@@ -120,7 +126,7 @@ test("I22: only an operator makes an agent gone", (t) => {
 test("I22: each framework hears it in words that it knows", (t) => {
   const lost = (partitionAware: boolean): Story => {
     const story = calm().subscribes("f2", { partitionAware }).running("t1", { framework: "f2" });
-    return story.after(80_000).agent("s1", "unreachable");
+    return story.after(80_000).cutOff("s1");
   };
   rejected(t, lost(false).toldByMaster("t1", "TASK_UNREACHABLE"), "I22", /f2 was told TASK_UNREACHABLE of t1, a state it does not know/, silent);
   accepted(t, lost(false).toldByMaster("t1", "TASK_LOST"), "I22", silent);

@@ -69,7 +69,7 @@ test("I11: whom an operator kills was asked for", (t) => {
 });
 
 test("I22: what an operator writes of an agent is no word of it", (t) => {
-  accepted(t, inService(calm().after(70_000).call("setActive", ADMIN, { agent: "s1", active: false }), false).ok().after(10_000).agent("s1", "unreachable"), "I22", { beatGapMs: Infinity });
+  accepted(t, inService(calm().after(70_000).call("setActive", ADMIN, { agent: "s1", active: false }), false).ok().after(10_000).cutOff("s1"), "I22", { beatGapMs: Infinity });
 });
 
 test("I2, I5: on a host that was set up anew another agent begins to count, and to obey", (t) => {
@@ -91,10 +91,10 @@ test("I22: an agent is sent away as gone once that is written, and not before", 
 });
 
 test("I22: an agent that comes back in the batch of an operator's order was heard", (t) => {
-  const away = (): Story => calm().after(90_000).agent("s1", "unreachable").after(90_000);
+  const away = (): Story => calm().after(90_000).cutOff("s1").after(90_000);
   const back = (active: boolean, term: number): Story =>
     away().call("setActive", ADMIN, { agent: "s1", active }).commit({ table: "agent", id: "s1", standing: "in", active, term, total: TOTAL }).ok();
-  rejected(t, back(false, 2).after(10_000).agent("s1", "unreachable"), "I22", /s1/, { beatGapMs: Infinity });
+  rejected(t, back(false, 2).after(10_000).cutOff("s1"), "I22", /s1/, { beatGapMs: Infinity });
 });
 
 /** An operator's kill of what had not begun, which its framework launches anew before it hears of it. */

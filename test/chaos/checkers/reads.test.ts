@@ -38,7 +38,7 @@ test("I24: a stale reading is of one whole revision, and names it", (t) => {
 });
 
 test("I24: what follows from an agent's row is shown, and what has ended may be left out", (t) => {
-  const away = (): Story => calm().running("t1").after(80_000).agent("s1", "unreachable");
+  const away = (): Story => calm().running("t1").after(80_000).cutOff("s1");
   rejected(t, away().read({ tasks: { t1: "TASK_RUNNING" } }).read({ tasks: { t1: "TASK_RUNNING" } }), "I24", /fit no order|where it was TASK_UNREACHABLE/, { beatGapMs: Infinity });
   accepted(t, away().read({ tasks: { t1: "TASK_UNREACHABLE" } }), "I24", { beatGapMs: Infinity });
   accepted(t, calm().running("t1").finished("t1").read({ tasks: {} }).read({ tasks: { t1: "TASK_FINISHED" } }), "I24");
@@ -124,7 +124,7 @@ test("I25: a change that is left out is found, but not between two streams", (t)
 
 test("I25: what follows for tasks from an agent's row is news of each", (t) => {
   const silent = { beatGapMs: Infinity };
-  const story = (): Story => tell(calm().running("t1"), "L-t1", "TASK_RUNNING").after(80_000).agent("s1", "unreachable");
+  const story = (): Story => tell(calm().running("t1"), "L-t1", "TASK_RUNNING").after(80_000).cutOff("s1");
   const agents = (told: Story): Story => tell(told, "s1", "unreachable", 15, { table: "agent" });
   const later = (told: Story): Story => tell(told.subscribes("f2"), "f2", "subscribed", 16, { table: "framework" });
   rejected(t, later(agents(story())), "I25", /did not tell that L-t1 is TASK_UNREACHABLE at revision 15/, silent);

@@ -113,6 +113,11 @@ test("I42: a launch may use a limit that was raised and lowered again within its
   const outcome = (story: Story): string => checkQuota(new Evidence(story.events))[0].outcome;
   t.is(outcome(raisedTo(1)), "held");
   t.is(outcome(raisedTo(0.9)), "violated");
+
+  const raisedEarlier = calm().call("setQuota", ADMIN, { role: "db", cpus: 1 }).commit(quota).ok();
+  t.is(outcome(raisedEarlier.commit(quota, { table: "task", id: "l1", task })), "violated");
+  const otherRole = calm().commit(quota).call("setQuota", ADMIN, { role: "web", cpus: 1 });
+  t.is(outcome(otherRole.commit(quota, { table: "task", id: "l1", task }).ok()), "violated");
 });
 
 test("I46: a drain kills at its deadline, and finishes", (t) => {

@@ -63,6 +63,11 @@ test("I6: an end that was discarded with its framework need not be heard after a
   const isMissed = (story: Story): boolean => violated(story.events).some((finding) => /never heard of it/.test(finding));
   t.false(isMissed(restored((story) => story.framework("f1", "removed").forgets("t1").past("t1"))));
   t.true(isMissed(restored((story) => story.forgets("t1").past("t1"))));
+
+  const running = calm().running("t1");
+  const backup = running.revision;
+  running.framework("f1", "removed").forgets("t1").past("t1").restored(backup).subscribes();
+  t.true(isMissed(done(running.exits("t1").journals("t1", "TASK_FINISHED").written("t1"))), "the task ended after the restore");
 });
 
 test("I6: a framework that is away, or a time that is too short, is no reason to complain", (t) => {
@@ -93,7 +98,7 @@ test("I7: an end is followed by echoes only", (t) => {
 });
 
 test("I7: what was unreachable may run on", (t) => {
-  const story = (): Story => calm().running("t1").after(80_000).agent("s1", "unreachable").toldByMaster("t1", "TASK_UNREACHABLE");
+  const story = (): Story => calm().running("t1").after(80_000).cutOff("s1").toldByMaster("t1", "TASK_UNREACHABLE");
   const back = story().after(10).agent("s1", "in").toldByMaster("t1", "TASK_RUNNING", "REASON_AGENT_REREGISTERED");
   accepted(t, back, "I7", { beatGapMs: Infinity });
   rejected(t, story().agent("s1", "in").toldByMaster("t1", "TASK_STAGING"), "I7", /t1 is TASK_STAGING after it had come further/);
@@ -166,7 +171,7 @@ test("I8: a task that starts twice is found, on whatever agent", (t) => {
 });
 
 test("I8: two ids for the same work are the framework's choice", (t) => {
-  const story = calm().joins("s2").running("t1").after(80_000).agent("s1", "unreachable").toldByMaster("t1", "TASK_UNREACHABLE");
+  const story = calm().joins("s2").running("t1").after(80_000).cutOff("s1").toldByMaster("t1", "TASK_UNREACHABLE");
   accepted(t, story.running("t1b", { agent: "s2" }), "I8", { beatGapMs: Infinity });
 });
 
