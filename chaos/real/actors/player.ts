@@ -205,7 +205,7 @@ export class Player {
         services -= count;
         this.#launch(offer, room, Array.from({ length: count }, () => this.#newTask(true, offer)));
       } else if (room > 0 && job) {
-        job = this.#needsProbeJob = false;
+        job = false;
         if (!(chance.happens(wants.volumes ?? 0) && this.#operate(offer))) this.#launch(offer, room, [this.#newTask(false, offer)]);
       } else if (performance.now() - since > HOLD_MS) {
         this.#offers.delete(id);
@@ -221,6 +221,7 @@ export class Player {
     const isAlone = way === "group" && wanted.length === 1 && room > 1;
     const { tasks, executor } = prepareLaunch(way, isAlone ? [...wanted, this.#newTask(false, offer, COMPANION_BEATS)] : wanted, witnesses, chance);
     this.#session!.launch(offer, tasks, executor);
+    this.#needsProbeJob = false;
   }
 
   /** Returns whether it used the offer. */
