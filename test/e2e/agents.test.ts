@@ -8,6 +8,7 @@ import test from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { exitStatus } from "../../src/sdk/index.ts";
 import { TaskStatus_Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
+import { eventually } from "../support/eventually.ts";
 import type { Agent } from "../support/process-cluster.ts";
 import { SmallDisk } from "../support/small-disk.ts";
 import { sharedCluster } from "./shared-cluster.ts";
@@ -125,7 +126,11 @@ test.serial("an agent started on a copy of a running agent's work directory is r
   await using scheduler = await cluster.scheduler();
   const running = await services(cluster, scheduler, 2, agent.name);
   const copied = join(cluster.directory, "copied");
-  execFileSync("cp", ["-RPp", agent.workDirectory, copied]);
+  // The copy fails if the agent removes the run of an earlier test meanwhile.
+  await eventually("a complete copy", async () => {
+    await rm(copied, { recursive: true, force: true });
+    return execFileSync("cp", ["-RPp", agent.workDirectory, copied]);
+  });
   const [port] = await freePorts(1);
   const copy = cluster.agent("agent-1", port!, copied).start();
   t.not((await copy.exited).code, 0);

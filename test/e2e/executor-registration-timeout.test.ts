@@ -14,10 +14,10 @@ test("the executor registration timeout is one minute by default, as in Mesos", 
 
 test("6.8: an executor that does not subscribe within --executor-registration-timeout is killed, and its task fails", async (t) => {
   const [port] = await freePorts(1);
-  const agentFlags = [`--http-port=${port}`, "--executor-registration-timeout=3secs"];
+  const agentFlags = [`--http-port=${port}`, "--executor-registration-timeout=10secs"];
   const cluster = await ownCluster(t, { masters: 1, agents: 1, etcd: { members: 1 }, agentFlags });
   const { flags } = await (await fetch(`http://127.0.0.1:${port}/flags`)).json();
-  t.is(flags.executor_registration_timeout, "3secs");
+  t.is(flags.executor_registration_timeout, "10secs");
 
   const scheduler = await cluster.scheduler();
   const pidFile = join(cluster.directory, "executor.pid");

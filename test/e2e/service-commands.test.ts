@@ -49,7 +49,7 @@ test.serial("apply waits for the rollout, and scale, dry run, update and rollbac
   t.like(applied, { code: 0, out: "/shop/web: create\n" });
   t.regex(applied.err, /warning: line \d+, column 1: colour[^]*\/shop\/web: 2\/2 ready\n$/);
   t.deepEqual(await texts("web.shop"), ["one", "one"]);
-  t.deepEqual(await resolverOf(standby).resolve4("web.shop.marathon.mesos"), ["127.0.0.1"]);
+  t.deepEqual(await eventually("the standby's first answer", () => resolverOf(standby).resolve4("web.shop.marathon.mesos")), ["127.0.0.1"]);
 
   t.is((await service("scale", "shop/web", "1")).code, 0);
   const next = file(webService("shop/web", { env: { TEXT: "two" } }));
@@ -169,8 +169,9 @@ test.serial("DNS keeps answering and a rollout completes while the active instan
   t.is((await applied).code, 0);
   isDone = true;
   await client;
+  // The DNS cache may still have an answer from before the last instance was ready.
+  await eventually("both new instances", async () => (await texts("web.shop", standby)).join() === "three,three");
   t.deepEqual([...seen], ["one", "three"]);
-  t.deepEqual(await texts("web.shop", standby), ["three", "three"]);
 });
 
 test.serial("without a master, DNS and queries are answered, and a change is refused without any effect", async (t) => {

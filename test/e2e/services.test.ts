@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import test from "ava";
 import { isTerminal, type TaskState } from "../../src/sdk/index.ts";
+import { defaultSettings } from "../../src/frameworks/services/machine/settings.ts";
 import type { InstanceView, ServiceView } from "../../src/frameworks/services/views.ts";
 import { definitions } from "../frameworks/services/definitions.ts";
 import { InstanceProcess } from "../frameworks/services/instance-process.ts";
@@ -93,9 +94,12 @@ async function whileCalling(work: () => Promise<unknown>): Promise<unknown[]> {
   const client = async (): Promise<void> => {
     while (!isDone) {
       // During a takeover there is no discovery, and a client that had cached its answer could not be judged fairly.
+      const askedAt = performance.now();
       const ready = await active.call("readyInstances", "/web").catch(() => undefined);
       if (ready !== undefined && ready.length < 2) failures.push(`only ${ready.length} instances are ready`);
-      for (const instance of ready ?? []) await request(instance).catch((error: unknown) => failures.push(error));
+      // An instance is only guaranteed to run for `deregistrationMs` after it left discovery.
+      const isCurrent = (): boolean => performance.now() - askedAt < defaultSettings.deregistrationMs;
+      for (const instance of ready ?? []) await request(instance).catch((error: unknown) => isCurrent() && failures.push(error));
     }
   };
   await Promise.all([done, client()]);

@@ -14,7 +14,7 @@ export const shared = sharedCluster({
   httpPorts,
   // Short timeouts, so that the tests do not wait long after a disconnection.
   masterFlags: ["--resubscribe-window=1s", "--lost-by-master-grace=1s"],
-  // Executors connect to the agent over HTTP.
-  agentFlags: [`--http-port=${agentPort}`, "--containerd=own"],
+  // Executors connect to the agent over HTTP. One download stays silent while the other scenarios run.
+  agentFlags: [`--http-port=${agentPort}`, "--containerd=own", "--fetcher-stall-timeout=1h"],
   env: { SECRET_OF_AGENT: "of the agent" },
 });

@@ -20,7 +20,7 @@ const IDS = ["a", "b", "c", "d"];
 
 /** On the loop clock, a stall of the process does not expire the timeout of a close. */
 function connectAll(masters: string, options: Partial<SchedulerOptions> = {}): Promise<SchedulerSession[]> {
-  const clock = loopClock(10);
+  const clock = loopClock();
   return Promise.all(IDS.map((id) => connectScheduler({ masters, clock, framework: { id, name: id, failoverTimeoutSeconds: 0 }, ...options })));
 }
 
