@@ -50,9 +50,9 @@ const monitorOf = (id: string): string => `$(ps -o ppid= -p ${pidOf(id)})`;
 const groupOf = (id: string): string => `/sys/fs/cgroup$(sed -n 's/^0:://p' /proc/${pidOf(id)}/cgroup)`;
 const unitOf = (pid: string): Promise<string> => guest.sh(`ps -o unit:80= -p ${pid}`);
 
-/** The flags of another agent on the same host. */
+/** The flags of another agent on the same host. Ports 6052 and 6053 belong to etcd. */
 function otherAgent(name: string, number: number): string {
-  return `--hostname ${name} --work-dir /var/lib/${name} --http-port ${5051 + number} --grpc-port ${6051 + number}`;
+  return `--hostname ${name} --work-dir /var/lib/${name} --http-port ${5051 + number} --grpc-port ${6060 + number}`;
 }
 
 test.before(async () => {
