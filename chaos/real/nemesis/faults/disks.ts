@@ -1,5 +1,5 @@
 /** Disks that are full, read-only, slow, damaged, or without power; and processes that die in the middle of a write. */
-import { copyFileSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Chance } from "../../../sim/chance.ts";
 import type { AgentHost } from "../../cluster/agent-host.ts";
@@ -20,6 +20,9 @@ const REFUSAL_MS = 15_000;
 /** Where a journal is changed: in its first group, which no crash leaves half written. */
 const DAMAGED_BYTE = 60;
 const TRUNCATED_TO = 20;
+
+/** A second fault on one of these hosts would save the damaged journal as the original. */
+const withDamagedJournal = new WeakSet<AgentHost>();
 
 async function fillDisk(world: World, chance: Chance): Promise<Struck> {
   const host = withDisk(world, chance);
@@ -146,9 +149,11 @@ async function damageJournal(world: World, chance: Chance, damage: (path: string
   const host = someAgent(world, chance);
   const { daemon } = host;
   const { journal } = journals(host);
-  const saved = `${journal}.saved`;
+  if (withDamagedJournal.has(host)) throw new NobodyToStrike("agent with an intact journal");
+  withDamagedJournal.add(host);
   await daemon.end("SIGKILL");
-  copyFileSync(journal, saved);
+  // An overlapping fault may fill the disk, so the original stays in memory, and the damage needs no new blocks.
+  const original = readFileSync(journal);
   damage(journal);
   const refused = world.logged(daemon.name, /is damaged/, REFUSAL_MS);
   const started = world.logged(daemon.name, /^agent started/, REFUSAL_MS);
@@ -158,8 +163,9 @@ async function damageJournal(world: World, chance: Chance, damage: (path: string
     if ((await outcome) === "refused") world.mark("damaged journal refused");
     else world.complain(daemon.name, (await outcome) === "started" ? "it started over a damaged journal" : "it did not say that its journal is damaged");
     await daemon.end("SIGKILL");
-    copyFileSync(saved, journal);
-    rmSync(saved);
+    host.disk?.makeRoom();
+    writeFileSync(journal, original);
+    withDamagedJournal.delete(host);
     await startAgent(world, host);
   };
   return { targets: [daemon.name], undo, mayFail: [daemon.name] };
@@ -168,7 +174,7 @@ async function damageJournal(world: World, chance: Chance, damage: (path: string
 function flipByte(path: string): void {
   const bytes = readFileSync(path);
   bytes[DAMAGED_BYTE]! ^= 0xff;
-  writeFileSync(path, bytes);
+  writeFileSync(path, bytes, { flag: "r+" });
 }
 
 function journals({ workDirectory }: AgentHost): { readonly journal: string; readonly newJournal: string } {
