@@ -109,7 +109,7 @@ test.serial.runIf(Posix.possible)("without /proc, and with the tools of POSIX; i
     { on: agent.name },
   );
   await scheduler.untilAll([ended, killed], "TASK_RUNNING");
-  await cluster.witnesses.started([ended, killed]);
+  await eventually("the task has set its trap", () => cluster.witnesses.starts(killed).length === 1);
   await cluster.kill(agent);
   cluster.witnesses.end(ended, 3);
   await scheduler.kill(killed);
