@@ -95,7 +95,7 @@ function wasRemovalUndone({ registry }: Evidence, launch: Launch): boolean {
   // An end that was recorded after the restore cannot have been discarded.
   const endedAt = registry.knownEnd(launch)?.revision ?? Infinity;
   const retirements = versions.filter(({ row, undone, revision }) => row === undefined && undone === true && revision > endedAt);
-  return retirements.some(({ revision }) => registry.frameworks.get(framework)?.findLast((version) => version.revision <= revision)?.standing === "removed");
+  return retirements.some(({ revision }) => at(registry.frameworks.get(framework), revision)?.standing === "removed");
 }
 
 /** In a current reading that began after the answer, a task is missing only if it has ended. */

@@ -54,7 +54,7 @@ test("I6: an end that its framework never hears of is found", (t) => {
   accepted(t, done(story().after(5_000).told("t1").acknowledge("t1").ok().forgets("t1").past("t1")), "I6");
 });
 
-test("I6: an end that was discarded with its framework need not be heard after a restore", (t) => {
+test("I6: a terminal update that was discarded when its framework was removed is not required after a restore", (t) => {
   const restored = (discard: (story: Story) => Story): Story => {
     const story = calm().running("t1").exits("t1").journals("t1", "TASK_FINISHED").written("t1");
     const backup = story.revision;

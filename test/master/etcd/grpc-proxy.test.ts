@@ -10,7 +10,7 @@ import { connectStore } from "../../../src/master/etcd/store.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
 
 /** The proxy shares one renewal loop among the streams of a lease, so a response can take a third of the TTL. */
-const TTL_SECONDS = 90;
+const TTL_SECONDS = 45;
 
 test("2.7 a lease is renewed through etcd's gRPC proxy", async (t) => {
   await using stack = new AsyncDisposableStack();
@@ -36,5 +36,6 @@ test("2.7 a lease is renewed through etcd's gRPC proxy", async (t) => {
   const signal = AbortSignal.timeout(WAIT_TIMEOUT_MS);
 
   t.is(await store.grantLease(TTL_SECONDS, signal), TTL_SECONDS);
+  t.true(await store.keepAlive(signal));
   t.true(await store.keepAlive(signal));
 });
