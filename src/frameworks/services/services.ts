@@ -4,6 +4,7 @@ import { systemClock, type Term } from "../../sdk/index.ts";
 import { MachineRunner, type Output, pacer } from "../common/machine-runner.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { lineageOf } from "./lineage.ts";
+import { apply, type ApplyOptions } from "./machine/apply.ts";
 import * as commands from "./machine/commands.ts";
 import { LOAD_ORDER } from "./machine/load.ts";
 import { ServicesMachine } from "./machine/machine.ts";
@@ -14,7 +15,7 @@ import type { State } from "./machine/state.ts";
 import { LINEAGE_LENGTH } from "./machine/task-ids.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServicesEvent } from "./views.ts";
 
-export type { ApplyOptions } from "./machine/commands.ts";
+export type { ApplyOptions } from "./machine/apply.ts";
 export { DeploymentConflictError } from "./machine/proposal.ts";
 
 export interface ServicesOptions {
@@ -78,8 +79,8 @@ export class Services {
   }
 
   /** Creates or updates services and groups. Applying the same definitions again changes nothing. */
-  apply(definitions: Definitions, options: commands.ApplyOptions): Promise<ChangeResult> {
-    return this.#command((state) => commands.apply(state, definitions, options), true);
+  apply(definitions: Definitions, options: ApplyOptions): Promise<ChangeResult> {
+    return this.#command((state) => apply(state, definitions, options), true);
   }
 
   scale(id: string, instances: number, options: ChangeOptions = {}): Promise<ChangeResult> {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import test from "ava";
 import fc from "fast-check";
+import { apply as applyDefinitions } from "../../../src/frameworks/services/machine/apply.ts";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
 import { capacityOf } from "../../../src/frameworks/services/machine/rollout.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
@@ -48,7 +49,7 @@ function definition(serviceId: string, cmd: string, instances: number, strategy:
 }
 
 function apply(...args: Parameters<typeof definition>): (state: State) => unknown {
-  return (state) => commands.apply(state, definition(...args), { owner: { principal: "" }, ...FORCE });
+  return (state) => applyDefinitions(state, definition(...args), { owner: { principal: "" }, ...FORCE });
 }
 
 function perform(cluster: SimulatedCluster, action: Action): void {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { conversionOf } from "../../../src/core/model/resources/conversions.ts";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { taskError } from "../../../src/core/validation/task.ts";
-import * as commands from "../../../src/frameworks/services/machine/commands.ts";
+import { apply, type ApplyOptions } from "../../../src/frameworks/services/machine/apply.ts";
 import { LOAD_ORDER } from "../../../src/frameworks/services/machine/load.ts";
 import { type Output, ServicesMachine } from "../../../src/frameworks/services/machine/machine.ts";
 import { defaultSettings, type Settings } from "../../../src/frameworks/services/machine/settings.ts";
@@ -135,9 +135,9 @@ export class SimulatedCluster {
   }
 
   /** Applies a small service with these fields, or a group. */
-  apply(json: object, options: Partial<commands.ApplyOptions> = {}): ChangeResult {
+  apply(json: object, options: Partial<ApplyOptions> = {}): ChangeResult {
     const document = "apps" in json || "groups" in json ? json : { id: "web", cmd: "serve", cpus: 0.1, mem: 32, ...json };
-    return this.command((state) => commands.apply(state, definitions(document), { owner: { principal: "" }, ...options }));
+    return this.command((state) => apply(state, definitions(document), { owner: { principal: "" }, ...options }));
   }
 
   service(id: string = "/web"): ServiceView {

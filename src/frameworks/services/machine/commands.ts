@@ -1,9 +1,8 @@
 /** The commands of users. Each throws `MesarchError` before it changes anything. Permissions are checked by the caller. */
-import { MesarchError, type Owner } from "../../../sdk/index.ts";
-import type { App, Group } from "../definitions/app.ts";
-import { ancestorsOf, ROOT } from "../definitions/ids.ts";
+import { MesarchError } from "../../../sdk/index.ts";
+import type { App } from "../definitions/app.ts";
+import { ROOT } from "../definitions/ids.ts";
 import { limits } from "../definitions/limits.ts";
-import type { Definitions } from "../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult, InstanceView } from "../views.ts";
 import { change } from "./commit.ts";
 import { instanceView } from "./instance-view.ts";
@@ -12,26 +11,6 @@ import type { Edit } from "./proposal.ts";
 import type { VersionRecord } from "./records.ts";
 import { currentVersion, type Instance, isRemoving, type Service, type State } from "./state.ts";
 import { retireVolume } from "./volumes.ts";
-
-export interface ApplyOptions extends ChangeOptions {
-  /** The owner of the services and groups that are new. Existing ones keep theirs. */
-  readonly owner: Owner;
-  /** Removes the services and groups below the document's groups that the document does not list. Default false. */
-  readonly prune?: boolean | undefined;
-  /** Fails with "conflict" if one of the services or groups exists. Default false. */
-  readonly createOnly?: boolean | undefined;
-}
-
-export function apply(state: State, { apps, groups }: Definitions, options: ApplyOptions): ChangeResult {
-  const taken = options.createOnly === true ? [...apps, ...groups].find(({ id }) => id !== ROOT && state.tree.has(id)) : undefined;
-  if (taken !== undefined) throw new MesarchError("conflict", `${taken.id} already exists`, { remedy: "Update it, or use another id." });
-  const listed = new Set([...apps, ...groups].flatMap(({ id }) => [id, ...ancestorsOf(id)]));
-  const below = options.prune === true ? groups.flatMap(({ id }) => [...state.tree.subtree(id)]) : [];
-  const removal = removalOf(state, new Set(below).difference(listed));
-  const edits = [...apps.map((app): Edit => ({ id: app.id, app })), ...removal.edits];
-  const defined = groups.map((group): [string, Group | undefined] => [group.id, group]);
-  return change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
-}
 
 export function scale(state: State, id: string, instances: number, options: ChangeOptions): ChangeResult {
   if (!Number.isInteger(instances) || instances < 0 || instances > limits.instances) {
@@ -107,7 +86,7 @@ export function resetBackoff(state: State, id: string): void {
   state.dirty.add(service);
 }
 
-function removalOf(state: State, subtree: Iterable<string>): { edits: Edit[]; groups: Map<string, undefined> } {
+export function removalOf(state: State, subtree: Iterable<string>): { edits: Edit[]; groups: Map<string, undefined> } {
   const ids = [...subtree];
   return {
     edits: ids.filter((id) => state.services.has(id)).map((id) => ({ id, app: undefined })),

@@ -1,0 +1,30 @@
+/** Creates and updates the services and groups of a document. It throws before it changes anything. The caller checks permissions. */
+import { MesarchError, type Owner } from "../../../sdk/index.ts";
+import type { Group } from "../definitions/app.ts";
+import { ancestorsOf, ROOT } from "../definitions/ids.ts";
+import type { Definitions } from "../definitions/read-definitions.ts";
+import type { ChangeOptions, ChangeResult } from "../views.ts";
+import { removalOf } from "./commands.ts";
+import { change } from "./commit.ts";
+import type { Edit } from "./proposal.ts";
+import type { State } from "./state.ts";
+
+export interface ApplyOptions extends ChangeOptions {
+  /** The owner of the services and groups that are new. Existing ones keep theirs. */
+  readonly owner: Owner;
+  /** Removes the services and groups below the document's groups that the document does not list. Default false. */
+  readonly prune?: boolean | undefined;
+  /** Fails with "conflict" if one of the services or groups exists. Default false. */
+  readonly createOnly?: boolean | undefined;
+}
+
+export function apply(state: State, { apps, groups }: Definitions, options: ApplyOptions): ChangeResult {
+  const taken = options.createOnly === true ? [...apps, ...groups].find(({ id }) => id !== ROOT && state.tree.has(id)) : undefined;
+  if (taken !== undefined) throw new MesarchError("conflict", `${taken.id} already exists`, { remedy: "Update it, or use another id." });
+  const listed = new Set([...apps, ...groups].flatMap(({ id }) => [id, ...ancestorsOf(id)]));
+  const below = options.prune === true ? groups.flatMap(({ id }) => [...state.tree.subtree(id)]) : [];
+  const removal = removalOf(state, new Set(below).difference(listed));
+  const edits = [...apps.map((app): Edit => ({ id: app.id, app })), ...removal.edits];
+  const defined = groups.map((group): [string, Group | undefined] => [group.id, group]);
+  return change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
+}
