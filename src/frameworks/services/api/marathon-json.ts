@@ -13,7 +13,7 @@ const ACTIONS: Readonly<Record<Action, string>> = {
 };
 
 export function definitionJson(app: App): Json {
-  return { ...writeAppWithLegacyFields(app), tty: app.tty || undefined, templates: undefined, startOrder: undefined };
+  return { ...writeAppWithLegacyFields(app), tty: app.tty || undefined, templates: undefined, startOrder: undefined, minReadySeconds: undefined };
 }
 
 /** Returns undefined for a service that is gone or being removed. */

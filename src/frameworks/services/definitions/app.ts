@@ -41,9 +41,11 @@ export interface App {
   readonly killSelection: "YOUNGEST_FIRST" | "OLDEST_FIRST";
   readonly unreachableStrategy: "disabled" | { readonly inactiveAfterSeconds: number; readonly expungeAfterSeconds: number };
   readonly taskKillGracePeriodSeconds?: number | undefined;
-  /** Marathon has neither of these two. Without `startOrder`, instances start in parallel. */
+  /** Marathon has none of these three. Without `startOrder`, instances start in parallel. */
   readonly templates?: readonly Template[] | undefined;
   readonly startOrder?: "SEQUENTIAL" | undefined;
+  /** How long a new instance must stay ready before it counts in an update. */
+  readonly minReadySeconds?: number | undefined;
 }
 
 export type Limit = number | "unlimited";

@@ -40,6 +40,7 @@ function launchedPart(app: App): object {
     dependencies,
     upgradeStrategy,
     startOrder,
+    minReadySeconds,
     killSelection,
     unreachableStrategy,
     backoffSeconds,

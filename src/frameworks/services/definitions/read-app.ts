@@ -67,6 +67,7 @@ function readFields(fields: Fields, base: string): App {
     taskKillGracePeriodSeconds: fields.get("taskKillGracePeriodSeconds")?.number(SECONDS),
     templates: readTemplates(fields.nonEmpty("templates"), container?.docker !== undefined),
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
+    minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
   };
   checkRoles(fields, app);
   if (hasVolumes && app.killSelection === "OLDEST_FIRST") {
