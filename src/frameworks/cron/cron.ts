@@ -2,10 +2,11 @@
 import { type Clock, type Owner, systemClock, type Term } from "../../sdk/index.ts";
 import type { Log, ObjectCount } from "../common/framework.ts";
 import { MachineRunner, type Output, pacer, TURN_MS } from "../common/machine-runner.ts";
+import { withRecordFormat } from "../common/record-format.ts";
 import type { JobDefinition } from "./jobs/read-job.ts";
 import * as commands from "./machine/commands.ts";
 import { CronMachine } from "./machine/machine.ts";
-import { type HistoryEntry, keys, LOAD_ORDER } from "./machine/records.ts";
+import { type HistoryEntry, keys, LOAD_ORDER, RECORD_FORMAT } from "./machine/records.ts";
 import { stopRuns } from "./machine/runs.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { Job, State, Time } from "./machine/state.ts";
@@ -39,7 +40,7 @@ export class Cron {
   #isLoaded = false;
 
   static async start(term: Term, options: CronOptions): Promise<Cron> {
-    const cron = new Cron(term, options);
+    const cron = new Cron(await withRecordFormat(term, "cron", RECORD_FORMAT), options);
     await Promise.race([cron.#load(), cron.done]);
     return cron;
   }

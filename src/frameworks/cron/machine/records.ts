@@ -1,6 +1,7 @@
 /**
  * The stored records, which are JSON. Times are milliseconds since 1970.
  *
+ *     format                      RECORD_FORMAT; see `withRecordFormat`
  *     generation                  GenerationRecord
  *     job/<name>                  DefinitionRecord, encrypted
  *     state/<name>                JobState, rewritten whenever a run changes
@@ -11,6 +12,8 @@
  */
 import type { Owner } from "../../../sdk/index.ts";
 import type { JobSpec } from "../jobs/job.ts";
+
+export const RECORD_FORMAT = 1;
 
 export const keys = {
   generation: "generation",
