@@ -395,7 +395,7 @@ export class SchedulerConnection {
   }
 
   #onEvent(event: Event, leader: Leader, subscription: Subscription): void {
-    if (event.type === Event_Type.SUBSCRIBED) return this.#subscribedWith(leader, subscription);
+    if (event.type === Event_Type.SUBSCRIBED) return this.#subscribedWith(leader, subscription, event);
     if (event.type === Event_Type.ERROR) return this.#refused(event.error?.message ?? "");
     const shown = schedulerEvent(event);
     if (shown?.type === "update") this.#updates.received(shown.status);
@@ -423,14 +423,15 @@ export class SchedulerConnection {
     subscription.cancel(`${this.#options.maxQueuedEvents} events waited to be read`);
   }
 
-  #subscribedWith(leader: Leader, subscription: Subscription): void {
+  #subscribedWith(leader: Leader, subscription: Subscription, { subscribed }: Event): void {
+    const region = subscribed?.masterInfo?.domain?.faultDomain?.region?.name;
     const resumed = this.#lastLeader !== undefined;
     const { instance, clock } = this.#options;
     if (instance !== undefined) sendHeartbeats(subscription, instance.takeoverAfterMs, clock);
     this.#wasAdmitted = true;
     this.#subscription = subscription;
     this.#servedBy(leader);
-    this.events.deliver({ type: "subscribed", frameworkId: this.frameworkId, leader, resumed });
+    this.events.deliver({ type: "subscribed", frameworkId: this.frameworkId, leader, resumed, ...(region !== undefined && { region }) });
     this.#subscribedAt = this.#options.clock.now();
     this.#calls.open(subscription, leader.epoch);
     this.#first.resolve();

@@ -4,8 +4,8 @@ import { Event_Type, type Event } from "../../wire/gen/mesos/v1/scheduler/schedu
 import type { Leader } from "../discovery/leader.ts";
 
 export type SchedulerEvent =
-  /** Subscribed, for the first time or again after a failover (`resumed`). */
-  | { readonly type: "subscribed"; readonly frameworkId: string; readonly leader: Leader; readonly resumed: boolean }
+  /** Subscribed, for the first time or again after a failover (`resumed`). `region` is the leader's, if it has a fault domain. */
+  | { readonly type: "subscribed"; readonly frameworkId: string; readonly leader: Leader; readonly resumed: boolean; readonly region?: string }
   /** The stream is gone; the session looks for the next leader by itself. Calls made meanwhile wait. */
   | { readonly type: "disconnected"; readonly leader: Leader; readonly reason: string }
   /** A leader of another epoch serves this session now. Comes before its `subscribed`, or after it if that was heard first. */

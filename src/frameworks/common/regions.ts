@@ -1,0 +1,16 @@
+/** Keeps tasks in the masters' region unless their definition asks for more. A framework with REGION_AWARE is offered every region. */
+import type { Offer } from "../../sdk/index.ts";
+import { type Constraint, fieldOf } from "./constraints.ts";
+
+/**
+ * Returns why a task may not use this offer, or undefined. As in Marathon, any constraint on `@region` or `@zone` lifts the rule, and
+ * the constraints alone decide. As in the allocator, an agent is local if it or the master has no region.
+ *
+ * @param localRegion the `region` of the latest `subscribed` event.
+ */
+export function regionRefusal(offer: Offer, localRegion: string | undefined, constraints: readonly Constraint[]): string | undefined {
+  const region = fieldOf(offer, "@region");
+  if (region === undefined || localRegion === undefined || region === localRegion) return undefined;
+  if (constraints.some(({ field }) => field === "@region" || field === "@zone")) return undefined;
+  return `it is in the remote region ${region}, which needs a constraint on @region or @zone`;
+}
