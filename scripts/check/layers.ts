@@ -108,7 +108,11 @@ export const layers: readonly Layer[] = [
   { path: "agent", imports: [...SHELL, ...MACHINE, "core/agent", "api", "agent/util"] },
   { path: "agent/assembly", imports: [...ADAPTER, ...SERVERS, "core/agent", "core/authorization", "agent", ...AGENT_ADAPTERS] },
 
-  { path: "sdk", imports: [...PURE, "core/deadlines", "util/async", "util/files", "wire/protobuf", "wire", "security"], types: ["core/interfaces"] },
+  {
+    path: "sdk",
+    imports: [...PURE, "core/deadlines", "core/validation", "util/async", "util/files", "wire/protobuf", "wire", "security"],
+    types: ["core/interfaces"],
+  },
   // The bundled frameworks import only the SDK's public entry point (see layer-rules.ts): what they lack there, users lack too.
   { path: "frameworks/common", imports: ["sdk"] },
   { path: "frameworks/services", imports: ["sdk", "frameworks/common"] },

@@ -43,6 +43,8 @@ export {
 export { findVolume, planDestroyVolume, planNewVolume, planOnVolume, type FeedbackOptions, type NewVolumeOptions, type VolumeUse } from "./resources/volume-plans.ts";
 export type { OperationReference } from "./scheduler/calls.ts";
 export { OperationState } from "../wire/gen/mesos/v1/mesos.ts";
+export { findLaunchProblem, type LaunchProblem, type LaunchProblemOptions } from "./tasks/launch-problem.ts";
+export { LOOPBACK_ONLY_LABEL, PUBLISHED_PORTS_LABEL } from "../core/model/labels.ts";
 export type { ContainerOptions } from "./tasks/container.ts";
 export type { HealthCheckOptions } from "./tasks/health.ts";
 export { campaign, type Campaign, type CampaignOptions } from "./store/campaign.ts";

@@ -18,7 +18,7 @@ import { uriWithoutSecrets } from "../../util/base/uri-secrets.ts";
 import type { DiskLimits } from "../../core/interfaces/disk-limits.ts";
 import type { FetchCounts, Fetcher, FetchRequest } from "../../core/interfaces/fetcher.ts";
 import { FetchCache, type Load } from "./cache.ts";
-import { readUri, type Source } from "./uri.ts";
+import { readUri, type Source } from "../../core/model/fetch-uri.ts";
 import { StallDetector } from "./stall-detector.ts";
 import { conditionOf, hasChanged, isTemporary, parseTransfer, type Transfer, type Version, versionOf } from "./transfer.ts";
 import { type ScriptResult, type ScriptUser, runScript, type ScriptIo } from "./user-shell.ts";

@@ -5,7 +5,7 @@
 import type { ImageRequest } from "../../core/interfaces/images.ts";
 import { openArchiveFile } from "./archive-file.ts";
 import { digestOf } from "./manifest.ts";
-import type { Reference } from "./reference.ts";
+import type { Reference } from "../../core/model/image-reference.ts";
 
 /** Owns no file, and is in no group. */
 const ANY_USER = { uid: -1, gid: -1, groups: [] };

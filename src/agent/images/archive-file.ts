@@ -7,7 +7,7 @@ import { descriptorPath } from "../../util/files/open-path.ts";
 import { ACCESS, requireAccess, walkPath } from "../util/path-walk.ts";
 import { pathComponents } from "../../core/model/privileges.ts";
 import type { UserIds } from "../../core/model/run-user.ts";
-import type { ArchiveReference } from "./reference.ts";
+import type { ArchiveReference } from "../../core/model/image-reference.ts";
 
 /** Without O_NONBLOCK, opening a pipe would wait for its writer. */
 const READ = constants.O_RDONLY | constants.O_NONBLOCK;

@@ -4,7 +4,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import type { UserIds } from "../../core/model/run-user.ts";
 import { openArchiveFile } from "./archive-file.ts";
 import { type Descriptor, digestOf, readConfigFile } from "./manifest.ts";
-import type { ArchiveReference } from "./reference.ts";
+import type { ArchiveReference } from "../../core/model/image-reference.ts";
 import { MAX_DOCUMENT_BYTES, type Source } from "./source.ts";
 import { type Entry, readIndex } from "./tar.ts";
 

@@ -16,7 +16,7 @@ import { type Containerd, hasStatus, translateContainerdError, isContainerdDisco
 import { ContainerdHost } from "./containerd-host.ts";
 import { readConfigFile } from "./manifest.ts";
 import { hasRevision, imageLabels, type KnownImage, knownImage, pull, type PullOptions } from "./pull.ts";
-import { nameOf, type Reference } from "./reference.ts";
+import { nameOf, type Reference } from "../../core/model/image-reference.ts";
 import { readSandboxCredentials } from "./sandbox-credentials.ts";
 import { SharedWork } from "../util/shared-work.ts";
 import { Sources, type SourcesOptions } from "./sources.ts";

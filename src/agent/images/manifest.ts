@@ -4,7 +4,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { parseSignal } from "../../core/model/signals.ts";
 import type { ImageConfig } from "../../core/interfaces/images.ts";
-import { isDigest } from "./reference.ts";
+import { isDigest } from "../../core/model/image-reference.ts";
 
 export interface Descriptor {
   readonly mediaType: string;

@@ -2,7 +2,7 @@
 import type { TlsSettings } from "../../util/net/send-request.ts";
 import { hostOf, isLoopback } from "../../core/model/host-port.ts";
 import { type HostEntry, readHostDirectory } from "./host-directory.ts";
-import { canonicalRegistry, DOCKER_HUB, type RegistryReference } from "./reference.ts";
+import { canonicalRegistry, DOCKER_HUB, type RegistryReference } from "../../core/model/image-reference.ts";
 
 export interface HostOptions {
   /** Registries without TLS, as `host` or `host:port`. */

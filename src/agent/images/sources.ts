@@ -7,7 +7,7 @@ import { archiveRevision } from "./archive-file.ts";
 import { runCredentialHelper } from "./credential-helper.ts";
 import { type Credentials, findEntry, findHelper, type HelperCall } from "./docker-config.ts";
 import type { Timeouts } from "./exchange.ts";
-import { DOCKER_HUB, parseReference, type Reference, type RegistryReference } from "./reference.ts";
+import { DOCKER_HUB, parseReference, type Reference, type RegistryReference } from "../../core/model/image-reference.ts";
 import { RegistrySource } from "./registry.ts";
 import type { Logins } from "./registry-client.ts";
 import { type Endpoint, endpointsOf, type HostOptions, hostSettings } from "./registry-hosts.ts";

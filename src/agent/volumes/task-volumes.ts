@@ -16,7 +16,8 @@ import { rejectVolume } from "../containers/oci/volume-sources.ts";
 import { walkPath } from "../util/path-walk.ts";
 import { failure, type HostVolumes } from "./host-volumes.ts";
 import { mountInContainer, pathInContainer, unmountInContainer } from "./late-mounts.ts";
-import { checkContainerPaths, linkInSandbox, unlinkInSandbox } from "./sandbox-entries.ts";
+import { checkContainerPaths } from "../../core/model/volume-paths.ts";
+import { linkInSandbox, unlinkInSandbox } from "./sandbox-entries.ts";
 
 export interface HostTaskVolumesOptions {
   readonly volumes: HostVolumes;

@@ -8,3 +8,9 @@ export const DETACHED_LABEL = "mesarch.detached";
 
 /** On a last status: the exit status, a number, or `128 + n` for signal n. */
 export const EXIT_STATUS_LABEL = "mesarch.exit_status";
+
+/** A task label with TCP ports in the task's own network, separated by commas. It asks the agent for `LOOPBACK_ONLY_LABEL`. */
+export const PUBLISHED_PORTS_LABEL = "mesarch.published_ports";
+
+/** A status label, "true" or "false": whether the task listens on loopback, but not at the address that clients use. */
+export const LOOPBACK_ONLY_LABEL = "mesarch.loopback_only";

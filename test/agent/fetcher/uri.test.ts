@@ -1,5 +1,5 @@
 import test from "ava";
-import { readUri, type FetchPlan } from "../../../src/agent/fetcher/uri.ts";
+import { readUri, type FetchPlan } from "../../../src/core/model/fetch-uri.ts";
 import type { CommandInfo_URI } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 
 const source = (value: string, home?: string): FetchPlan["source"] => readUri({ value }, home).source;

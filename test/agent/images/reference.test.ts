@@ -1,5 +1,5 @@
 import test from "ava";
-import { nameOf, parseReference } from "../../../src/agent/images/reference.ts";
+import { nameOf, parseReference } from "../../../src/core/model/image-reference.ts";
 
 const sha = `sha256:${"a1".repeat(32)}`;
 

@@ -1,6 +1,7 @@
 /** Interprets a URI of a command: its source, its destination in the sandbox, and whether it is unpacked. */
 import { MesarchError } from "../../util/base/errors.ts";
 import type { CommandInfo_URI } from "../../wire/gen/mesos/v1/mesos.ts";
+import { utf8Length } from "./ids.ts";
 
 export type Archive = "tar" | "zip" | "gz";
 
@@ -52,7 +53,7 @@ export function readUri({ value = "", executable, extract, cache, outputFile }: 
       remedy: "Set output_file to the file name to use.",
     });
   }
-  if (name.split("/").some((part) => Buffer.byteLength(part) > MAX_NAME_BYTES)) {
+  if (name.split("/").some((part) => utf8Length(part) > MAX_NAME_BYTES)) {
     throw new MesarchError("invalid", `its file name is longer than ${MAX_NAME_BYTES} bytes`, { remedy: "Set a shorter output_file." });
   }
   const isExecutable = executable === true;
@@ -91,7 +92,7 @@ function decodePath(text: string): string {
 }
 
 function isFileName(name: string): boolean {
-  return name !== "" && name !== "." && name !== ".." && Buffer.byteLength(name) <= MAX_NAME_BYTES;
+  return name !== "" && name !== "." && name !== ".." && utf8Length(name) <= MAX_NAME_BYTES;
 }
 
 function sourceOf(text: string, home: string | undefined): Source {
@@ -106,7 +107,7 @@ function sourceOf(text: string, home: string | undefined): Source {
     throw new MesarchError("invalid", "it refers to a file on another host", { remedy: "Use file:///path for a file on the agent's host." });
   if (scheme !== undefined) return { kind: "hadoop", uri: text };
   if (home !== undefined) return { kind: "local", path: `${home}/${path}` };
-  throw new MesarchError("invalid", "it is a relative path, and this agent was started without --frameworks-home", {
+  throw new MesarchError("invalid", "it is a relative path, which needs an agent that was started with --frameworks-home", {
     remedy: "Use an absolute path or a URL.",
   });
 }
