@@ -107,6 +107,8 @@ export interface JoinMasterResponse {
   etcdCaKey: string;
   etcdEndpoints: string[];
   etcdPrefix: string;
+  /** This master runs with --separate-users, so the new one must, too. */
+  separatesUsers?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -531,6 +533,7 @@ function createBaseJoinMasterResponse(): JoinMasterResponse {
     etcdCaKey: "",
     etcdEndpoints: [],
     etcdPrefix: "",
+    separatesUsers: undefined,
   };
 }
 
@@ -550,6 +553,9 @@ export const JoinMasterResponse: MessageFns<JoinMasterResponse> = {
     }
     if (message.etcdPrefix !== "") {
       writer.uint32(42).string(message.etcdPrefix);
+    }
+    if (message.separatesUsers !== undefined) {
+      writer.uint32(48).bool(message.separatesUsers);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -588,6 +594,11 @@ export const JoinMasterResponse: MessageFns<JoinMasterResponse> = {
             message.etcdPrefix = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 48) break;
+            message.separatesUsers = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -608,6 +619,7 @@ export const JoinMasterResponse: MessageFns<JoinMasterResponse> = {
     message.etcdCaKey = object.etcdCaKey ?? "";
     message.etcdEndpoints = object.etcdEndpoints?.map((e) => e) || [];
     message.etcdPrefix = object.etcdPrefix ?? "";
+    message.separatesUsers = object.separatesUsers ?? undefined;
     return message;
   },
 };

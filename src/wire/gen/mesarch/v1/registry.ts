@@ -60,6 +60,8 @@ export interface Authorities {
   issuers: Authority[];
   /** Tokens that were made before this one are void. */
   tokenGeneration: number;
+  /** The leader runs with --separate-users. Recorded for commands that have no master to ask, such as a restore on a new host. */
+  separatesUsers?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -786,7 +788,7 @@ export const MetaRecord: MessageFns<MetaRecord> = {
 };
 
 function createBaseAuthorities(): Authorities {
-  return { issuers: [], tokenGeneration: 0 };
+  return { issuers: [], tokenGeneration: 0, separatesUsers: undefined };
 }
 
 export const Authorities: MessageFns<Authorities> = {
@@ -796,6 +798,9 @@ export const Authorities: MessageFns<Authorities> = {
     }
     if (message.tokenGeneration !== 0) {
       writer.uint32(16).uint64(message.tokenGeneration);
+    }
+    if (message.separatesUsers !== undefined) {
+      writer.uint32(24).bool(message.separatesUsers);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -819,6 +824,11 @@ export const Authorities: MessageFns<Authorities> = {
             message.tokenGeneration = reader.uint64Number();
             continue;
           }
+          case 3: {
+            if (tag !== 24) break;
+            message.separatesUsers = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -836,6 +846,7 @@ export const Authorities: MessageFns<Authorities> = {
     const message = createBaseAuthorities();
     message.issuers = object.issuers?.map((e) => Authority.fromPartial(e)) || [];
     message.tokenGeneration = object.tokenGeneration ?? 0;
+    message.separatesUsers = object.separatesUsers ?? undefined;
     return message;
   },
 };
