@@ -45,6 +45,7 @@ export interface Framework {
   /** It subscribes under this name, and clients find it by that. */
   readonly name: string;
   readonly capabilities?: readonly FrameworkCapability[];
+  readonly labels?: Readonly<Record<string, string>>;
   /** Loads the stored state. Requests wait until it resolves. */
   start(term: Term, context: FrameworkContext): Promise<ActiveFramework>;
 }

@@ -84,13 +84,13 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   await requireTrust(users, options);
   if (signal.aborted) return;
 
-  const { name, capabilities = [] } = framework;
+  const { name, capabilities = [], labels } = framework;
   const joined = (instance = campaign({
     masters,
     mastersFile,
     identity,
     address: url,
-    framework: { name, user: FRAMEWORK_USER, webuiUrl: url, capabilities },
+    framework: { name, user: FRAMEWORK_USER, webuiUrl: url, capabilities, ...(labels && { labels }) },
   }));
   const stop = (): void => void joined.close();
   signal.addEventListener("abort", stop, { once: true });

@@ -12,7 +12,13 @@ import {
 import type { Log } from "./framework.ts";
 import { RoleSubscriptions } from "./role-subscriptions.ts";
 
-export type Call = TrackerCall | { readonly type: "addRole" | "removeRole"; readonly role: string };
+export interface InverseOfferResponse {
+  readonly type: "acceptInverseOffers" | "declineInverseOffers";
+  readonly inverseOfferId: string;
+  readonly refuseSeconds: number;
+}
+
+export type Call = TrackerCall | InverseOfferResponse | { readonly type: "addRole" | "removeRole"; readonly role: string };
 
 export interface Output<Event> {
   /** Each inner list is atomic if it fits one write of the store. */
@@ -47,6 +53,7 @@ const MAX_PENDING_BYTES = 16 * 1024 * 1024;
 const USABLE_SHARE_OF_STORE = 0.8;
 /** Well below a session's limit of pending calls. */
 const MAX_CALLS_IN_FLIGHT = 5_000;
+const RESPONSE_RETRY_MS = 1_000;
 
 /** Returns a function for long loops to await: it lets the event loop run whenever a turn's time is used up. */
 export function pacer(clock: Clock): () => Promise<void> | undefined {
@@ -167,6 +174,7 @@ export class MachineRunner<Event> {
       if (this.#callsInFlight >= MAX_CALLS_IN_FLIGHT) await new Promise<void>((resolve) => (this.#onCallSettled = resolve));
       if (this.#isStopped) return;
       if ("role" in call) this.#roles.set(call.role, call.type === "addRole");
+      else if ("inverseOfferId" in call) void this.#respond(call);
       else void this.#send(call);
       await pace();
     }
@@ -183,6 +191,17 @@ export class MachineRunner<Event> {
     }
     this.#callsInFlight -= 1;
     this.#onCallSettled();
+  }
+
+  /** Retries until it succeeds, because the machine waits for the next inverse offer, which the master sends only after a response. */
+  async #respond({ type, inverseOfferId, refuseSeconds }: InverseOfferResponse): Promise<void> {
+    while (!this.#isStopped) {
+      try {
+        return await this.#term.session[type](inverseOfferId, { refuseSeconds });
+      } catch {
+        await new Promise<void>((resolve) => this.#options.clock.after(RESPONSE_RETRY_MS, resolve));
+      }
+    }
   }
 
   /** Errors that follow from the end of the term are not failures. */
