@@ -35,7 +35,7 @@ export async function hostServices(options: HostOptions, { port, domains }: DnsO
 function servicesFramework(discovery: Discovery, dnsPort: number): Framework {
   return {
     name: NAME,
-    capabilities: ["RESERVATION_REFINEMENT"],
+    capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"],
     async start(term, { log, count, principal, url }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;

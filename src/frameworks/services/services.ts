@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { systemClock, type Term } from "../../sdk/index.ts";
 import { MachineRunner, type Output, pacer } from "../common/machine-runner.ts";
+import { withRecordFormat } from "../common/record-format.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { lineageOf } from "./lineage.ts";
 import { apply, type ApplyOptions } from "./machine/apply.ts";
@@ -9,6 +10,7 @@ import * as commands from "./machine/commands.ts";
 import { LOAD_ORDER } from "./machine/load.ts";
 import { ServicesMachine } from "./machine/machine.ts";
 import type { Queries } from "./machine/queries.ts";
+import { RECORD_FORMAT } from "./machine/records.ts";
 import { putSecret, removeSecret } from "./machine/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
@@ -44,7 +46,8 @@ export class Services {
   readonly #reconciled = Promise.withResolvers<void>();
 
   /** Loads the stored state, and resolves when the states of its tasks are known, so that discovery never answers from partial knowledge. */
-  static async start(term: Term, options: ServicesOptions): Promise<Services> {
+  static async start(given: Term, options: ServicesOptions): Promise<Services> {
+    const term = await withRecordFormat(given, "services", RECORD_FORMAT);
     const settings = {
       ...defaultSettings,
       idPrefix: `${await lineageOf(term)}${randomUUID().slice(LINEAGE_LENGTH, 24)}`,

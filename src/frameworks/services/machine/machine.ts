@@ -70,6 +70,7 @@ export class ServicesMachine {
   handle(event: SchedulerEvent, now: number): void {
     const state = this.#state;
     state.now = now;
+    if (event.type === "subscribed") state.region = event.region;
     if (event.type === "subscribed") awaitRenewals(state);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);

@@ -2,6 +2,7 @@
 import type { Offer, Placement } from "../../../sdk/index.ts";
 import { type App, isStateful } from "../definitions/app.ts";
 import { describeConstraint, fieldOf, isSatisfied } from "../../common/constraints.ts";
+import { regionRefusal } from "../../common/regions.ts";
 import { chooseDisks } from "./disks.ts";
 import { Counter } from "./indexes.ts";
 import type { Location } from "./records.ts";
@@ -15,7 +16,7 @@ export function placementOf(state: State, service: Service, runVersion: string):
 }
 
 function judge(state: State, service: Service, runVersion: string, app: App, offer: Offer): true | string {
-  const availability = checkAvailability(state, offer);
+  const availability = regionRefusal(offer, state.region, app.constraints) ?? checkAvailability(state, offer);
   if (availability !== true) return availability;
   const spreads = spreadsOf(service, runVersion, app);
   const violated = app.constraints.find((each) => !isSatisfied(each, fieldOf(offer, each.field), spreads.get(each.field)!));

@@ -1,6 +1,7 @@
 /**
  * The durable state, as JSON under these keys. All other state is derived from it, or learned again by reconciliation.
  *
+ *     format                     see common/record-format.ts
  *     lineage                    see lineage.ts
  *     group/<id>                 GroupRecord
  *     version/<id>@<version>     VersionRecord, encrypted because environments often hold passwords
@@ -13,6 +14,8 @@
 import type { Owner } from "../../../sdk/index.ts";
 import type { App, Group } from "../definitions/app.ts";
 import type { Action, StopReason } from "../views.ts";
+
+export const RECORD_FORMAT = 1;
 
 export interface GroupRecord extends Group {
   readonly owner: Owner;

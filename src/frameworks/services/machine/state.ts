@@ -76,6 +76,8 @@ export class State {
   readonly settings: Settings;
   /** Milliseconds since 1970. It never goes back. */
   now: number = 0;
+  /** The region of the masters. */
+  region: string | undefined;
   readonly tracker = new TaskTracker({ orphans: "report" });
   readonly deadlines = new Deadlines<DeadlineKey>();
 
