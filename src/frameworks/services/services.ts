@@ -110,6 +110,11 @@ export class Services {
     return this.#command((state) => commands.cancelDeployment(state, deploymentId, options));
   }
 
+  /** Ends the deployment without a rollback. Definitions stay, and instances keep their versions. */
+  endDeployment(deploymentId: string, options: ChangeOptions = {}): Promise<ChangeResult> {
+    return this.#command((state) => commands.endDeployment(state, deploymentId, options));
+  }
+
   /** Stops instances, which are then replaced. With `wipe`, their volumes are destroyed, and the replacements get new ones. */
   kill(taskIds: readonly string[], options: { readonly wipe?: boolean | undefined } = {}): Promise<InstanceView[]> {
     return this.#command((state) => commands.kill(state, taskIds, options.wipe === true));

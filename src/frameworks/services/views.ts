@@ -17,6 +17,15 @@ export interface ServiceView {
   /** Why instances are not launched. Empty if none is waiting. */
   readonly waiting: readonly Waiting[];
   readonly lastFailure: Failure | undefined;
+  /** Absent in the responses of release e87e5cc9. */
+  readonly notices?: readonly Notice[];
+}
+
+/** A condition of running instances that their counts do not show. All but `min_ready` are warnings. */
+export interface Notice {
+  readonly code: "min_ready" | "loopback" | "loopback_holds_rollout" | "restart_delayed" | "cancelled" | "volume_too_small";
+  readonly message: string;
+  readonly indexes: readonly number[];
 }
 
 /** As in Marathon, `healthy` and `unhealthy` are 0 without health checks. `updated` counts ready instances of the current `runVersion`. */

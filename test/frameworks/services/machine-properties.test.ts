@@ -115,7 +115,7 @@ test("after any commands and faults, exactly the defined instances run, and remo
       cluster.undrain(agent);
     }
     for (const serviceId of IDS) cluster.command(apply(serviceId, "final", 3, strategy));
-    cluster.run(60_000);
+    cluster.run(120_000);
     for (const serviceId of IDS) {
       const tasks = cluster.liveTasks(serviceId);
       assert.equal(cluster.service(serviceId).status, "running");
@@ -171,7 +171,7 @@ test("an update stays within its capacities through takeovers and failovers, whe
     };
     cluster.command(apply(serviceId, cmd, instances, strategy));
     for (const action of list) perform(cluster, action);
-    cluster.run(40_000);
+    cluster.run(80_000);
     assert.equal(cluster.service(serviceId).status, cmd === "b" ? "running" : "deploying");
   });
   t.notThrows(() => fc.assert(property, { ...runs(100), includeErrorInReport: true }));

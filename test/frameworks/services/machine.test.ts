@@ -95,7 +95,7 @@ for (const [minimumHealthCapacity, maximumOverCapacity, fewest, most] of [
     const cluster = running(fields);
     const seen = watchCapacity(cluster);
     cluster.apply({ ...fields, cmd: "next" });
-    cluster.run(MINUTE);
+    cluster.run(2 * MINUTE);
     t.deepEqual(seen, { fewest, most });
     t.deepEqual(commandsRun(cluster), Array<string>(8).fill("next"));
     t.is(cluster.service().status, "running");

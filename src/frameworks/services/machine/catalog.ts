@@ -13,6 +13,7 @@ export function addService(state: State, record: ServiceRecord): Service {
     backoffs: new Map(),
     placements: new Map(),
     spreads: new Map(),
+    healthRestarts: new Map(),
     lastFailure: undefined,
   };
   state.services.set(record.id, service);

@@ -3,13 +3,14 @@ import { MesarchError } from "../../../sdk/index.ts";
 import type { App } from "../definitions/app.ts";
 import { ROOT } from "../definitions/ids.ts";
 import { limits } from "../definitions/limits.ts";
-import type { ChangeOptions, ChangeResult, InstanceView } from "../views.ts";
+import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from "../views.ts";
 import { change } from "./commit.ts";
+import { leaveDeployment } from "./deployments.ts";
 import { instanceView } from "./instance-view.ts";
 import { forgetInstance, stopInstance } from "./instances.ts";
 import type { Edit } from "./proposal.ts";
 import type { VersionRecord } from "./records.ts";
-import { currentVersion, type Instance, isRemoving, type Service, type State } from "./state.ts";
+import { currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
 import { retireVolume } from "./volumes.ts";
 
 export function scale(state: State, id: string, instances: number, options: ChangeOptions): ChangeResult {
@@ -32,7 +33,7 @@ export function rollback(state: State, id: string, version: string | undefined, 
   const service = liveService(state, id);
   const { app, runVersion } = version === undefined ? lastWorking(service) : storedVersion(service, version);
   const instances = version === undefined ? currentVersion(service).app.instances : app.instances;
-  return change(state, { edits: [{ id, app: { ...app, instances }, runVersion }] }, options);
+  return change(state, { edits: [{ id, app: { ...app, instances }, runVersion, isRollback: true }] }, options);
 }
 
 /** Removes a service, or a group with everything below it. This destroys their persistent volumes. */
@@ -43,16 +44,34 @@ export function remove(state: State, id: string, options: ChangeOptions): Change
 
 /** Returns the deployment's services to their definitions before it, and removes those that it created. */
 export function cancelDeployment(state: State, deploymentId: string, options: ChangeOptions): ChangeResult {
-  const deployment = state.deployments.get(deploymentId);
-  if (deployment === undefined) throw notFound("deployment", deploymentId);
-  const edits = [...deployment.parts.keys()].flatMap((id): Edit[] => {
-    const service = state.services.get(id);
-    if (service?.record.deployment?.id !== deploymentId) return [];
-    const { previousVersion } = service.record.deployment;
+  const edits = servicesOf(state, deploymentId).map((service): Edit => {
+    const { id } = service.record;
+    const { previousVersion } = service.record.deployment!;
     const previous = previousVersion === undefined ? undefined : storedVersion(service, previousVersion);
-    return [{ id, app: previous?.app, runVersion: previous?.runVersion }];
+    return { id, app: previous?.app, runVersion: previous?.runVersion, isRollback: true };
   });
   return change(state, { edits }, { ...options, force: true });
+}
+
+/**
+ * Ends the deployment without a rollback. Definitions stay, and instances keep their versions. No service can join a deployment, so
+ * the caller's authorization of a dry run stays valid.
+ */
+export function endDeployment(state: State, deploymentId: string, { dryRun }: ChangeOptions): ChangeResult {
+  const services = servicesOf(state, deploymentId).filter(isDeploying);
+  const { version } = state.deployments.get(deploymentId)!;
+  const changes = services.map((service): ServiceChange => {
+    const { app } = currentVersion(service);
+    return { id: app.id, action: "update", owner: service.record.owner, before: app, after: app, differences: [] };
+  });
+  const result = { deploymentId: undefined, version, changes, groups: [], warnings: [] };
+  if (dryRun === true) return result;
+  for (const service of services) {
+    leaveDeployment(state, service, "superseded");
+    updateService(state, service, { deployment: { ...service.record.deployment!, isHalted: true } });
+    state.dirty.add(service);
+  }
+  return { ...result, deploymentId };
 }
 
 /** Stops instances, which are then replaced. With `wipe`, their volumes are destroyed, and the replacements get new ones. */
@@ -92,6 +111,13 @@ export function removalOf(state: State, subtree: Iterable<string>): { edits: Edi
     edits: ids.filter((id) => state.services.has(id)).map((id) => ({ id, app: undefined })),
     groups: new Map(ids.filter((id) => state.groups.has(id)).map((id) => [id, undefined])),
   };
+}
+
+/** Without the services that a later deployment has taken over. */
+function servicesOf(state: State, deploymentId: string): Service[] {
+  const deployment = state.deployments.get(deploymentId);
+  if (deployment === undefined) throw notFound("deployment", deploymentId);
+  return [...deployment.parts.keys()].flatMap((id) => state.services.get(id) ?? []).filter(({ record }) => record.deployment?.id === deploymentId);
 }
 
 function lastWorking(service: Service): VersionRecord {

@@ -3,12 +3,13 @@ import type { Owner } from "../../../sdk/index.ts";
 import type { Action, ChangeOptions, ChangeResult } from "../views.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
 import { emitDeployment, joinDeployment, leaveDeployment } from "./deployments.ts";
-import { reviewInstance } from "./instances.ts";
+import { forgetInstance, reviewInstance } from "./instances.ts";
 import { renewOwner } from "./owners.ts";
 import { type Proposed, propose, type Request } from "./proposal.ts";
 import { type DeploymentPart, keys, type VersionRecord } from "./records.ts";
+import { rulesFor } from "./rollout-rules.ts";
 import { indexesFor } from "./scaling.ts";
-import { isDeploying, type Service, type State, updateService } from "./state.ts";
+import { currentVersion, isDeploying, type Service, type State, updateService } from "./state.ts";
 
 /** Throws before it changes anything. */
 export function change(state: State, request: Request, options: ChangeOptions): ChangeResult {
@@ -48,21 +49,40 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
   const needsRollout = after !== undefined && runVersion !== service.record.proven[0];
   const wasBlocked = service.record.deployment?.phase === "blocked";
   const waits = needsRollout && (action === "start" || action === "restart" || wasBlocked);
-  const deployment: DeploymentPart = { id, version, previousVersion, action: actionOf(proposed, service), phase: waits ? "blocked" : "rolling" };
+  const indexes = after === undefined ? [] : indexesFor(existing, after, edit.dropped);
+  const rules = existing && after && rulesFor(state, existing, { app: after, runVersion, indexes, isRollback: edit.isRollback === true });
+  const deployment: DeploymentPart = {
+    ...rules,
+    id,
+    version,
+    previousVersion,
+    action: actionOf(proposed, service),
+    phase: waits ? "blocked" : "rolling",
+  };
   leaveDeployment(state, service, "superseded");
-  if (after === undefined) updateService(state, service, { deployment, indexes: [] });
+  if (after === undefined) updateService(state, service, { deployment, indexes });
   else {
     if (existing !== undefined) countCurrent(state, service, -1);
     storeVersion(state, service, { version, runVersion, app: after });
-    updateService(state, service, { version, deployment, indexes: indexesFor(existing, after, edit.dropped) });
+    updateService(state, service, { version, deployment, indexes });
     countCurrent(state, service, 1);
     pruneVersions(state, service);
     service.backoffs.clear();
-    for (const instance of service.instances.values()) if (instance.phase === "unreachable") reviewInstance(state, instance);
     state.events.push({ type: "service", change: "defined", id: proposed.id, owner: service.record.owner, app: after, version });
   }
   joinDeployment(state, service);
+  reviewInstances(state, service);
   state.dirty.add(service);
+}
+
+/** An offer may arrive before the service is next converged, so launches that are no longer wanted are dropped here. */
+function reviewInstances(state: State, service: Service): void {
+  const { runVersion } = currentVersion(service);
+  const indexes = new Set(service.record.indexes);
+  for (const instance of service.instances.values()) {
+    if (instance.phase !== "waiting") reviewInstance(state, instance);
+    else if (instance.record.runVersion !== runVersion || !indexes.has(instance.record.index)) forgetInstance(state, instance);
+  }
 }
 
 /** Marathon reports a change that leaves the instances alone as scaling. */

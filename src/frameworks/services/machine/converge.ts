@@ -2,13 +2,17 @@
 import { isStateful } from "../definitions/app.ts";
 import { deleteService } from "./catalog.ts";
 import { awaitDependencies, leaveDeployment } from "./deployments.ts";
+import { mayRecover, restartUnhealthy } from "./health-restarts.ts";
 import { stopInstance } from "./instances.ts";
 import { launchInstance } from "./launches.ts";
 import { replaceOrphans } from "./orphans.ts";
 import { unplacedPeers } from "./peers.ts";
-import { type Member, planRollout } from "./rollout.ts";
+import { fallbackIndexesOf, isHalted } from "./rollout-rules.ts";
+import { type Member, type Plan, planRollout } from "./rollout.ts";
 import { backoffKey, currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
 import { retireVolume } from "./volumes.ts";
+
+type InstanceMember = Member & { readonly instance: Instance };
 
 /** Keeps one step short. The rest follows in the next steps. */
 const LAUNCHES_PER_STEP = 100;
@@ -18,34 +22,23 @@ export function converge(state: State, service: Service): void {
   if (isRemoving(service)) return remove(state, service);
   // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
   if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
+  restartUnhealthy(state, service);
   const { app, runVersion } = currentVersion(service);
-  const [proven] = service.record.proven;
   const isBlocked = awaitDependencies(state, service);
-  // A service that waits for its dependencies keeps the version that it has.
-  const target = isBlocked ? proven : runVersion;
-  if (target === undefined) return;
-  const { stops, launches } = planRollout({
-    indexes: service.record.indexes,
-    members: [...service.instances.values()].filter(({ isLost }) => !isLost).map(memberOf),
-    target,
-    fallback: proven === target ? undefined : proven,
-    strategy: app.upgradeStrategy,
-    isStateful: isStateful(app) || service.volumes.size > 0,
-    mayFallBack: (index) => (isStateful(app) ? service.volumes.get(index)?.runVersion === proven : true),
-  });
+  const { stops, launches } = planOf(service, isBlocked);
   for (const [{ instance }, reason] of stops) stopInstance(state, instance, reason);
   let [wakeAt, launched] = [Infinity, 0];
   const lastNewIndex = app.startOrder === "SEQUENTIAL" ? firstUnreadyIndex(service) : Infinity;
-  const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, service.versions.get(target)!.app);
+  const unplaced = launches.length === 0 ? new Set<number>() : unplacedPeers(service, app);
   for (const launch of launches) {
-    const step = nextStep(service, launch.index, launch.runVersion === target ? unplaced : new Set(), lastNewIndex);
+    const step = nextStep(service, launch.index, launch.runVersion === runVersion ? unplaced : new Set(), lastNewIndex);
     if (step === "wait") continue;
     const until = service.backoffs.get(backoffKey(launch.index, launch.runVersion))?.until ?? 0;
     if (until > state.now) wakeAt = Math.min(wakeAt, until);
     else if (++launched > LAUNCHES_PER_STEP) state.dirty.add(service);
     else launchInstance(state, service, launch.index, launch.runVersion, step === "reserve");
   }
-  if (wakeAt !== Infinity) state.deadlines.set(`service:${app.id}`, wakeAt);
+  if (wakeAt !== Infinity) state.deadlines.setEarlier(`service:${app.id}`, wakeAt);
   if (isDeploying(service) && !isBlocked && hasConverged(service)) {
     leaveDeployment(state, service, "succeeded");
     updateService(state, service, {});
@@ -67,26 +60,50 @@ function firstUnreadyIndex({ record, instances }: Service): number {
   return Math.min(...record.indexes.filter((index) => !ready.has(index)));
 }
 
-function memberOf(instance: Instance): Member & { readonly instance: Instance } {
-  const { index, runVersion, launch, stopReason, isDisplaced = false } = instance.record;
+function planOf(service: Service, isBlocked: boolean): Plan<InstanceMember> {
+  const { app, runVersion } = currentVersion(service);
+  const { indexes, proven } = service.record;
+  const fallbackIndexes = fallbackIndexesOf(service);
+  const isPaused = isBlocked || isHalted(service);
+  const { stops, launches } = planRollout({
+    indexes,
+    members: [...service.instances.values()].filter(({ isLost }) => !isLost).map((instance) => memberOf(instance, runVersion, isPaused)),
+    target: runVersion,
+    fallback: isPaused || proven[0] === runVersion ? undefined : proven[0],
+    strategy: app.upgradeStrategy,
+    isStateful: isStateful(app) || service.volumes.size > 0,
+    mayFallBack: (index) => fallbackIndexes.has(index),
+  });
+  if (!isPaused) return { stops, launches };
+  // The new version must not start before its dependencies.
+  const allowed = launches.filter(({ index }) => !isBlocked || fallbackIndexes.has(index));
+  return { stops, launches: allowed.map(({ index }) => ({ index, runVersion: fallbackIndexes.has(index) ? proven[0]! : runVersion })) };
+}
+
+/** While a rollout is paused, every instance passes for the target, so that none is replaced because of its version. */
+function memberOf(instance: Instance, target: string, isPaused: boolean): InstanceMember {
+  const { index, launch, stopReason, isDisplaced = false } = instance.record;
+  const runVersion = isPaused ? target : instance.record.runVersion;
   return {
     instance,
     index,
     runVersion,
     isLaunched: launch !== undefined,
-    isReady: instance.isReady,
+    isReady: isPaused || isDisplaced ? instance.isReady : instance.isAvailable,
+    mayRecover: runVersion !== target && mayRecover(instance),
     isStopping: stopReason !== undefined,
     isDisplaced,
   };
 }
 
-/** Each index has a ready instance of the current version, and no instance of another version or index is left. */
+/** Each index has an available instance of the current version, and no instance of another version or index is left. */
 function hasConverged(service: Service): boolean {
   const { runVersion } = currentVersion(service);
   const missing = new Set(service.record.indexes);
-  for (const { record, isReady, isLost } of service.instances.values()) {
-    if (!isLost && (record.runVersion !== runVersion || record.stopReason !== undefined)) return false;
-    if (isReady) missing.delete(record.index);
+  for (const { record, isAvailable, isLost } of service.instances.values()) {
+    const isOutdated = record.runVersion !== runVersion && !isHalted(service);
+    if (!isLost && (isOutdated || record.stopReason !== undefined)) return false;
+    if (isAvailable) missing.delete(record.index);
   }
   return missing.size === 0;
 }

@@ -6,6 +6,7 @@ import type { StopReason } from "../views.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
 import { uncountLocations } from "./placement.ts";
 import { type InstanceRecord, keys } from "./records.ts";
+import { availableAt } from "./rollout-rules.ts";
 import { currentVersion, type Instance, type Service, type State, updateInstance, updateService } from "./state.ts";
 import { retireVolume } from "./volumes.ts";
 
@@ -20,8 +21,12 @@ export function addInstance(state: State, service: Service, record: InstanceReco
     isHealthy: undefined,
     isCheckPassed: undefined,
     checkFailingSince: undefined,
+    healthFailures: 0,
+    needsRestart: false,
     isReady: false,
+    readinessSince: state.now,
     wasReady: false,
+    isAvailable: false,
     unreachableSince: undefined,
     isLost: false,
     killAt: undefined,
@@ -73,8 +78,10 @@ export function reviewInstance(state: State, instance: Instance): void {
     return at !== undefined && at <= state.now;
   };
   const { taskId, stopReason } = instance.record;
-  if (stopReason === undefined && isDue(secondaryCheckDeadline(instance))) return stopInstance(state, instance, "unhealthy");
+  instance.needsRestart = stopReason === undefined && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(instance)));
+  if (instance.needsRestart) state.dirty.add(instance.service);
   setReady(state, instance, stopReason === undefined && isDue(readyAt(state, instance)));
+  setAvailable(state, instance, isDue(availableAt(instance)));
   if (isDue(instance.killAt)) {
     instance.killAt = undefined;
     state.tracker.kill(taskId);
@@ -98,11 +105,19 @@ function setReady(state: State, instance: Instance, isReady: boolean): void {
   if (instance.isReady === isReady) return;
   const { service, record } = instance;
   instance.isReady = isReady;
+  instance.readinessSince = state.now;
   instance.wasReady = true;
+  if (isReady) service.healthRestarts.delete(record.index);
   state.dirty.add(service);
   emitInstance(state, instance, "readiness");
+}
+
+function setAvailable(state: State, instance: Instance, isAvailable: boolean): void {
+  const { service, record } = instance;
+  if (instance.isAvailable !== isAvailable) state.dirty.add(service);
+  instance.isAvailable = isAvailable;
   const [latest] = service.record.proven;
-  if (isReady && record.runVersion !== latest && record.runVersion === currentVersion(service).runVersion) {
+  if (isAvailable && record.runVersion !== latest && record.runVersion === currentVersion(service).runVersion) {
     updateService(state, service, { proven: latest === undefined ? [record.runVersion] : [record.runVersion, latest] });
   }
 }
@@ -113,6 +128,10 @@ function readyAt(state: State, instance: Instance): number | undefined {
   if (healthChecks.length + readinessChecks.length === 0) return instance.record.startedAt! + state.settings.startupMs;
   const isPassing = (healthChecks.length === 0 || healthOf(instance) === true) && (readinessChecks.length === 0 || instance.isCheckPassed === true);
   return isPassing ? state.now : undefined;
+}
+
+function hasFailedPrimaryCheck({ app, phase, healthFailures }: Instance): boolean {
+  return phase === "running" && healthFailures >= (healthChecksOf(app).primary?.maxConsecutiveFailures || Infinity);
 }
 
 /** The agent reports only changes of a `check`, so consecutive failures are counted by their intervals. */

@@ -5,8 +5,9 @@ import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./c
 import { joinDeployment } from "./deployments.ts";
 import { addInstance, reviewInstance } from "./instances.ts";
 import type { GroupRecord, InstanceRecord, ServiceRecord, VersionRecord, VolumeRecord } from "./records.ts";
+import { indexesRunning } from "./rollout-rules.ts";
 import { rememberSecret } from "./secrets.ts";
-import type { State } from "./state.ts";
+import { isDeploying, type Service, type State } from "./state.ts";
 import { predatesRestore } from "./task-ids.ts";
 import { trackRetired } from "./volumes.ts";
 
@@ -85,6 +86,14 @@ export function loadEntry(state: State, key: string, value: Uint8Array): void {
 /** Drops the deployments whose services are all done. */
 export function finishLoading(state: State): void {
   for (const { id, pending } of state.deployments.values()) if (pending === 0) state.deployments.delete(id);
+  for (const service of state.services.values()) if (isDeploying(service)) completeRules(service);
+}
+
+/** Release e87e5cc9 did not record which instances ran when a rollout began. */
+function completeRules(service: Service): void {
+  const { deployment, proven } = service.record;
+  if (deployment?.action !== "restart" || deployment.fallbackIndexes !== undefined) return;
+  service.record = { ...service.record, deployment: { ...deployment, fallbackIndexes: indexesRunning(service, proven[0]), minReadyMs: 0 } };
 }
 
 function parse<T>(value: Uint8Array): T {

@@ -19,6 +19,8 @@ export interface Edit {
   readonly app: App | undefined;
   /** `new` replaces the instances even if the definition is the same. By default, the definition decides. */
   readonly runVersion?: string | undefined;
+  /** The version that the service leaves is not started again. */
+  readonly isRollback?: boolean | undefined;
   /** The indexes to give up when scaling down. */
   readonly dropped?: readonly number[] | undefined;
 }

@@ -4,6 +4,7 @@ import type { App } from "../definitions/app.ts";
 import type { DeploymentView, GroupView, InstanceCounts, InstanceView, ServiceView, Waiting } from "../views.ts";
 import { blockerOf, deploymentView } from "./deployments.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
+import { noticesOf } from "./notices.ts";
 import { unplacedPeers } from "./peers.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
 
@@ -28,7 +29,19 @@ export class Queries {
     const counts = countsOf(service);
     const deploymentId = isDeploying(service) ? record.deployment!.id : undefined;
     const waiting = waitingOf(this.#state, service);
-    return { id, owner: record.owner, app, version, runVersion, status: statusOf(service, counts), deploymentId, counts, waiting, lastFailure };
+    return {
+      id,
+      owner: record.owner,
+      app,
+      version,
+      runVersion,
+      status: statusOf(service, counts),
+      deploymentId,
+      counts,
+      waiting,
+      lastFailure,
+      notices: noticesOf(service),
+    };
   }
 
   /** Takes constant time. Without a version, returns the current one. */
@@ -106,7 +119,8 @@ export class Queries {
 
 function statusOf(service: Service, { ready }: InstanceCounts): ServiceView["status"] {
   const wanted = service.record.indexes.length;
-  if (isDeploying(service)) return isRemoving(service) ? "removing" : "deploying";
+  if (isRemoving(service)) return "removing";
+  if (isDeploying(service)) return "deploying";
   return wanted === 0 ? "suspended" : ready < wanted ? "degraded" : "running";
 }
 

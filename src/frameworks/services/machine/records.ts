@@ -40,8 +40,20 @@ export interface ServiceRecord {
   readonly deployment?: DeploymentPart | undefined;
 }
 
+/** What a rollout may do, decided from the instances that ran when it began; see rollout-rules.ts. */
+export interface RolloutRules {
+  /** The indexes in which the version that worked last may be started again. */
+  readonly fallbackIndexes?: readonly number[] | undefined;
+  /** How long a new instance must stay ready before it counts. Undefined unless the deployment changes what runs. */
+  readonly minReadyMs?: number | undefined;
+  /** An old instance answered at its published address, so a new one counts only if it does too. */
+  readonly needsPublishedAddress?: boolean | undefined;
+  /** The rollout was cancelled without a rollback, so instances keep their versions. */
+  readonly isHalted?: boolean | undefined;
+}
+
 /** One service's part of a deployment. */
-export interface DeploymentPart {
+export interface DeploymentPart extends RolloutRules {
   readonly id: string;
   readonly version: string;
   readonly action: Action;
@@ -72,6 +84,8 @@ export interface InstanceRecord {
   readonly stopReason?: StopReason | undefined;
   /** Its agent is being drained. */
   readonly isDisplaced?: boolean | undefined;
+  /** Undefined unless its agent has reported where it answers. */
+  readonly isLoopbackOnly?: boolean | undefined;
 }
 
 /** The reservation and the persistent volumes of one index of a stateful service. */

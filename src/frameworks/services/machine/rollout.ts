@@ -7,6 +7,8 @@ export interface Member {
   readonly runVersion: string;
   readonly isLaunched: boolean;
   readonly isReady: boolean;
+  /** It is not ready, but is stopped only when its replacement is. */
+  readonly mayRecover: boolean;
   readonly isStopping: boolean;
   readonly isDisplaced: boolean;
 }
@@ -21,7 +23,7 @@ export interface Situation<M extends Member> {
   readonly strategy: App["upgradeStrategy"];
   /** Each index then has at most one instance. */
   readonly isStateful: boolean;
-  /** Whether this index may return to the fallback: a newer version may have changed its data. */
+  /** Whether this index may return to the fallback. */
   readonly mayFallBack: (index: number) => boolean;
 }
 
@@ -79,7 +81,7 @@ class Planner<M extends Member> {
       open.filter(({ outdated }) => outdated?.isReady !== true),
       open.filter(({ outdated }) => outdated?.isReady === true).reverse(),
     ];
-    for (const slot of failed) if (!this.#canMoveFirst(slot)) this.#stopOutdated(slot);
+    for (const slot of failed) if (!this.#canMoveFirst(slot) && slot.outdated?.mayRecover !== true) this.#stopOutdated(slot);
     const spare = Math.max(0, ready - this.#minReady);
     for (const slot of working.filter((each) => !this.#canMoveFirst(each)).slice(0, spare)) this.#stopOutdated(slot);
     // Indexes that have nothing left take the room before those that still have their old instance.
@@ -109,7 +111,7 @@ class Planner<M extends Member> {
   #keepFallback(slots: readonly Slot<M>[], missing: number): Set<Slot<M>> {
     const { fallback, isStateful, mayFallBack } = this.#situation;
     if (fallback === undefined || missing <= 0) return new Set();
-    const starting = slots.filter(({ outdated }) => outdated?.runVersion === fallback && !outdated.isReady);
+    const starting = slots.filter(({ index, outdated }) => outdated?.runVersion === fallback && !outdated.isReady && mayFallBack(index));
     const vacant = slots.filter(({ index, current, outdated }) => outdated === undefined && current?.isReady !== true && mayFallBack(index));
     const empty = vacant.filter(({ current }) => current === undefined);
     const taken = isStateful ? [] : vacant.filter(({ current }) => current !== undefined);

@@ -7,6 +7,8 @@ export interface Settings {
   readonly dnsServer?: string | undefined;
   /** An instance without checks is ready when it has run this long, so that a command that fails at its start never counts. */
   readonly startupMs: number;
+  /** The default of `minReadySeconds` for an update that replaces working instances. */
+  readonly minReadyMs: number;
   /** The time between leaving discovery and the kill. It must exceed the TTL of DNS answers. */
   readonly deregistrationMs: number;
   /** An instance that has run this long resets the backoff of its index. */
@@ -27,6 +29,7 @@ const MIB = 1024 * 1024;
 /** At full capacity the records take about 100 MiB of the store's 128. */
 export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   startupMs: 2_000,
+  minReadyMs: 10_000,
   deregistrationMs: 2_000,
   stableMs: 30_000,
   maintenanceLeadMs: 300_000,

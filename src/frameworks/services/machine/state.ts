@@ -21,6 +21,8 @@ export interface Service {
   readonly placements: Map<string, Placement>;
   /** By run version and field: how many instances each value has. Entries are dropped when they are out of date. */
   readonly spreads: Map<string, Map<string, Counter<string>>>;
+  /** By index: when its instance was stopped for failing checks, as long as no replacement has been ready. */
+  readonly healthRestarts: Map<number, number>;
   lastFailure: Failure | undefined;
 }
 
@@ -42,8 +44,16 @@ export interface Instance {
   isCheckPassed: boolean | undefined;
   /** When a secondary health check began to fail after it had passed. */
   checkFailingSince: number | undefined;
+  /** How often in a row the primary health check has failed, as far as this term has seen. */
+  healthFailures: number;
+  /** A health check has reached its limit of failures. */
+  needsRestart: boolean;
   isReady: boolean;
+  /** When `isReady` last changed, or when this term learned of the instance. */
+  readinessSince: number;
   wasReady: boolean;
+  /** It is ready, and meets the rules of the rollout. */
+  isAvailable: boolean;
   unreachableSince: number | undefined;
   /** It has been unreachable for so long that it is replaced. */
   isLost: boolean;

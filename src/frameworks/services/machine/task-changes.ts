@@ -61,6 +61,8 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   const addresses = status.containerStatus?.networkInfos.flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? [])) ?? [];
   if (addresses.length > 0) instance.addresses = addresses;
   instance.isHealthy = status.healthy ?? instance.isHealthy;
+  if (status.healthy === true) instance.healthFailures = 0;
+  else if (status.healthy === false && status.reason === TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED) instance.healthFailures += 1;
   if (status.checkStatus !== undefined) {
     const isPassed = isCheckPassed(instance.app, status.checkStatus);
     if (isPassed || instance.isCheckPassed === true) instance.checkFailingSince = isPassed ? undefined : state.now;
@@ -78,7 +80,7 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
 function end(state: State, instance: Instance, status: TaskStatus | undefined, error: unknown): void {
   const { service, record } = instance;
   const taskState = status?.state ?? TaskState.TASK_ERROR;
-  const cause = record.stopReason === "unhealthy" ? "a health check failed repeatedly" : error instanceof Error ? error.message : status?.message;
+  const cause = record.stopReason === "unhealthy" ? healthFailureOf(instance) : error instanceof Error ? error.message : status?.message;
   instance.status = { state: taskState, message: cause?.slice(0, MAX_MESSAGE_LENGTH) };
   const hasFailed =
     record.stopReason === "reserving" ? service.volumes.get(record.index)?.isConfirmed !== true : (record.stopReason ?? "unhealthy") === "unhealthy";
@@ -87,6 +89,11 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   forgetInstance(state, instance);
   // The operator has declared that the agent, and so the data, will never return.
   if (taskState === TaskState.TASK_GONE_BY_OPERATOR) retireVolume(state, service, record.index);
+}
+
+/** The last update before the kill has the result of the primary check. */
+function healthFailureOf({ isHealthy, status }: Instance): string {
+  return (isHealthy === false && status?.message) || "a health check failed repeatedly";
 }
 
 /** The first failure of an index is retried immediately. */

@@ -1,0 +1,44 @@
+/** Explains the conditions of running instances that a service's counts do not show. */
+import type { Notice } from "../views.ts";
+import { isHalted, isHeldForLoopback } from "./rollout-rules.ts";
+import { currentVersion, type Instance, isDeploying, type Service } from "./state.ts";
+
+const LOOPBACK = "answers only on loopback, not at the address that discovery publishes";
+
+export function noticesOf(service: Service): Notice[] {
+  const { id, deployment } = service.record;
+  const { runVersion } = currentVersion(service);
+  const running = [...service.instances.values()].filter(({ phase, record }) => phase === "running" && record.stopReason === undefined);
+  const holdsRollout = (instance: Instance): boolean => isDeploying(service) && isHeldForLoopback(instance);
+  const notices: Notice[] = [];
+  const add = (code: Notice["code"], applies: (instance: Instance) => boolean, message: string): void => {
+    const indexes = running.filter(applies).map(({ record }) => record.index);
+    if (indexes.length > 0) notices.push({ code, message, indexes });
+  };
+  add(
+    "min_ready",
+    (instance) => isDeploying(service) && instance.isReady && !instance.isAvailable && !holdsRollout(instance),
+    `must stay ready for ${(deployment?.minReadyMs ?? 0) / 1_000} s before the rollout continues (minReadySeconds)`,
+  );
+  add(
+    "loopback",
+    (instance) => instance.record.isLoopbackOnly === true && !holdsRollout(instance),
+    `the program ${LOOPBACK}. Make it listen on 0.0.0.0, unless a local proxy serves it`,
+  );
+  add(
+    "loopback_holds_rollout",
+    holdsRollout,
+    `the new version ${LOOPBACK}, so the rollout has paused. Make it listen on 0.0.0.0, or apply it with minimumHealthCapacity 0 if a local proxy serves it`,
+  );
+  add(
+    "restart_delayed",
+    ({ needsRestart }) => needsRestart,
+    "health checks fail, but the restart waits until those restarted before are ready. Look for a common cause, such as a database that is down",
+  );
+  add(
+    "cancelled",
+    ({ record }) => isHalted(service) && record.runVersion !== runVersion,
+    `an earlier version still runs, because the rollout was cancelled. Run mesarch service restart ${id} to finish it, or mesarch service rollback ${id}`,
+  );
+  return notices;
+}
