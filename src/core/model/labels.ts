@@ -14,3 +14,6 @@ export const PUBLISHED_PORTS_LABEL = "mesarch.published_ports";
 
 /** A status label, "true" or "false": whether the task listens on loopback, but not at the address that clients use. */
 export const LOOPBACK_ONLY_LABEL = "mesarch.loopback_only";
+
+/** On a framework, with any value: it moves its tasks off draining agents itself, so a safe drain never kills them (17.8). */
+export const MOVES_TASKS_LABEL = "mesarch.moves_tasks";

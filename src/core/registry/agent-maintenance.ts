@@ -4,6 +4,7 @@ import type { InverseOfferResponse } from "../../wire/gen/mesarch/v1/maintenance
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Unavailability } from "../../wire/gen/mesos/v1/mesos.ts";
 import { fromMilliseconds } from "../model/duration.ts";
+import { MOVES_TASKS_LABEL } from "../model/labels.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { Tables } from "./tables.ts";
 import { mayRun } from "./task-view.ts";
@@ -22,9 +23,23 @@ export function drainStateOf({ drain, standing }: AgentRecord): "draining" | "dr
   return drain.drained ? "drained" : "draining";
 }
 
-/** Whether everything that runs on the agent must be killed now. */
+/** Whether what runs on the agent must be killed now, unless `isSpared`. */
 export function isEvicting({ maintenance }: Tables, agent: AgentRecord): boolean {
-  return (agent.drain !== undefined && agent.drain.killAt === undefined) || maintenance.schedule.isDown(agent);
+  return (agent.drain !== undefined && (agent.drain.safe ?? agent.drain).killAt === undefined) || maintenance.schedule.isDown(agent);
+}
+
+/** Whether an eviction leaves the framework's tasks and executors alone (17.8). */
+export function isSpared(tables: Tables, agent: AgentRecord, frameworkId: string): boolean {
+  return agent.drain?.safe !== undefined && !tables.maintenance.schedule.isDown(agent) && isAwaited(tables, agent, frameworkId);
+}
+
+/** Whether a safe drain of the agent waits for the framework. Only rows decide it, so the framework need not be connected. */
+export function isAwaited(tables: Tables, { drain }: AgentRecord, frameworkId: string): boolean {
+  return movesTasks(tables, frameworkId) || drain?.safe?.declinedBy.includes(frameworkId) === true;
+}
+
+export function movesTasks({ frameworks }: Tables, frameworkId: string): boolean {
+  return frameworks.get(frameworkId)?.info?.labels?.labels.some(({ key }) => key === MOVES_TASKS_LABEL) === true;
 }
 
 /** Returns the interval that inverse offers announce: the machine's window, or the deadline of a drain if that is earlier. */

@@ -35,6 +35,13 @@ export interface DrainOptions extends CallOptions {
   readonly maxGraceMs?: number | undefined;
   /** Marks the agent as gone once it is drained, which is permanent. */
   readonly markGone?: boolean | undefined;
+  /**
+   * Waits without a limit for services, and for other frameworks that decline the inverse offer or have the label `mesarch.moves_tasks`.
+   * `deadlineMs` applies to the rest, and defaults to two minutes. An older master rejects the call with "invalid".
+   */
+  readonly safe?: boolean | undefined;
+  /** With `safe`: stops the services that cannot run on another agent, instead of waiting for them. */
+  readonly stopImmovable?: boolean | undefined;
 }
 
 type Request = NonNullable<OperatorRequest["call"]>;
@@ -48,6 +55,8 @@ export interface OperatorCalls {
 
 /** Mesos counts nanoseconds in 64 bits. */
 const MAX_MS = 9.2e12;
+/** Frameworks need time to decline. */
+const SAFE_DEADLINE_MS = 120_000;
 
 /** Commands resolve with the master's message when they are durable. All of them can be repeated safely. */
 export class Maintenance {
@@ -119,15 +128,24 @@ export function timeWindowOf({ start, duration }: Unavailability): TimeWindow {
 
 /** @internal */
 export function drainRequest(agentId: string, options: DrainOptions): Request {
-  const { deadlineMs = 0, maxGraceMs, markGone = false } = objectOf("options", options);
+  const {
+    safe = false,
+    stopImmovable = false,
+    deadlineMs = safe ? SAFE_DEADLINE_MS : 0,
+    maxGraceMs,
+    markGone = false,
+  } = objectOf("options", options);
   const value = {
     agentId: idOf("agent", agentId),
     deadlineMs: wholeMs("deadlineMs", deadlineMs),
     maxGraceMs: maxGraceMs === undefined ? undefined : wholeMs("maxGraceMs", maxGraceMs),
     markGone,
   };
-  if (typeof markGone !== "boolean") throw invalidArgument("markGone", "a boolean", markGone);
-  return { $case: "drainAgent", value };
+  for (const [name, flag] of Object.entries({ markGone, safe, stopImmovable })) {
+    if (typeof flag !== "boolean") throw invalidArgument(name, "a boolean", flag);
+  }
+  if (stopImmovable && !safe) throw invalidArgument("safe", "true if stopImmovable is set", safe);
+  return safe ? { $case: "drainAgentSafely", value: { ...value, stopImmovable } } : { $case: "drainAgent", value };
 }
 
 function windowMessage(window: MaintenanceWindow): Window {

@@ -434,7 +434,13 @@ const tries: Readonly<Record<string, Tries | string>> = {
     afterCommands(scheduleSpare, setSpareDown(true)),
   ),
   drainAgent: both(
-    { grpc: { drainAgent: order(() => drainSpare), cancelDrain: order(() => ({ $case: "cancelDrain", value: { agentId: DRAINED_AGENT } })) } },
+    {
+      grpc: {
+        drainAgent: order(() => drainSpare),
+        drainAgentSafely: order(() => ({ $case: "drainAgentSafely", value: { ...drainSpare.value, stopImmovable: false } })),
+        cancelDrain: order(() => ({ $case: "cancelDrain", value: { agentId: DRAINED_AGENT } })),
+      },
+    },
     mesos(Mesos.DRAIN_AGENT, () => ({ drainAgent: { agentId: { value: DRAINED_AGENT } } })),
   ),
   reactivateDrained: "differs from reactivateAgent only under ACLs: see test/core/master/maintenance/permission.test.ts",

@@ -1,5 +1,5 @@
 /** Starts drains, for operators (17.4) and for agents whose host is being preempted (17.7). */
-import type { DrainAgent, DrainRecord } from "../../../wire/gen/mesarch/v1/maintenance.ts";
+import type { DrainAgent, DrainRecord, SafeDrain } from "../../../wire/gen/mesarch/v1/maintenance.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { maintenanceLimits } from "../../model/machines.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
@@ -13,7 +13,12 @@ import { type MasterState, wallClock } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
 import type { Tx } from "../step/tx.ts";
 
-type DrainOptions = Omit<DrainAgent, "agentId"> & Pick<DrainRecord, "endsWithPreemption">;
+export interface DrainOptions extends Omit<DrainAgent, "agentId">, Pick<DrainRecord, "endsWithPreemption"> {
+  readonly safe?: Pick<SafeDrain, "stopImmovable"> | undefined;
+}
+
+/** The `killAt` of a safe drain: 3,000 years of the cluster clock. Any other drain is earlier, and so replaces it (17.8). */
+export const NEVER = 1e11;
 
 /** Returns why no drain can be stored yet, or undefined. */
 export function drainError(state: MasterState): string | undefined {
@@ -56,7 +61,7 @@ function killTime(state: MasterState, now: number, deadlineMs: number): number |
   return deadlineMs === 0 ? undefined : state.clockAtStart + Math.ceil((now - state.startedAt + deadlineMs) / 1000);
 }
 
-function isEarlier(killAt: number | undefined, drain: DrainRecord): boolean {
+function isEarlier(killAt: number | undefined, drain: DrainRecord | SafeDrain): boolean {
   return (killAt ?? -1) < (drain.killAt ?? -1);
 }
 
@@ -69,7 +74,13 @@ function drainRecord(state: MasterState, now: number, given: DrainOptions, befor
     endsWithPreemption,
   };
   const killAt = killTime(state, now, deadlineMs);
-  if (before !== undefined && !isEarlier(killAt, before)) return { ...before, ...options };
+  if (given.safe !== undefined) {
+    const safe = { declinedBy: [], ...before?.safe, ...given.safe };
+    if (before !== undefined && (before.drained || !isEarlier(killAt, safe))) return { ...before, ...options, safe };
+    const startedMs = before?.startedMs ?? nowMs;
+    return { ...options, drained: false, startedMs, killAt: NEVER, deadlineMs: nowMs + deadlineMs, safe: { ...safe, killAt } };
+  }
+  if (before !== undefined && !isEarlier(killAt, before)) return { ...before, ...options, safe: undefined };
   return {
     ...options,
     drained: false,

@@ -1,6 +1,7 @@
 /** Kills what runs on an agent that is draining or down. It uses ordinary kill marks, so it works with agents of every version (17.5). */
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { FrameworkInfo_Capability_Type as Capability } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { isSpared } from "../../registry/agent-maintenance.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import { tell } from "../outbound/to-agent.ts";
@@ -14,6 +15,7 @@ const EXECUTOR_MARGIN_SECONDS = 5;
 export function needsKill(state: MasterState, now: number, agent: AgentRecord, record: TaskRecord): boolean {
   if (!mayRun(record)) return false;
   if (record.kill !== undefined) return record.kill.graceMs > (agent.drain?.maxGraceMs ?? Infinity);
+  if (isSpared(state.tables, agent, record.frameworkId)) return false;
   if (!isExecutor(record)) return true;
   // Killing the executor earlier would cut the grace period of its tasks short.
   const clock = clusterClock(state, now);

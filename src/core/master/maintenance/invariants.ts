@@ -1,9 +1,18 @@
 /** Checks the invariants of maintenance and draining between two steps (section 17). It recounts, so it is for tests and simulation. */
-import { isEvicting, isOfferable, isUnderMaintenance, runsAnything, sameUnavailability, unavailabilityOf } from "../../registry/agent-maintenance.ts";
+import {
+  isEvicting,
+  isOfferable,
+  isSpared,
+  isUnderMaintenance,
+  runsAnything,
+  sameUnavailability,
+  unavailabilityOf,
+} from "../../registry/agent-maintenance.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import { isExecutor } from "../../registry/tables.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import type { MasterState } from "../state/state.ts";
+import { NEVER } from "./drain.ts";
 
 type Report = (invariant: string, holds: boolean, detail: string) => void;
 
@@ -15,17 +24,21 @@ export function checkMaintenance(state: MasterState, report: Report): void {
   const isStored = drains.length > 0 || tables.maintenance.size > 0;
   report("13.1 maintenance and drains need format 3", !isStored || (tables.meta?.format ?? 0) >= RESOURCES_FORMAT, "");
   for (const [id, agent] of drains) report("17.4 a draining agent is deactivated", agent.deactivated, id);
+  for (const [id, { drain }] of drains) {
+    report("17.8 an older master kills nothing in a safe drain", drain?.safe === undefined || drain.drained || drain.killAt === NEVER, id);
+  }
   if (!state.unfinished.isEmpty || deadlines.has("maintenanceSweep") || state.readOnly !== "") return;
 
   report("17.6 queued reviews have a deadline", state.agentsToReview.size === 0 || deadlines.has("maintenance"), "");
   for (const [id, agent] of affected) {
     report("17.2 an agent that is down or draining is not offered", isOfferable(tables, agent) || !state.offersByAgent.has(id), id);
     if (state.agentsToReview.has(id)) continue;
-    report("17.4 the deadline of a drain is watched", agent.drain?.killAt === undefined || deadlines.has(`review/${id}`), id);
+    report("17.4 the deadline of a drain is watched", (agent.drain?.safe ?? agent.drain)?.killAt === undefined || deadlines.has(`review/${id}`), id);
     report("17.4 nothing runs on a drained agent", agent.drain?.drained !== true || !runsAnything(tables, id), id);
     if (!isEvicting(tables, agent)) continue;
     for (const launchId of tables.agentIndex(id).launches) {
       const record = tables.tasks.get(launchId)!;
+      if (isSpared(tables, agent, record.frameworkId)) continue;
       report("17.5 every task of an evicting agent is being killed", isExecutor(record) || !mayRun(record) || record.kill !== undefined, launchId);
     }
   }

@@ -1,10 +1,11 @@
 /** Sends and rescinds inverse offers, and stores the frameworks' responses (17.3). */
+import type { DrainRecord } from "../../../wire/gen/mesarch/v1/maintenance.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Filters, OfferID, Unavailability } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { offerId } from "../../model/ids.ts";
 import { maintenanceLimits } from "../../model/machines.ts";
-import { frameworksOn, responsesOf, sameUnavailability, unavailabilityOf } from "../../registry/agent-maintenance.ts";
+import { frameworksOn, movesTasks, responsesOf, sameUnavailability, unavailabilityOf } from "../../registry/agent-maintenance.ts";
 import { agentUrl } from "../../views/mesos/offer.ts";
 import { say } from "../outbound/to-framework.ts";
 import { inSteps } from "../state/in-steps.ts";
@@ -32,7 +33,11 @@ export function update(state: MasterState, tx: Tx, agentId: string, frameworkId:
   const unavailability = usesAgent && agent?.standing?.$case === "in" ? unavailabilityOf(state.tables, agent) : undefined;
   const previous = state.inverseOffers.byAgent(frameworkId, agentId);
   if (previous !== undefined) {
-    const applies = previous.subscription === subscription?.id && sameUnavailability(previous.message.unavailability, unavailability);
+    const applies =
+      previous.subscription === subscription?.id &&
+      sameUnavailability(previous.message.unavailability, unavailability) &&
+      previous.message.drainMode === drainMode(state, agent, frameworkId) &&
+      previous.safeDrainStartedMs === safeDrainStartedMs(agent);
     if (applies && tx.now < previous.repeatAt) return reviewAt(state, agentId, previous.repeatAt);
     withdraw(state, tx, previous);
   }
@@ -80,11 +85,33 @@ function send(state: MasterState, tx: Tx, subscription: Subscription, agentId: s
     agentId: { value: agentId },
     unavailability,
     resources: [],
+    drainMode: drainMode(state, agent, frameworkId),
   };
   const repeatAt = tx.now + (state.settings.offerTimeoutMs || Infinity);
-  state.inverseOffers.put({ id, frameworkId, agentId, subscription: subscription.id, message, isOutstanding: true, repeatAt });
+  state.inverseOffers.put({
+    id,
+    frameworkId,
+    agentId,
+    subscription: subscription.id,
+    message,
+    isOutstanding: true,
+    repeatAt,
+    safeDrainStartedMs: safeDrainStartedMs(agent),
+  });
   reviewAt(state, agentId, repeatAt);
   say(tx, subscription.id, { type: EventType.INVERSE_OFFERS, inverseOffers: { inverseOffers: [message] } });
+}
+
+/** Other frameworks get only the fields of Mesos, because some JSON parsers reject unknown ones. */
+function drainMode({ tables }: MasterState, agent: AgentRecord | undefined, frameworkId: string): string | undefined {
+  if (agent?.drain === undefined || !movesTasks(tables, frameworkId)) return undefined;
+  const { safe } = agent.drain;
+  if (safe === undefined) return "deadline";
+  return safe.stopImmovable ? "safe_stop_immovable" : "safe";
+}
+
+function safeDrainStartedMs(agent: AgentRecord | undefined): number | undefined {
+  return agent?.drain?.safe && agent.drain.startedMs;
 }
 
 function withdraw(state: MasterState, tx: Tx, { id, frameworkId, agentId, subscription, isOutstanding }: SentInverseOffer): void {
@@ -99,8 +126,18 @@ function storeResponse(state: MasterState, tx: Tx, { frameworkId, agentId, messa
   const agent = tables.agents.get(agentId);
   if (agent === undefined || !sameUnavailability(message.unavailability, unavailabilityOf(tables, agent))) return;
   const before = responsesOf(tables, agent);
-  if (before.some((response) => response.frameworkId === frameworkId && response.accepted === accepted)) return;
+  const drain = withResponse(agent.drain, frameworkId, accepted);
+  if (drain === agent.drain && before.some((response) => response.frameworkId === frameworkId && response.accepted === accepted)) return;
   const others = before.filter((response) => response.frameworkId !== frameworkId);
   const responses = [...others, { frameworkId, accepted, atMs: Math.floor(wallClock(state, tx.now)) }].slice(-maintenanceLimits.responsesPerAgent);
-  tx.put({ table: "agents", id: agentId, record: { ...agent, inverseOfferResponses: { unavailability: message.unavailability, responses } } });
+  tx.put({ table: "agents", id: agentId, record: { ...agent, drain, inverseOfferResponses: { unavailability: message.unavailability, responses } } });
+}
+
+/** A safe drain has its own list of who declined, because a change of the schedule discards the agent's responses. */
+function withResponse(drain: DrainRecord | undefined, frameworkId: string, accepted: boolean): DrainRecord | undefined {
+  if (drain?.safe === undefined) return drain;
+  const before = drain.safe.declinedBy;
+  const after = accepted ? before.filter((id) => id !== frameworkId) : [...new Set([...before, frameworkId])];
+  if (after.length === before.length || after.length > maintenanceLimits.responsesPerAgent) return drain;
+  return { ...drain, safe: { ...drain.safe, declinedBy: after } };
 }

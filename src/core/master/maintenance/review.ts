@@ -11,6 +11,7 @@ import * as notices from "../outbound/operator-events.ts";
 import { inSteps } from "../state/in-steps.ts";
 import { type MasterState, whenClockShows } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
+import { NEVER } from "./drain.ts";
 import * as eviction from "./eviction.ts";
 import * as inverseOffers from "./inverse-offers.ts";
 import { requestReview, reviewAffected, reviewAt, reviewIfAffected, usesMaintenance } from "../state/review-queue.ts";
@@ -108,10 +109,13 @@ function* evict(state: MasterState, agentId: string, now: () => number): Generat
 
 function checkDeadline(state: MasterState, tx: Tx, agentId: string, agent: AgentRecord): void {
   const { drain } = agent;
-  if (drain?.killAt === undefined) return;
-  const at = whenClockShows(state, drain.killAt);
-  if (tx.now < at) reviewAt(state, agentId, at);
-  else putAgent(state, tx, agentId, { ...agent, drain: { ...drain, killAt: undefined } });
+  if (drain === undefined) return;
+  const { killAt } = drain.safe ?? drain;
+  if (killAt === undefined) return;
+  const at = whenClockShows(state, killAt);
+  if (tx.now < at) return reviewAt(state, agentId, at);
+  const expired = drain.safe === undefined ? { killAt: undefined } : { safe: { ...drain.safe, killAt: undefined } };
+  putAgent(state, tx, agentId, { ...agent, drain: { ...drain, ...expired } });
 }
 
 /** Makes at most one change. That write requests another review, which makes the next. */
@@ -125,7 +129,7 @@ function conclude(state: MasterState, tx: Tx, agentId: string, agent: AgentRecor
   }
   if (drain?.drained === true && isBusy(state, agentId)) {
     // After a restore, the agent may bring tasks that the registry did not know.
-    return putAgent(state, tx, agentId, { ...agent, drain: { ...drain, drained: false } });
+    return putAgent(state, tx, agentId, { ...agent, drain: { ...drain, drained: false, killAt: drain.safe && NEVER } });
   }
   if (!isDown && (drain === undefined || (drain.drained && !drain.markGone))) return;
   if (!isVacated(state, agentId, agent)) return reviewAt(state, agentId, isRegistered ? tx.now + POLL_MS : Infinity);

@@ -13,6 +13,8 @@ export interface SentInverseOffer {
   readonly isOutstanding: boolean;
   /** When its timeout or the framework's filter ends, in monotonic milliseconds. */
   readonly repeatAt: number;
+  /** Identifies the safe drain that it was sent for. Each one needs a new response, even if the unavailability is the same. */
+  readonly safeDrainStartedMs: number | undefined;
 }
 
 export class InverseOffers {

@@ -11,7 +11,7 @@ import { timeInfo, wallOf } from "./times.ts";
 
 function inverseOffersOf(live: LiveFacts, id: string): InverseOffer[] {
   const outstanding = Iterator.from(live.inverseOffers.ofFramework(id)).filter(({ isOutstanding }) => isOutstanding);
-  return Array.from(outstanding.take(limits.offersShown), ({ message }) => message);
+  return Array.from(outstanding.take(limits.offersShown), ({ message }) => ({ ...message, drainMode: undefined }));
 }
 
 /** @param offers built by the caller over several steps, because there may be ten thousand. */

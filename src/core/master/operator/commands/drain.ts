@@ -5,13 +5,13 @@ import { maintenanceLimits } from "../../../model/machines.ts";
 import { findKey } from "../../../registry/lookup.ts";
 import { machineText } from "../../../validation/maintenance.ts";
 import { requestReview } from "../../state/review-queue.ts";
-import { drainError, startDrain } from "../../maintenance/drain.ts";
+import { drainError, type DrainOptions, startDrain } from "../../maintenance/drain.ts";
 import * as notices from "../../outbound/operator-events.ts";
 import { badRequest, type CommandEntry, done, refuse, type Rejection, unknownId } from "../command.ts";
 
 const UNKNOWN_AGENT = badRequest("Unknown agent");
 
-export interface DrainArgs extends DrainAgent {
+export interface DrainArgs extends DrainAgent, Pick<DrainOptions, "safe"> {
   /** Mesos does not drain an agent whose machine is in the maintenance schedule. */
   readonly unlessScheduled: boolean;
 }
@@ -30,9 +30,19 @@ export const drainAgent: CommandEntry<"drainAgent", DrainArgs> = {
     if (machine !== undefined) return refuse("invalid", `Agent ${agentId} is part of a maintenance schedule under ${machineText(machine)}`);
     const tooOld = drainError(state);
     if (tooOld !== undefined) return refuse("invalid", tooOld);
+    if (args.safe !== undefined && row.drain?.drained === false && row.drain.safe === undefined) {
+      const remedy = `to replace it with a safe one, first run: mesarch agent drain ${agentId} --cancel`;
+      return refuse("conflict", `agent ${agentId} already has a drain that kills its tasks; ${remedy}`);
+    }
     startDrain(state, tx, agentId, row, args);
     return done(`agent ${agentId} is ${row.drain?.drained === true ? "drained" : "draining"}`);
   },
+};
+
+export const drainAgentSafely: CommandEntry<"drainAgentSafely", DrainArgs> = {
+  fromGrpc: ({ stopImmovable, ...request }, tables) => ({ ...drainAgent.fromGrpc(request, tables), safe: { stopImmovable } }),
+  permissions: drainAgent.permissions,
+  run: (...args) => drainAgent.run(...args),
 };
 
 export const cancelDrain: CommandEntry<"cancelDrain"> = {

@@ -58,7 +58,20 @@ export interface DrainRecord {
     | number
     | undefined;
   /** Only a preemption notice deactivated the agent, so it is activated again when it reports that there is none (17.7). */
-  endsWithPreemption?: boolean | undefined;
+  endsWithPreemption?:
+    | boolean
+    | undefined;
+  /** Set for a safe drain (17.8). `kill_at` is then a time that never comes, so a master that does not know this field kills nothing. */
+  safe?: SafeDrain | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface SafeDrain {
+  /** Cluster clock at which the tasks of frameworks that the drain does not wait for are killed. Absent once that time has come. */
+  killAt?: number | undefined;
+  stopImmovable: boolean;
+  /** The frameworks whose latest response during this drain was to decline; at most 256. */
+  declinedBy: string[];
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -102,6 +115,19 @@ export interface DrainAgent {
   markGone: boolean;
   /** Frameworks have this long to move their tasks. With 0, the tasks are killed immediately. */
   deadlineMs: number;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Starts a safe drain (17.8). It is not an option of DrainAgent, because an older master would ignore the option and kill the tasks. */
+export interface DrainAgentSafely {
+  /** An id, or a unique prefix of one. */
+  agentId: string;
+  maxGraceMs?: number | undefined;
+  markGone: boolean;
+  /** Applies to the frameworks that the drain does not wait for. */
+  deadlineMs: number;
+  /** Allows frameworks to stop tasks that cannot run on another agent. */
+  stopImmovable: boolean;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -159,7 +185,11 @@ export interface FrameworkMaintenance {
   name: string;
   tasks: number;
   /** Absent if it has not responded to an inverse offer. */
-  response?: InverseOfferResponse | undefined;
+  response?:
+    | InverseOfferResponse
+    | undefined;
+  /** A safe drain of this agent waits for the framework, and does not kill its tasks. */
+  awaited?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -348,6 +378,7 @@ function createBaseDrainRecord(): DrainRecord {
     startedMs: 0,
     deadlineMs: undefined,
     endsWithPreemption: undefined,
+    safe: undefined,
   };
 }
 
@@ -373,6 +404,9 @@ export const DrainRecord: MessageFns<DrainRecord> = {
     }
     if (message.endsWithPreemption !== undefined) {
       writer.uint32(56).bool(message.endsWithPreemption);
+    }
+    if (message.safe !== undefined) {
+      SafeDrain.encode(message.safe, writer.uint32(66).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -421,6 +455,11 @@ export const DrainRecord: MessageFns<DrainRecord> = {
             message.endsWithPreemption = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) break;
+            message.safe = SafeDrain.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -443,6 +482,71 @@ export const DrainRecord: MessageFns<DrainRecord> = {
     message.startedMs = object.startedMs ?? 0;
     message.deadlineMs = object.deadlineMs ?? undefined;
     message.endsWithPreemption = object.endsWithPreemption ?? undefined;
+    message.safe = (object.safe !== undefined && object.safe !== null) ? SafeDrain.fromPartial(object.safe) : undefined;
+    return message;
+  },
+};
+
+function createBaseSafeDrain(): SafeDrain {
+  return { killAt: undefined, stopImmovable: false, declinedBy: [] };
+}
+
+export const SafeDrain: MessageFns<SafeDrain> = {
+  encode(message: SafeDrain, writer: Writer = new Writer()): Writer {
+    if (message.killAt !== undefined) {
+      writer.uint32(8).uint64(message.killAt);
+    }
+    if (message.stopImmovable !== false) {
+      writer.uint32(16).bool(message.stopImmovable);
+    }
+    for (const v of message.declinedBy) {
+      writer.uint32(26).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): SafeDrain {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseSafeDrain();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) break;
+            message.killAt = reader.uint64Number();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.stopImmovable = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.declinedBy = appended(message.declinedBy, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<SafeDrain>): SafeDrain {
+    return SafeDrain.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SafeDrain>): SafeDrain {
+    const message = createBaseSafeDrain();
+    message.killAt = object.killAt ?? undefined;
+    message.stopImmovable = object.stopImmovable ?? false;
+    message.declinedBy = object.declinedBy?.map((e) => e) || [];
     return message;
   },
 };
@@ -758,6 +862,94 @@ export const DrainAgent: MessageFns<DrainAgent> = {
     message.maxGraceMs = object.maxGraceMs ?? undefined;
     message.markGone = object.markGone ?? false;
     message.deadlineMs = object.deadlineMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseDrainAgentSafely(): DrainAgentSafely {
+  return {
+    agentId: "",
+    maxGraceMs: undefined,
+    markGone: false,
+    deadlineMs: 0,
+    stopImmovable: false,
+  };
+}
+
+export const DrainAgentSafely: MessageFns<DrainAgentSafely> = {
+  encode(message: DrainAgentSafely, writer: Writer = new Writer()): Writer {
+    if (message.agentId !== "") {
+      writer.uint32(10).string(message.agentId);
+    }
+    if (message.maxGraceMs !== undefined) {
+      writer.uint32(16).uint64(message.maxGraceMs);
+    }
+    if (message.markGone !== false) {
+      writer.uint32(24).bool(message.markGone);
+    }
+    if (message.deadlineMs !== 0) {
+      writer.uint32(32).uint64(message.deadlineMs);
+    }
+    if (message.stopImmovable !== false) {
+      writer.uint32(40).bool(message.stopImmovable);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): DrainAgentSafely {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseDrainAgentSafely();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.agentId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.maxGraceMs = reader.uint64Number();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.markGone = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) break;
+            message.deadlineMs = reader.uint64Number();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) break;
+            message.stopImmovable = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<DrainAgentSafely>): DrainAgentSafely {
+    return DrainAgentSafely.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DrainAgentSafely>): DrainAgentSafely {
+    const message = createBaseDrainAgentSafely();
+    message.agentId = object.agentId ?? "";
+    message.maxGraceMs = object.maxGraceMs ?? undefined;
+    message.markGone = object.markGone ?? false;
+    message.deadlineMs = object.deadlineMs ?? 0;
+    message.stopImmovable = object.stopImmovable ?? false;
     return message;
   },
 };
@@ -1100,7 +1292,7 @@ export const AgentMaintenance: MessageFns<AgentMaintenance> = {
 };
 
 function createBaseFrameworkMaintenance(): FrameworkMaintenance {
-  return { frameworkId: "", name: "", tasks: 0, response: undefined };
+  return { frameworkId: "", name: "", tasks: 0, response: undefined, awaited: undefined };
 }
 
 export const FrameworkMaintenance: MessageFns<FrameworkMaintenance> = {
@@ -1116,6 +1308,9 @@ export const FrameworkMaintenance: MessageFns<FrameworkMaintenance> = {
     }
     if (message.response !== undefined) {
       InverseOfferResponse.encode(message.response, writer.uint32(34).fork()).join();
+    }
+    if (message.awaited !== undefined) {
+      writer.uint32(40).bool(message.awaited);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1149,6 +1344,11 @@ export const FrameworkMaintenance: MessageFns<FrameworkMaintenance> = {
             message.response = InverseOfferResponse.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 40) break;
+            message.awaited = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1170,6 +1370,7 @@ export const FrameworkMaintenance: MessageFns<FrameworkMaintenance> = {
     message.response = (object.response !== undefined && object.response !== null)
       ? InverseOfferResponse.fromPartial(object.response)
       : undefined;
+    message.awaited = object.awaited ?? undefined;
     return message;
   },
 };

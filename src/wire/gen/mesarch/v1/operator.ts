@@ -29,6 +29,7 @@ import {
   AgentMaintenancePage,
   CancelDrain,
   DrainAgent,
+  DrainAgentSafely,
   GetMaintenanceSchedule,
   ListAgentMaintenance,
   MaintenanceRecord,
@@ -81,6 +82,7 @@ export interface OperatorRequest {
     | { $case: "cancelDrain"; value: CancelDrain }
     | { $case: "getMaintenanceSchedule"; value: GetMaintenanceSchedule }
     | { $case: "listAgentMaintenance"; value: ListAgentMaintenance }
+    | { $case: "drainAgentSafely"; value: DrainAgentSafely }
     | { $case: "updateQuota"; value: UpdateQuota }
     | { $case: "listQuotas"; value: ListQuotas }
     | { $case: "listRoles"; value: ListRoles }
@@ -887,6 +889,9 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "listAgentMaintenance":
         ListAgentMaintenance.encode(message.call.value, writer.uint32(282).fork()).join();
         break;
+      case "drainAgentSafely":
+        DrainAgentSafely.encode(message.call.value, writer.uint32(290).fork()).join();
+        break;
       case "updateQuota":
         UpdateQuota.encode(message.call.value, writer.uint32(322).fork()).join();
         break;
@@ -1080,6 +1085,11 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
               $case: "listAgentMaintenance",
               value: ListAgentMaintenance.decode(reader, reader.uint32()),
             };
+            continue;
+          }
+          case 36: {
+            if (tag !== 290) break;
+            message.call = { $case: "drainAgentSafely", value: DrainAgentSafely.decode(reader, reader.uint32()) };
             continue;
           }
           case 40: {
@@ -1319,6 +1329,12 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "listAgentMaintenance": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "listAgentMaintenance", value: ListAgentMaintenance.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "drainAgentSafely": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "drainAgentSafely", value: DrainAgentSafely.fromPartial(object.call.value) };
         }
         break;
       }

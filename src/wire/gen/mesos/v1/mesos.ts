@@ -1187,6 +1187,11 @@ export interface InverseOffer {
   agentId?: AgentID | undefined;
   unavailability?: Unavailability | undefined;
   resources: Resource[];
+  /**
+   * mesarch's own, sent only to frameworks with the label `mesarch.moves_tasks`: deadline | safe | safe_stop_immovable.
+   * Absent if the agent is not draining, so that the inverse offer announces only a maintenance window.
+   */
+  drainMode?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -11388,6 +11393,7 @@ function createBaseInverseOffer(): InverseOffer {
     agentId: undefined,
     unavailability: undefined,
     resources: [],
+    drainMode: undefined,
   };
 }
 
@@ -11412,6 +11418,9 @@ export const InverseOffer: MessageFns<InverseOffer, "mesos.v1.InverseOffer"> = {
     }
     for (const v of message.resources) {
       Resource.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.drainMode !== undefined) {
+      writer.uint32(8002).string(message.drainMode);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -11455,6 +11464,11 @@ export const InverseOffer: MessageFns<InverseOffer, "mesos.v1.InverseOffer"> = {
             message.resources = appended(message.resources, Resource.decode(reader, reader.uint32()));
             continue;
           }
+          case 1000: {
+            if (tag !== 8002) break;
+            message.drainMode = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -11482,6 +11496,7 @@ export const InverseOffer: MessageFns<InverseOffer, "mesos.v1.InverseOffer"> = {
       ? Unavailability.fromPartial(object.unavailability)
       : undefined;
     message.resources = object.resources?.map((e) => Resource.fromPartial(e)) || [];
+    message.drainMode = object.drainMode ?? undefined;
     return message;
   },
 };
