@@ -1,16 +1,20 @@
 /**
  * What users have from a released version still works, unchanged. There is a folder for each: the data directory of its
- * `mesarch dev`, a program that uses every export of its SDK (type-checked with all other sources), and command lines.
+ * `mesarch dev`, a program that uses every export of its SDK, and command lines. From e87e5cc9 on, the archive also has a snapshot.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
+import { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { STATE_ROWS_FORMAT } from "../../src/core/registry/formats.ts";
-import { OperatorClient } from "../../src/sdk/index.ts";
-import { runCliInProcess } from "../support/cli-in-process.ts";
+import { ApiClient, OperatorClient } from "../../src/sdk/index.ts";
+import { runCliInProcess, runCliWithEnv } from "../support/cli-in-process.ts";
+import { eventually } from "../support/eventually.ts";
+import { ProcessCluster } from "../support/process-cluster.ts";
+import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 import { Reopened } from "./reopened.ts";
 
-type Row = Readonly<Record<string, string | boolean>>;
+type Row = Readonly<Record<string, any>>;
 
 /** What the stored cluster knew, by id. */
 interface Expected {
@@ -24,63 +28,104 @@ interface Expected {
   readonly agents: Readonly<Record<string, boolean>>;
   /** Why leaders changed, the latest first. */
   readonly causes: readonly string[];
+  /** The results of commands and of the services' routes. Releases without the built-in frameworks have none. */
+  readonly held?: Readonly<Record<string, unknown>>;
 }
 
 const folders = readdirSync(import.meta.dirname, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-const clusters = new Map<string, Reopened>();
+/** The cluster of the release whose tests are running. */
+let current: Reopened | undefined;
 
-test.before("clusters of released versions", async () => {
-  for (const { name } of folders) clusters.set(name, await Reopened.open(join(import.meta.dirname, name, "state.tar.gz")));
-});
 test.afterEach.always(async (t) => {
-  if (!t.passed) for (const cluster of clusters.values()) console.error(`--- ${t.title}\n${await cluster.story()}`);
+  if (!t.passed) console.error(`--- ${t.title}\n${await current?.story()}`);
 });
-test.after.always("their end", async () => {
-  await Promise.all([...clusters.values()].map((cluster) => cluster[Symbol.asyncDispose]()));
-});
+test.after.always("the end of the last cluster", () => current?.[Symbol.asyncDispose]());
 
 for (const { name } of folders) {
   const file = (path: string): string => join(import.meta.dirname, name, path);
-  const expected = JSON.parse(readFileSync(file("expected.json"), "utf8")) as Expected;
+  const { held, ...expected } = JSON.parse(readFileSync(file("expected.json"), "utf8")) as Expected;
+  const open = async (): Promise<Reopened> => {
+    await current?.[Symbol.asyncDispose]();
+    return (current = await Reopened.open(file("state.tar.gz"), Object.keys(expected.tasks), held !== undefined));
+  };
+  let opening: Promise<Reopened> | undefined;
+  const reopened = (): Promise<Reopened> => (opening ??= open());
 
   test.serial(`${name}: what is stored opens whole`, async (t) => {
-    const cluster = clusters.get(name)!;
-    const rows = async (...args: string[]) => (JSON.parse(await said(t, cluster, ...args, "-o", "json")) as { items: Row[] }).items;
-    const column = async (name: string, ...args: string[]) => Object.fromEntries((await rows(...args)).map((row) => [row["id"], row[name]]));
+    const cluster = await reopened();
     const [tasks, frameworks, agents, leaders, weights, output] = await Promise.all([
-      column("state", "task", "list", "--all"),
-      column("name", "framework", "list"),
-      column("active", "agent", "list"),
-      rows("leader", "history"),
+      listed(cluster.masters, "task list --all"),
+      listed(cluster.masters, "framework list"),
+      listed(cluster.masters, "agent list"),
+      listed(cluster.masters, "leader history"),
       said(t, cluster, "registry", "dump", "--kind", "w"),
       said(t, cluster, "task", "logs", "done-1"),
     ]);
     const causes = leaders.map(({ cause }) => cause).slice(-expected.causes.length);
-    t.deepEqual({ kept: expected.kept, tasks, frameworks, agents, causes }, expected);
+    // Services start new tasks.
+    const servicesId = frameworks.find((each) => each["name"] === "services")?.["id"];
+    const storedTasks = tasks.filter(({ frameworkId }) => frameworkId !== servicesId);
+    const external = frameworks.filter((each) => each["name"] !== "services" && each["name"] !== "cron");
+    const found = { tasks: column(storedTasks, "state"), frameworks: column(external, "name"), agents: column(agents, "active") };
+    t.deepEqual({ kept: expected.kept, ...found, causes }, expected);
     t.regex(weights, /"w\/ads"[^]*2\.5/);
     t.is(output, "out of 1\n");
   });
 
+  if (held !== undefined) {
+    test.serial(`${name}: its services run again, and its jobs, volumes, quota and maintenance windows are unchanged`, async (t) => {
+      const { masters } = await reopened();
+      await eventually("ready services", async () =>
+        (await listed(masters, "service list")).every(({ counts, app }) => counts.ready === app.instances),
+      );
+      using operator = new OperatorClient({ masters });
+      const api = new ApiClient({ name: "services", operator, timeoutMs: WAIT_TIMEOUT_MS });
+      for (const [query, wanted] of Object.entries(held)) {
+        const found = query.startsWith("/") ? (await api.call({ path: query })).body : await listed(masters, query);
+        t.deepEqual(withoutAddedKeys(found, wanted), wanted, query);
+      }
+    });
+
+    test.serial(`${name}: its snapshot is restored into an empty etcd`, async (t) => {
+      const snapshot = join((await reopened()).directory, "snapshot");
+      await using etcd = await EtcdCluster.start({ members: 1, startTimeoutMs: WAIT_TIMEOUT_MS });
+      const { code, err } = await runCliInProcess([], "snapshot", "restore", snapshot, `--etcd-endpoints=${etcd.endpoints.join()}`, "--yes");
+      t.is(code, 0, err);
+      await using restored = await ProcessCluster.start({ etcd, masters: 1, agents: 0 });
+      const masters = restored.addresses.join();
+      for (const query of ["quota list", "weight list", "maintenance list", "reserve list", "volume list", "store list"])
+        t.deepEqual(withoutAddedKeys(await listed(masters, query), held[query]), held[query], query);
+      const tasks = column(await listed(masters, "task list --all"), "state");
+      for (const id of Object.keys(expected.tasks)) t.true(id in tasks, id);
+    });
+  }
+
   test.serial(`${name}: its program runs, and its framework hears what it had not acknowledged`, async (t) => {
-    const { code, out, err } = await clusters.get(name)!.program(file("program.ts"), expected.kept);
+    const cluster = await reopened();
+    for (const [id, isActive] of Object.entries(expected.agents)) if (!isActive) await said(t, cluster, "agent", "activate", id);
+    const { code, out, err } = await cluster.program(file("program.ts"), expected.kept);
     t.is(code, 0, out + err);
     t.regex(out, /the program works/);
   });
 
   test.serial(`${name}: its command lines end as they did`, async (t) => {
-    const cluster = clusters.get(name)!;
+    const cluster = await reopened();
+    const placeholders = { "{M}": cluster.masters, "{D}": join(cluster.directory, "scratch"), "{E}": cluster.etcd, "{G}": file("") };
+    const env = { MESARCH_MASTERS: cluster.masters, XDG_CONFIG_HOME: join(cluster.directory, "config") };
     for (const line of readFileSync(file("commands.txt"), "utf8").split("\n")) {
       if (line === "" || line.startsWith("#")) continue;
-      const [wanted, ...args] = words(line).map((word) => word.replace("{M}", cluster.masters).replace("{D}", join(cluster.directory, "scratch")));
+      const [wanted, ...args] = words(line).map((word) => word.replace(/\{[A-Z]\}/g, (each) => placeholders[each]));
       // These need a cluster that has recovered from the previous change of the leader.
       if (["status", "leader", "drill"].includes(args[0]!)) await cluster.whole();
-      const { code, err } = await runCliInProcess([cluster.masters], ...args);
+      const { code, err } = await runCliWithEnv(env, ...args);
       t.is(code, Number(wanted), `mesarch ${args.join(" ")}\n${err}`);
     }
   });
 
+  // Later releases create their registries in the format with state rows.
+  if (held !== undefined) continue;
   test.serial(`${name}: its registry is converted only on command, and keeps its tasks`, async (t) => {
-    const cluster = clusters.get(name)!;
+    const cluster = await reopened();
     const json = async (...args: string[]) => JSON.parse(await said(t, cluster, ...args, "-o", "json"));
     using operator = new OperatorClient({ masters: cluster.masters });
     t.true((await operator.status()).registryFormat! < STATE_ROWS_FORMAT);
@@ -89,9 +134,26 @@ for (const { name } of folders) {
     t.like(await json("registry", "convert", "--yes"), { kind: "Done", order: "convert" });
     t.like(await json("registry", "convert"), { kind: "Done", order: "convert" });
     t.is((await operator.status()).registryFormat, STATE_ROWS_FORMAT);
-    const { items } = (await json("task", "list", "--all")) as { items: Row[] };
-    t.like(Object.fromEntries(items.map(({ id, state }) => [id, state])), expected.tasks);
+    t.like(column(await listed(cluster.masters, "task list --all"), "state"), expected.tasks);
   });
+}
+
+async function listed(masters: string, command: string): Promise<Row[]> {
+  const { code, out, err } = await runCliInProcess([masters], ...words(command), "-o", "json");
+  if (code !== 0) throw new Error(`mesarch ${command}: ${err}`);
+  // A role with the default weight is listed only while it is in use.
+  return JSON.parse(out).items.filter((row) => command !== "weight list" || row.weight !== 1);
+}
+
+function column(rows: readonly Row[], name: string): Row {
+  return Object.fromEntries(rows.map((row) => [row["id"], row[name]]));
+}
+
+/** A later version may add keys to an object, but no elements to a list. */
+function withoutAddedKeys(found: any, wanted: any): unknown {
+  if (!(found instanceof Object && wanted instanceof Object)) return found;
+  if (Array.isArray(found)) return found.map((each, i) => withoutAddedKeys(each, wanted[i]));
+  return Object.fromEntries(Object.keys(wanted).map((key) => [key, withoutAddedKeys(found[key], wanted[key])]));
 }
 
 /** What a command that does well says. */

@@ -19,6 +19,7 @@ const WITH_SDK = ["--disable-warning=ExperimentalWarning", `--import=${join(impo
 export class Reopened implements AsyncDisposable {
   /** As people write them. */
   readonly masters: string;
+  readonly etcd: string;
   /** Of all that belongs to it; removed at the end. */
   readonly directory: string;
   readonly #data: string;
@@ -29,26 +30,28 @@ export class Reopened implements AsyncDisposable {
     for (const each of [this.#dev, ...this.#programs]) each.kill("SIGINT");
   };
 
-  private constructor(directory: string, basePort: number) {
+  private constructor(directory: string, basePort: number, etcdPort: number, hasFrameworks: boolean) {
+    this.etcd = `http://127.0.0.1:${etcdPort}`;
     this.directory = directory;
     this.#data = join(directory, "mesarch");
     this.masters = Array.from({ length: MASTERS }, (_, i) => `127.0.0.1:${basePort + i}`).join(",");
     const flags = ["--etcd=1", `--masters=${MASTERS}`, `--agents=${AGENTS}`, `--base-port=${basePort}`, "--no-keep-tasks"];
-    this.#dev = new MesarchProcess(["dev", "--no-frameworks", `--data-dir=${this.#data}`, ...flags], { ...thriftyMasters, TMPDIR: directory });
+    if (!hasFrameworks) flags.push("--no-frameworks");
+    this.#dev = new MesarchProcess(["dev", `--data-dir=${this.#data}`, ...flags], { ...thriftyMasters, TMPDIR: directory });
     process.on("exit", this.#onExit);
   }
 
-  /** Resolves when its agents are in, and each of its tasks has ended. */
-  static async open(archive: string): Promise<Reopened> {
+  /** Resolves when its agents are in, and each of the stored tasks has ended. */
+  static async open(archive: string, taskIds: readonly string[], hasFrameworks: boolean): Promise<Reopened> {
     const directory = await mkdtemp(join(tmpdir(), "mesarch-released-"));
-    const cluster = new Reopened(directory, await freeBasePort(MASTERS, AGENTS));
+    // The ports that it had may be taken here.
+    const [client, peer] = await freePorts(2);
+    const cluster = new Reopened(directory, await freeBasePort(MASTERS, AGENTS), client!, hasFrameworks);
     try {
       await promisify(execFile)("tar", ["-xzf", archive, "-C", directory]);
-      // The ports that it had may be taken here.
-      const [client, peer] = await freePorts(2);
       await writeFile(join(cluster.#data, "etcd/ports.json"), JSON.stringify([{ client, peer }]));
       cluster.#dev.start();
-      await cluster.#settled();
+      await cluster.#settled(taskIds);
       return cluster;
     } catch (error) {
       console.error(await cluster.story());
@@ -89,9 +92,12 @@ export class Reopened implements AsyncDisposable {
     });
   }
 
-  async #settled(): Promise<void> {
+  async #settled(taskIds: readonly string[]): Promise<void> {
     await this.whole();
     using operator = new OperatorClient({ masters: this.masters });
-    await eventually("the end of each task", async () => (await operator.tasks()).tasks.every(({ shownState }) => isTerminal(shownState)));
+    await eventually("the end of each stored task", async () => {
+      const { tasks } = await operator.tasks();
+      return tasks.every(({ record, shownState }) => isTerminal(shownState) || !taskIds.includes(record!.info!.taskId!.value!));
+    });
   }
 }

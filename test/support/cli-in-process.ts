@@ -10,8 +10,12 @@ export interface CliResult {
   readonly err: string;
 }
 
-export async function runCliInProcess(masters: readonly string[], ...args: readonly string[]): Promise<CliResult> {
-  const io = memoryIo({ ...processEnv, MESARCH_MASTERS: masters.join(",") });
+export function runCliInProcess(masters: readonly string[], ...args: readonly string[]): Promise<CliResult> {
+  return runCliWithEnv({ MESARCH_MASTERS: masters.join(",") }, ...args);
+}
+
+export async function runCliWithEnv(env: Readonly<Record<string, string>>, ...args: readonly string[]): Promise<CliResult> {
+  const io = memoryIo({ ...processEnv, ...env });
   const code = await runCli(args, io);
   return { code, out: io.out(), err: io.err() };
 }

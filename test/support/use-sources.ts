@@ -1,6 +1,9 @@
 /** Preloaded into an example, lets it import "mesarch" from the sources: the build may be older. */
 import { registerHooks } from "node:module";
 
-const sdk = new URL("../../src/sdk/index.ts", import.meta.url).href;
+const sources = new Map([
+  ["mesarch", new URL("../../src/sdk/index.ts", import.meta.url).href],
+  ["mesarch/testing", new URL("../../src/testing/index.ts", import.meta.url).href],
+]);
 
-registerHooks({ resolve: (specifier, context, next) => next(specifier === "mesarch" ? sdk : specifier, context) });
+registerHooks({ resolve: (specifier, context, next) => next(sources.get(specifier) ?? specifier, context) });
