@@ -11,6 +11,7 @@ import { Timer } from "../util/async/timer.ts";
 import { epochText } from "../util/base/epoch.ts";
 import { MesarchError } from "../util/base/errors.ts";
 import type { Random } from "../util/base/random.ts";
+import { needsScanBefore } from "../core/agent/checks.ts";
 import type { Input } from "../core/agent/input.ts";
 import { AgentMachine } from "../core/agent/machine.ts";
 import { executorGraceOf, graceOf } from "../core/agent/launches.ts";
@@ -38,7 +39,7 @@ import { AgentObserver } from "./reporting/observer.ts";
 import type { TaskContainer } from "./nested/nested-containers.ts";
 import { executorEnvironment } from "./runs/executor-environment.ts";
 import { LaunchVolumes, needsContainerForVolumes, runVolumesOf } from "./runs/launch-volumes.ts";
-import { probeOf } from "./runs/probe.ts";
+import { networkRunIdOf, probeOf } from "./runs/probe.ts";
 import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, ownerBehind, runSpecOf } from "./runs/run-spec.ts";
 import { type PortWatchSettings, watchPorts } from "./runs/port-watch.ts";
 import { type ContainerRequest, Provisioner } from "./runs/provisioner.ts";
@@ -355,6 +356,8 @@ export class Agent implements Component {
         return this.#runner.kill(output.runId, output.graceMs);
       case "check":
         return void this.#check(output);
+      case "scan":
+        return void this.#scan(output.task);
       case "resize":
         return this.#runner.resize(output.runId, limitsOfAll(output.launches));
       case "freeNetworks":
@@ -416,7 +419,14 @@ export class Agent implements Component {
     const group = this.state.tasks.get(task.launchId)?.host?.id;
     const probe = probeOf(order, this.#ports.sandboxes.path(runIdOf(task)), this.state.identity.agentId, networks, this.#settings.ip, group);
     const finding = await this.#ports.checks.run(probe, timeoutMs, this.#scope.signal);
+    if (needsScanBefore(this.state.tasks.get(task.launchId), which, finding)) await this.#scan(task);
     this.#mailbox.deliver({ kind: "checked", launchId: task.launchId, which, finding });
+  }
+
+  async #scan(task: TaskAccepted): Promise<void> {
+    const { run, host } = this.state.tasks.get(task.launchId) ?? {};
+    const sockets = await this.#ports.checks.listeningSockets?.(run?.networks && networkRunIdOf(task, host?.id), this.#scope.signal);
+    if (sockets !== undefined) this.#mailbox.deliver({ kind: "scanned", launchId: task.launchId, sockets });
   }
 
   /** Rejects only when the agent stops. Its next process repeats the changes. */

@@ -3,11 +3,12 @@ import { withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { Semaphore } from "../../util/async/semaphore.ts";
 import { toMesarchError } from "../../util/base/errors.ts";
-import type { Checks, ProbeResult, Probe, ProbedNetwork } from "../../core/interfaces/checks.ts";
+import type { Checks, ListeningSocket, ProbeResult, Probe, ProbedNetwork } from "../../core/interfaces/checks.ts";
 import type { InnerCommand, InnerCommands } from "../../core/interfaces/containers.ts";
 import { type Connector, connectorOnHost } from "./connection.ts";
 import { probeHttp } from "./http.ts";
 import { connectorIn } from "./namespace-connector.ts";
+import { SocketTables } from "./socket-tables.ts";
 import { probeTcp } from "./tcp.ts";
 
 export interface HostChecksOptions {
@@ -29,6 +30,7 @@ const START_MS = 1_000;
 export class HostChecks implements Checks {
   readonly #options: HostChecksOptions;
   readonly #starting = new Semaphore(MAX_STARTING);
+  readonly #sockets = new SocketTables();
   #isFailing = false;
 
   constructor(options: HostChecksOptions) {
@@ -57,6 +59,10 @@ export class HostChecks implements Checks {
       cancel();
       release();
     }
+  }
+
+  listeningSockets(networkRunId: string | undefined, signal: AbortSignal): Promise<readonly ListeningSocket[]> {
+    return networkRunId === undefined ? this.#sockets.onHost() : this.#sockets.inNamespace(this.#options.namespaceOf(networkRunId), signal);
   }
 
   #reportHostError(error: unknown): void {

@@ -82,6 +82,11 @@ export function connectorIn({ path, addresses }: TaskNamespace, relay: readonly 
   };
 }
 
+/** The environment of `nsenter` and the program that it starts. */
+export function toolEnvironment(): NodeJS.ProcessEnv {
+  return { PATH: [...DIRECTORIES, process.env["PATH"] ?? []].flat().join(":") };
+}
+
 let lastStart: Promise<void> = Promise.resolve();
 
 /** Rejects with `unavailable` if the relay did not get as far as connecting. */
@@ -89,7 +94,7 @@ async function openRelay(args: readonly string[], signal: AbortSignal): Promise<
   // Starting a process blocks the event loop for some milliseconds, so checks that are due together start one in each turn.
   await (lastStart = lastStart.then(() => nextTurn()));
   signal.throwIfAborted();
-  const env = { PATH: [...DIRECTORIES, process.env["PATH"] ?? []].flat().join(":") };
+  const env = toolEnvironment();
   const relay = spawn("nsenter", args, { cwd: "/", env, stdio: ["pipe", "pipe", "pipe", "pipe"], detached: true });
   try {
     const address = await connectedAddress(relay, signal);

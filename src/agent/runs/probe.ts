@@ -5,6 +5,7 @@ import { type CheckKind, runIdOf } from "../../core/agent/state.ts";
 import { hostPort } from "../../core/model/host-port.ts";
 import { valueOf } from "../../core/model/secrets.ts";
 import type { Probe } from "../../core/interfaces/checks.ts";
+import type { TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import {
   CheckInfo_Type as Type,
   type HealthCheck,
@@ -39,7 +40,7 @@ export function probeOf(
     const { protocol = Protocol.IPv4 } = (type === Type.TCP ? tcp : http) ?? {};
     const host = protocol === Protocol.IPv6 ? "::1" : "127.0.0.1";
     const inside = networks && {
-      network: { runId: hasNetworks(task) ? runIdOf(task) : (groupRunId ?? runIdOf(task)), addresses: addressesIn(networks) },
+      network: { runId: networkRunIdOf(task, groupRunId), addresses: addressesIn(networks) },
     };
     if (type === Type.TCP) return { kind: "tcp", host, port: tcp?.port ?? 0, ...inside };
     const { scheme = "http", port = 0, path = "" } = http ?? {};
@@ -49,6 +50,11 @@ export function probeOf(
   const checkVariables = command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? [];
   const inner = { runId, name: which, sandbox, command: commandOf(command), environment: { ...environment, ...Object.fromEntries(checkVariables) } };
   return { kind: "command", command: { ...inner, ...(user !== undefined && { user }), ...(grant && { grant }) } };
+}
+
+/** Returns the run that has joined the networks of a task: its own, or that of its group. */
+export function networkRunIdOf(task: TaskAccepted, groupRunId: string | undefined): string {
+  return hasNetworks(task) ? runIdOf(task) : (groupRunId ?? runIdOf(task));
 }
 
 /** Converts both kinds to one shape. CheckInfo has fewer fields than HealthCheck, and nests its command one level deeper. */

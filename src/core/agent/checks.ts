@@ -3,9 +3,11 @@
  * tasks. A custom executor checks its own tasks.
  */
 import { sameContent } from "../../util/base/same-content.ts";
-import type { ProbeResult } from "../interfaces/checks.ts";
+import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
+import { LOOPBACK_ONLY_LABEL } from "../model/labels.ts";
 import { type CheckStatusInfo, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { orderKill } from "./launches.ts";
+import { listensOnlyOnLoopback, publishedPorts, scheduleScan } from "./loopback.ts";
 import { type AgentState, type AgentTask, type CheckKind, idOf, latestUpdate, phaseOf } from "./state.ts";
 import { addUpdate } from "./status-stream.ts";
 import { newUuid, nothingFound } from "./statuses.ts";
@@ -24,7 +26,8 @@ const MAX_DURATION_MS = 10 * 365 * 24 * 60 * 60 * 1000;
 export function beginChecks(state: AgentState, step: Step, task: AgentTask, startedAt: number): void {
   const { command, healthCheck } = task.accepted.task ?? {};
   if (command === undefined) return;
-  task.checking = { failures: 0, graceUntil: step.now + milliseconds(healthCheck?.gracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) };
+  task.checking = { startedAt, failures: 0, graceUntil: step.now + milliseconds(healthCheck?.gracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) };
+  scheduleScan(state, task, step.now);
   for (const which of ["check", "health"] as const) {
     const times = timesOf(task, which);
     if (times === undefined) continue;
@@ -52,16 +55,45 @@ export function handleCheckResult(state: AgentState, step: Step, launchId: strin
   else failed(state, step, task, finding);
 }
 
+/** Handles the deadline `scan/<launch id>`. */
+export function scanDue(state: AgentState, step: Step, launchId: string): void {
+  const task = state.tasks.get(launchId);
+  if (task !== undefined && isChecked(task)) step.output({ kind: "scan", task: task.accepted });
+}
+
+/** Whether this result may make the task healthy or ready. A scan must then come first, so that the update has its label. */
+export function needsScanBefore(task: AgentTask | undefined, which: CheckKind, finding: ProbeResult): boolean {
+  if (task === undefined || publishedPorts(task) === undefined) return false;
+  const last = latestUpdate(task)?.status;
+  return which === "health" ? isHealthy(finding) && last?.healthy !== true : !sameContent(checkStatusOf(task, finding), last?.checkStatus);
+}
+
+/** Reports the result of a scan if it differs from the previous one. While nothing listens, the previous one stays. */
+export function handleScanResult(state: AgentState, step: Step, launchId: string, sockets: readonly ListeningSocket[]): void {
+  const task = state.tasks.get(launchId);
+  if (task === undefined || !isChecked(task)) return;
+  scheduleScan(state, task, step.now);
+  const isLoopbackOnly = listensOnlyOnLoopback(state, task, sockets);
+  const last = latestUpdate(task)?.status?.labels?.labels.find(({ key }) => key === LOOPBACK_ONLY_LABEL);
+  if (isLoopbackOnly === undefined || last?.value === String(isLoopbackOnly)) return;
+  const labels = { labels: [{ key: LOOPBACK_ONLY_LABEL, value: String(isLoopbackOnly) }] };
+  report(state, step, task, { labels, reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
+}
+
+function checkStatusOf(task: AgentTask, finding: ProbeResult): CheckStatusInfo {
+  return { ...nothingFound(task.accepted.task!.check), ...valueOf(finding) };
+}
+
 /** Reports the result of a check if it differs from the previous one. */
 function recordCheckResult(state: AgentState, step: Step, task: AgentTask, finding: ProbeResult): void {
-  const checkStatus = { ...nothingFound(task.accepted.task!.check), ...valueOf(finding) };
+  const checkStatus = checkStatusOf(task, finding);
   if (sameContent(checkStatus, latestUpdate(task)?.status?.checkStatus)) return;
   report(state, step, task, { checkStatus, reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
 }
 
 /** Reports the first success, and the first one after a failure. A success ends the grace period. */
 function passed(state: AgentState, step: Step, task: AgentTask): void {
-  task.checking = { failures: 0, graceUntil: -Infinity };
+  task.checking = { ...task.checking!, failures: 0, graceUntil: -Infinity };
   if (latestUpdate(task)?.status?.healthy === true) return;
   report(state, step, task, { healthy: true, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message: "Healthy" });
 }
@@ -71,7 +103,7 @@ function failed(state: AgentState, step: Step, task: AgentTask, finding: ProbeRe
   const { failures: before, graceUntil } = task.checking!;
   if (step.now < graceUntil) return;
   const failures = before + 1;
-  task.checking = { failures, graceUntil };
+  task.checking = { ...task.checking!, failures };
   const what = `its health check failed${failures === 1 ? "" : ` ${failures} times in a row`}: ${describeResult(finding)}`;
   report(state, step, task, { healthy: false, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message: `Unhealthy, because ${what}` });
   if (failures >= (task.accepted.task!.healthCheck!.consecutiveFailures ?? DEFAULT_FAILURES)) {

@@ -1,7 +1,7 @@
 /** Everything that can happen to an agent. One machine lives as long as the agent's process. */
 import type { AssertAssignable, WithoutFunctions } from "../../util/base/plain-data.ts";
 import type { Storage } from "../interfaces/checkpoint.ts";
-import type { ProbeResult } from "../interfaces/checks.ts";
+import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
 import type { RunState } from "../interfaces/containers.ts";
 import type { Call } from "../../wire/gen/mesos/v1/executor/executor.ts";
 import type { NetworkInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -41,6 +41,8 @@ export type Input =
   | { readonly kind: "executorClosed"; readonly connection: ConnectionId }
   /** What a check, or health check, of a task has found. */
   | { readonly kind: "checked"; readonly launchId: string; readonly which: CheckKind; readonly finding: ProbeResult }
+  /** The listening TCP sockets in a task's network. */
+  | { readonly kind: "scanned"; readonly launchId: string; readonly sockets: readonly ListeningSocket[] }
   /** Answers `changeVolumes`. `warning` describes a volume that could not be created or resized, or is empty. */
   | { readonly kind: "volumesChanged"; readonly uuid: string; readonly warning: string }
   /** The time until the cloud stops this host, or undefined if there is no preemption notice. */

@@ -33,7 +33,7 @@ export function violations(state: Readonly<AgentState>): string[] {
       `launch ${launchId} ${ended ? "has ended" : "goes on"}, but its updates say otherwise (7.4)`,
     );
     expect(
-      !ended || !(state.deadlines.has(`check/${launchId}`) || state.deadlines.has(`health/${launchId}`)),
+      !ended || !(state.deadlines.has(`check/${launchId}`) || state.deadlines.has(`health/${launchId}`) || state.deadlines.has(`scan/${launchId}`)),
       `launch ${launchId} has ended, and is still to be checked (7.7)`,
     );
     expect(

@@ -8,7 +8,7 @@ import { Digest } from "../model/digest.ts";
 import { Resources } from "../model/resources/resources.ts";
 import type { JournalRecord } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { Deadlines } from "../deadlines.ts";
-import { checkDue, handleCheckResult } from "./checks.ts";
+import { checkDue, handleCheckResult, handleScanResult, scanDue } from "./checks.ts";
 import { attachFailed, completeResizes, propagateTerminations, executorDue } from "./executor/members.ts";
 import { deferBehindReplay } from "./executor/replay.ts";
 import { handleExecutorCall, closed, replayDue, subscribed } from "./executor/session.ts";
@@ -48,6 +48,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   executorCall: handleExecutorCall,
   executorClosed: closed,
   checked: (state, step, { launchId, which, finding }) => handleCheckResult(state, step, launchId, which, finding),
+  scanned: (state, step, { launchId, sockets }) => handleScanResult(state, step, launchId, sockets),
   volumesChanged: (state, step, { uuid, warning }) => volumesChanged(state, step, { uuid, warning }),
   preemption: (state, step, { remainingMs }) => preemptionChanged(state, step, remainingMs),
   storage: (state, step, { storage }) => storageChanged(state, step, storage),
@@ -145,6 +146,7 @@ const deadlines: { readonly [K in DeadlineKind]: (state: AgentState, step: Step,
   report: reportDue,
   run: runDue,
   retry: headDue,
+  scan: scanDue,
   executor: (state, step, runId) => executorDue(state, step, runId, killer(state, step)),
   replay: (state, step, runId) => replayDue(state, step, runId).forEach((input) => handle(state, step, input)),
   check: (state, step, launchId) => checkDue(state, step, launchId, "check"),

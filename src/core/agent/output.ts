@@ -21,6 +21,8 @@ export type Output =
   | { readonly kind: "executorReply"; readonly token: number; readonly code: number; readonly message: string }
   /** Carry it out once; answered by the input `checked`. */
   | { readonly kind: "check"; readonly which: CheckKind; readonly task: TaskAccepted; readonly timeoutMs: number }
+  /** Lists the listening sockets in the task's network; answered by the input `scanned`. */
+  | { readonly kind: "scan"; readonly task: TaskAccepted }
   /** The run of an executor is to have what these launches take together. */
   | { readonly kind: "resize"; readonly runId: string; readonly launches: readonly TaskInfo[] }
   /** All tasks of the run have ended: others may get the ports and addresses that it had in networks of its own. */
@@ -39,7 +41,9 @@ export type Output =
 
 /** True for words that rest on nothing durable. */
 export function isUnfenced(output: Output): boolean {
-  return output.kind === "alarm" || output.kind === "check" || (output.kind === "say" && output.message.body?.$case === "pong");
+  return (
+    output.kind === "alarm" || output.kind === "check" || output.kind === "scan" || (output.kind === "say" && output.message.body?.$case === "pong")
+  );
 }
 
 /**

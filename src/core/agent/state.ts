@@ -97,7 +97,7 @@ export interface AgentTask {
   /** Ports of the host for which it did, as the task listened there without holding them. */
   takenPorts: readonly number[];
   /** While it is checked: health checks that failed in a row, and until when failures do not count (7.7). */
-  checking: { readonly failures: number; readonly graceUntil: number } | undefined;
+  checking: { readonly startedAt: number; readonly failures: number; readonly graceUntil: number } | undefined;
   /** Its last update is made. */
   ended: boolean;
   /** The leader said that it must never start; its row says how it ended. */
@@ -137,8 +137,8 @@ export interface Leader {
 export type CheckKind = "check" | "health";
 
 /** What can be due: for the session with the leader, for a run or its executor by its id, for the updates and checks of a launch. */
-export type DeadlineKind = "ping" | "report" | "run" | "retry" | "executor" | "replay" | CheckKind;
-type DeadlineKey = "ping" | "report" | `${"run" | "retry" | "executor" | "replay" | CheckKind}/${string}`;
+export type DeadlineKind = "ping" | "report" | "run" | "retry" | "executor" | "replay" | "scan" | CheckKind;
+type DeadlineKey = "ping" | "report" | `${"run" | "retry" | "executor" | "replay" | "scan" | CheckKind}/${string}`;
 
 export interface AgentState {
   readonly settings: AgentSettings;

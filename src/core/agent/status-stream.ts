@@ -29,7 +29,7 @@ export function addUpdate(state: AgentState, step: Step, task: AgentTask, status
   const seq = (latestUpdate(task)?.seq ?? 0) + 1;
   step.journal({ $case: "update", value: { launchId, seq, status, replaces: supersededBy(status, task.updates) } });
   if (isTerminal(status.state)) step.ended.push({ task, state: status.state! });
-  if (isTerminal(status.state)) for (const kind of ["check", "health"] as const) state.deadlines.clear(`${kind}/${launchId}`);
+  if (isTerminal(status.state)) for (const kind of ["check", "health", "scan"] as const) state.deadlines.clear(`${kind}/${launchId}`);
   if (isTerminal(status.state) && task.run.tasks.values().every(({ ended }) => ended)) {
     state.deadlines.clear(`run/${task.run.id}`);
     task.run.cancelling = false;

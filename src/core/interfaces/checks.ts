@@ -26,7 +26,15 @@ export type ProbeResult =
   /** The probe could not run, through no fault of the task, so the result is unknown. */
   | { readonly kind: "undone"; readonly reason: string };
 
+export interface ListeningSocket {
+  /** In its canonical form. An IPv4-mapped address is given as IPv4. */
+  readonly address: string;
+  readonly port: number;
+}
+
 export interface Checks {
+  /** Lists the listening TCP sockets in the network that a run has joined, or in the host's. Returns none if they cannot be read. */
+  listeningSockets?(networkRunId: string | undefined, signal: AbortSignal): Promise<readonly ListeningSocket[]>;
   /** `timeoutMs` counts from the start of the probe and may be Infinity. Never rejects: failures are returned as results. */
   run(probe: Probe, timeoutMs: number, signal: AbortSignal): Promise<ProbeResult>;
 }

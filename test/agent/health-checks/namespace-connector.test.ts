@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { probeHttp } from "../../../src/agent/health-checks/http.ts";
 import { connectorIn, RELAYS } from "../../../src/agent/health-checks/namespace-connector.ts";
+import { SocketTables } from "../../../src/agent/health-checks/socket-tables.ts";
 import { probeTcp } from "../../../src/agent/health-checks/tcp.ts";
 import { env } from "../networks/isolated-host.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -114,4 +115,17 @@ test("if the namespace cannot be entered, a check connects from the host, and wi
     probeTcp("127.0.0.1", (server.address() as AddressInfo).port, connectorIn({ path: "/dev/null", addresses }), forEver);
   t.deepEqual(await check(["127.0.0.1"]), { kind: "connected" });
   await t.throwsAsync(check([]), { code: "unavailable", message: /cannot enter the task's network/ });
+});
+
+inNamespace("7.7 the listening sockets of a namespace are listed with their addresses", async (t) => {
+  const tables = new SocketTables();
+  const sockets = await tables.inNamespace(`/proc/${holder.pid}/ns/net`, forEver);
+  t.deepEqual(sockets.map(({ address, port }) => `${port} ${address}`).sort(), [
+    "443 127.0.0.1",
+    "80 127.0.0.1",
+    "81 10.55.0.7",
+    "82 ::1",
+    "83 fd55::7",
+  ]);
+  t.deepEqual(await tables.inNamespace(join(directory, "missing"), forEver), []);
 });

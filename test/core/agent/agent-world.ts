@@ -243,6 +243,8 @@ function short(launchId: string): string {
 
 function inShort(output: Output): string {
   switch (output.kind) {
+    case "scan":
+      return "scan";
     case "say":
       return sayInShort(output.message);
     case "start":
