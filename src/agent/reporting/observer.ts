@@ -9,6 +9,8 @@ import { acceptTraceparent } from "../../telemetry/traces/traceparent.ts";
 import type { TaskUpdate } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { KillOrdered, TaskAccepted } from "../../wire/gen/mesarch/v1/checkpoint.ts";
 import { TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
+import { ignoredFields } from "../../core/validation/ignored-fields.ts";
+import { containerBehind } from "../runs/run-spec.ts";
 
 /** A launch on its way from the order to the running process. */
 interface Launching {
@@ -113,6 +115,9 @@ export class AgentObserver {
     const { launchId, framework, traceparent, refused } = order;
     const { words, fields } = aboutLaunch(launchId, order);
     this.#telemetry.log.info(refused ? words.refusal : words.launch, { ...fields, framework: framework?.id?.value });
+    const container = refused ? undefined : containerBehind(order);
+    const ignored = container === undefined ? [] : ignoredFields(container);
+    if (ignored.length > 0) this.#telemetry.log.warn("ignoring fields of a ContainerInfo that do not apply", { ...fields, ignored });
     if (this.#launching.size >= MAX_LAUNCHING) return;
     const launch = this.#telemetry.startSpan("mesarch.agent.launch", {
       parent: traceparent || undefined,

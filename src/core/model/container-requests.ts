@@ -7,6 +7,7 @@ import {
   type Parameter,
   type Volume,
   Volume_Mode as VolumeMode,
+  Volume_Source_Type as SourceType,
 } from "../../wire/gen/mesos/v1/mesos.ts";
 import { type DeviceMapping, type DockerMount, MOUNT_PARAMETERS, parseDeviceParameter, parseMountParameter } from "./docker-mounts.ts";
 import { dockerNetworkingOf } from "./docker-networking.ts";
@@ -116,6 +117,7 @@ export function capabilityNames(info: CapabilityInfo | undefined): string[] {
 
 /** Returns an absolute path on the host or a path relative to the sandbox. The path is empty for images and secrets. */
 export function volumeSource({ hostPath, source }: Volume): string {
+  if (source?.type === SourceType.SECRET) return "";
   return source?.sandboxPath?.path ?? source?.hostPath?.path ?? hostPath ?? "";
 }
 

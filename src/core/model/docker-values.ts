@@ -2,7 +2,7 @@
 
 /** Returns bytes. Every unit is binary: `64m`, `64MB` and `64MiB` are the same size. */
 export function parseDockerSize(text: string): number | undefined {
-  const [, amount, prefix = "b"] = /^(\d{1,18}(?:\.\d{1,18})?) ?(?:([kmgtp])(?:i?b)?|b)?$/i.exec(text) ?? [];
+  const [, amount, prefix = "b"] = /^(\d{1,18}(?:\.\d{1,18})?) ?(?:([kmgtp])i?b?|b)?$/i.exec(text) ?? [];
   const bytes = Math.floor(Number(amount) * 1024 ** "bkmgtp".indexOf(prefix.toLowerCase()));
   return Number.isSafeInteger(bytes) ? bytes : undefined;
 }

@@ -1,5 +1,7 @@
 import test from "ava";
 import { containerSupportError } from "../../../src/core/validation/container-support.ts";
+import { ignoredFields } from "../../../src/core/validation/ignored-fields.ts";
+import { containerInGroup } from "../../../src/core/model/group-container.ts";
 import { stateName } from "../../../src/core/model/task-state.ts";
 import { CapabilityInfo_Capability as Capability, ContainerInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld } from "../agent/agent-world.ts";
@@ -25,7 +27,7 @@ test("the parameters of published app definitions are accepted", (t) => {
     "mount=type=bind,source=/a,target=/b,readonly=true mount=src=data,dst=/c,volume-driver=local mount=type=tmpfs,destination=/d",
     "device=/dev/fuse device=/dev/sda:/dev/xvdc:r device=/dev/kvm:rw cap-add=ALL cap-drop=cap_mknod group-add=docker",
     "security-opt=apparmor:unconfined security-opt=label=disable security-opt=no-new-privileges:false security-opt=seccomp=/etc/chrome.json",
-    "uts=host userns=host cgroupns=host ipc=shareable sysctl=kernel.shmmax=1 env-file=app.env",
+    "uts=host userns=host cgroupns=host ipc=shareable sysctl=kernel.shmmax=1 env-file=app.env shm-size=1Gi",
   ]) {
     t.is(errorOf(withOptions(options)), undefined, options);
   }
@@ -74,22 +76,16 @@ test("a parameter that cannot take effect is rejected with the reason", (t) => {
   }
 });
 
-test("a field that would be dropped is rejected", (t) => {
+test("invalid and contradictory fields are rejected", (t) => {
   const capabilities = (...list) => ({ capabilities: list });
   for (const [container, reason] of [
-    [{ type: MESOS, docker: { image: "app" } }, /'docker' has no effect/],
-    [{ type: MESOS, mesos: IMAGE, docker: { image: "app", network: BRIDGE } }, /network settings/],
-    [{ type: DOCKER, mesos: IMAGE, docker: { image: "other" } }, /'mesos.image' has no effect/],
     [{ type: DOCKER, docker: { image: "app", network: USER }, networkInfos: [{ name: "a" }, { name: "b" }] }, /would not join the network "b"/],
-    [{ type: MESOS, networkInfos: [{ portMappings: [{ hostPort: 1, containerPort: 2 }] }] }, /need the name of a network/],
-    [{ type: MESOS, networkInfos: [{ name: "a", groups: ["web"] }] }, /groups/],
     [{ type: MESOS, linuxInfo: { effectiveCapabilities: capabilities(2000) } }, /does not know/],
     [{ type: MESOS, linuxInfo: { capabilityInfo: capabilities(), effectiveCapabilities: capabilities() } }, /Only one of/],
     [
       { type: MESOS, linuxInfo: { effectiveCapabilities: capabilities(Capability.KILL), boundingCapabilities: capabilities() } },
       /CAP_KILL is not among/,
     ],
-    [{ type: MESOS, mesos: { image: { type: 2, docker: { name: "app", credential: { principal: "me" } } } } }, /credential/],
     [{ type: MESOS, linuxInfo: { ipcMode: 2, shmSize: 1 } }, /shm_size/],
     [{ type: MESOS, rlimitInfo: { rlimits: [{ type: 0 }] } }, /unknown type/],
     [{ type: MESOS, rlimitInfo: { rlimits: [{ type: 10, soft: 2n, hard: 1n }] } }, /above its hard limit/],
@@ -112,4 +108,35 @@ test("6.1: the agent starts nothing for a task or executor with an unsupported c
     t.is(stateName(status.state), "TASK_ERROR");
     t.regex(status.message, /gpus of DockerInfo is not supported/);
   }
+});
+
+const SECRET_WITH_PATH = { containerPath: "v", source: { type: 3, secret: { type: 2, value: {} }, sandboxPath: { path: "../other" } } };
+
+test("6.1: a task with fields that Mesos ignores is started, and the fields are named", (t) => {
+  const portMappings = [{ hostPort: 1, containerPort: 2 }];
+  const docker = { image: "app" };
+  for (const [container, ...paths] of [
+    [{ type: MESOS, networkInfos: [{ portMappings }] }, "network_infos.port_mappings"],
+    [{ type: MESOS, networkInfos: [{ ipAddresses: [{ ipAddress: "10.0.0.7" }] }] }, "network_infos.ip_addresses"],
+    [{ type: MESOS, networkInfos: [{ name: "a", groups: ["web"], portMappings }] }, "network_infos.groups"],
+    [{ ...withOptions("gpus=all"), type: MESOS }, "docker.image", "docker.parameters"],
+    [{ type: MESOS, mesos: IMAGE, docker: { ...docker, network: BRIDGE, portMappings } }, "docker.network", "docker.port_mappings"],
+    [{ type: MESOS, mesos: { image: { type: 2, docker: { name: "app", credential: { principal: "me" } } } } }, "image.docker.credential"],
+    [{ type: MESOS, volumes: [SECRET_WITH_PATH] }, "volumes.source (fields of other types)"],
+    [{ type: DOCKER, mesos: IMAGE, docker: { image: "other" } }, "mesos.image"],
+    [{ type: DOCKER, docker, networkInfos: [{ name: "a" }] }, "network_infos.name"],
+    [{ type: DOCKER, docker, linuxInfo: { ipcMode: 2, shmSize: 1 } }, "linux_info.shm_size"],
+    [{ type: DOCKER, docker, linuxInfo: { capabilityInfo: {}, effectiveCapabilities: {} } }, "linux_info.capability_info"],
+    [{ type: DOCKER, docker: { ...docker, network: USER, portMappings }, networkInfos: [{ name: "a" }] }],
+  ]) {
+    const world = AgentWorld.started();
+    world.confirmed().launch(1, { task: { container } });
+    t.deepEqual(world.take(), ["start 1"], paths.join());
+    t.deepEqual(ignoredFields(ContainerInfo.fromPartial(container)), paths);
+  }
+});
+
+test("the tasks of a group inherit an executor's secret volume, not the ignored path beside it", (t) => {
+  const executor = ContainerInfo.fromPartial({ type: MESOS, volumes: [SECRET_WITH_PATH] });
+  t.deepEqual(containerInGroup(undefined, executor).volumes, executor.volumes);
 });

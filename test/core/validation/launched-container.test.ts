@@ -9,7 +9,6 @@ const launch = (container) => {
 
 test("a launch through the agent API is refused for each field that would have no effect", (t) => {
   const refused = {
-    hostname: { hostname: "h" },
     network_infos: { networkInfos: [{ name: "bridge" }] },
     rlimit_info: { rlimitInfo: { rlimits: [{ type: 8 }] } },
     "linux_info.bounding_capabilities": { linuxInfo: { boundingCapabilities: { capabilities: [] } } },
@@ -21,4 +20,8 @@ test("a launch through the agent API is refused for each field that would have n
 
 test("a launch that asks for what it gets anyway is accepted", (t) => {
   t.is(launch({ ttyInfo: {}, networkInfos: [{}], linuxInfo: { sharePidNamespace: true, ipcMode: 2, shareCgroups: true } }), undefined);
+});
+
+test("a launch may have a host name and port mappings without a network, as in Mesos", (t) => {
+  t.is(launch({ hostname: "h", networkInfos: [{ portMappings: [{ hostPort: 1, containerPort: 2 }] }] }), undefined);
 });
