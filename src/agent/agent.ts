@@ -40,7 +40,7 @@ import type { TaskContainer } from "./nested/nested-containers.ts";
 import { executorEnvironment } from "./runs/executor-environment.ts";
 import { LaunchVolumes, needsContainerForVolumes, runVolumesOf } from "./runs/launch-volumes.ts";
 import { networkRunIdOf, probeOf } from "./runs/probe.ts";
-import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, ownerBehind, runSpecOf } from "./runs/run-spec.ts";
+import { commandBehind, containerBehind, diskLimitOf, limitsOfAll, noGpuVariables, ownerBehind, runSpecOf } from "./runs/run-spec.ts";
 import { type PortWatchSettings, watchPorts } from "./runs/port-watch.ts";
 import { type ContainerRequest, Provisioner } from "./runs/provisioner.ts";
 import { sharedGroupOf, sharedLimitsOf } from "./runs/shared-limits.ts";
@@ -389,7 +389,8 @@ export class Agent implements Component {
     const ofExecutor = isOfExecutor ? executorEnvironment(task, this.#settings, agentId, executorGraceOf(this.#settings, task)) : {};
     // Until it has a network of its own.
     const address = { MESOS_CONTAINER_IP: this.#settings.ip };
-    const more = { ...telemetryEnvironment(task, agentId, this.#exporter), ...address, ...ofExecutor, ...this.#proofOf(runId, task) };
+    const gpus = noGpuVariables(task, this.#settings);
+    const more = { ...telemetryEnvironment(task, agentId, this.#exporter), ...address, ...gpus, ...ofExecutor, ...this.#proofOf(runId, task) };
     const sharedGroup = sharedGroupOf(this.state.tasks.get(task.launchId));
     const spec = { ...runSpecOf(task, sandbox, agentId, context, more), ...(sharedGroup !== undefined && { sharedGroup }) };
     this.#runner.start(runId, spec, this.#wishOf(task), isOfExecutor && introduceTo ? () => introduceTo(sandbox) : undefined);
@@ -417,7 +418,8 @@ export class Agent implements Component {
     const { which, task, timeoutMs } = order;
     const networks = this.state.runs.get(runIdOf(task))?.networks;
     const group = this.state.tasks.get(task.launchId)?.host?.id;
-    const probe = probeOf(order, this.#ports.sandboxes.path(runIdOf(task)), this.state.identity.agentId, networks, this.#settings.ip, group);
+    const gpus = noGpuVariables(task, this.#settings);
+    const probe = probeOf(order, this.#ports.sandboxes.path(runIdOf(task)), this.state.identity.agentId, networks, this.#settings.ip, group, gpus);
     const finding = await this.#ports.checks.run(probe, timeoutMs, this.#scope.signal);
     if (needsScanBefore(this.state.tasks.get(task.launchId), which, finding)) await this.#scan(task);
     this.#mailbox.deliver({ kind: "checked", launchId: task.launchId, which, finding });

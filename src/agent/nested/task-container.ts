@@ -4,7 +4,7 @@ import { type AgentState, type AgentTask, hasProcess, latestUpdate, type Run } f
 import type { RunState } from "../../core/interfaces/containers.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { TaskContainer } from "./nested-containers.ts";
-import { commandBehind, runSpecOf } from "../runs/run-spec.ts";
+import { commandBehind, noGpuVariables, runSpecOf } from "../runs/run-spec.ts";
 
 /** Returns undefined if the run is not in the agent's state. */
 export function taskContainerOf({ runs, identity, settings }: Readonly<AgentState>, runId: string, sandbox: string): TaskContainer | undefined {
@@ -15,7 +15,7 @@ export function taskContainerOf({ runs, identity, settings }: Readonly<AgentStat
   if (commandBehind(task.accepted) === undefined) return undefined;
   const address = { MESOS_CONTAINER_IP: runAddress(run.networks, settings.ip) };
   return {
-    ...runSpecOf(task.accepted, sandbox, identity.agentId, undefined, address),
+    ...runSpecOf(task.accepted, sandbox, identity.agentId, undefined, { ...address, ...noGpuVariables(task.accepted, settings) }),
     isRunning: run.phase === "running",
     takenPorts: task.takenPorts,
   };

@@ -32,6 +32,7 @@ export function probeOf(
   networks?: readonly NetworkInfo[],
   hostIp = "127.0.0.1",
   groupRunId?: string,
+  agentVariables: Readonly<Record<string, string>> = {},
 ): Probe {
   const { type, command, http, tcp } = definitionOf(task.task!, which);
   // CheckInfo and HealthCheck number their types identically, and a health check may omit its type.
@@ -46,7 +47,10 @@ export function probeOf(
     const { scheme = "http", port = 0, path = "" } = http ?? {};
     return { kind: "http", url: `${scheme}://${hostPort(host, port)}${path}`, ...inside };
   }
-  const { runId, user, grant, environment } = runSpecOf(task, sandbox, agentId, undefined, { MESOS_CONTAINER_IP: runAddress(networks, hostIp) });
+  const { runId, user, grant, environment } = runSpecOf(task, sandbox, agentId, undefined, {
+    ...agentVariables,
+    MESOS_CONTAINER_IP: runAddress(networks, hostIp),
+  });
   const checkVariables = command.environment?.variables.map((variable) => [variable.name, valueOf(variable)]) ?? [];
   const inner = { runId, name: which, sandbox, command: commandOf(command), environment: { ...environment, ...Object.fromEntries(checkVariables) } };
   return { kind: "command", command: { ...inner, ...(user !== undefined && { user }), ...(grant && { grant }) } };

@@ -1,4 +1,5 @@
 import { livingIn, type Run, runIdOf } from "../../core/agent/state.ts";
+import type { AgentSettings } from "../../core/agent/settings.ts";
 import { effectiveUser } from "../../core/model/run-user.ts";
 import { valueOf } from "../../core/model/secrets.ts";
 import { ownerOfTask } from "../../core/model/task-owner.ts";
@@ -68,6 +69,15 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
     limits: limitsOf(task),
     ...(ttyInfo && { terminal: terminalOf(ttyInfo) }),
   };
+}
+
+/**
+ * Tells a task without GPUs that it has none, because CUDA would otherwise take those of other tasks. An agent that offers no GPUs
+ * does not manage them. A custom executor is exempt, because its later tasks can bring GPUs.
+ */
+export function noGpuVariables({ task }: TaskAccepted, { resources }: Pick<AgentSettings, "resources">): Readonly<Record<string, string>> {
+  const hasNone = resources.scalar("gpus") > 0 && task?.taskId !== undefined && limitsOf(task).gpus === undefined;
+  return hasNone ? { CUDA_VISIBLE_DEVICES: "" } : {};
 }
 
 /** Of the size that was asked for, or the usual one. */
