@@ -1,5 +1,5 @@
 /** The placement constraints of Marathon and Chronos. */
-import { type Offer, type Pattern, readPattern } from "../../sdk/index.ts";
+import { type Offer, type Pattern, readPattern, type Spend } from "../../sdk/index.ts";
 
 export interface Constraint {
   /** `@hostname`, `@region`, `@zone`, `hostname`, or the name of an agent attribute. */
@@ -11,7 +11,50 @@ export interface Constraint {
 /** How many of the service's instances have each value of a field. */
 export type Spread = ReadonlyMap<string, number>;
 
-const patterns = new WeakMap<Constraint, Pattern>();
+/** The total size and length of the patterns that are kept compiled. They take about 15 MiB at most. */
+const MAX_CACHED_SIZE = 100_000;
+/** Estimated microseconds: for each character or state of a pattern that is compiled, and for each comparison. */
+const COMPILE_COST = 0.2;
+const COMPARISON_COST = 0.01;
+const NO_SPREAD: Spread = new Map();
+
+/** Each machine has its own, so that the costs that it reports depend only on that machine's inputs. */
+export class ConstraintChecker {
+  /** By their text, oldest first. */
+  readonly #patterns: Map<string, Pattern> = new Map();
+  #cachedSize: number = 0;
+
+  /** Returns the first constraint that the offer's agent does not meet. `spreads` is keyed by field. */
+  violated(constraints: readonly Constraint[], offer: Offer, spend: Spend, spreads?: ReadonlyMap<string, Spread>): Constraint | undefined {
+    return constraints.find((constraint) => {
+      const { field, operator } = constraint;
+      const value = fieldOf(offer, field);
+      const spread = spreads?.get(field) ?? NO_SPREAD;
+      spend(COMPARISON_COST * (10 + offer.attributes.length + (operator === "GROUP_BY" ? spread.size : 0)));
+      return !isSatisfied(constraint, value, spread, (pattern, text) => this.#matches(pattern, text, spend));
+    });
+  }
+
+  #matches(source: string, text: string, spend: Spend): boolean {
+    const pattern = this.#patterns.get(source) ?? this.#compile(source, spend);
+    return pattern.matches(text, (comparisons) => spend(COMPARISON_COST * comparisons));
+  }
+
+  #compile(source: string, spend: Spend): Pattern {
+    const read = readPattern(source);
+    if (!read.ok) throw new Error(`a stored constraint is invalid: ${read.error}`);
+    const size = source.length + read.value.size;
+    spend(COMPILE_COST * size);
+    this.#cachedSize += size;
+    for (const [oldest, pattern] of this.#patterns) {
+      if (this.#cachedSize <= MAX_CACHED_SIZE) break;
+      this.#patterns.delete(oldest);
+      this.#cachedSize -= oldest.length + pattern.size;
+    }
+    this.#patterns.set(source, read.value);
+    return read.value;
+  }
+}
 
 /** Returns undefined if the agent does not have this field. */
 export function fieldOf(offer: Offer, field: string): string | undefined {
@@ -25,7 +68,12 @@ export function fieldOf(offer: Offer, field: string): string | undefined {
 }
 
 /** @param value the agent's value of the constraint's field. */
-export function isSatisfied(constraint: Constraint, value: string | undefined, spread: Spread): boolean {
+export function isSatisfied(
+  constraint: Constraint,
+  value: string | undefined,
+  spread: Spread,
+  matches: (pattern: string, text: string) => boolean = matchesUncached,
+): boolean {
   const { operator, value: given } = constraint;
   if (value === undefined) return operator === "UNLIKE";
   const here = spread.get(value) ?? 0;
@@ -43,9 +91,9 @@ export function isSatisfied(constraint: Constraint, value: string | undefined, s
     case "EQUALS":
       return isSameValue(value, given!);
     case "LIKE":
-      return patternOf(constraint).matches(value);
+      return matches(given!, value);
     case "UNLIKE":
-      return !patternOf(constraint).matches(value);
+      return !matches(given!, value);
   }
 }
 
@@ -62,12 +110,7 @@ function scalarText(value: number): string {
   return String(Math.round(value * 1_000) / 1_000);
 }
 
-function patternOf(constraint: Constraint): Pattern {
-  let pattern = patterns.get(constraint);
-  if (pattern === undefined) {
-    const read = readPattern(constraint.value!);
-    if (!read.ok) throw new Error(`a stored constraint is invalid: ${read.error}`);
-    patterns.set(constraint, (pattern = read.value));
-  }
-  return pattern;
+function matchesUncached(pattern: string, text: string): boolean {
+  const read = readPattern(pattern);
+  return read.ok && read.value.matches(text);
 }

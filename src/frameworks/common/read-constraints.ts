@@ -5,8 +5,6 @@ import type { Field } from "./documents/field.ts";
 
 const FORM = 'Write each constraint as a list, such as ["rack", "LIKE", "r[12]"].';
 const MAX_CONSTRAINTS = 16;
-/** The states of the automaton of a LIKE or UNLIKE pattern, which runs for each offer. */
-const MAX_PATTERN_SIZE = 1_000;
 /** The most instances that a service can have. */
 const MAX_COUNT = 2_000;
 
@@ -27,7 +25,6 @@ function readConstraint(entry: Field, operators: readonly Constraint["operator"]
   if (operator === "LIKE" || operator === "UNLIKE") {
     const pattern = readPattern(value);
     if (!pattern.ok) third.refuse(`is not a valid regular expression: ${pattern.error}`, "Use RE2 syntax: no lookaround and no backreferences.");
-    else if (pattern.value.size > MAX_PATTERN_SIZE) third.refuse("the regular expression is too complex", "Simplify it, or use an attribute.");
   }
   return { field, operator, value };
 }

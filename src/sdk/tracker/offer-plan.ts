@@ -12,6 +12,14 @@ import type { Demand } from "./demand.ts";
 const TASK_OVERHEAD_BYTES = 512;
 /** Keeps one step short. The rest of the offer is not filtered, so it comes back. */
 const MAX_TASKS = 50;
+/** Estimated microseconds: for all work on one offer for tasks with an owner, for each byte of such a task, and for a build that throws. */
+const OFFER_BUDGET = 10_000;
+const BYTE_COST = 0.1;
+const FAILED_BUILD_COST = 1_000;
+/** An agent with an unfinished search returns before the others, so that the same agents are not skipped in every round of offers. */
+const MAX_SHARE_OF_FILTER = 0.8;
+/** The pause after comparisons alone have used up the budget. */
+const EXHAUSTED_PAUSE_SECONDS = 1;
 
 export interface BuiltLaunch {
   readonly operations: readonly Offer_Operation[];
@@ -27,6 +35,8 @@ export class OfferPlan {
   readonly #tasks: TaskInfo[] = [];
   #bytes: number = 0;
   #largest: number = 0;
+  #spent: number = 0;
+  #pauseSeconds: number = Infinity;
 
   constructor(offer: Offer, firstPort: number) {
     this.offer = offer;
@@ -36,7 +46,35 @@ export class OfferPlan {
 
   /** A call is limited by its number of fields, each of which takes at least a byte. */
   get hasRoom(): boolean {
-    return this.planned.length < MAX_TASKS && this.#bytes + this.#largest <= limits.callWords;
+    return this.planned.length < MAX_TASKS && this.#bytes + this.#largest <= limits.callWords && this.budgetLeft > 0;
+  }
+
+  get spent(): number {
+    return this.#spent;
+  }
+
+  get budgetLeft(): number {
+    return OFFER_BUDGET - this.#spent;
+  }
+
+  spend(cost: number): void {
+    this.#spent += cost;
+  }
+
+  buildFailed({ desired }: Demand): void {
+    if (desired.owner !== undefined) this.spend(FAILED_BUILD_COST);
+  }
+
+  /** Asks for the agent's next offer after this long, because some tasks were not compared with this one. */
+  resumeAfter(seconds: number): void {
+    this.#pauseSeconds = Math.min(this.#pauseSeconds, seconds);
+  }
+
+  /** Returns the filter for the rest of the offer. `usual` applies if all waiting tasks were compared with it. */
+  refuseSeconds(usual: number): number {
+    if (!this.hasRoom && this.planned.length > 0) return 0;
+    if (this.hasRoom && this.#pauseSeconds === Infinity) return usual;
+    return Math.min(usual * MAX_SHARE_OF_FILTER, this.#pauseSeconds === Infinity ? EXHAUSTED_PAUSE_SECONDS : this.#pauseSeconds);
   }
 
   get operations(): Offer_Operation[] {
@@ -55,7 +93,7 @@ export class OfferPlan {
     return { task, operations };
   }
 
-  add({ executor }: Demand, allocation: Allocation, { task, operations }: BuiltLaunch, tracked: TrackedTask): void {
+  add({ desired, executor }: Demand, allocation: Allocation, { task, operations }: BuiltLaunch, tracked: TrackedTask): void {
     allocation.take();
     if (executor !== undefined) this.executorIds.add(executor.id);
     this.planned.push(tracked);
@@ -64,6 +102,7 @@ export class OfferPlan {
     const sizes = [TaskInfo.encode(task), ...operations.map((one) => Offer_Operation.encode(one))].map((writer) => writer.finish().length);
     const bytes = sizes.reduce((sum, size) => sum + size, TASK_OVERHEAD_BYTES);
     this.#bytes += bytes;
+    if (desired.owner !== undefined) this.spend(BYTE_COST * bytes);
     this.#largest = Math.max(this.#largest, bytes);
   }
 }

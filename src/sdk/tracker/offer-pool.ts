@@ -24,8 +24,10 @@ export class ResourceRequest {
     this.ports = listOf("ports", ports);
     const invalidPort = this.ports.findIndex((port) => !Number.isInteger(port) || port < 0 || port > MAX_PORT);
     if (invalidPort >= 0) throw new MesarchError("invalid", `ports[${invalidPort}] must be an integer from 0 to ${MAX_PORT}`);
+    const fixed = this.ports.filter((port) => port > 0);
+    if (new Set(fixed).size < fixed.length) throw new MesarchError("invalid", "resource 'ports': is given twice with overlapping values");
     this.exact = parse(all.filter(isExact));
-    this.general = parse([...all.filter((one) => !isExact(one)), ...this.ports.filter((port) => port > 0).map(portResource)]);
+    this.general = parse([...all.filter((one) => !isExact(one)), ...portResources(fixed)]);
   }
 
   /** Equal for requests that fit the same offers. */
@@ -79,16 +81,12 @@ export class OfferPool {
     if (missing !== undefined) return missing;
     const taken = takeRequest(left, request);
     if (typeof taken === "string") return taken;
-    let nextPort = this.#nextPort;
-    const ports: number[] = [];
-    for (const wanted of request.ports) {
-      const port = wanted > 0 ? wanted : freePort(left.resources, nextPort);
-      if (port === undefined) return "ports";
-      ports.push(port);
-      if (wanted > 0) continue;
-      taken.push(...(takeGeneral(left, parse([portResource(port)])) as Resources).entries);
-      nextPort = port + 1;
-    }
+    const count = request.ports.filter((port) => port === 0).length;
+    const free = count === 0 ? [] : freePorts(left.resources, this.#nextPort, count);
+    if (free.length < count) return "ports";
+    if (count > 0) taken.push(...(takeGeneral(left, parse(portResources(free))) as Resources).entries);
+    const nextPort = count === 0 ? this.#nextPort : free.at(-1)! + 1;
+    const ports = request.ports.map((port) => (port > 0 ? port : free.shift()!));
     return {
       resources: Resources.of(taken).toMesos(this.#form),
       ports,
@@ -123,22 +121,27 @@ function takeGeneral(left: Remainder, wanted: Resources): Resources | string {
   return taken;
 }
 
-function freePort({ entries }: Resources, from: number): number | undefined {
-  let [lowest, next] = [Infinity, Infinity];
+/** Returns up to `count` ports: upwards from `from`, and then from the lowest. */
+function freePorts({ entries }: Resources, from: number, count: number): number[] {
+  const ranges: [begin: number, end: number][] = [];
   for (const entry of entries) {
     const pairs = entry.name === "ports" && entry.kind === "ranges" && isGeneralPurpose(entry) ? pairsOf(entry.value) : [];
-    for (let at = 0; at < pairs.length; at += 2) {
-      const [begin, end] = [Math.max(1, pairs[at]!), Math.min(MAX_PORT, pairs[at + 1]!)];
-      if (begin > end) continue;
-      lowest = Math.min(lowest, begin);
-      if (end >= from) next = Math.min(next, Math.max(begin, from));
+    for (let at = 0; at < pairs.length; at += 2) ranges.push([Math.max(1, pairs[at]!), Math.min(MAX_PORT, pairs[at + 1]!)]);
+  }
+  ranges.sort(([a], [b]) => a - b);
+  const ports = new Set<number>();
+  for (const lowest of [from, 0]) {
+    for (const [begin, end] of ranges) {
+      for (let port = Math.max(begin, lowest); port <= end && ports.size < count; port += 1) ports.add(port);
     }
   }
-  return [next, lowest].find(Number.isFinite);
+  return [...ports];
 }
 
-function portResource(port: number): Resource {
-  return { name: "ports", type: Value_Type.RANGES, ranges: { range: [{ begin: BigInt(port), end: BigInt(port) }] }, reservations: [] };
+/** Returns one resource for all ports, or none. */
+function portResources(ports: readonly number[]): Resource[] {
+  const range = ports.map((port) => ({ begin: BigInt(port), end: BigInt(port) }));
+  return range.length === 0 ? [] : [{ name: "ports", type: Value_Type.RANGES, ranges: { range }, reservations: [] }];
 }
 
 function parse(resources: readonly Resource[]): Resources {

@@ -285,9 +285,9 @@ export class TaskTracker {
 
   #answerOffer(offerId: string, plan: OfferPlan): void {
     this.#nextPort = plan.pool.nextPort;
-    const { refuseSeconds } = this.#options;
+    const refuseSeconds = plan.refuseSeconds(this.#options.refuseSeconds);
     if (plan.planned.length === 0) this.#calls.push({ type: "decline", offerId, refuseSeconds });
-    else this.#calls.push({ type: "accept", offerId, operations: plan.operations, refuseSeconds: plan.hasRoom ? refuseSeconds : 0 });
+    else this.#calls.push({ type: "accept", offerId, operations: plan.operations, refuseSeconds });
   }
 
   #launch(plan: OfferPlan, demand: Demand, allocation: Allocation): void {
@@ -299,6 +299,7 @@ export class TaskTracker {
       built = plan.build(demand, allocation, attempt);
       taskId = this.#newTaskId(entry, built.task.taskId?.value || entry.task.key, attempt);
     } catch (error) {
+      plan.buildFailed(demand);
       entry.launchError = error;
       return this.#end(entry, "never_started", undefined);
     }

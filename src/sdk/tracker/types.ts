@@ -15,8 +15,12 @@ export type RelaunchPolicy = "never_started" | "unconfirmed" | "never";
  * Returns true to accept the offer's agent, or false or a reason to reject it.
  *
  * @param planned the tasks that were already placed on this offer.
+ * @param spend reports expensive work, which counts toward the share of the task's `owner`.
  */
-export type Placement = (offer: Offer, planned: readonly TrackedTask[]) => boolean | string;
+export type Placement = (offer: Offer, planned: readonly TrackedTask[], spend: Spend) => boolean | string;
+
+/** Takes an estimate, not a measurement, so that the tracker's decisions stay repeatable. */
+export type Spend = (microseconds: number) => void;
 
 /** A task that should be launched once. `placement` and `build` may read the tracker, but must not change it. */
 export interface DesiredTask {
@@ -35,6 +39,11 @@ export interface DesiredTask {
   readonly role?: string | undefined;
   /** Only offers of this agent are used, such as the one with the task's volume. Default: any. */
   readonly agentId?: string | undefined;
+  /**
+   * For a framework with several users. Owners take turns, and each gets a few milliseconds of work on each offer. The tasks that
+   * this does not reach are compared with the agent's next offer. Default: none, and every offer is compared with the task.
+   */
+  readonly owner?: string | undefined;
   /** Called when the resources fit. Give similar tasks the same function object: one rejection then covers all of them. */
   readonly placement?: Placement | undefined;
   /**

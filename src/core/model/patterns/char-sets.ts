@@ -35,11 +35,15 @@ export const POSIX_SETS: ReadonlyMap<string, CharSet> = new Map([
   ["xdigit", ranges("09", "AF", "af")],
 ]);
 
+/** Only valid names are kept, of which there are a few hundred. Creating the expression for one is slow. */
+const unicodeExpressions = new Map<string, RegExp>();
+
 /** A general category, such as `Lu`, or a script, such as `Greek`; undefined for any other name. */
 export function unicodeSet(name: string): CharSet | undefined {
   if (name === "Any") return range(0, Infinity);
   try {
-    const member = new RegExp(`^\\p{${name.length <= 2 ? "gc" : "sc"}=${name}}$`, "u");
+    const member = unicodeExpressions.get(name) ?? new RegExp(`^\\p{${name.length <= 2 ? "gc" : "sc"}=${name}}$`, "u");
+    unicodeExpressions.set(name, member);
     return { has: (code) => code >= 0 && member.test(String.fromCodePoint(code)), size: 4 };
   } catch {
     return undefined;

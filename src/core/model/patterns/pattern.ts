@@ -8,8 +8,12 @@ import { limits } from "../limits.ts";
 import { type Assertion, type Syntax, PatternError, parsePattern } from "./pattern-syntax.ts";
 
 export interface Pattern {
-  /** Whether the pattern matches the whole string. A string longer than `limits.matchedText` never matches. */
-  matches(text: string): boolean;
+  /**
+   * Whether the pattern matches the whole string. A string longer than `limits.matchedText` never matches.
+   *
+   * @param onWork receives the number of comparisons for each character.
+   */
+  matches(text: string, onWork?: (comparisons: number) => void): boolean;
   /** The maximum number of comparisons per character. */
   readonly size: number;
 }
@@ -53,14 +57,19 @@ class Nfa implements Pattern {
     return this.#size;
   }
 
-  matches(text: string): boolean {
+  matches(text: string, onWork?: (comparisons: number) => void): boolean {
     if (text.length > limits.matchedText) return false;
     let states = [this.#start];
     let before = -1;
     for (const char of text) {
       const code = char.codePointAt(0)!;
       const reached: State[] = [];
-      for (const { set, next } of this.#closure(states, before, code)) if (set!.has(code)) reached.push(next[0]!);
+      let comparisons = 0;
+      for (const { set, next } of this.#closure(states, before, code)) {
+        comparisons += set!.size;
+        if (set!.has(code)) reached.push(next[0]!);
+      }
+      onWork?.(states.length + comparisons);
       if (reached.length === 0) return false;
       states = reached;
       before = code;

@@ -1,0 +1,161 @@
+/**
+ * The waiting tasks of one owner, indexed so that an offer is compared once with each kind of task, not with each task:
+ *
+ *     group: same role and resources  ->  queue: same placement function  ->  tasks, oldest first
+ */
+import type { Demand } from "./demand.ts";
+import type { OfferPlan } from "./offer-plan.ts";
+import type { Allocation } from "./offer-pool.ts";
+import { SearchProgress } from "./search-progress.ts";
+import type { Placement, Spend, WaitReason } from "./types.ts";
+
+/** Called for a task that fits. */
+export type Launch = (demand: Demand, allocation: Allocation) => void;
+
+/** Estimated microseconds. */
+const COSTS = { queue: 0.2, placement: 0.5, match: 4, resource: 2, port: 0.5 } as const;
+
+interface Rejections {
+  readonly counts: Map<string, number>;
+  last?: { readonly serial: number; readonly code: WaitReason["code"]; readonly message: string };
+}
+
+interface Queue extends Rejections {
+  readonly group: Group;
+  readonly tasks: Set<Demand>;
+  position: number;
+}
+
+interface Group extends Rejections {
+  readonly queues: Map<Placement | undefined, Queue>;
+}
+
+/** The owner's turn on one offer. */
+interface Turn {
+  readonly plan: OfferPlan;
+  readonly launch: Launch;
+  readonly spend: Spend;
+  /** The groups that do not fit the offer, and those that have fitted since the latest launch. */
+  readonly rejected: Set<Group>;
+  readonly fitting: Set<Group>;
+  readonly served: Set<Queue>;
+}
+
+export class OwnerTasks {
+  readonly #hasBudget: boolean;
+  readonly #groups: Map<string, Group> = new Map();
+  /** In the order of their positions. A queue that has launched a task moves to the end, so that none starves. */
+  readonly #queues: Set<Queue> = new Set();
+  readonly #progress: SearchProgress = new SearchProgress();
+  #serial: number = 0;
+
+  constructor(hasBudget: boolean) {
+    this.#hasBudget = hasBudget;
+  }
+
+  get isEmpty(): boolean {
+    return this.#queues.size === 0;
+  }
+
+  add(demand: Demand): void {
+    const group = this.#groups.get(demand.signature) ?? { counts: new Map(), queues: new Map() };
+    const queue = this.#queueOf(demand) ?? { counts: new Map(), group, tasks: new Set(), position: ++this.#serial };
+    this.#groups.set(demand.signature, group);
+    group.queues.set(demand.desired.placement, queue);
+    this.#queues.add(queue);
+    queue.tasks.add(demand);
+  }
+
+  /** Returns whether the task was waiting. */
+  delete(demand: Demand): boolean {
+    const queue = this.#queueOf(demand);
+    if (queue?.tasks.delete(demand) !== true) return false;
+    if (queue.tasks.size > 0) return true;
+    this.#queues.delete(queue);
+    queue.group.queues.delete(demand.desired.placement);
+    if (queue.group.queues.size === 0) this.#groups.delete(demand.signature);
+    return true;
+  }
+
+  /** Returns undefined if no offer was rejected for this kind of task. */
+  reason(demand: Demand): WaitReason | undefined {
+    const [group, queue] = [this.#groups.get(demand.signature), this.#queueOf(demand)];
+    const rejected = Object.fromEntries([...(group?.counts ?? []), ...(queue?.counts ?? [])]);
+    const last = (queue?.last?.serial ?? 0) > (group?.last?.serial ?? 0) ? queue?.last : group?.last;
+    return last && { code: last.code, message: last.message, rejected };
+  }
+
+  /** Launches the tasks that fit, as far as the plan's room and the owner's budget allow. `launch` must delete its task. */
+  place(plan: OfferPlan, launch: Launch): void {
+    const spend: Spend = (cost) => plan.spend(this.#hasBudget ? cost : 0);
+    const turn: Turn = { plan, launch, spend, rejected: new Set(), fitting: new Set(), served: new Set() };
+    const source = `${plan.offer.agentId?.value} ${plan.pool.role}`;
+    const next = this.#search(turn, source);
+    for (const queue of turn.served) {
+      queue.position = ++this.#serial;
+      if (this.#queues.delete(queue)) this.#queues.add(queue);
+    }
+    const isUnfinished = this.#hasBudget && this.#progress.stop(source, next?.position, this.#serial);
+    if (isUnfinished) plan.resumeAfter(this.#progress.pauseSeconds);
+  }
+
+  /** Returns the first queue that is still to be compared, if any. */
+  #search(turn: Turn, source: string): Queue | undefined {
+    const { plan, rejected, served } = turn;
+    this.#progress.beginOffer();
+    for (const queue of this.#progress.order(source, this.#queues)) {
+      if (rejected.size === this.#groups.size) break;
+      if (!plan.hasRoom || !this.#progress.hasCredit) return queue;
+      const spentBefore = plan.spent;
+      turn.spend(COSTS.queue);
+      if (!rejected.has(queue.group)) this.#placeQueue(turn, queue);
+      if (!served.has(queue)) this.#progress.spend(plan.spent - spentBefore);
+    }
+    return undefined;
+  }
+
+  #placeQueue(turn: Turn, queue: Queue): void {
+    const { plan, spend, fitting } = turn;
+    for (const demand of queue.tasks) {
+      if (!plan.hasRoom) return;
+      const allocation = fitting.has(queue.group) ? undefined : this.#match(turn, queue.group, demand);
+      if (turn.rejected.has(queue.group)) return;
+      spend(COSTS.placement);
+      const verdict = demand.desired.placement === undefined || demand.desired.placement(plan.offer, plan.planned, spend);
+      if (verdict !== true) {
+        return this.#reject(queue, "placement", "placement", `${plan.offer.hostname ?? ""}: ${verdict || "rejected by the placement rule"}`);
+      }
+      // The allocation of another task of the group cannot be reused, because its ports may be in another order.
+      turn.launch(demand, allocation ?? this.#match(turn, queue.group, demand)!);
+      turn.served.add(queue);
+      fitting.clear();
+    }
+  }
+
+  /** Adds the group to the turn's `fitting` or `rejected`. */
+  #match({ plan, spend, fitting, rejected }: Turn, group: Group, { desired, request, executor }: Demand): Allocation | undefined {
+    const { offer, pool } = plan;
+    const host = offer.hostname ?? "";
+    if (desired.role !== undefined && desired.role !== (pool.role ?? desired.role)) {
+      rejected.add(group);
+      return void this.#reject(group, "role", "role", `the offer of ${host} is for role ${pool.role}, not ${desired.role}`);
+    }
+    spend(COSTS.match + COSTS.resource * (desired.resources.length + offer.resources.length / 4) + COSTS.port * request.ports.length);
+    const allocation = pool.match(request, executor === undefined || plan.executorIds.has(executor.id) ? undefined : executor.request);
+    if (typeof allocation === "string") {
+      rejected.add(group);
+      return void this.#reject(group, "resources", allocation, `not enough ${allocation} in the offer of ${host}`);
+    }
+    fitting.add(group);
+    return allocation;
+  }
+
+  #queueOf({ signature, desired }: Demand): Queue | undefined {
+    return this.#groups.get(signature)?.queues.get(desired.placement);
+  }
+
+  #reject(target: Rejections, code: WaitReason["code"], counter: string, message: string): void {
+    target.counts.set(counter, (target.counts.get(counter) ?? 0) + 1);
+    target.last = { serial: ++this.#serial, code, message };
+  }
+}
