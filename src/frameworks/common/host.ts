@@ -11,11 +11,13 @@ import {
   probeResponse,
   type Readiness,
   serveApi,
+  systemClock,
   type Term,
   Users,
 } from "../../sdk/index.ts";
 import type { ActiveFramework, Framework, FrameworkContext, Reporting } from "./framework.ts";
 import { json } from "./routes.ts";
+import { isRead, Turns } from "./turns.ts";
 
 export interface HostOptions {
   readonly masters: readonly string[];
@@ -56,6 +58,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   using operator = new OperatorClient({ masters, mastersFile, identity });
   const users = new Users({ operator, frameworkUser: FRAMEWORK_USER });
   using origins = new MasterOrigins({ operator, isSecure: identity !== undefined });
+  const turns = new Turns(systemClock);
   let instance: Campaign | undefined;
   let active: Serving | undefined;
   const readiness = (): Readiness => {
@@ -75,7 +78,7 @@ export async function hostFramework(framework: Framework, options: HostOptions):
     handlePublic: (path, headers, query) => probeResponse(path, query, readiness) ?? publicResponse(path, headers, active),
     forwardTo: ({ path }) =>
       active !== undefined || path === "/metrics" || instance?.activeAddress === server.url ? undefined : instance?.activeAddress,
-    handle: (request) => (request.path === "/metrics" ? metrics(request, reporting) : handle(request, () => active, reporting)),
+    handle: (request) => (request.path === "/metrics" ? metrics(request, reporting) : handle(request, () => active, turns, reporting)),
     onError: (error) => log.error("a request failed", { error }),
   });
   const { url } = server;
@@ -149,16 +152,29 @@ async function requireTrust(users: Users, { signal, reporting }: HostOptions): P
 }
 
 /** A change is not begun without a master: it could not be stored, and might take effect long after its client has given up. */
-async function handle(request: ApiRequest, active: () => Serving | undefined, reporting: Reporting): Promise<ApiResponse> {
-  const isRead = request.method === "GET" || request.method === "HEAD";
-  for (let waited = 0; waited < TAKEOVER_WAIT_MS && !request.signal.aborted; waited += POLL_MS) {
+async function handle(request: ApiRequest, active: () => Serving | undefined, turns: Turns, reporting: Reporting): Promise<ApiResponse> {
+  const available = (): ActiveFramework | undefined => {
     const current = active();
-    if (current !== undefined && (isRead || !isCutOff(current))) {
-      return reporting.request(request, (traceparent) => current.framework.handle(request, traceparent));
-    }
+    return current !== undefined && (isRead(request) || !isCutOff(current)) ? current.framework : undefined;
+  };
+  const refusal = (): ApiResponse => unavailable(active() === undefined ? NO_INSTANCE : NO_MASTER);
+  for (let waited = 0; available() === undefined; waited += POLL_MS) {
+    if (waited >= TAKEOVER_WAIT_MS || request.signal.aborted) return refusal();
     await sleep(POLL_MS);
   }
-  return unavailable(active() === undefined ? NO_INSTANCE : NO_MASTER);
+  return reporting.request(request, async (traceparent) => {
+    await authorizeBody(request);
+    return turns.serve(request, async () => available()?.handle(request, traceparent) ?? refusal());
+  });
+}
+
+/** Refuses a body before it is parsed, if the caller may neither stop nor change anything. The routes check the actual targets. */
+async function authorizeBody(request: ApiRequest): Promise<void> {
+  if (isRead(request) || request.body.length === 0) return;
+  const { user } = request;
+  const own = { owner: { principal: user.principal } };
+  const [mayStop] = await user.may("stop", [own]);
+  if (mayStop !== true) await user.require("change", own);
 }
 
 /** The instance does not know whether the masters are down, or a standby has taken over. */

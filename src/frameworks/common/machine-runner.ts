@@ -11,6 +11,10 @@ import {
 } from "../../sdk/index.ts";
 import type { Log } from "./framework.ts";
 import { RoleSubscriptions } from "./role-subscriptions.ts";
+import { TURN_MS } from "./steps.ts";
+import { chargeWrite } from "./turns.ts";
+
+export { TURN_MS };
 
 export interface InverseOfferResponse {
   readonly type: "acceptInverseOffers" | "declineInverseOffers";
@@ -45,10 +49,8 @@ export interface RunnerOptions<Event> {
   readonly onEvent: (event: Event) => void;
 }
 
-/** Work continues for this long before the event loop gets a turn. */
-export const TURN_MS = 4;
-/** Commands are refused while this much is not stored yet, for example during an outage of etcd. */
-const MAX_PENDING_BYTES = 16 * 1024 * 1024;
+/** Commands are refused while this much is not stored yet, for example during an outage of etcd. One owner cannot reach it. */
+const MAX_PENDING_BYTES = 32 * 1024 * 1024;
 /** Definitions may not take the last part of the store, because a failed write of a task's state would end the term. */
 const USABLE_SHARE_OF_STORE = 0.8;
 /** Well below a session's limit of pending calls. */
@@ -124,13 +126,20 @@ export class MachineRunner<Event> {
       if (!(error instanceof MesarchError)) this.#stop({ error });
       throw error;
     }
-    if (!(await this.flush())) throw this.#unavailable();
+    // The output is taken immediately, so that it has no writes of another caller's command.
+    const pendingBefore = this.#pipeline.pendingBytes;
+    const stored = this.#flushNow();
+    chargeWrite(this.#pipeline.pendingBytes - pendingBefore, stored);
+    if (!(await stored)) throw this.#unavailable();
     return result;
   }
 
   /** Takes the machine's output in the next turn of the event loop. Resolves with whether it was stored. */
   flush(): Promise<boolean> {
-    this.#scheduledFlush ??= new Promise<void>((resolve) => this.#options.clock.after(0, resolve)).then(() => this.#flushNow());
+    this.#scheduledFlush ??= new Promise<void>((resolve) => this.#options.clock.after(0, resolve)).then(() => {
+      this.#scheduledFlush = undefined;
+      return this.#flushNow();
+    });
     return this.#scheduledFlush;
   }
 
@@ -148,7 +157,6 @@ export class MachineRunner<Event> {
   }
 
   async #flushNow(): Promise<boolean> {
-    this.#scheduledFlush = undefined;
     if (this.#isStopped) return false;
     try {
       const { writes, calls, events, wakeAt } = this.#machine.take(this.#pipeline.pendingBytes);

@@ -1,15 +1,21 @@
 /** Reads a JSON or YAML file in any encoding that editors and shells write. */
 import { decodeTextFile } from "../../../sdk/index.ts";
+import { runToEnd, type Steps } from "../steps.ts";
 import { DocumentError, documentLimits, type DocumentNode } from "./document.ts";
 import { parseJson } from "./parse-json.ts";
 import { parseYaml } from "./parse-yaml.ts";
 
 /** The content decides the format: a document that begins with a bracket or a JavaScript comment is JSON. Throws `DocumentError`. */
 export function parseDocument(content: string | Uint8Array): DocumentNode {
+  return runToEnd(parseDocumentInSteps(content));
+}
+
+export function* parseDocumentInSteps(content: string | Uint8Array): Steps<DocumentNode> {
   checkSize(content.length, documentLimits.jsonBytes, "Split it into smaller documents.");
   const text = decode(content)
     .replace(/^\ufeff/, "")
     .replace(/\r\n?/g, "\n");
+  yield;
   if (text.trimStart().startsWith("```")) {
     throw new DocumentError({
       field: "",
@@ -20,7 +26,7 @@ export function parseDocument(content: string | Uint8Array): DocumentNode {
   }
   if (/^(?:[{[]|\/[/*])/.test(text.trimStart())) return parseJson(text);
   checkSize(text.length, documentLimits.yamlBytes, "Split it into smaller documents, or write it as JSON, which may be larger.");
-  return parseYaml(text);
+  return yield* parseYaml(text);
 }
 
 function checkSize(size: number, limit: number, remedy: string): void {
