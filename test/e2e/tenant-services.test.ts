@@ -72,7 +72,7 @@ onHost("6.11: another tenant sees nothing of a service, and cannot change it or 
     ["PUT", "/v2/apps/bob/db", { mem: 64 }, 403],
     ["PUT", "/v2/apps/bob/db?partialUpdate=false", SLEEPER, 403],
     ["PUT", "/v2/apps/bob/other", SLEEPER, 403],
-    ["PUT", "/v2/groups", { id: "/", apps: [] }, 403],
+    ["PUT", "/v2/groups", { id: "/", groups: [] }, 403],
     ["PUT", "/v2/groups/bob", { scaleBy: 2 }, 403],
     ["POST", "/v2/apps/bob/db/restart", undefined, 404],
     ["POST", "/mesarch/v1/restart/bob", undefined, 403],

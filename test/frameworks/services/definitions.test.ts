@@ -178,7 +178,7 @@ test("groups are flattened, and relative ids and dependencies are resolved", (t)
     id: "shop",
     groups: [{ id: "front", dependencies: ["../data"], apps: [{ id: "web", cmd: "a", dependencies: ["cache"] }] }],
   });
-  t.deepEqual(groups, [
+  t.like(groups, [
     { id: "/shop", dependencies: [] },
     { id: "/shop/front", dependencies: ["/shop/data"] },
   ]);

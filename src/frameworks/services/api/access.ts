@@ -1,13 +1,15 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
-import { MesarchError, type OwnedTarget, type Owner, uriWithoutSecrets, type User } from "../../../sdk/index.ts";
-import { HIDDEN, parametersWithoutSecrets } from "../../common/redaction.ts";
+import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
 import { type App, isStateful } from "../definitions/app.ts";
+import { differences } from "../definitions/difference.ts";
 import { resolveId, ROOT } from "../definitions/ids.ts";
-import type { Definitions, ReadOptions } from "../definitions/read-definitions.ts";
+import type { Definitions } from "../definitions/read-definitions.ts";
+import { withoutSecrets } from "../definitions/redaction.ts";
 import type { ServiceNames } from "../dns/service-names.ts";
 import { launchRequestOf } from "../launch/task-info.ts";
 import type { ApplyOptions, Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
+import { servicesWithin, withoutHiddenNames } from "./hidden-names.ts";
 import { ownersAffectedBy } from "./id-owners.ts";
 
 export interface ApiContext {
@@ -62,16 +64,6 @@ export function notFound(id: string): MesarchError {
   return new MesarchError("not_found", `App '${id.slice(0, 256)}' does not exist`);
 }
 
-/** For partial updates. Only a caller that may change a definition may start from it, because errors can quote it. */
-export async function currentDefinitions({ services }: ApiContext, user: User): Promise<NonNullable<ReadOptions["current"]>> {
-  const [mayChangeAll] = await user.may("change", [{ owner: { principal: "" } }]);
-  return (id) => {
-    const found = services.queries.definition(id);
-    if (found === undefined || mayChangeAll === true || found.owner.principal === user.principal) return found?.app;
-    throw new MesarchError("refused", `principal '${user.principal}' may not change ${id}, which belongs to another principal`);
-  };
-}
-
 export async function applyAs(
   context: ApiContext,
   user: User,
@@ -89,7 +81,8 @@ export async function applyAs(
     "change",
     [own, ...owners].map((owner) => ({ owner })),
   );
-  return commandAs(user, options, (checked) => {
+  const written = [...definitions.apps, ...definitions.groups].flatMap(({ id, dependencies }) => [id, ...dependencies]);
+  return commandAs(context, user, written, options, (checked) => {
     names.checkFree(definitions.apps.map(({ id }) => id));
     return services.apply(definitions, { ...options, ...checked, owner: checked.renewedOwner ?? own });
   });
@@ -104,7 +97,26 @@ export async function changeAs(
   run: (options: ChangeOptions) => Promise<ChangeResult>,
 ): Promise<ChangeResult> {
   await requireOnServices(context, user, "stop", ids);
-  return commandAs(user, options, run);
+  const { queries } = context.services;
+  const groups = ids.filter((id) => queries.definition(id) === undefined);
+  await requireVisible(
+    context,
+    user,
+    groups.flatMap((id) => servicesWithin(queries, id)),
+  );
+  return commandAs(context, user, ids, options, run);
+}
+
+/** For services that a request affects without naming them. Call it before a dry run, whose errors can describe them. */
+export async function requireVisible({ services }: ApiContext, user: User, ids: readonly string[]): Promise<void> {
+  const targets = ids.flatMap((id) => services.queries.definition(id) ?? []).map(targetOf);
+  if ((await user.may("view", targets)).includes(false)) throw hiddenRefusal(user);
+}
+
+function hiddenRefusal({ principal }: User): MesarchError {
+  return new MesarchError("refused", `the request affects services or groups that principal '${principal}' may not view`, {
+    remedy: "Limit it to your own services and groups.",
+  });
 }
 
 /** Ids that name no service are skipped. */
@@ -120,9 +132,48 @@ export async function requireOnServices(context: ApiContext, user: User, action:
   );
 }
 
-/** Works out the command's effects in a dry run, authorizes each of them, and then runs it if they are still the same. */
-async function commandAs(user: User, options: ChangeOptions, run: (options: ChangeOptions) => Promise<ChangeResult>): Promise<ChangeResult> {
-  const planned = await run({ force: true, dryRun: true });
+/** `written` are the ids in the request. Neither an error nor the result shows what the caller may not view or read. */
+async function commandAs(
+  context: ApiContext,
+  user: User,
+  written: readonly string[],
+  options: ChangeOptions,
+  run: (options: ChangeOptions) => Promise<ChangeResult>,
+): Promise<ChangeResult> {
+  try {
+    const planned = await run({ force: true, dryRun: true });
+    const named = new Set(written);
+    await requireVisible(
+      context,
+      user,
+      planned.changes.flatMap(({ id }) => (named.has(id) ? [] : [id])),
+    );
+    const renewedOwner = await authorize(user, planned);
+    const redacted = await unreadableServices(user, planned);
+    // The command fails if its effects are no longer those of the dry run.
+    const result = await run({ ...options, authorized: planned, renewedOwner });
+    return { ...result, changes: result.changes.map((change) => (redacted.has(change.id) ? redactChange(change) : change)) };
+  } catch (error) {
+    throw await withoutHiddenNames(context.services.queries, user, error, written);
+  }
+}
+
+async function unreadableServices(user: User, { changes }: ChangeResult): Promise<Set<string>> {
+  const existing = changes.filter(({ owner }) => owner !== undefined);
+  const mayRead = await user.may(
+    "readSecrets",
+    existing.map(({ owner, before }) => targetOf({ owner: owner!, app: before })),
+  );
+  return new Set(existing.flatMap(({ id }, i) => (mayRead[i] === true ? [] : [id])));
+}
+
+function redactChange(change: ServiceChange): ServiceChange {
+  const [before, after] = [change.before, change.after].map((app) => app && withoutSecrets(app));
+  return { ...change, before, after, differences: before && after ? differences(before, after) : [] };
+}
+
+/** Authorizes each effect of a dry run. Returns the caller as an owner if the masters have recorded its rights. */
+async function authorize(user: User, planned: ChangeResult): Promise<Owner | undefined> {
   const existing = (changes: readonly ServiceChange[]): OwnedTarget[] =>
     changes.flatMap(({ owner, before }) => (owner === undefined ? [] : [targetOf({ owner, app: before })]));
   const starting = planned.changes.filter((change) => !onlyStops(change));
@@ -136,7 +187,7 @@ async function commandAs(user: User, options: ChangeOptions, run: (options: Chan
     const isOwnAgain = action === "none" && change.owner?.principal === user.principal;
     if (after !== undefined && (isOwnAgain || !onlyStops(change))) owner = await authorizeLaunch(user, after);
   }
-  return run({ ...options, authorized: planned, renewedOwner: owner });
+  return owner;
 }
 
 /** The default role of a service with volumes is not among the roles that a tenant has by default. */
@@ -159,24 +210,12 @@ function onlyStops({ action, before, after, differences }: ServiceChange): boole
 
 async function requireAll(user: User, action: "stop" | "change", targets: readonly OwnedTarget[]): Promise<void> {
   const denied = (await user.may(action, targets)).indexOf(false);
-  if (denied >= 0) await user.require(action, targets[denied]!);
+  if (denied < 0) return;
+  // The masters' reason can name the target's user.
+  if (targets[denied]!.owner.principal !== user.principal && (await user.may("view", [targets[denied]!]))[0] !== true) throw hiddenRefusal(user);
+  await user.require(action, targets[denied]!);
 }
 
 function unchanged(app: App): App {
   return app;
-}
-
-/** Hides the same fields as the masters hide in a task. */
-function withoutSecrets(app: App): App {
-  const { container } = app;
-  const env = Object.fromEntries(Object.entries(app.env).map(([name, value]) => [name, typeof value === "string" ? HIDDEN : value]));
-  const fetch = app.fetch.map((artifact) => ({ ...artifact, uri: uriWithoutSecrets(artifact.uri) }));
-  const parameters = parametersWithoutSecrets(container?.docker?.parameters ?? []);
-  return {
-    ...app,
-    env,
-    fetch,
-    templates: app.templates?.map((template) => ({ ...template, text: HIDDEN })),
-    container: container?.docker === undefined ? container : { ...container, docker: { ...container.docker, parameters } },
-  };
 }

@@ -1,17 +1,16 @@
 /** Marathon's `/v2/apps`. */
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../sdk/index.ts";
-import { describeProblem, type Problem } from "../../common/documents/document.ts";
-import { parseDocument } from "../../common/documents/parse.ts";
+import { describeProblem, type DocumentNode, type Problem } from "../../common/documents/document.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import type { App } from "../definitions/app.ts";
 import { isWithin, resolveId } from "../definitions/ids.ts";
 import { limits } from "../definitions/limits.ts";
-import { readDefinitions } from "../definitions/read-definitions.ts";
 import type { Json } from "../definitions/write-app.ts";
 import type { ChangeResult } from "../views.ts";
-import { type ApiContext, applyAs, changeAs, currentDefinitions, notFound, visibleService, visibleServices } from "./access.ts";
+import { type ApiContext, applyAs, changeAs, notFound, visibleService, visibleServices } from "./access.ts";
 import { labelSelector } from "./label-selector.ts";
 import { definitionJson, appJson, resultJson } from "./marathon-json.ts";
+import { readBody } from "./read-body.ts";
 import { bodyOf, changeOptions, embedded, flag } from "./requests.ts";
 
 const MAX_WARNINGS = 10;
@@ -82,7 +81,7 @@ async function getApp(context: ApiContext, request: ApiRequest, name: string): P
 }
 
 async function createApp(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const definitions = readDefinitions(parseDocument(request.body), { kind: "app" });
+  const definitions = await readBody(context, request, { kind: "app" });
   const [app, ...others] = definitions.apps;
   if (app === undefined || others.length > 0)
     throw new MesarchError("invalid", "the body must be one app", { remedy: "Use PUT for a list of apps." });
@@ -101,19 +100,18 @@ async function updateApp(context: ApiContext, request: ApiRequest, name: string)
   const body = bodyOf(request);
   const given = body.node.kind === "object" ? body.entries(limits.entries).filter(([key, value]) => key !== "id" && !value.isEmpty) : [];
   const [key, value] = given.length === 1 && isPartial(request) ? given[0]! : [];
-  if (key !== "version" && (key !== "instances" || services.queries.definition(id) === undefined)) return updateApps(context, request, id);
+  if (key !== "version" && (key !== "instances" || services.queries.definition(id) === undefined)) return updateApps(context, request, id, body.node);
   const result = await changeAs(context, request.user, [id], changeOptions(request), (options) =>
     key === "version" ? services.rollback(id, value!.string(), options) : services.scale(id, value!.number({ max: limits.instances }), options),
   );
   return deployed(result);
 }
 
-async function updateApps(context: ApiContext, request: ApiRequest, id: string | undefined): Promise<ApiResponse> {
+async function updateApps(context: ApiContext, request: ApiRequest, id: string | undefined, document?: DocumentNode): Promise<ApiResponse> {
   const { queries } = context.services;
   const mustExist = request.method === "PATCH";
   if (mustExist && id !== undefined && queries.definition(id) === undefined) throw notFound(id);
-  const current = isPartial(request) ? await currentDefinitions(context, request.user) : undefined;
-  const definitions = readDefinitions(parseDocument(request.body), { id, kind: "app", current });
+  const definitions = await readBody(context, request, { id, kind: "app", isPartial: isPartial(request), document });
   const created = definitions.apps.find((app) => queries.definition(app.id) === undefined);
   if (mustExist && created !== undefined) throw notFound(created.id);
   const result = await applyAs(context, request.user, definitions, changeOptions(request));

@@ -2,7 +2,7 @@
 import { MesarchError, type User } from "../../../sdk/index.ts";
 import { jsonList, type Routes } from "../../common/routes.ts";
 import type { DeploymentView } from "../views.ts";
-import { type ApiContext, changeAs, targetOf } from "./access.ts";
+import { type ApiContext, changeAs, requireOnServices, requireVisible, targetOf } from "./access.ts";
 import { deployed } from "./apps.ts";
 import { deploymentJson } from "./marathon-json.ts";
 import { flag } from "./requests.ts";
@@ -14,17 +14,22 @@ export const deploymentRoutes: Routes<ApiContext> = {
       const part = await visiblePart(context, user, deployment);
       if (part !== undefined) visible.push(part);
     }
-    return jsonList(visible.values().map(deploymentJson));
+    return jsonList(visible.values().map((deployment) => deploymentJson(context.services.queries, deployment)));
   },
-  // Marathon's forced cancellation leaves the instances as they are, which a service that always converges cannot do: both roll back.
+  // A cancellation rolls back. A forced one only ends the deployment, so the permission to stop its services is enough.
   "DELETE /v2/deployments/:id": async (context, request, id) => {
     const found = context.services.queries.deployment(id);
     if (found === undefined || (await visiblePart(context, request.user, found)) === undefined) {
       throw new MesarchError("not_found", `DeploymentPlan ${id.slice(0, 100)} does not exist`);
     }
-    const isForced = flag(request, "force");
-    const result = await changeAs(context, request.user, [], {}, (options) => context.services.cancelDeployment(id, options));
-    return deployed(result, isForced ? 202 : 200);
+    const { services } = context;
+    const ids = found.services.map((service) => service.id);
+    const dryRun = flag(request, "dryRun");
+    await requireVisible(context, request.user, ids);
+    if (!flag(request, "force"))
+      return deployed(await changeAs(context, request.user, [], { dryRun }, (options) => services.cancelDeployment(id, options)));
+    await requireOnServices(context, request.user, "stop", ids);
+    return deployed(await services.endDeployment(id, { dryRun }), 202);
   },
 };
 

@@ -1,10 +1,11 @@
 /** Marathon's `/v2/events`, a stream of server-sent events. */
 import type { ApiRequest, ApiResponse, User } from "../../../sdk/index.ts";
+import type { App } from "../definitions/app.ts";
 import type { Json } from "../definitions/write-app.ts";
 import type { DeploymentView, ServicesEvent } from "../views.ts";
 import { type ApiContext, targetOf, visibleServices } from "./access.ts";
 import { visiblePart } from "./deployments.ts";
-import { definitionJson, deploymentJson, hostPorts, ipAddressesJson } from "./marathon-json.ts";
+import { definitionJson, hostPorts, ipAddressesJson, stepsJson } from "./marathon-json.ts";
 
 /** The stream of a client that falls further behind is closed. It then reads the current state, as after any disconnection. */
 const MAX_BACKLOG = 50_000;
@@ -62,7 +63,7 @@ async function translate(context: ApiContext, user: User, event: ServicesEvent):
   }
   const app = event.type === "service" ? event.app : context.services.queries.definition(event.instance.serviceId)?.app;
   if ((await user.may("view", [targetOf({ owner: event.owner, app })]))[0] !== true) return [];
-  if (event.type === "instance") return instanceEvents(event);
+  if (event.type === "instance") return instanceEvents(event, app);
   if (event.change === "removed") return [["app_terminated_event", { appId: event.id }]];
   const [visible] = await visibleServices(context, user, [event.id]);
   if (visible === undefined || context.services.queries.definition(event.id)?.owner.principal !== event.owner.principal) return [];
@@ -70,24 +71,28 @@ async function translate(context: ApiContext, user: User, event: ServicesEvent):
   return [["api_post_event", { clientIp: "", uri: `/v2/apps${event.id}`, appDefinition }]];
 }
 
-function instanceEvents({ change, instance }: Extract<ServicesEvent, { type: "instance" }>): MarathonEvent[] {
+function instanceEvents({ change, instance }: Extract<ServicesEvent, { type: "instance" }>, app: App | undefined): MarathonEvent[] {
   const { serviceId: appId, taskId, version, agentId, host, state, message, healthy, isReady, stopReason } = instance;
   const status = (taskStatus: string | undefined): MarathonEvent => [
     "status_update_event",
     { slaveId: agentId, taskId, taskStatus, message, appId, host, ipAddresses: ipAddressesJson(instance), ports: hostPorts(instance), version },
   ];
   if (change === "status") return [status(state)];
-  const health: MarathonEvent = ["health_status_changed_event", { appId, instanceId: taskId, version, alive: healthy === true && isReady }];
+  const health: MarathonEvent = ["health_status_changed_event", { appId, instanceId: taskId, version, alive: healthy !== false && isReady }];
   if (change === "health") return [health];
   // Proxies must learn that an instance has left discovery before it is killed.
-  return stopReason !== undefined && instance.phase === "running" ? [status("TASK_KILLING")] : healthy === undefined ? [] : [health];
+  if (stopReason !== undefined && instance.phase === "running") return [status("TASK_KILLING")];
+  // Marathon has no event for readiness. This one makes proxies read the app again.
+  const hasChecks = app !== undefined && app.healthChecks.length + app.readinessChecks.length > 0;
+  return healthy !== undefined || hasChecks ? [health] : [];
 }
 
 function deploymentEvent(change: Extract<ServicesEvent, { type: "deployment" }>["change"], deployment: DeploymentView): MarathonEvent {
-  const { id, version, steps } = deploymentJson(deployment);
+  const { id, version } = deployment;
+  const steps = stepsJson(deployment);
   // Marathon sends the whole cluster before and after. Clients need the fields, but not their content.
   const root = { id: "/", apps: [], groups: [], pods: [], dependencies: [], version };
   const plan = { id, version, steps, original: root, target: root };
-  if (change === "started") return ["deployment_info", { plan, currentStep: (steps as Json[])[0] }];
+  if (change === "started") return ["deployment_info", { plan, currentStep: steps[0] }];
   return [change === "succeeded" ? "deployment_success" : "deployment_failed", { id, plan }];
 }

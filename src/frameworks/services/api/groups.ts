@@ -1,15 +1,20 @@
 /** Marathon's `/v2/groups`. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../sdk/index.ts";
-import { parseDocument } from "../../common/documents/parse.ts";
+import type { Field } from "../../common/documents/field.ts";
 import type { Routes } from "../../common/routes.ts";
 import type { App } from "../definitions/app.ts";
-import { ancestorsOf, isWithin, resolveId, ROOT } from "../definitions/ids.ts";
+import { fieldAt } from "../definitions/field-paths.ts";
+import { ancestorsOf, isWithin, parentOf, resolveId, ROOT } from "../definitions/ids.ts";
 import { limits } from "../definitions/limits.ts";
-import { type Definitions, readDefinitions } from "../definitions/read-definitions.ts";
-import { type ApiContext, applyAs, changeAs, currentDefinitions, visibleServices } from "./access.ts";
+import type { Definitions } from "../definitions/read-definitions.ts";
+import { versionTime } from "../definitions/saved-app.ts";
+import type { Queries } from "../machine/queries.ts";
+import { type ApiContext, applyAs, changeAs, requireVisible, visibleServices } from "./access.ts";
 import { deployed } from "./apps.ts";
+import { servicesWithin } from "./hidden-names.ts";
 import { appJson } from "./marathon-json.ts";
+import { readBody } from "./read-body.ts";
 import { bodyOf, changeOptions, embedded } from "./requests.ts";
 
 const APPS_PER_TURN = 50;
@@ -41,10 +46,10 @@ async function getGroup(context: ApiContext, request: ApiRequest, name: string):
   let written = 0;
   async function* write(id: string): AsyncGenerator<string> {
     const { dependencies = [], services = [], groups = [] } = queries.group(id) ?? {};
-    const version = services
-      .flatMap((each) => (visible.has(each) ? (queries.definition(each)?.version ?? []) : []))
-      .sort()
-      .at(-1);
+    const version = latestVersion(
+      queries,
+      services.filter((each) => visible.has(each)),
+    );
     yield `${JSON.stringify({ id, dependencies, version, pods: [] }).slice(0, -1)},"apps":[`;
     let separator = "";
     for (const service of services) {
@@ -71,37 +76,80 @@ async function getGroup(context: ApiContext, request: ApiRequest, name: string):
 async function createGroup(context: ApiContext, request: ApiRequest, name: string): Promise<ApiResponse> {
   const base = resolveId(name);
   const body = bodyOf(request);
-  const definitions = readDefinitions(body.node, { kind: "group", ...(body.has("id") || base === ROOT ? { base } : { id: base }) });
+  const definitions = await readBody(context, request, {
+    document: body.node,
+    kind: "group",
+    ...(body.has("id") || base === ROOT ? { base } : { id: base }),
+  });
   return deployed(await applyAs(context, request.user, definitions, { ...changeOptions(request), createOnly: true }), 201, definitions.warnings);
 }
 
-/** As in Marathon, a body that lists apps or groups replaces the group's content, and `scaleBy` multiplies its instances. */
+/** As in Marathon, each list in the body replaces that list of its group, and `scaleBy` multiplies the group's instances. */
 async function updateGroup(context: ApiContext, request: ApiRequest, name: string | undefined): Promise<ApiResponse> {
+  const { queries } = context.services;
   const body = bodyOf(request);
   const factor = body.entries(limits.entries).find(([key, value]) => key === "scaleBy" && !value.isEmpty)?.[1];
+  const id = groupIdOf(body, resolveId(name ?? ROOT));
   const options = changeOptions(request);
-  if (factor !== undefined) {
-    return deployed(
-      await applyAs(
-        context,
-        request.user,
-        await scaled(context, request, resolveId(name ?? ROOT), factor.number({ max: limits.instances })),
-        options,
-      ),
-    );
+  if (asksForRollback(queries, id, body)) {
+    const remedy = "Roll back each service with PUT /v2/apps/ID, or remove version to apply the rest of the body.";
+    fieldAt(body, "version")!.refuse("groups have no stored versions to return to", remedy);
   }
-  const definitions = readDefinitions(parseDocument(request.body), { kind: "group", id: name });
-  const isNew = context.services.queries.group(definitions.groups[0]?.id ?? ROOT) === undefined;
-  const result = await applyAs(context, request.user, definitions, { ...options, prune: body.has("apps") || body.has("groups") });
+  if (factor !== undefined) {
+    const definitions = await scaled(context, request, id, factor.number({ max: limits.instances }));
+    return deployed(await applyAs(context, request.user, definitions, options));
+  }
+  const definitions = await readBody(context, request, { document: body.node, kind: "group", id: name });
+  const isNew = queries.group(definitions.groups[0]?.id ?? ROOT) === undefined;
+  const result = await applyAs(context, request.user, definitions, { ...options, replaceLists: true });
   return deployed(result, isNew ? 201 : 200, definitions.warnings);
 }
 
+/** The body's id may repeat the one in the URL, or name another group relative to it. */
+function groupIdOf(body: Field, inUrl: string): string {
+  const given = fieldAt(body, "id")?.string().trim() ?? "";
+  return resolveId(given) === inUrl || resolveId(given, parentOf(inUrl)) === inUrl ? inUrl : resolveId(given, inUrl);
+}
+
+/** A saved response has a `version`, too. It comes with apps, and is the group's current version or at least as new as all of theirs. */
+function asksForRollback(queries: Queries, id: string, body: Field): boolean {
+  const [time, group] = [versionTime(body), queries.group(id)];
+  if (time === undefined || !body.has("version")) return false;
+  if (group === undefined) return !body.has("apps") && !body.has("groups");
+  const apps = appsOf(body);
+  if (apps.length === 0) return true;
+  if (time === Date.parse(latestVersion(queries, group.services) ?? "")) return false;
+  const isSaved = apps.some((app) => versionTime(app) !== undefined);
+  return !isSaved || listAt(body, "apps").some((app) => versionTime(app)! > time);
+}
+
+function appsOf(group: Field): Field[] {
+  return [...listAt(group, "apps"), ...listAt(group, "groups").flatMap(appsOf)];
+}
+
+function listAt(group: Field, name: string): Field[] {
+  return fieldAt(group, name)?.list(limits.appsPerDocument) ?? [];
+}
+
+function latestVersion(queries: Queries, services: readonly string[]): string | undefined {
+  return services
+    .flatMap((id) => queries.definition(id)?.version ?? [])
+    .sort()
+    .at(-1);
+}
+
 async function scaled(context: ApiContext, { user }: ApiRequest, group: string, factor: number): Promise<Definitions> {
-  const current = await currentDefinitions(context, user);
   const { queries } = context.services;
   if (queries.group(group) === undefined) throw unknownGroup(group);
-  const ids = queries.serviceIds().filter((id) => isWithin(id, group) && queries.service(id)!.status !== "removing");
-  const apps = ids.map((id): App => ({ ...current(id)!, instances: Math.ceil(current(id)!.instances * factor) }));
+  const services = servicesWithin(queries, group)
+    .map((id) => queries.service(id)!)
+    .filter(({ status }) => status !== "removing");
+  await requireVisible(
+    context,
+    user,
+    services.map(({ id }) => id),
+  );
+  const apps = services.map(({ app }): App => ({ ...app, instances: Math.ceil(app.instances * factor) }));
   if (apps.some(({ instances }) => instances > limits.instances))
     throw new MesarchError("invalid", `a service may have ${limits.instances} instances`);
   return { apps, groups: [] };
@@ -110,7 +158,7 @@ async function scaled(context: ApiContext, { user }: ApiRequest, group: string, 
 async function removeGroup(context: ApiContext, request: ApiRequest, name: string): Promise<ApiResponse> {
   const id = resolveId(name);
   if (context.services.queries.group(id) === undefined) throw unknownGroup(id);
-  return deployed(await changeAs(context, request.user, [], changeOptions(request), (options) => context.services.remove(id, options)));
+  return deployed(await changeAs(context, request.user, [id], changeOptions(request), (options) => context.services.remove(id, options)));
 }
 
 function unknownGroup(id: string): MesarchError {

@@ -1,6 +1,6 @@
 /** Writes services, instances and deployments as Marathon does. Some clients reject any field that Marathon does not have. */
 import type { App } from "../definitions/app.ts";
-import { type Json, writeAppWithLegacyFields } from "../definitions/write-app.ts";
+import { EXTENSION_FIELDS, type Json, writeAppWithLegacyFields } from "../definitions/write-app.ts";
 import type { Queries } from "../machine/queries.ts";
 import type { Action, ChangeResult, DeploymentView, Failure, InstanceView } from "../views.ts";
 import type { Visible } from "./access.ts";
@@ -13,7 +13,7 @@ const ACTIONS: Readonly<Record<Action, string>> = {
 };
 
 export function definitionJson(app: App): Json {
-  return { ...writeAppWithLegacyFields(app), tty: app.tty || undefined, templates: undefined, startOrder: undefined, minReadySeconds: undefined };
+  return { ...writeAppWithLegacyFields(app), tty: app.tty || undefined, ...Object.fromEntries(EXTENSION_FIELDS.map((name) => [name, undefined])) };
 }
 
 /** Returns undefined for a service that is gone or being removed. */
@@ -29,12 +29,23 @@ export function appJson(queries: Queries, { id, redact }: Visible, embed: Readon
     ...{ tasksStaged, tasksRunning, tasksHealthy, tasksUnhealthy },
     deployments: deploymentId === undefined ? [] : [{ id: deploymentId }],
     ...(embed.has("tasks") && { tasks: tasksJson(queries, id) }),
+    ...(embed.has("readiness") && { readinessCheckResults: readinessJson(queries, id, deploymentId !== undefined) }),
     ...((embed.has("lastTaskFailure") || embed.has("failures")) && lastFailure && { lastTaskFailure: failureJson(id, lastFailure) }),
   };
 }
 
 export function tasksJson(queries: Queries, id: string): Json[] {
-  return launchedInstances(queries, id).map(taskJson);
+  return launchedInstances(queries, id).map((instance) => taskJson(queries, instance));
+}
+
+/**
+ * During a deployment every task has a result, because Traefik guesses from a task's age if it has none. Marathon has no results
+ * at other times, so only the tasks that are not ready are listed then.
+ */
+function readinessJson(queries: Queries, id: string, isDeploying: boolean): Json[] {
+  const name = queries.definition(id)?.app.readinessChecks[0]?.name;
+  if (name === undefined) return [];
+  return launchedInstances(queries, id).flatMap(({ taskId, isReady }) => (isDeploying || !isReady ? [{ name, taskId, ready: isReady }] : []));
 }
 
 export function launchedInstances(queries: Queries, id: string): InstanceView[] {
@@ -42,8 +53,8 @@ export function launchedInstances(queries: Queries, id: string): InstanceView[] 
 }
 
 /** Proxies send traffic to a running task unless a health check says otherwise, so an instance that has left discovery is shown as being killed. */
-export function taskJson(instance: InstanceView): Json {
-  const { taskId, serviceId, agentId, host, version, healthy, volumes } = instance;
+export function taskJson(queries: Queries, instance: InstanceView): Json {
+  const { taskId, serviceId, agentId, host, version, volumes } = instance;
   const isLeaving = instance.stopReason !== undefined && instance.phase === "running";
   return {
     id: taskId,
@@ -57,10 +68,18 @@ export function taskJson(instance: InstanceView): Json {
     stagedAt: time(instance.stagedAt),
     startedAt: time(instance.startedAt),
     version,
-    healthCheckResults:
-      healthy === undefined ? [] : [{ alive: healthy && instance.isReady, consecutiveFailures: healthy ? 0 : 1, instanceId: taskId }],
+    healthCheckResults: healthJson(queries, instance),
     localVolumes: volumes.map(({ containerPath, persistenceId }) => ({ runSpecId: serviceId, containerPath, persistenceId })),
   };
+}
+
+/**
+ * Every running task of an app with health checks has a result. Without one, some proxies use a task before its first check, and
+ * others drop the old tasks when an update adds a check.
+ */
+function healthJson(queries: Queries, { serviceId, taskId, phase, healthy, isReady }: InstanceView): Json[] {
+  const isExpected = phase === "running" && (queries.definition(serviceId)?.app.healthChecks.length ?? 0) > 0;
+  return healthy !== undefined || isExpected ? [{ alive: isReady, consecutiveFailures: healthy === false ? 1 : 0, instanceId: taskId }] : [];
 }
 
 export function hostPorts({ ports }: InstanceView): number[] {
@@ -72,15 +91,25 @@ export function ipAddressesJson({ addresses }: InstanceView): Json[] {
 }
 
 /** All services of a deployment are shown as one step, because each proceeds as soon as its own dependencies are ready. */
-export function deploymentJson({ id, version, services }: DeploymentView): Json {
-  const actionOf = ({ id: app, action }: DeploymentView["services"][number]): Json => ({ action: ACTIONS[action], app });
+export function stepsJson({ services }: DeploymentView): Json[] {
+  return [{ actions: services.map(actionOf) }];
+}
+
+function actionOf({ id: app, action }: DeploymentView["services"][number]): Json {
+  return { action: ACTIONS[action], app };
+}
+
+export function deploymentJson(queries: Queries, deployment: DeploymentView): Json {
+  const { id, version, services } = deployment;
   return {
     id,
     version,
     affectedApps: services.map((service) => service.id),
     affectedPods: [],
-    steps: [{ actions: services.map(actionOf) }],
-    currentActions: services.filter(({ isDone }) => !isDone).map((service) => ({ ...actionOf(service), readinessCheckResults: [] })),
+    steps: stepsJson(deployment),
+    currentActions: services
+      .filter(({ isDone }) => !isDone)
+      .map((service) => ({ ...actionOf(service), readinessCheckResults: readinessJson(queries, service.id, true) })),
     currentStep: 1,
     totalSteps: 1,
   };

@@ -87,10 +87,14 @@ async function kill(
   const [ids, taskIds] = [instances.map(({ serviceId }) => serviceId), instances.map(({ taskId }) => taskId)];
   const [scale, wipe] = [flag(request, "scale"), flag(request, "wipe")];
   if (scale && wipe) throw new MesarchError("invalid", "scale and wipe cannot be used together");
-  if (scale)
-    return deployed(await changeAs(context, request.user, ids, changeOptions(request), (options) => services.killAndScale(taskIds, options)));
+  if (scale) {
+    // As in Marathon, a task that is already being stopped does not count. Its replacement would otherwise be stopped with it.
+    const active = instances.flatMap(({ taskId, stopReason }) => (stopReason === undefined ? [taskId] : []));
+    return deployed(await changeAs(context, request.user, ids, changeOptions(request), (options) => services.killAndScale(active, options)));
+  }
   await requireOnServices(context, request.user, wipe ? "change" : "stop", ids);
-  return json(body((await services.kill(taskIds, { wipe })).map(taskJson)));
+  const killed = flag(request, "dryRun") ? instances : await services.kill(taskIds, { wipe });
+  return json(body(killed.map((instance) => taskJson(services.queries, instance))));
 }
 
 function queueJson(queries: Queries, { id, redact }: Visible): Json[] {

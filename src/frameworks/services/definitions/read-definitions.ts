@@ -2,16 +2,25 @@
 import { documentOf, type DocumentNode, type Problem } from "../../common/documents/document.ts";
 import { Field } from "../../common/documents/field.ts";
 import type { App, Group } from "./app.ts";
+import { fieldAt } from "./field-paths.ts";
 import { isWithin, readDependencies, readId, resolveId, ROOT } from "./ids.ts";
 import { limits } from "./limits.ts";
 import { readApp } from "./read-app.ts";
+import { type History, NO_HISTORY, readSavedApp, versionTime } from "./saved-app.ts";
 import { writeApp } from "./write-app.ts";
 
 /** The content of a document, with nested groups flattened. */
 export interface Definitions {
   readonly apps: readonly App[];
   /** Outer groups come before the groups inside them. */
-  readonly groups: readonly Group[];
+  readonly groups: readonly GroupUpdate[];
+}
+
+const GROUP_LISTS = ["apps", "groups", "dependencies"] as const;
+
+export interface GroupUpdate extends Group {
+  /** The lists that the document leaves out, which is not the same as an empty list. Default: none. */
+  readonly omitted?: readonly (typeof GROUP_LISTS)[number][];
 }
 
 export interface ReadOptions {
@@ -23,12 +32,14 @@ export interface ReadOptions {
   readonly base?: string | undefined;
   /** Makes this a partial update: each app keeps the top-level fields of its current definition that the document leaves out. */
   readonly current?: ((id: string) => App | undefined) | undefined;
+  /** Shows what a client has changed in a response that it sends back. */
+  readonly history?: ((id: string) => History) | undefined;
 }
 
 /** Throws `DocumentError` for the first error. */
 export function readDefinitions(document: DocumentNode, options: ReadOptions = {}): Definitions & { readonly warnings: readonly Problem[] } {
   const root = new Field(document);
-  const reader = new DefinitionsReader(options.current);
+  const reader = new DefinitionsReader(options);
   const isList = document.kind === "list" && options.id === undefined;
   for (const entry of isList ? root.list(limits.appsPerDocument) : [root]) {
     const field = unwrap(entry);
@@ -57,6 +68,14 @@ function withId(field: Field, id: string): Field {
   return new Field({ ...field.node, entries: new Map(field.node.entries).set("id", { keyPosition: undefined, value }) }, field.path, field.warnings);
 }
 
+/** A partial update with only `id` and `version` is a rollback. */
+function requestedVersion(field: Field, { versions }: History): App | undefined {
+  const [first, ...others] = field.entries(limits.entries).filter(([name, value]) => name !== "id" && !value.isEmpty);
+  if (first?.[0] !== "version" || others.length > 0) return undefined;
+  const found = versions.find(({ version }) => Date.parse(version) === versionTime(field));
+  return found?.app ?? first[1].refuse("is not a stored version of the service", "Use one that GET /v2/apps/ID/versions lists.");
+}
+
 /** In a partial update, a field on the left replaces the current value of those on the right, which are other forms of it. */
 const REPLACES: Readonly<Record<string, readonly string[]>> = {
   cmd: ["args"],
@@ -68,16 +87,20 @@ const REPLACES: Readonly<Record<string, readonly string[]>> = {
 
 class DefinitionsReader {
   readonly apps: App[] = [];
-  readonly groups: Group[] = [];
+  readonly groups: GroupUpdate[] = [];
   readonly #ids = new Set<string>();
-  readonly #current: ReadOptions["current"];
+  readonly #options: ReadOptions;
 
-  constructor(current: ReadOptions["current"]) {
-    this.#current = current;
+  constructor(options: ReadOptions) {
+    this.#options = options;
   }
 
   app(field: Field, base: string): void {
-    const app = readApp(this.#overlay(field, base), base);
+    const given = fieldAt(field, "id");
+    const id = given && readId(given, base);
+    const current = id === undefined ? undefined : this.#options.current?.(id);
+    const history = (id === undefined ? undefined : this.#options.history?.(id)) ?? NO_HISTORY;
+    const app = (current && requestedVersion(field, history)) ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base));
     this.#register(field, app.id, base);
     this.apps.push(app);
   }
@@ -90,13 +113,17 @@ class DefinitionsReader {
       fields.unsupported("pods", "Define each container as a service of its own.");
       if (fields.get("enforceRole")?.boolean()) fields.unsupported("enforceRole", "Set role in each service.");
       fields.unsupported("scaleBy", "Scale each service.");
+      const groups = fields.get("groups")?.list(limits.appsPerDocument) ?? [];
+      // An entry without an id names no subgroup, so such a list cannot replace the subgroups.
+      const namesGroups = groups.every((group) => fieldAt(group, "id")?.isEmpty === false);
+      const omitted = GROUP_LISTS.filter((name) => !field.has(name) || (name === "groups" && !namesGroups));
       // Without an id this is only a list of services, as in the response to GET /v2/apps.
       if (given) {
         this.#register(field, id, base);
-        this.groups.push({ id, dependencies: readDependencies(fields.get("dependencies"), id) });
+        this.groups.push({ id, dependencies: readDependencies(fields.get("dependencies"), id), omitted });
       } else fields.unsupported("dependencies", "Give the group an id.");
       for (const app of fields.get("apps")?.list(limits.appsPerDocument) ?? []) this.app(app, id);
-      for (const group of fields.get("groups")?.list(limits.appsPerDocument) ?? []) this.group(group, id);
+      for (const group of groups) this.group(group, id);
     });
   }
 
@@ -107,13 +134,10 @@ class DefinitionsReader {
     this.#ids.add(id);
   }
 
-  #overlay(field: Field, base: string): Field {
+  #overlay(field: Field, current: App | undefined): Field {
     const { node } = field;
-    if (this.#current === undefined || node.kind !== "object") return field;
+    if (current === undefined || node.kind !== "object") return field;
     const given = new Map(field.entries(limits.entries));
-    const id = given.get("id");
-    const current = id && this.#current(readId(id, base));
-    if (current === undefined) return field;
     const kept: Record<string, unknown> = { ...writeApp(current) };
     for (const [name, others] of Object.entries(REPLACES)) if (given.get(name)?.isEmpty === false) for (const other of others) delete kept[other];
     const docker = given

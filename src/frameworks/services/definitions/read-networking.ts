@@ -91,7 +91,7 @@ function readPortDefinitions(fields: Fields): Port[] {
   return checked(definitions, ports);
 }
 
-function readMappings(field: Field | undefined, isBridge: boolean): Port[] {
+export function readMappings(field: Field | undefined, isBridge: boolean): Port[] {
   if (field === undefined) return [];
   const read = (fields: Fields): Port => {
     fields.unsupported("networkNames", "Remove it: ports are mapped in the first network.");

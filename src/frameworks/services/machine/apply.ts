@@ -2,7 +2,7 @@
 import { MesarchError, type Owner } from "../../../sdk/index.ts";
 import type { Group } from "../definitions/app.ts";
 import { ancestorsOf, ROOT } from "../definitions/ids.ts";
-import type { Definitions } from "../definitions/read-definitions.ts";
+import type { Definitions, GroupUpdate } from "../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult } from "../views.ts";
 import { removalOf } from "./commands.ts";
 import { change } from "./commit.ts";
@@ -12,8 +12,10 @@ import type { State } from "./state.ts";
 export interface ApplyOptions extends ChangeOptions {
   /** The owner of the services and groups that are new. Existing ones keep theirs. */
   readonly owner: Owner;
-  /** Removes the services and groups below the document's groups that the document does not list. Default false. */
+  /** The document is complete: services, subgroups and dependencies of its groups that it does not list are removed. Default false. */
   readonly prune?: boolean | undefined;
+  /** As in Marathon, a group's `apps` replace its own services, and its `groups` its subgroups. An omitted list stays. Default false. */
+  readonly replaceLists?: boolean | undefined;
   /** Fails with "conflict" if one of the services or groups exists. Default false. */
   readonly createOnly?: boolean | undefined;
 }
@@ -22,9 +24,18 @@ export function apply(state: State, { apps, groups }: Definitions, options: Appl
   const taken = options.createOnly === true ? [...apps, ...groups].find(({ id }) => id !== ROOT && state.tree.has(id)) : undefined;
   if (taken !== undefined) throw new MesarchError("conflict", `${taken.id} already exists`, { remedy: "Update it, or use another id." });
   const listed = new Set([...apps, ...groups].flatMap(({ id }) => [id, ...ancestorsOf(id)]));
-  const below = options.prune === true ? groups.flatMap(({ id }) => [...state.tree.subtree(id)]) : [];
+  const below = groups.flatMap((group) => replacedChildren(state, group, listed, options)).flatMap((id) => [...state.tree.subtree(id)]);
   const removal = removalOf(state, new Set(below).difference(listed));
   const edits = [...apps.map((app): Edit => ({ id: app.id, app })), ...removal.edits];
-  const defined = groups.map((group): [string, Group | undefined] => [group.id, group]);
+  const defined = groups.map(({ id, dependencies, omitted = [] }): [string, Group | undefined] => {
+    const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;
+    return [id, { id, dependencies: kept ?? dependencies }];
+  });
   return change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
+}
+
+function replacedChildren(state: State, { id, omitted = [] }: GroupUpdate, listed: ReadonlySet<string>, options: ApplyOptions): string[] {
+  if (options.prune === true) return [...state.tree.children(id)];
+  if (options.replaceLists !== true) return [];
+  return [...state.tree.children(id)].filter((child) => !listed.has(child) && !omitted.includes(state.services.has(child) ? "apps" : "groups"));
 }

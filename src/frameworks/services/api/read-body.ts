@@ -1,0 +1,41 @@
+/** Reads the definitions of a request, together with the stored definitions that they refer to. */
+import { type ApiRequest, MesarchError, type User } from "../../../sdk/index.ts";
+import type { DocumentNode, Problem } from "../../common/documents/document.ts";
+import { parseDocument } from "../../common/documents/parse.ts";
+import type { App } from "../definitions/app.ts";
+import { type Definitions, readDefinitions, type ReadOptions } from "../definitions/read-definitions.ts";
+import { type History, NO_HISTORY } from "../definitions/saved-app.ts";
+import type { ApiContext } from "./access.ts";
+
+export interface BodyOptions extends Pick<ReadOptions, "id" | "kind" | "base"> {
+  /** Each app keeps the top-level fields that the body leaves out. Default false. */
+  readonly isPartial?: boolean | undefined;
+  /** The body, if it has been parsed already. */
+  readonly document?: DocumentNode | undefined;
+}
+
+/** Only a caller that may change a stored definition may start from it, because errors can quote it. */
+export async function readBody(
+  { services: { queries } }: ApiContext,
+  { user, body }: ApiRequest,
+  { isPartial = false, document, ...options }: BodyOptions = {},
+): Promise<Definitions & { readonly warnings: readonly Problem[] }> {
+  const [mayChange, mayRead] = await Promise.all([permissionByOwner(user, "change"), permissionByOwner(user, "readSecrets")]);
+  const current = (id: string): App | undefined => {
+    const found = queries.definition(id);
+    if (found === undefined || mayChange(found.owner.principal)) return found?.app;
+    throw new MesarchError("refused", `principal '${user.principal}' may not change ${id}`);
+  };
+  const history = (id: string): History => {
+    const owner = queries.definition(id)?.owner.principal;
+    if (owner === undefined || !mayChange(owner)) return NO_HISTORY;
+    return { versions: queries.versions(id).map((version) => queries.definition(id, version)!), isRedacted: !mayRead(owner) };
+  };
+  return readDefinitions(document ?? parseDocument(body), { ...options, history, current: isPartial ? current : undefined });
+}
+
+/** The ids are not known before the body is read, so this asks about the caller's own services and about those of all owners. */
+async function permissionByOwner(user: User, action: "change" | "readSecrets"): Promise<(owner: string) => boolean> {
+  const [own, all] = await user.may(action, [{ owner: { principal: user.principal } }, { owner: { principal: "" } }]);
+  return (owner) => (owner === user.principal ? own : all) === true;
+}

@@ -1,0 +1,116 @@
+/**
+ * Interprets an app that a client has read from `/v2`, changed, and sent back.
+ *
+ * If the two copies of a field differ, they are compared with the version that the client read, and the changed copy wins.
+ * With `fetch: [a]` and `uris: [a]` in that version:
+ *
+ *     fetch: [b], uris: [a]   ->   b
+ *     fetch: [a], uris: [b]   ->   b
+ *     fetch: [b], uris: [c]   ->   refused
+ *
+ * The client's version is used, not the current one, so that a repeated request does not undo the first.
+ */
+import { sameContent } from "../../../sdk/index.ts";
+import { documentOf } from "../../common/documents/document.ts";
+import { Field } from "../../common/documents/field.ts";
+import type { App } from "./app.ts";
+import { type Copy, DUPLICATED_FIELDS, type DuplicatedField } from "./duplicated-fields.ts";
+import { fieldAt, withField } from "./field-paths.ts";
+import { redactedField, withoutSecrets, withSecretsOf } from "./redaction.ts";
+import { EXTENSION_FIELDS, writeAppWithLegacyFields } from "./write-app.ts";
+
+/** What is stored about a service that the caller may change. */
+export interface History {
+  /** Newest first. */
+  readonly versions: readonly { readonly version: string; readonly app: App }[];
+  /** Whether responses to this caller hide the service's secrets. */
+  readonly isRedacted: boolean;
+}
+
+export const NO_HISTORY: History = { versions: [], isRedacted: false };
+
+/** `read` reads the document once it is unambiguous. A document that is not a saved response is passed to it unchanged. */
+export function readSavedApp(field: Field, { versions, isRedacted }: History, read: (field: Field) => App): App {
+  const time = versionTime(field);
+  const named = versions.find(({ version }) => Date.parse(version) === time)?.app;
+  const current = versions[0]?.app;
+  const isSaved = named !== undefined || looksLikeResponse(field);
+  // Clients often remove the version. One that is not stored is from another service or cluster, or is too old.
+  const candidates = time === undefined ? versions.map(({ app }) => app) : named === undefined ? [] : [named];
+  const resolved = isSaved ? DUPLICATED_FIELDS.reduce((each, pair) => resolve(each, pair, candidates, named !== undefined), field) : field;
+  const app = read(isSaved || field.has("versionInfo") ? withExtensions(resolved, current) : resolved);
+  // A URI loses its password without a placeholder, so only the caller's permissions show that it was redacted.
+  const wasRedacted = redactedField(app) !== undefined || (isSaved && isRedacted);
+  const restored = wasRedacted && current !== undefined ? withSecretsOf(current, app) : app;
+  const placeholder = isSaved && wasRedacted ? redactedField(restored) : undefined;
+  if (placeholder === undefined || (current !== undefined && placeholder === redactedField(current))) return restored;
+  return (fieldAt(field, placeholder) ?? field).refuse("has a placeholder for a hidden value that is not stored", "Write the value itself.");
+}
+
+/** The version of a saved app or group in milliseconds, because clients reformat times. NaN if it is not a time. */
+export function versionTime(field: Field): number | undefined {
+  const version = [fieldAt(field, "version"), fieldAt(field, "versionInfo.lastScalingAt")].find((each) => each?.isEmpty === false);
+  return version && (version.node.kind === "scalar" ? Date.parse(String(version.node.value)) : NaN);
+}
+
+/** Responses spell out all defaults. Unlike Marathon's own, they have both `networks` and legacy fields. */
+function looksLikeResponse(field: Field): boolean {
+  return ["networks", "killSelection", "backoffFactor"].every((name) => field.has(name)) && (field.has("uris") || field.has("ports"));
+}
+
+/** The client has not seen these fields, so their absence is not a request to remove them. */
+function withExtensions(field: Field, current: App | undefined): Field {
+  const omitted = EXTENSION_FIELDS.filter((name) => !field.has(name) && current?.[name] !== undefined);
+  return omitted.reduce((each, name) => withField(each, name, documentOf(current![name])), field);
+}
+
+/**
+ * Returns the app with only the modern copy of the field.
+ * @param candidates the versions that the client may have read, newest first.
+ * @param isExact whether the document names the only candidate.
+ */
+function resolve(app: Field, pair: DuplicatedField, candidates: readonly App[], isExact: boolean): Field {
+  const legacy = fieldAt(app, pair.legacy.path);
+  if (legacy === undefined || (legacy.isEmpty && pair.canBeEmptied !== true) || pair.appliesTo?.(app) === false) return app;
+  const given = fieldAt(app, pair.modern.path);
+  // An old client drops the fields that it does not know.
+  const modern = given ?? (candidates[0] && fieldAt(responseOf(candidates[0]), pair.modern.path));
+  if (modern === undefined) return app;
+  const agree = sameContent(pair.modern.read(modern), pair.legacy.read(legacy));
+  const usesLegacy = !agree && (given === undefined || isLegacyChanged(app, pair, candidates, isExact));
+  if (!agree && !isExact && given !== undefined) {
+    const used = usesLegacy ? pair.legacy : pair.modern;
+    app.warn(`${pair.modern.path} and ${pair.legacy.path} differ, and only ${used.path} is used`, "Remove the outdated one.");
+  }
+  const merged = usesLegacy ? pair.adopt(modern, legacy) : modern.node;
+  const result = withField(app, pair.modern.path, merged);
+  return merged === undefined ? result : withField(result, pair.legacy.path, undefined);
+}
+
+function isLegacyChanged(app: Field, { modern, legacy }: DuplicatedField, candidates: readonly App[], isExact: boolean): boolean {
+  const responses = candidates.slice(0, 1).flatMap((latest) => [responseOf(latest), responseOf(withoutSecrets(latest))]);
+  const response = responses.find((each) => isUnchanged(app, each, modern) || isUnchanged(app, each, legacy));
+  if (response === undefined) {
+    const [modernField, legacyField] = [fieldAt(app, modern.path)!, fieldAt(app, legacy.path)!];
+    if (!isExact || modernField.isEmpty || legacyField.isEmpty) return modernField.isEmpty;
+    return legacyField.refuse(`differs from ${modern.path}, and both were changed`, "Remove one of the two.");
+  }
+  if (isUnchanged(app, response, legacy)) return false;
+  // Without a version, an earlier value in the legacy copy means that a change of the modern one is being repeated.
+  return !candidates.slice(1).some((earlier) => isUnchanged(app, responseOf(earlier), legacy));
+}
+
+function isUnchanged(app: Field, response: Field, copy: Copy): boolean {
+  return sameContent(valueOf(app, copy), valueOf(response, copy));
+}
+
+/** An empty copy equals a missing one. */
+function valueOf(app: Field, { path, read }: Copy): unknown {
+  const field = fieldAt(app, path);
+  return field === undefined || field.isEmpty ? undefined : read(field);
+}
+
+function responseOf(app: App): Field {
+  const { fetch, uris, networks, container, portDefinitions, ports } = writeAppWithLegacyFields(app);
+  return new Field(documentOf({ fetch, uris, networks, container, portDefinitions, ports }));
+}

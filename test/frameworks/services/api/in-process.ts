@@ -1,0 +1,61 @@
+/** The API of the services framework without a server or masters. */
+import { EventEmitter, on } from "node:events";
+import type { ExecutionContext } from "ava";
+import { handleRequest } from "../../../../src/frameworks/services/api/api.ts";
+import { ServiceNames } from "../../../../src/frameworks/services/dns/service-names.ts";
+import { Services } from "../../../../src/frameworks/services/services.ts";
+import { MemoryStore, MesarchError, type User } from "../../../../src/sdk/index.ts";
+
+/** What these principals may do with the services of others. Any other principal is a tenant. */
+const RIGHTS = { admin: ["view", "stop", "change", "readSecrets"], editor: ["view", "stop", "change"], operator: ["view", "stop"], viewer: ["view"] };
+
+function userOf(principal: string): User {
+  const may = (action, { owner }) => owner.principal === principal || (RIGHTS[principal] ?? []).includes(action);
+  return {
+    principal,
+    may: async (action, targets) => targets.map((target) => may(action, target)),
+    require: async (action, target) => {
+      if (!may(action, target)) throw new MesarchError("refused", `${principal} may not ${action} tasks of this user (${target.user})`);
+    },
+    authorizeLaunch: async () => ({ principal }),
+  };
+}
+
+/** `route` is a method and a path, such as "GET /v2/apps". */
+export function send(context, route: string, body?: unknown, principal: string = "admin") {
+  const [method, target] = route.split(" ");
+  const { pathname: path, searchParams: query } = new URL(target, "http://localhost");
+  const content = Buffer.from(JSON.stringify(body) ?? "");
+  return handleRequest(context, { method, path, query, headers: {}, body: content, address: "", user: userOf(principal), signal: context.signal });
+}
+
+export function clientOf(context) {
+  return async (route: string, body?: unknown, principal?: string): Promise<any> => {
+    try {
+      const response = await send(context, route, body, principal);
+      return JSON.parse((await Array.fromAsync(response.body ?? "null")).join(""));
+    } catch (error) {
+      if (!(error instanceof MesarchError)) throw error;
+      return { code: error.code, message: error.message, remedy: error.remedy };
+    }
+  };
+}
+
+/** The framework gets no offers, so a deployment with instances stays open. */
+export async function startApi(t: ExecutionContext) {
+  const term = new AbortController();
+  const { signal } = term;
+  t.teardown(() => term.abort());
+  const calls = ["revive", "suppress", "reconcile", "update"].map((name) => [name, async () => {}]);
+  const session = { events: on(new EventEmitter(), "event", { signal }), ...Object.fromEntries(calls) };
+  const services = await Services.start({ number: 1, generation: 0, session, store: new MemoryStore(), signal }, { log: { warn: () => {} } });
+  const call = clientOf({ services, names: new ServiceNames(services), url: "http://localhost", signal });
+  const succeed = async (route: string, body?: unknown, principal?: string) => {
+    const result = await call(route, body, principal);
+    t.is(result?.message, undefined, route);
+    return result;
+  };
+  return { call, succeed, queries: services.queries };
+}
+
+export const idle = (id: string, fields: object = {}) => ({ id, cmd: "serve", instances: 0, ...fields });

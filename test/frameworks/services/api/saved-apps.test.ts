@@ -1,0 +1,132 @@
+/** An app that a client reads, changes and sends back is stored as the client meant. */
+import test from "ava";
+import { idle, startApi } from "./in-process.ts";
+
+const FILES = { fetch: [{ uri: "/a", executable: true }, { uri: "/b" }] };
+const PORTS = {
+  portDefinitions: [
+    { name: "a", port: 1 },
+    { name: "b", port: 2 },
+  ],
+};
+const BRIDGE = { container: { docker: { image: "web" }, portMappings: [{ containerPort: 80, servicePort: 1 }] } };
+const files = ({ fetch }) => fetch.map(({ uri, executable }) => uri + (executable ? "*" : "")).join();
+const ports = (app) => app.ports.map(({ name, containerPort, servicePort }) => `${name ?? containerPort ?? ""}:${servicePort}`).join();
+const network = ({ networks: [{ name, mode }] }) => name ?? mode;
+
+const EDITS = {
+  "a replaced file": [FILES, (app) => (app.fetch = [{ uri: "/c" }]), files, "/c"],
+  "an emptied fetch": [FILES, (app) => (app.fetch = []), files, ""],
+  "a changed fetch with emptied uris": [FILES, (app) => Object.assign(app, { fetch: ["/c"], uris: [] }), files, "/c"],
+  "a replaced uri": [FILES, (app) => (app.uris[1] = "/c"), files, "/a*,/c"],
+  "a first uri": [{}, (app) => app.uris.push("/c"), files, "/c"],
+  "emptied uris": [FILES, (app) => (app.uris = []), files, ""],
+  "an added port definition": [PORTS, (app) => app.portDefinitions.push({ name: "c", port: 3 }), ports, "a:1,b:2,c:3"],
+  "emptied port definitions": [PORTS, (app) => (app.portDefinitions = []), ports, ""],
+  "a removed port": [PORTS, (app) => app.ports.shift(), ports, "b:2"],
+  "changed ports": [PORTS, (app) => (app.ports = [5, 2, 6]), ports, "a:5,b:2,:6"],
+  "an app without its port definitions": [PORTS, (app) => delete app.portDefinitions, ports, "a:1,b:2"],
+  "a changed mapping": [BRIDGE, (app) => (app.container.portMappings[0].servicePort = 7), ports, "80:7"],
+  "emptied mappings": [BRIDGE, (app) => (app.container.portMappings = []), ports, ""],
+  "a changed Docker mapping": [BRIDGE, (app) => (app.container.docker.portMappings[0].containerPort = 81), ports, "81:1"],
+  "a changed port on a bridge": [BRIDGE, (app) => (app.ports = [7]), ports, "80:7"],
+  "an app on a bridge with emptied ports": [BRIDGE, (app) => (app.ports = []), ports, "80:1"],
+  "a changed network": [BRIDGE, (app) => (app.networks = [{ name: "inner" }]), network, "inner"],
+  "a changed Docker network": [BRIDGE, (app) => (app.container.docker.network = "HOST"), network, "host"],
+  "a change to USER": [BRIDGE, (app) => ([app.container.docker.network, app.ipAddress] = ["USER", { networkName: "n" }]), network, "n"],
+  "a first Docker network": [
+    { container: { docker: { image: "web" } } },
+    (app) => (app.container.docker.network = "BRIDGE"),
+    network,
+    "container/bridge",
+  ],
+};
+const ROUTES = {
+  "PUT /v2/apps/g/web": (app) => ({ ...app, version: undefined }),
+  "PUT /v2/apps/g/web?partialUpdate=false": (app) => app,
+  "PATCH /v2/apps": (app) => [app],
+  "PUT /v2/groups/g": (app) => ({ apps: [app] }),
+};
+const withoutVersion = (app) => ({ ...app, version: undefined, versionInfo: undefined });
+
+async function savedApp(t, fields, reader = "bob") {
+  const api = await startApi(t);
+  await api.succeed("POST /v2/apps", idle("/g/web", fields), "bob");
+  const { app } = await api.succeed("GET /v2/apps/g/web", undefined, reader);
+  return { ...api, app, stored: (id = "/g/web") => JSON.parse(JSON.stringify(api.queries.definition(id).app)) };
+}
+
+for (const [title, [fields, edit, describe, expected]] of Object.entries<any>(EDITS)) {
+  test(`${title}: every route stores it, and a repeated request changes nothing`, async (t) => {
+    for (const [route, wrap] of Object.entries(ROUTES)) {
+      const { app, succeed, stored } = await savedApp(t, fields);
+      edit(app);
+      const { version } = await succeed(route, wrap(app));
+      t.is(describe(stored()), expected, route);
+      t.like(await succeed(route, wrap(app)), { version }, route);
+    }
+  });
+
+  test(`${title}: it is stored without a version, too`, async (t) => {
+    const { app, succeed, stored } = await savedApp(t, fields);
+    edit(app);
+    await succeed("PUT /v2/apps/g/web", withoutVersion(app));
+    t.is(describe(stored()), expected);
+  });
+}
+
+test("a file without a version can be edited and applied repeatedly, also under another id", async (t) => {
+  const { app, succeed, stored } = await savedApp(t, FILES);
+  for (const id of ["/g/web", "/copy"]) {
+    for (const uri of ["/c", "/c", "/d", "/d"]) {
+      await succeed("PUT /v2/apps", { ...(id === app.id ? withoutVersion(app) : app), id, fetch: [uri] });
+      t.is(files(stored(id)), uri);
+    }
+  }
+});
+
+test("contradicting changes are refused, and a handwritten app gets the files of both lists", async (t) => {
+  const { app, call, succeed, stored } = await savedApp(t, FILES);
+  t.regex((await call("PUT /v2/apps/g/web", { ...app, fetch: ["/c"], uris: ["/d"] })).message, /both were changed/);
+  await succeed("PUT /v2/apps/g/web", { ...FILES, uris: ["/c"] });
+  t.is(files(stored()), "/a*,/b,/c");
+});
+
+const PRIVATE = {
+  env: { PASSWORD: "swordfish" },
+  fetch: ["https://bob:swordfish@example.com/a", "https://example.com/b?key=swordfish"],
+  container: {
+    docker: { image: "web", parameters: ["A=swordfish", "B=2"].map((value) => ({ key: "env", value })) },
+    volumes: [{ containerPath: "data", persistent: { size: 1 } }],
+  },
+  templates: [{ env: "KEY", text: "swordfish" }],
+  startOrder: "SEQUENTIAL",
+  minReadySeconds: 3,
+};
+
+test("a round trip keeps the fields and values that the response hides", async (t) => {
+  for (const [route, wrap] of Object.entries(ROUTES)) {
+    const { app, succeed, stored } = await savedApp(t, PRIVATE, "operator");
+    const before = stored();
+    t.notRegex(JSON.stringify(app), /swordfish/);
+    await succeed(route, wrap({ ...app, mem: 64 }));
+    t.deepEqual(stored(), { ...before, mem: 64 }, route);
+  }
+});
+
+test("a hidden field can be removed explicitly, and a placeholder is never stored", async (t) => {
+  const { app, call, succeed, stored } = await savedApp(t, PRIVATE, "operator");
+  t.regex((await call("POST /v2/apps", { ...app, id: "copy" })).message, /env.PASSWORD: has a placeholder/);
+  await succeed("PUT /v2/apps/g/web", { ...app, templates: [] });
+  t.is(stored().templates, undefined);
+  app.container.docker.parameters.pop();
+  t.regex((await call("PUT /v2/apps/g/web", app)).message, /parameters: has a placeholder/);
+});
+
+test("only a caller that can read a URI's password removes it by leaving it out", async (t) => {
+  const { app, succeed, stored } = await savedApp(t, { fetch: [PRIVATE.fetch[0]] }, "editor");
+  await succeed("PUT /v2/apps/g/web", app, "editor");
+  t.is(files(stored()), PRIVATE.fetch[0]);
+  await succeed("PUT /v2/apps/g/web", app, "bob");
+  t.is(files(stored()), "https://example.com/a");
+});
