@@ -7,7 +7,7 @@ import { containerPortOf, type Launch } from "./launch.ts";
 /** The largest value of `consecutive_failures`. */
 const NEVER = 2 ** 32 - 1;
 
-/** The agent kills the task when `primary` fails. It only reports the results of `secondary`, so the framework must do that. */
+/** `primary` becomes the task's `health_check`, and `secondary` its `check`. The agent only reports results: the framework restarts instances. */
 export function healthChecksOf({ healthChecks: [first, second] }: App): { primary?: HealthCheck; secondary?: HealthCheck } {
   return second !== undefined && needsHealthCheckSlot(second) ? { primary: second, secondary: first } : { primary: first, secondary: second };
 }
@@ -30,7 +30,7 @@ export function isCheckPassed(app: App, { command, http, tcp }: NonNullable<Task
 
 function healthCheckInfo(launch: Launch, check: HealthCheck): TaskInfo["healthCheck"] {
   const { delaySeconds, intervalSeconds, timeoutSeconds, gracePeriodSeconds } = check;
-  const timing = { delaySeconds, intervalSeconds, timeoutSeconds, gracePeriodSeconds, consecutiveFailures: check.maxConsecutiveFailures || NEVER };
+  const timing = { delaySeconds, intervalSeconds, timeoutSeconds, gracePeriodSeconds, consecutiveFailures: NEVER };
   if (check.command !== undefined) return { ...timing, type: HealthCheck_Type.COMMAND, command: shellCommand(check.command.value) };
   const target = { port: portOf(launch, check), protocol: check.ipProtocol === "IPv6" ? NetworkInfo_Protocol.IPv6 : undefined };
   if (check.path === undefined) return { ...timing, type: HealthCheck_Type.TCP, tcp: target };

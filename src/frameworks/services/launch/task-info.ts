@@ -6,6 +6,7 @@ import { checksOf } from "./checks.ts";
 import { containerOf, labelsOf } from "./container.ts";
 import { environmentOf } from "./environment.ts";
 import type { Launch } from "./launch.ts";
+import { loopbackRequestOf } from "./loopback.ts";
 import { withTemplates } from "./templates.ts";
 
 /** The task has its scalar resources, without roles, ports or volumes. The offer decides those. */
@@ -22,7 +23,7 @@ export function taskInfoOf(launch: Launch): TaskInfo {
     container: containerOf(launch),
     ...checksOf(launch),
     killPolicy: grace === undefined ? undefined : { gracePeriod: { nanoseconds: BigInt(Math.round(grace * 1e3)) * 1_000_000n } },
-    labels: labelsOf(app.labels),
+    labels: labelsOf({ ...app.labels, ...loopbackRequestOf(launch) }),
     discovery: discoveryOf(launch),
   };
   return withTemplates(task, launch);
