@@ -3,17 +3,19 @@
  *
  *     group: same role and resources  ->  queue: same placement function  ->  tasks, oldest first
  */
+import type { Offer } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Demand } from "./demand.ts";
 import type { OfferPlan } from "./offer-plan.ts";
 import type { Allocation } from "./offer-pool.ts";
 import { SearchProgress } from "./search-progress.ts";
-import type { Placement, Spend, WaitReason } from "./types.ts";
+import type { Placement, RejectedOffer, Spend, WaitReason } from "./types.ts";
 
 /** Called for a task that fits. */
 export type Launch = (demand: Demand, allocation: Allocation) => void;
 
 /** Estimated microseconds. */
 const COSTS = { queue: 0.2, placement: 0.5, match: 4, resource: 2, port: 0.5 } as const;
+const MAX_REJECTED_OFFERS = 20;
 
 interface Rejections {
   readonly counts: Map<string, number>;
@@ -30,6 +32,9 @@ interface Group extends Rejections {
   readonly queues: Map<Placement | undefined, Queue>;
 }
 
+/** Why an offer for the right role did not fit a group or a queue. */
+type Reasons = Map<Group | Queue, string>;
+
 /** The owner's turn on one offer. */
 interface Turn {
   readonly plan: OfferPlan;
@@ -39,6 +44,7 @@ interface Turn {
   readonly rejected: Set<Group>;
   readonly fitting: Set<Group>;
   readonly served: Set<Queue>;
+  readonly reasons: Reasons;
 }
 
 export class OwnerTasks {
@@ -47,6 +53,8 @@ export class OwnerTasks {
   /** In the order of their positions. A queue that has launched a task moves to the end, so that none starves. */
   readonly #queues: Set<Queue> = new Set();
   readonly #progress: SearchProgress = new SearchProgress();
+  /** By agent and role, oldest first. Keeping offers for each queue would take too much memory. */
+  readonly #rejectedOffers: Map<string, { readonly offer: Offer; readonly reasons: Reasons }> = new Map();
   #serial: number = 0;
 
   constructor(hasBudget: boolean) {
@@ -85,10 +93,18 @@ export class OwnerTasks {
     return last && { code: last.code, message: last.message, rejected };
   }
 
+  rejectedOffers(demand: Demand): RejectedOffer[] {
+    const queue = this.#queueOf(demand);
+    return [...this.#rejectedOffers.values()].flatMap(({ offer, reasons }) => {
+      const reason = queue && (reasons.get(queue) ?? reasons.get(queue.group));
+      return reason === undefined ? [] : [{ offer, reason }];
+    });
+  }
+
   /** Launches the tasks that fit, as far as the plan's room and the owner's budget allow. `launch` must delete its task. */
   place(plan: OfferPlan, launch: Launch): void {
     const spend: Spend = (cost) => plan.spend(this.#hasBudget ? cost : 0);
-    const turn: Turn = { plan, launch, spend, rejected: new Set(), fitting: new Set(), served: new Set() };
+    const turn: Turn = { plan, launch, spend, rejected: new Set(), fitting: new Set(), served: new Set(), reasons: new Map() };
     const source = `${plan.offer.agentId?.value} ${plan.pool.role}`;
     const next = this.#search(turn, source);
     for (const queue of turn.served) {
@@ -97,6 +113,14 @@ export class OwnerTasks {
     }
     const isUnfinished = this.#hasBudget && this.#progress.stop(source, next?.position, this.#serial);
     if (isUnfinished) plan.resumeAfter(this.#progress.pauseSeconds);
+    if (turn.reasons.size > 0) this.#rememberOffer(turn, source);
+  }
+
+  #rememberOffer({ plan: { offer }, reasons }: Turn, source: string): void {
+    const offers = this.#rejectedOffers;
+    offers.delete(source);
+    offers.set(source, { offer, reasons });
+    if (offers.size > MAX_REJECTED_OFFERS) offers.delete(offers.keys().next().value!);
   }
 
   /** Returns the first queue that is still to be compared, if any. */
@@ -123,6 +147,7 @@ export class OwnerTasks {
       spend(COSTS.placement);
       const verdict = demand.desired.placement === undefined || demand.desired.placement(plan.offer, plan.planned, spend);
       if (verdict !== true) {
+        turn.reasons.set(queue, "placement");
         return this.#reject(queue, "placement", "placement", `${plan.offer.hostname ?? ""}: ${verdict || "rejected by the placement rule"}`);
       }
       // The allocation of another task of the group cannot be reused, because its ports may be in another order.
@@ -133,16 +158,17 @@ export class OwnerTasks {
   }
 
   /** Adds the group to the turn's `fitting` or `rejected`. */
-  #match({ plan, spend, fitting, rejected }: Turn, group: Group, { desired, request, executor }: Demand): Allocation | undefined {
+  #match({ plan, spend, fitting, rejected, reasons }: Turn, group: Group, { desired, request, executor }: Demand): Allocation | undefined {
     const { offer, pool } = plan;
     const host = offer.hostname ?? "";
     if (desired.role !== undefined && desired.role !== (pool.role ?? desired.role)) {
       rejected.add(group);
-      return void this.#reject(group, "role", "role", `the offer of ${host} is for role ${pool.role}, not ${desired.role}`);
+      return void this.#reject(group, "role", "role", `the offer of ${host} is not for role ${desired.role}`);
     }
     spend(COSTS.match + COSTS.resource * (desired.resources.length + offer.resources.length / 4) + COSTS.port * request.ports.length);
     const allocation = pool.match(request, executor === undefined || plan.executorIds.has(executor.id) ? undefined : executor.request);
     if (typeof allocation === "string") {
+      reasons.set(group, allocation);
       rejected.add(group);
       return void this.#reject(group, "resources", allocation, `not enough ${allocation} in the offer of ${host}`);
     }

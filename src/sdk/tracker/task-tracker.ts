@@ -20,6 +20,7 @@ import type {
   TrackedTask,
   TrackerCall,
   TrackerOutput,
+  RejectedOffer,
   WaitReason,
 } from "./types.ts";
 import { WaitingTasks } from "./waiting-tasks.ts";
@@ -174,6 +175,12 @@ export class TaskTracker {
   revive(): void {
     this.#wantsOffers = true;
     this.onOutput();
+  }
+
+  /** The last offers that did not fit a waiting task: one for each of up to 20 agents. Offers for other roles are left out. */
+  rejectedOffers(key: string): RejectedOffer[] {
+    const entry = this.#byKey.get(key);
+    return entry?.task.phase === "waiting" ? this.#waiting.rejectedOffers(entry.demand!) : [];
   }
 
   /** Returns undefined if the task is not waiting. */

@@ -142,6 +142,12 @@ export interface WaitReason {
   readonly rejected: Readonly<Record<string, number>>;
 }
 
+export interface RejectedOffer {
+  readonly offer: Offer;
+  /** A key of `WaitReason.rejected`. */
+  readonly reason: string;
+}
+
 export interface TaskTrackerOptions {
   /** How long unused resources are not offered again while tasks wait. Default 5. */
   readonly refuseSeconds?: number;

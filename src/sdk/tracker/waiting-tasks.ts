@@ -2,7 +2,7 @@
 import type { Demand } from "./demand.ts";
 import type { OfferPlan } from "./offer-plan.ts";
 import { type Launch, OwnerTasks } from "./owner-tasks.ts";
-import type { WaitReason } from "./types.ts";
+import type { RejectedOffer, WaitReason } from "./types.ts";
 
 /** In the order of their turns. */
 type Owners = Map<string | undefined, OwnerTasks>;
@@ -47,10 +47,17 @@ export class WaitingTasks {
   }
 
   reason(demand: Demand): WaitReason {
-    const { agentId, owner } = demand.desired;
-    const tasks = this.#byAgent.get(agentId ?? "")?.get(owner);
+    const { agentId } = demand.desired;
     const message = agentId === undefined ? "no offer has arrived" : `no offer of agent ${agentId} has arrived`;
-    return tasks?.reason(demand) ?? { code: "no_offers", message, rejected: {} };
+    return this.#tasksOf(demand)?.reason(demand) ?? { code: "no_offers", message, rejected: {} };
+  }
+
+  rejectedOffers(demand: Demand): RejectedOffer[] {
+    return this.#tasksOf(demand)?.rejectedOffers(demand) ?? [];
+  }
+
+  #tasksOf({ desired: { agentId = "", owner } }: Demand): OwnerTasks | undefined {
+    return this.#byAgent.get(agentId)?.get(owner);
   }
 }
 
