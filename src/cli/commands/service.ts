@@ -196,7 +196,7 @@ function defineServe(command: Command, io: Io): void {
     .action(async () => {
       const compiled = await compileOptions(command, servicesOptions, io, checkFramework, sources);
       if (showConfig(command, servicesOptions, compiled, io)) return;
-      const { logFile, auditLog, dnsPort: port, dnsDomains: domains } = compiled.values;
+      const { logFile, auditLog, dnsPort: port, dnsDomains: domains, volumeRetention: volumeRetentionMs } = compiled.values;
       await refuseUnwritable({ files: { "log-file": logFile, "audit-log": auditLog } });
       using signals = daemonSignals(io);
       // The client commands start without these modules.
@@ -204,7 +204,7 @@ function defineServe(command: Command, io: Io): void {
         import("../daemons/run-framework.ts"),
         import("../../frameworks/services/host.ts"),
       ]);
-      await runFramework("services", compiled.values, signals, (options) => hostServices(options, { port, domains }));
+      await runFramework("services", compiled.values, signals, (options) => hostServices(options, { port, domains, volumeRetentionMs }));
     });
 }
 

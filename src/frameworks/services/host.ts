@@ -9,17 +9,18 @@ import { serveDns } from "./dns/server.ts";
 import { type DiscoveredInstance, ServiceNames } from "./dns/service-names.ts";
 import { Services } from "./services.ts";
 
-export interface DnsOptions {
-  /** 0 switches the server off. */
+export interface ServicesHostOptions {
+  /** The port of the DNS server; 0 switches it off. */
   readonly port: number;
   readonly domains: readonly string[];
+  readonly volumeRetentionMs: number;
 }
 
 const NAME = "services";
 /** Resolvers give up after a few seconds. */
 const LOOKUP_TIMEOUT_MS = 3_000;
 
-export async function hostServices(options: HostOptions, { port, domains }: DnsOptions): Promise<void> {
+export async function hostServices(options: HostOptions, { port, domains, volumeRetentionMs }: ServicesHostOptions): Promise<void> {
   const { masters, identity, ip } = options;
   using operator = new OperatorClient({ masters, identity });
   const active = new ApiClient({ name: NAME, operator, identity, timeoutMs: LOOKUP_TIMEOUT_MS });
@@ -29,17 +30,17 @@ export async function hostServices(options: HostOptions, { port, domains }: DnsO
   });
   using _dns =
     port === 0 ? undefined : await serveDns({ ip, port, resolve: (question) => resolve(question, domains, (name) => discovery.lookUp(name)) });
-  await hostFramework(servicesFramework(discovery, port), options);
+  await hostFramework(servicesFramework(discovery, port, volumeRetentionMs), options);
 }
 
-function servicesFramework(discovery: Discovery, dnsPort: number): Framework {
+function servicesFramework(discovery: Discovery, dnsPort: number, volumeRetentionMs: number): Framework {
   return {
     name: NAME,
     capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"],
     async start(term, { log, count, principal, url }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
-      const services = await Services.start(term, { log, count, principal, settings: { dnsServer } });
+      const services = await Services.start(term, { log, count, principal, settings: { dnsServer, volumeRetentionMs } });
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });

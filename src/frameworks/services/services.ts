@@ -15,6 +15,7 @@ import { putSecret, removeSecret } from "./machine/secrets.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
 import { LINEAGE_LENGTH } from "./machine/task-ids.ts";
+import { purge, restore, wipe } from "./machine/volume-commands.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServicesEvent } from "./views.ts";
 
 export type { ApplyOptions } from "./machine/apply.ts";
@@ -100,9 +101,24 @@ export class Services {
     return this.#command((state) => commands.rollback(state, id, version, options));
   }
 
-  /** Removes a service, or a group with everything below it. This destroys their persistent volumes. */
+  /** Removes a service, or a group with everything below it. Their persistent volumes are kept for a time. */
   remove(id: string, options: ChangeOptions = {}): Promise<ChangeResult> {
     return this.#command((state) => commands.remove(state, id, options));
+  }
+
+  /** Defines a removed service again, with its volumes. `version` is that of its removal. */
+  restore(id: string, version: string, options: ChangeOptions = {}): Promise<ChangeResult> {
+    return this.#command((state) => restore(state, id, version, options));
+  }
+
+  /** Destroys the volumes of a removed service before they expire. */
+  purge(id: string, version: string): Promise<void> {
+    return this.#command((state) => purge(state, id, version));
+  }
+
+  /** Destroys the volumes of the index that has this one. Its instance starts again with empty ones. */
+  wipe(id: string, volumeId: string): Promise<void> {
+    return this.#command((state) => wipe(state, id, volumeId));
   }
 
   /** Returns the deployment's services to their definitions before it, and removes those that it created. */

@@ -34,7 +34,7 @@ export type InstanceCounts = Readonly<
 >;
 
 export interface Waiting {
-  readonly code: "dependency" | "backoff" | "offers";
+  readonly code: "dependency" | "backoff" | "offers" | "volume";
   readonly message: string;
   readonly indexes: readonly number[];
   /** For `backoff`: when the next launch is due. */
@@ -96,6 +96,26 @@ export interface InstancePort {
   readonly servicePort: number;
 }
 
+export interface VolumeView {
+  readonly index: number;
+  readonly host: string;
+  readonly containerPath: string;
+  /** In MiB. */
+  readonly size: number;
+  readonly persistenceId: string;
+}
+
+/** A removed service whose volumes are kept. */
+export interface RemovalView {
+  readonly id: string;
+  readonly owner: Owner;
+  /** The time of the removal. It tells removals of the same id apart. */
+  readonly version: string;
+  /** Undefined after etcd was restored: the volumes are then kept until they are purged. */
+  readonly keptUntil: number | undefined;
+  readonly volumes: readonly VolumeView[];
+}
+
 export interface GroupView {
   readonly id: string;
   /** Undefined for a group that exists only because there are services below it. */
@@ -140,6 +160,8 @@ export interface ServiceChange {
   readonly after: App | undefined;
   /** Empty unless there is both a `before` and an `after`. */
   readonly differences: readonly FieldChange[];
+  /** The volumes of a service that the command removes. */
+  readonly volumes?: readonly VolumeView[] | undefined;
 }
 
 export interface ChangeResult {

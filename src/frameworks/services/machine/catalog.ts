@@ -46,8 +46,9 @@ export function countCurrent(state: State, service: Service, sign: 1 | -1): void
 }
 
 export function addVersion(state: State, service: Service, record: VersionRecord, bytes: number): void {
+  const replaced = service.versions.get(record.version)?.bytes ?? 0;
   service.versions.set(record.version, { ...record, bytes });
-  state.usage.add(service.record.owner.principal, { bytes });
+  state.usage.add(service.record.owner.principal, { bytes: bytes - replaced });
   state.lastVersionAt = Math.max(state.lastVersionAt, Date.parse(record.version));
 }
 

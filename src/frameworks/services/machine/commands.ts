@@ -10,6 +10,7 @@ import { instanceView } from "./instance-view.ts";
 import { forgetInstance, stopInstance } from "./instances.ts";
 import type { Edit } from "./proposal.ts";
 import type { VersionRecord } from "./records.ts";
+import { removalKeyOf } from "./removals.ts";
 import { currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
 import { retireVolume } from "./volumes.ts";
 
@@ -36,7 +37,7 @@ export function rollback(state: State, id: string, version: string | undefined, 
   return change(state, { edits: [{ id, app: { ...app, instances }, runVersion, isRollback: true }] }, options);
 }
 
-/** Removes a service, or a group with everything below it. This destroys their persistent volumes. */
+/** Removes a service, or a group with everything below it. Their persistent volumes are kept for a time. */
 export function remove(state: State, id: string, options: ChangeOptions): ChangeResult {
   if (!state.tree.has(id)) throw notFound("service or group", id);
   return change(state, removalOf(state, state.tree.subtree(id)), options);
@@ -48,7 +49,8 @@ export function cancelDeployment(state: State, deploymentId: string, options: Ch
     const { id } = service.record;
     const { previousVersion } = service.record.deployment!;
     const previous = previousVersion === undefined ? undefined : storedVersion(service, previousVersion);
-    return { id, app: previous?.app, runVersion: previous?.runVersion, isRollback: true };
+    const restores = isRemoving(service) ? removalKeyOf(service) : undefined;
+    return { id, restores, app: previous?.app, runVersion: previous?.runVersion, isRollback: true };
   });
   return change(state, { edits }, { ...options, force: true });
 }
@@ -146,7 +148,7 @@ function instancesOf(state: State, taskIds: readonly string[]): Instance[] {
   });
 }
 
-function liveService(state: State, id: string): Service {
+export function liveService(state: State, id: string): Service {
   const service = state.services.get(id);
   if (service === undefined || isRemoving(service)) throw notFound("service", id);
   return service;

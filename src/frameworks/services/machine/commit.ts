@@ -1,15 +1,18 @@
 /** Carries out a change of definitions as one deployment. */
 import type { Owner } from "../../../sdk/index.ts";
+import type { App } from "../definitions/app.ts";
 import type { Action, ChangeOptions, ChangeResult } from "../views.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
 import { emitDeployment, joinDeployment, leaveDeployment } from "./deployments.ts";
 import { forgetInstance, reviewInstance } from "./instances.ts";
 import { renewOwner } from "./owners.ts";
-import { type Proposed, propose, type Request } from "./proposal.ts";
+import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
 import { type DeploymentPart, keys, type VersionRecord } from "./records.ts";
+import { transferVolumes } from "./removals.ts";
 import { rulesFor } from "./rollout-rules.ts";
 import { indexesFor } from "./scaling.ts";
 import { currentVersion, isDeploying, type Service, type State, updateService } from "./state.ts";
+import { Usage } from "./usage.ts";
 
 /** Throws before it changes anything. */
 export function change(state: State, request: Request, options: ChangeOptions): ChangeResult {
@@ -21,7 +24,7 @@ export function change(state: State, request: Request, options: ChangeOptions): 
     const record = group && { ...group, owner: state.groups.get(id)?.owner ?? request.owner! };
     setGroup(state, id, record);
     if (record === undefined) state.delete(keys.group(id));
-    else state.put(keys.group(id), record);
+    else state.put(record.owner.principal, keys.group(id), record);
   }
   const deploymentId = state.newId();
   // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
@@ -53,6 +56,7 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
   const rules = existing && after && rulesFor(state, existing, { app: after, runVersion, indexes, isRollback: edit.isRollback === true });
   const deployment: DeploymentPart = {
     ...rules,
+    restores: edit.restores,
     id,
     version,
     previousVersion,
@@ -63,8 +67,9 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
   if (after === undefined) updateService(state, service, { deployment, indexes });
   else {
     if (existing !== undefined) countCurrent(state, service, -1);
-    storeVersion(state, service, { version, runVersion, app: after });
-    updateService(state, service, { version, deployment, indexes });
+    const stored = onlyScalesDown(proposed) && !hasRoomFor(state, service, after) ? service.record.version : version;
+    storeVersion(state, service, { version: stored, runVersion, app: after });
+    updateService(state, service, { version: stored, deployment, indexes });
     countCurrent(state, service, 1);
     pruneVersions(state, service);
     service.backoffs.clear();
@@ -72,6 +77,7 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
   }
   joinDeployment(state, service);
   reviewInstances(state, service);
+  transferVolumes(state, service);
   state.dirty.add(service);
 }
 
@@ -91,7 +97,13 @@ function actionOf({ action }: Proposed, service: Service): Action {
   return isDeploying(service) ? service.record.deployment!.action : "scale";
 }
 
+function hasRoomFor(state: State, { record }: Service, app: App): boolean {
+  const growth = new Usage();
+  growth.add(record.owner.principal, { bytes: storedBytes(app) });
+  return state.usage.exceededBy(growth, state.settings) === undefined;
+}
+
 function storeVersion(state: State, service: Service, record: VersionRecord): void {
   addVersion(state, service, record, storedBytes(record.app));
-  state.writes.push({ key: keys.version(service.record.id, record.version), value: JSON.stringify(record), secret: true });
+  state.put(service.record.owner.principal, keys.version(service.record.id, record.version), record, { secret: true });
 }

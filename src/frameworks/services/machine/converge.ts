@@ -7,10 +7,10 @@ import { stopInstance } from "./instances.ts";
 import { launchInstance } from "./launches.ts";
 import { replaceOrphans } from "./orphans.ts";
 import { unplacedPeers } from "./peers.ts";
+import { transferVolumes } from "./removals.ts";
 import { fallbackIndexesOf, isHalted } from "./rollout-rules.ts";
 import { type Member, type Plan, planRollout } from "./rollout.ts";
 import { backoffKey, currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
-import { retireVolume } from "./volumes.ts";
 
 type InstanceMember = Member & { readonly instance: Instance };
 
@@ -110,8 +110,8 @@ function hasConverged(service: Service): boolean {
 
 function remove(state: State, service: Service): void {
   for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
+  transferVolumes(state, service);
   if (service.instances.size > 0) return;
-  for (const index of service.volumes.keys()) retireVolume(state, service, index);
   leaveDeployment(state, service, "succeeded");
   deleteService(state, service);
 }

@@ -1,5 +1,14 @@
 /** Describes a new instance to the task tracker, and builds its task when an offer fits. */
-import { type DesiredTask, forOwner, type LaunchContext, type LaunchPlan, type Resource, scalarResource, type TaskInfo } from "../../../sdk/index.ts";
+import {
+  type DesiredTask,
+  forOwner,
+  type LaunchContext,
+  type LaunchPlan,
+  type Placement,
+  type Resource,
+  scalarResource,
+  type TaskInfo,
+} from "../../../sdk/index.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../launch/launch.ts";
 import { reservingTaskOf, scalarsOf, taskInfoOf } from "../launch/task-info.ts";
@@ -8,10 +17,12 @@ import { addInstance, emitInstance } from "./instances.ts";
 import { portKey, readPeer, withReservedPorts } from "./peers.ts";
 import { checkAvailability, countLocation, locationOf, placementOf } from "./placement.ts";
 import type { VolumeRecord } from "./records.ts";
+import { needsGrowth } from "./reservation-plan.ts";
 import { needRole } from "./roles.ts";
 import { readSecret } from "./secrets.ts";
 import { currentVersion, type Instance, type Service, type State, updateInstance } from "./state.ts";
 import { newTaskId } from "./task-ids.ts";
+import { awaitAgent } from "./volume-agents.ts";
 import { createOperations, reservedPorts, reservedScalar, volumeResources } from "./volume-resources.ts";
 import { saveVolume } from "./volumes.ts";
 
@@ -24,15 +35,19 @@ export function launchInstance(state: State, service: Service, index: number, ru
   const taskId = newTaskId(state, serviceId);
   const version = current.runVersion === runVersion ? current.version : runVersion;
   const instance = addInstance(state, service, { taskId, serviceId, index, version, runVersion });
-  const { app } = instance;
-  const volume = service.volumes.get(index);
+  requestOffer(state, instance, reservesOnly);
+}
+
+export function requestOffer(state: State, instance: Instance, reservesOnly: boolean): void {
+  const { app, service, record } = instance;
+  const volume = service.volumes.get(record.index);
   const requirements = !isStateful(app)
     ? stateless(state, instance)
     : volume
       ? onVolume(state, instance, volume)
       : withNewVolume(state, instance, reservesOnly);
   needRole(state, roleOf(app));
-  state.tracker.add({ key: taskId, role: roleOf(app), ports: wantedHostPorts(app), relaunch: "never", ...requirements });
+  state.tracker.add({ key: record.taskId, role: roleOf(app), ports: wantedHostPorts(app), relaunch: "never", ...requirements });
 }
 
 function stateless(state: State, instance: Instance): Requirements {
@@ -105,7 +120,12 @@ function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requi
   };
   const reserved = new Set(Object.values(volume.ports ?? {}));
   const ports = wantedHostPorts(withReservedPorts(app, volume)).filter((port) => !reserved.has(port));
-  return { resources: resourcesOn(volume, app), ports, agentId: volume.agentId, placement: (offer) => checkAvailability(state, offer), build };
+  const placement: Placement = (offer) => {
+    if (needsGrowth(volume, app) && state.now < (instance.volumeWait?.insistsUntil ?? 0)) return "it has no room to grow the volume";
+    return checkAvailability(state, offer);
+  };
+  awaitAgent(state, instance, volume.agentId);
+  return { resources: resourcesOn(volume, app), ports, agentId: volume.agentId, placement, build };
 }
 
 /** If the service has grown since the reservation was made, the rest comes from the agent's other resources. */

@@ -4,48 +4,52 @@ import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./catalog.ts";
 import { joinDeployment } from "./deployments.ts";
 import { addInstance, reviewInstance } from "./instances.ts";
-import type { GroupRecord, InstanceRecord, ServiceRecord, VersionRecord, VolumeRecord } from "./records.ts";
+import type { GroupRecord, InstanceRecord, RemovalRecord, ServiceRecord, VersionRecord, VolumeRecord } from "./records.ts";
+import { addRemoval, purgeRemoval, transferVolumes } from "./removals.ts";
 import { indexesRunning } from "./rollout-rules.ts";
 import { rememberSecret } from "./secrets.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { predatesRestore } from "./task-ids.ts";
-import { trackRetired } from "./volumes.ts";
+import { attachVolume, beginRelease } from "./volumes.ts";
 
 const utf8 = new TextDecoder();
 
-/** Each returns false for a record that belongs to nothing. */
+/** The principal that owns a record, or undefined if the record belongs to nothing. */
+type Loaded = string | undefined;
+
 const loaders = {
-  "group/": (state, value): boolean => {
+  "group/": (state, value): Loaded => {
     const record = parse<GroupRecord>(value);
     setGroup(state, record.id, record);
-    return true;
+    return record.owner.principal;
   },
-  "secret/": (state, value, key): boolean => {
+  "secret/": (state, value, key): Loaded => {
     const [, principal = "", ...name] = key.split("/");
     rememberSecret(state, decodeURIComponent(principal), name.join("/"), new Uint8Array(value));
-    return true;
+    return decodeURIComponent(principal);
   },
-  "service/": (state, value): boolean => {
-    joinDeployment(state, addService(state, parse<ServiceRecord>(value)));
-    return true;
+  "service/": (state, value): Loaded => {
+    const record = parse<ServiceRecord>(value);
+    joinDeployment(state, addService(state, record));
+    return record.owner.principal;
   },
-  "version/": (state, value): boolean => {
+  "version/": (state, value): Loaded => {
     const record = parse<VersionRecord>(value);
     const service = state.services.get(record.app.id);
-    if (service === undefined || record.version > service.record.version) return false;
+    if (service === undefined || record.version > service.record.version) return undefined;
     addVersion(state, service, record, storedBytes(record.app));
     if (record.version === service.record.version) countCurrent(state, service, 1);
-    return true;
+    return service.record.owner.principal;
   },
-  "failure/": (state, value, key): boolean => {
+  "failure/": (state, value, key): Loaded => {
     const service = state.services.get(key.slice(key.indexOf("/")));
     if (service !== undefined) service.lastFailure = parse<Failure>(value);
-    return service !== undefined;
+    return service?.record.owner.principal;
   },
-  "instance/": (state, value): boolean => {
+  "instance/": (state, value): Loaded => {
     const record = parse<InstanceRecord>(value);
     const service = state.services.get(record.serviceId);
-    if (service?.versions.has(record.runVersion) !== true) return false;
+    if (service?.versions.has(record.runVersion) !== true) return undefined;
     const instance = addInstance(state, service, record);
     state.unconfirmed.add(instance);
     const { taskId, launch, startedAt, stopReason, isDisplaced } = record;
@@ -53,20 +57,23 @@ const loaders = {
     if (isDisplaced === true) state.vacatedAgents.add(launch!.agentId);
     if (stopReason !== undefined) instance.killAt = state.now + state.settings.deregistrationMs;
     reviewInstance(state, instance);
-    return true;
+    return service.record.owner.principal;
   },
-  "volume/": (state, value): boolean => {
+  "removed/": (state, value): Loaded => addRemoval(state, parse<RemovalRecord>(value)).record.owner.principal,
+  "volume/": (state, value): Loaded => {
     const stored = parse<VolumeRecord>(value);
     // A backup may lack the confirmation of a volume that has data by now.
     const record = { ...stored, isConfirmed: stored.isConfirmed || predatesRestore(state, stored.token) };
     const service = state.services.get(record.serviceId);
-    if (record.isRetired === true) trackRetired(state, record);
+    const removal = state.removals.get(record.serviceId);
+    if (removal !== undefined) attachVolume(state, removal, record);
+    if (removal !== undefined || record.isRetired === true) beginRelease(state, record);
     // A launch is sent only after its instance is stored, so without one the volume was never created.
-    else if (!record.isConfirmed && service?.instances.values().some((each) => each.record.index === record.index) !== true) return false;
-    else service?.volumes.set(record.index, record);
-    return true;
+    else if (!record.isConfirmed && service?.instances.values().some((each) => each.record.index === record.index) !== true) return undefined;
+    else if (service !== undefined) attachVolume(state, service, record);
+    return record.owner;
   },
-} satisfies Record<string, (state: State, value: Uint8Array, key: string) => boolean>;
+} satisfies Record<string, (state: State, value: Uint8Array, key: string) => Loaded>;
 
 /** Load the entries with these prefixes in this order, and those of one prefix in the order of their keys. */
 export const LOAD_ORDER: readonly string[] = Object.keys(loaders);
@@ -74,7 +81,9 @@ export const LOAD_ORDER: readonly string[] = Object.keys(loaders);
 export function loadEntry(state: State, key: string, value: Uint8Array): void {
   const prefix = key.slice(0, key.indexOf("/") + 1) as keyof typeof loaders;
   try {
-    if (!loaders[prefix](state, value, key)) state.delete(key);
+    const principal = loaders[prefix](state, value, key);
+    if (principal === undefined) state.delete(key);
+    else state.usage.setRecord(principal, key, value.length);
   } catch (cause) {
     throw new MesarchError("internal", `the stored record ${key} cannot be read`, {
       cause,
@@ -83,10 +92,14 @@ export function loadEntry(state: State, key: string, value: Uint8Array): void {
   }
 }
 
-/** Drops the deployments whose services are all done. */
+/** Drops the deployments whose services are all done, and finishes the changes that were stored in part. */
 export function finishLoading(state: State): void {
   for (const { id, pending } of state.deployments.values()) if (pending === 0) state.deployments.delete(id);
-  for (const service of state.services.values()) if (isDeploying(service)) completeRules(service);
+  for (const service of state.services.values()) {
+    if (isDeploying(service)) completeRules(service);
+    transferVolumes(state, service);
+  }
+  for (const removal of state.removals.values()) if (removal.volumes.size === 0) purgeRemoval(state, removal);
 }
 
 /** Release e87e5cc9 did not record which instances ran when a rollout began. */

@@ -7,10 +7,13 @@ import { reviewInstance } from "./instances.ts";
 import { finishLoading, loadEntry } from "./load.ts";
 import { killOrphans } from "./orphans.ts";
 import { Queries } from "./queries.ts";
+import { purgeRemoval } from "./removals.ts";
 import type { Settings } from "./settings.ts";
 import { type Call, type DeadlineKey, State } from "./state.ts";
 import { applyTaskChange } from "./task-changes.ts";
-import { forgetRetired, releaseRetired } from "./volumes.ts";
+import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from "./volume-agents.ts";
+import { prepareVolumes } from "./volume-waits.ts";
+import { endRelease, releaseOffered } from "./volumes.ts";
 
 /** Store the writes in order. Only then make the calls, publish the events, and answer the commands. */
 export interface Output {
@@ -32,7 +35,9 @@ const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${str
   vacate: (state, agentId) => setVacated(state, agentId, true),
   stay: (state, agentId) => setVacated(state, agentId, false),
   orphans: killOrphans,
-  retired: (state, token) => forgetRetired(state, state.retired.get(token)!),
+  release: endRelease,
+  removal: (state, key) => purgeRemoval(state, state.removals.get(key)!),
+  probe: probeWhileWaiting,
 };
 
 /** All times are milliseconds since 1970, from a clock that never goes back. */
@@ -74,7 +79,13 @@ export class ServicesMachine {
     if (event.type === "subscribed") awaitRenewals(state);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);
-    else if (event.type === "offers") state.tracker.handle({ type: "offers", offers: event.offers.filter((offer) => !releaseRetired(state, offer)) });
+    else if (event.type === "offers")
+      state.tracker.handle({
+        type: "offers",
+        offers: event.offers.filter((offer) => !releaseOffered(state, offer) && !prepareVolumes(state, offer)),
+      });
+    else if (event.type === "failure") probeAgent(state, event.agentId ?? "");
+    else if (event.type === "update" && isProbeAnswer(event.status)) receiveProbeAnswer(state, event.status);
     else state.tracker.handle(event);
     // Commands and queries must see the effect of an update, even before the next `take`.
     if (event.type === "update" || event.type === "offers") this.#drainTracker();

@@ -1,5 +1,6 @@
 /** Explains the conditions of running instances that a service's counts do not show. */
 import type { Notice } from "../views.ts";
+import { needsGrowth } from "./reservation-plan.ts";
 import { isHalted, isHeldForLoopback } from "./rollout-rules.ts";
 import { currentVersion, type Instance, isDeploying, type Service } from "./state.ts";
 
@@ -39,6 +40,11 @@ export function noticesOf(service: Service): Notice[] {
     "cancelled",
     ({ record }) => isHalted(service) && record.runVersion !== runVersion,
     `an earlier version still runs, because the rollout was cancelled. Run mesarch service restart ${id} to finish it, or mesarch service rollback ${id}`,
+  );
+  add(
+    "volume_too_small",
+    ({ app, record }) => needsGrowth(service.volumes.get(record.index), app),
+    `a volume has kept its old size, because it could not grow on its host. Make room on that disk, and run mesarch service restart ${id}`,
   );
   return notices;
 }

@@ -18,6 +18,8 @@ export function placementOf(state: State, service: Service, runVersion: string):
 function judge(state: State, service: Service, runVersion: string, app: App, offer: Offer): true | string {
   const availability = regionRefusal(offer, state.region, app.constraints) ?? checkAvailability(state, offer);
   if (availability !== true) return availability;
+  const refusal = state.usage.launchRefusal(service.record.owner.principal, state.settings);
+  if (refusal !== undefined) return refusal;
   const spreads = spreadsOf(service, runVersion, app);
   const violated = app.constraints.find((each) => !isSatisfied(each, fieldOf(offer, each.field), spreads.get(each.field)!));
   if (violated !== undefined) return `it does not meet the constraint ${describeConstraint(violated)}`;

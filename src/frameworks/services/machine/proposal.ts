@@ -1,8 +1,9 @@
 /** Checks a change of definitions and works out its effects, without changing any state. */
 import { MesarchError, type Owner, sameContent } from "../../../sdk/index.ts";
-import { type App, type Group, persistentVolumes, roleOf } from "../definitions/app.ts";
+import { type App, type Group } from "../definitions/app.ts";
 import { differences, needsRestart } from "../definitions/difference.ts";
 import { ancestorsOf } from "../definitions/ids.ts";
+import { checkLaunchable } from "../launch/launchable.ts";
 import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
 import { groupBytes, storedBytes } from "./catalog.ts";
 import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
@@ -10,6 +11,7 @@ import { checkRoles } from "./owners.ts";
 import { readSecret } from "./secrets.ts";
 import { servicePortAssigner } from "./service-ports.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
+import { checkStorageChange, keptVolumeWarnings, volumesOf } from "./storage-changes.ts";
 import { Usage } from "./usage.ts";
 
 /** The change that a command requests for one service. */
@@ -21,6 +23,8 @@ export interface Edit {
   readonly runVersion?: string | undefined;
   /** The version that the service leaves is not started again. */
   readonly isRollback?: boolean | undefined;
+  /** The key of a removal whose volumes the service gets back. */
+  readonly restores?: string | undefined;
   /** The indexes to give up when scaling down. */
   readonly dropped?: readonly number[] | undefined;
 }
@@ -73,7 +77,14 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     version,
     changes: changes.sort((a, b) => order.get(a.id)! - order.get(b.id)!),
     groups: Array.from(groups.keys(), (id) => ({ id, owner: state.groups.get(id)?.owner })),
-    warnings: missingDependencies(state, overlay),
+    warnings: [
+      ...missingDependencies(state, overlay),
+      ...keptVolumeWarnings(
+        state,
+        changes.filter(({ edit }) => edit.restores === undefined),
+        request.owner,
+      ),
+    ],
   };
   if (options.authorized !== undefined && !sameContent(targetsOf(proposal), targetsOf(options.authorized))) {
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
@@ -101,10 +112,11 @@ function effectOf(service: Service | undefined, edit: Edit, version: string): Pr
   if (service === undefined) return { id, edit, action: "start", owner: undefined, before: undefined, after, differences: [], runVersion: version };
   const current = currentVersion(service);
   const common = { id, edit, owner: service.record.owner, before: current.app, after, differences: [], runVersion: current.runVersion };
-  if (after === undefined) return { ...common, action: isRemoving(service) ? "none" : "stop" };
+  if (after === undefined) return { ...common, action: isRemoving(service) ? "none" : "stop", volumes: volumesOf(service) };
   const runVersion = edit.runVersion === "new" ? version : (edit.runVersion ?? reusableRunVersion(service, after) ?? version);
   const changed = differences(current.app, after);
-  const isScaled = after.instances !== current.app.instances || isRemoving(service);
+  // The two stored numbers differ if a takeover interrupted a change that overwrote its version.
+  const isScaled = after.instances !== current.app.instances || after.instances !== service.record.indexes.length || isRemoving(service);
   const action = runVersion !== current.runVersion ? "restart" : isScaled ? "scale" : changed.length > 0 ? "update" : "none";
   return { ...common, action, runVersion, differences: changed };
 }
@@ -141,16 +153,12 @@ function targetsOf({ changes, groups }: ChangeResult): string[] {
   return [...services, ...groups.map(({ id, owner }) => JSON.stringify([id, owner?.principal]))].sort();
 }
 
-function checkRunnable(state: State, { id, action, before, after }: Proposed, owner: Owner): void {
+function checkRunnable(state: State, { id, action, before, after, edit }: Proposed, owner: Owner): void {
   if (after === undefined || (action !== "start" && action !== "restart")) return;
   for (const { source } of Object.values(after.secrets)) readSecret(state, owner, source);
-  const storage = (app: App): unknown => [roleOf(app), persistentVolumes(app).map(({ containerPath, persistent }) => [containerPath, persistent])];
-  const service = state.services.get(id);
-  if (before !== undefined && service!.volumes.size > 0 && !sameContent(storage(before), storage(after))) {
-    throw new MesarchError("invalid", `${id} has persistent volumes, so its role and the names, types and sizes of these volumes cannot change`, {
-      remedy: "Define a new service and copy the data, or remove this one, which destroys its volumes.",
-    });
-  }
+  const isStoredDefinition = edit.runVersion !== undefined || edit.restores !== undefined;
+  if (!isStoredDefinition) checkLaunchable(after, (source) => readSecret(state, owner, source), before);
+  if (before !== undefined) checkStorageChange(state.services.get(id)!, after, edit.isRollback === true);
 }
 
 function checkLocks(state: State, changes: readonly Proposed[]): void {
@@ -161,13 +169,18 @@ function checkLocks(state: State, changes: readonly Proposed[]): void {
   if (locked.length > 0) throw new DeploymentConflictError(locked[0]!.id, [...new Set(locked.map(({ deployment }) => deployment!.id))]);
 }
 
+export function onlyScalesDown({ action, before, after, differences: changed }: ServiceChange): boolean {
+  return action === "scale" && changed.length <= 1 && (changed.length === 0 || after!.instances < before!.instances);
+}
+
 function checkCapacity(state: State, changes: readonly Proposed[], groups: Overlay["groups"], creator: Owner | undefined): void {
   const growth = new Usage();
-  for (const { action, owner, before, after } of changes) {
+  for (const change of changes) {
+    const { action, owner, before, after } = change;
     if (after === undefined || action === "none") continue;
     const instances = after.instances - (before?.instances ?? 0);
-    // Scaling down must remain possible at the limit. Its versions are bounded by the length of the history.
-    const bytes = action === "scale" && instances < 0 ? 0 : storedBytes(after);
+    // Scaling down must remain possible at the limit. It then overwrites the current version.
+    const bytes = onlyScalesDown(change) ? 0 : storedBytes(after);
     growth.add((owner ?? creator!).principal, { objects: before === undefined ? 1 : 0, instances, bytes });
   }
   for (const [id, group] of groups) {

@@ -1,12 +1,16 @@
 /** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
 import type { Owner } from "../../../sdk/index.ts";
 import type { App } from "../definitions/app.ts";
-import type { DeploymentView, GroupView, InstanceCounts, InstanceView, ServiceView, Waiting } from "../views.ts";
+import type { DeploymentView, GroupView, InstanceCounts, InstanceView, RemovalView, ServiceView, VolumeView, Waiting } from "../views.ts";
 import { blockerOf, deploymentView } from "./deployments.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
 import { unplacedPeers } from "./peers.ts";
+import { keys, type RemovalRecord } from "./records.ts";
+import { removalView } from "./removals.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
+import { volumesOf } from "./storage-changes.ts";
+import { volumeProblem } from "./volume-waits.ts";
 
 export class Queries {
   readonly #state: State;
@@ -102,6 +106,27 @@ export class Queries {
     return deployment && deploymentView(deployment);
   }
 
+  /** Including those of indexes that are scaled down. */
+  volumes(id: string): VolumeView[] {
+    const service = this.#state.services.get(id);
+    return service === undefined ? [] : volumesOf(service);
+  }
+
+  /** The removed services whose volumes are kept. Default: those of all ids. */
+  removals(id?: string): RemovalRecord[] {
+    const { removals, removalsById } = this.#state;
+    return Array.from(id === undefined ? removals.values() : removalsById.get(id), ({ record }) => record);
+  }
+
+  removal(id: string, version: string): RemovalView | undefined {
+    const removal = this.#state.removals.get(keys.removal(id, version));
+    return removal && removalView(this.#state, removal);
+  }
+
+  get volumeRetentionMs(): number {
+    return this.#state.settings.volumeRetentionMs;
+  }
+
   secretNames(principal: string): string[] {
     return [...(this.#state.secrets.get(principal)?.keys() ?? [])].sort();
   }
@@ -158,8 +183,11 @@ function waitingOf(state: State, service: Service): Waiting[] {
     waiting.push({ code: "backoff", message, indexes: delayed, until: Math.min(...delayed.map(untilOf)) });
   }
   const byMessage = new Map<string, Waiting & { indexes: number[] }>();
-  for (const { phase, record } of service.instances.values()) {
-    const reason = phase === "waiting" ? state.tracker.whyWaiting(record.taskId) : undefined;
+  for (const instance of service.instances.values()) {
+    const { phase, record } = instance;
+    const problem = volumeProblem(state, instance);
+    if (problem !== undefined) waiting.push({ code: "volume", message: problem, indexes: [record.index] });
+    const reason = phase === "waiting" && problem === undefined ? state.tracker.whyWaiting(record.taskId) : undefined;
     if (reason === undefined) continue;
     const host = service.volumes.get(record.index)?.host;
     const message = host === undefined ? reason.message : `waiting for its volume on ${host}: ${reason.message}`;

@@ -6,6 +6,7 @@
  *     group/<id>                 GroupRecord
  *     version/<id>@<version>     VersionRecord, encrypted because environments often hold passwords
  *     service/<id>               ServiceRecord, written after the versions that it names
+ *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
  *     volume/<token>             VolumeRecord, written before the resources are reserved
  *     instance/<task id>         InstanceRecord, written before the task is launched
  *     failure/<id>               Failure
@@ -59,8 +60,20 @@ export interface DeploymentPart extends RolloutRules {
   readonly action: Action;
   /** The version that cancelling returns to. Undefined if the deployment created the service. */
   readonly previousVersion?: string | undefined;
+  /** The key of the removal whose volumes the service gets back. */
+  readonly restores?: string | undefined;
   /** `blocked`: its dependencies are being deployed. */
   readonly phase: "blocked" | "rolling" | "done";
+}
+
+/** A removed service whose volumes are kept. */
+export interface RemovalRecord {
+  readonly app: App;
+  readonly owner: Owner;
+  /** The id and version of the deployment that removed it. */
+  readonly deploymentId: string;
+  readonly version: string;
+  readonly keptUntil: number;
 }
 
 /** The agent of an instance or a volume. */
@@ -92,6 +105,7 @@ export interface InstanceRecord {
 export interface VolumeRecord extends Location {
   /** Unique. It labels the reservation, and begins the ids of the volumes. */
   readonly token: string;
+  /** For a kept volume, the key of its removal. That is no service's id, so release e87e5cc9 leaves such a volume alone. */
   readonly serviceId: string;
   readonly index: number;
   readonly role: string;
@@ -124,6 +138,7 @@ export const keys = {
   group: (id: string): string => `group${id}`,
   version: (id: string, version: string): string => `version${id}@${version}`,
   service: (id: string): string => `service${id}`,
+  removal: (id: string, version: string): string => `removed${id}@${version}`,
   volume: (token: string): string => `volume/${token}`,
   instance: (taskId: string): string => `instance/${taskId}`,
   failure: (id: string): string => `failure${id}`,

@@ -13,7 +13,7 @@ export function needRole(state: State, role: string): void {
 }
 
 function dropUnusedRoles(state: State): void {
-  const used = new Set(["*", ...state.retired.values().map(({ record }) => record.role)]);
+  const used = new Set(["*", ...state.releases.values().map(({ record }) => record.role)]);
   for (const { phase, app } of state.instances.values()) if (phase === "waiting") used.add(roleOf(app));
   for (const role of state.roles.difference(used)) {
     state.roles.delete(role);

@@ -36,7 +36,7 @@ export function putSecret(state: State, principal: string, source: string, value
   state.usage.check(growth, state.settings);
   forget(state, principal, name);
   rememberSecret(state, principal, name, new Uint8Array(value));
-  state.writes.push({ key, value, secret: true });
+  state.put(principal, key, value, { secret: true });
 }
 
 export function removeSecret(state: State, principal: string, source: string): void {

@@ -15,10 +15,14 @@ export interface Settings {
   readonly stableMs: number;
   /** Instances leave an agent this long before its maintenance window. */
   readonly maintenanceLeadMs: number;
+  /** How long the volumes of a removed service are kept. */
+  readonly volumeRetentionMs: number;
   /** The versions that a service keeps, in addition to those in use. */
   readonly keptVersions: number;
   readonly capacity: Capacity;
   readonly capacityPerOwner: Capacity;
+  /** An owner whose records of all kinds take this much can define nothing more. */
+  readonly recordBytesPerOwner: number;
 }
 
 /** `objects` are services, groups and secrets. `bytes` counts their stored versions and values. */
@@ -33,7 +37,9 @@ export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   deregistrationMs: 2_000,
   stableMs: 30_000,
   maintenanceLeadMs: 300_000,
+  volumeRetentionMs: 86_400_000,
   keptVersions: 10,
   capacity: { objects: 10_000, instances: 40_000, bytes: 48 * MIB },
   capacityPerOwner: { objects: 5_000, instances: 20_000, bytes: 24 * MIB },
+  recordBytesPerOwner: 48 * MIB,
 };

@@ -3,18 +3,34 @@ import { Deadlines, type PipelineChange, type Placement, TaskTracker, type TaskS
 import type { App } from "../definitions/app.ts";
 import type { Failure, InstanceView, ServicesEvent } from "../views.ts";
 import { Counter, IdTree, MultiMap } from "./indexes.ts";
-import { type GroupRecord, type InstanceRecord, keys, type ServiceRecord, type VersionRecord, type VolumeRecord } from "./records.ts";
+import {
+  type GroupRecord,
+  type InstanceRecord,
+  keys,
+  type RemovalRecord,
+  type ServiceRecord,
+  type VersionRecord,
+  type VolumeRecord,
+} from "./records.ts";
 import type { Settings } from "./settings.ts";
 import { Usage } from "./usage.ts";
 
-export interface Service {
+export interface VolumeHolder {
+  /** By index, without the retired ones. */
+  readonly volumes: Map<number, VolumeRecord>;
+}
+
+export interface Removal extends VolumeHolder {
+  readonly key: string;
+  readonly record: RemovalRecord;
+}
+
+export interface Service extends VolumeHolder {
   record: ServiceRecord;
   /** Oldest first. */
   readonly versions: Map<string, VersionRecord & { readonly bytes: number }>;
   /** By task id. */
   readonly instances: Map<string, Instance>;
-  /** By index, without the retired ones. */
-  readonly volumes: Map<number, VolumeRecord>;
   /** By `backoffKey`. A takeover resets them. */
   readonly backoffs: Map<string, Backoff>;
   /** By run version. The tracker compares an offer once with all tasks that share a placement function. */
@@ -59,6 +75,7 @@ export interface Instance {
   isLost: boolean;
   /** When it is killed, if it is being stopped and has not been killed yet. */
   killAt: number | undefined;
+  volumeWait?: VolumeWait;
 }
 
 export interface Deployment {
@@ -72,15 +89,30 @@ export interface Deployment {
   isSuperseded: boolean;
 }
 
-export interface RetiredVolume {
+/** What is known about the volumes that a waiting instance needs. */
+export interface VolumeWait {
+  /** The masters' latest answer about the agent. */
+  agent?: "unreachable" | "unknown" | undefined;
+  /** Since when the offers of the agent have lacked a volume. */
+  absentSince?: number | undefined;
+  /** Until when the instance waits for room to grow its volumes, and for the ports that it had. */
+  insistsUntil?: number;
+  /** When offer operations may be sent again. */
+  retryAt?: number;
+}
+
+/** A volume whose resources are being released: all if it is retired, and all but the disks if it is kept. */
+export interface Release {
   readonly record: VolumeRecord;
   /** Since when the offers of its agent have not had it. */
   absentSince: number | undefined;
 }
 
-export type DeadlineKey = `${"instance" | "service" | "vacate" | "stay" | "retired" | "orphans"}:${string}`;
+export type DeadlineKey = `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphans"}:${string}`;
 
 export type Call = TrackerCall | { readonly type: "addRole" | "removeRole"; readonly role: string };
+
+const utf8 = new TextEncoder();
 
 export class State {
   readonly settings: Settings;
@@ -100,7 +132,9 @@ export class State {
   readonly unconfirmed = new Set<Instance>();
   readonly deployments = new Map<string, Deployment>();
   /** By token. */
-  readonly retired = new Map<string, RetiredVolume>();
+  readonly releases = new Map<string, Release>();
+  /** By key. */
+  readonly removals = new Map<string, Removal>();
 
   /** Task ids by service id; see orphans.ts. */
   readonly orphans = new MultiMap<string, string>();
@@ -109,7 +143,12 @@ export class State {
   readonly usage = new Usage();
   readonly servicePorts = new Counter<number>();
   readonly instancesByAgent = new MultiMap<string, Instance>();
-  readonly retiredByAgent = new MultiMap<string, RetiredVolume>();
+  readonly releasesByAgent = new MultiMap<string, Release>();
+  readonly removalsById = new MultiMap<string, Removal>();
+  /** The volumes of services and removals. */
+  readonly volumesByAgent = new MultiMap<string, VolumeRecord>();
+  /** The instances that wait for their volumes, and some that no longer do; see `waitingOn`. */
+  readonly waitingByAgent = new MultiMap<string, Instance>();
   /** For each service or group: how many services at or below it are being deployed. */
   readonly deploying = new Counter<string>();
   /** For each service or group: the services to look at when its deployments have ended. */
@@ -140,11 +179,15 @@ export class State {
     return `${this.settings.idPrefix}${(++this.#serial).toString(16).padStart(12, "0")}`;
   }
 
-  put(key: string, record: object): void {
-    this.writes.push({ key, value: JSON.stringify(record) });
+  /** @param principal the owner that the record is counted against. */
+  put(principal: string, key: string, record: object, options: { readonly secret?: boolean } = {}): void {
+    const value = record instanceof Uint8Array ? record : utf8.encode(JSON.stringify(record));
+    this.usage.setRecord(principal, key, value.length);
+    this.writes.push({ key, value, ...options });
   }
 
   delete(key: string): void {
+    this.usage.deleteRecord(key);
     this.writes.push({ key, value: null });
   }
 }
@@ -163,12 +206,13 @@ export function isRemoving({ record }: Service): boolean {
 
 export function updateService(state: State, service: Service, changes: Partial<ServiceRecord>): void {
   service.record = { ...service.record, ...changes };
-  state.put(keys.service(service.record.id), service.record);
+  state.put(service.record.owner.principal, keys.service(service.record.id), service.record);
 }
 
 export function updateInstance(state: State, instance: Instance, changes: Partial<InstanceRecord>): void {
   instance.record = { ...instance.record, ...changes };
-  if (instance.record.launch !== undefined) state.put(keys.instance(instance.record.taskId), instance.record);
+  if (instance.record.launch !== undefined)
+    state.put(instance.service.record.owner.principal, keys.instance(instance.record.taskId), instance.record);
 }
 
 export function backoffKey(index: number, runVersion: string): string {

@@ -1,13 +1,14 @@
 /** Applies what the task tracker reports to the instances. */
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason } from "../../../sdk/index.ts";
 import { isCheckPassed } from "../launch/checks.ts";
+import { isLoopbackOnly } from "../launch/loopback.ts";
 import { healthOf, stateName } from "./instance-view.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { addOrphan, forgetOrphan } from "./orphans.ts";
 import { millisecondsOf } from "./placement.ts";
 import { keys } from "./records.ts";
 import { backoffKey, currentVersion, type Instance, type State, updateInstance } from "./state.ts";
-import { retireVolume, saveVolume } from "./volumes.ts";
+import { saveVolume } from "./volumes.ts";
 
 const MAX_MESSAGE_LENGTH = 1_000;
 /** A failover drops the launches that are in flight, so a few drops in a row are retried without a delay. */
@@ -60,6 +61,8 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
     : undefined;
   const addresses = status.containerStatus?.networkInfos.flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? [])) ?? [];
   if (addresses.length > 0) instance.addresses = addresses;
+  const loopbackOnly = isLoopbackOnly(status) ?? instance.record.isLoopbackOnly;
+  if (loopbackOnly !== instance.record.isLoopbackOnly) updateInstance(state, instance, { isLoopbackOnly: loopbackOnly });
   instance.isHealthy = status.healthy ?? instance.isHealthy;
   if (status.healthy === true) instance.healthFailures = 0;
   else if (status.healthy === false && status.reason === TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED) instance.healthFailures += 1;
@@ -87,8 +90,6 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const wasIntended = !hasFailed || status?.reason === TaskStatus_Reason.REASON_AGENT_DRAINING;
   if (!wasIntended) fail(state, instance, taskState, wasNeverReported(status));
   forgetInstance(state, instance);
-  // The operator has declared that the agent, and so the data, will never return.
-  if (taskState === TaskState.TASK_GONE_BY_OPERATOR) retireVolume(state, service, record.index);
 }
 
 /** The last update before the kill has the result of the primary check. */
@@ -111,5 +112,5 @@ function fail(state: State, { service, record, status, wasReady }: Instance, tas
   if (isDropped && isImmediate) return;
   const [agentId, host, message] = [launch?.agentId ?? "", launch?.host ?? "", status?.message ?? ""];
   service.lastFailure = { taskId, index, state: stateName(taskState), message, agentId, host, version, at: state.now };
-  state.put(keys.failure(record.serviceId), service.lastFailure);
+  state.put(service.record.owner.principal, keys.failure(record.serviceId), service.lastFailure);
 }

@@ -1,5 +1,6 @@
 /** Counts what each owner stores and runs, so that one owner cannot take all of the framework's capacity. */
-import { MesarchError } from "../../../sdk/index.ts";
+import { MesarchError, storeLimits } from "../../../sdk/index.ts";
+import { Counter } from "./indexes.ts";
 import type { Capacity, Settings } from "./settings.ts";
 
 const NOTHING: Capacity = { objects: 0, instances: 0, bytes: 0 };
@@ -9,9 +10,15 @@ const NAMES: Readonly<Record<keyof Capacity, string>> = {
   bytes: "bytes of definitions and secrets",
 };
 
+/** Launches may take an owner this far beyond its limit of record bytes, so that an update that was accepted can finish. */
+const LAUNCH_ALLOWANCE = 1.25;
+
 export class Usage {
   readonly #byOwner = new Map<string, Capacity>();
   #total: Capacity = NOTHING;
+  /** By key. */
+  readonly #records = new Map<string, { readonly principal: string; readonly bytes: number }>();
+  readonly #recordBytes = new Counter<string>();
 
   add(principal: string, amounts: Partial<Capacity>): void {
     const owned = sum(this.#byOwner.get(principal) ?? NOTHING, amounts);
@@ -20,12 +27,51 @@ export class Usage {
     this.#total = sum(this.#total, amounts);
   }
 
-  /** Throws "exhausted" if `growth` would exceed a limit. The owner "" of an open cluster has only the framework's limits. */
-  check(growth: Usage, { capacity, capacityPerOwner }: Settings): void {
-    checkLimit(this.#total, growth.#total, capacity, "the services framework");
+  /** Counts a record as the store does. */
+  setRecord(principal: string, key: string, valueBytes: number): void {
+    this.deleteRecord(key);
+    if (principal === "") return;
+    const bytes = storeLimits.entryOverheadBytes + key.length + valueBytes;
+    this.#records.set(key, { principal, bytes });
+    this.#recordBytes.add(principal, bytes);
+  }
+
+  deleteRecord(key: string): void {
+    const record = this.#records.get(key);
+    if (record === undefined) return;
+    this.#records.delete(key);
+    this.#recordBytes.add(record.principal, -record.bytes);
+  }
+
+  recordBytes(principal: string): number {
+    return this.#recordBytes.get(principal) ?? 0;
+  }
+
+  /** Returns why the owner may not store another instance, or undefined. */
+  launchRefusal(principal: string, { recordBytesPerOwner }: Settings): string | undefined {
+    if (this.recordBytes(principal) < recordBytesPerOwner * LAUNCH_ALLOWANCE) return undefined;
+    return "the owner's records fill its share of the framework's store; remove or scale down other services";
+  }
+
+  /** Throws "exhausted" if `growth` would exceed a limit. */
+  check(growth: Usage, settings: Settings): void {
+    const exceeded = this.exceededBy(growth, settings);
+    if (exceeded !== undefined)
+      throw new MesarchError("exhausted", exceeded, { remedy: "Remove or scale down other services, or purge removed ones." });
+  }
+
+  /** Describes a limit that `growth` would exceed, if any. The owner "" of an open cluster has only the framework's limits. */
+  exceededBy(growth: Usage, { capacity, capacityPerOwner, recordBytesPerOwner }: Settings): string | undefined {
     for (const [principal, amounts] of growth.#byOwner) {
-      if (principal !== "") checkLimit(this.#byOwner.get(principal) ?? NOTHING, amounts, capacityPerOwner, `principal '${principal}'`);
+      if (principal === "") continue;
+      const holder = `principal '${principal}'`;
+      const exceeded = exceededLimit(this.#byOwner.get(principal) ?? NOTHING, amounts, capacityPerOwner, holder);
+      if (exceeded !== undefined) return exceeded;
+      if ((amounts.bytes > 0 || amounts.objects > 0) && this.recordBytes(principal) + amounts.bytes > recordBytesPerOwner) {
+        return `${holder} may store at most ${recordBytesPerOwner} bytes, including the records of instances, volumes and removed services`;
+      }
     }
+    return exceededLimit(this.#total, growth.#total, capacity, "the services framework");
   }
 }
 
@@ -33,11 +79,7 @@ function sum(base: Capacity, { objects = 0, instances = 0, bytes = 0 }: Partial<
   return { objects: base.objects + objects, instances: base.instances + instances, bytes: base.bytes + bytes };
 }
 
-function checkLimit(used: Capacity, growth: Capacity, limit: Capacity, holder: string): void {
-  for (const kind of ["objects", "instances", "bytes"] as const) {
-    if (growth[kind] <= 0 || used[kind] + growth[kind] <= limit[kind]) continue;
-    throw new MesarchError("exhausted", `${holder} may have at most ${limit[kind]} ${NAMES[kind]}`, {
-      remedy: "Remove or scale down other services.",
-    });
-  }
+function exceededLimit(used: Capacity, growth: Capacity, limit: Capacity, holder: string): string | undefined {
+  const kind = (["objects", "instances", "bytes"] as const).find((each) => growth[each] > 0 && used[each] + growth[each] > limit[each]);
+  return kind && `${holder} may have at most ${limit[kind]} ${NAMES[kind]}`;
 }

@@ -52,18 +52,30 @@ export function createOperations(record: VolumeRecord, app: App): Offer_Operatio
   return [reserveOperation(resources), ...volumeResources(record, app).map((volume) => createVolumeOperation(writable(volume)))];
 }
 
-/** Frees what the offer has of this record. Empty if it has nothing. */
-export function releaseOperations({ token }: VolumeRecord, offer: Offer): Offer_Operation[] {
-  const isOurs = ({ reservations }: Resource): boolean =>
-    reservations.at(-1)?.labels?.labels.some(({ key, value }) => key === TOKEN_LABEL && value === token) === true;
-  const ours = offer.resources.filter(isOurs);
+/** The resources of the offer that are reserved for this record. */
+export function offeredFor({ token }: VolumeRecord, offer: Offer): Resource[] {
+  return offer.resources.filter(({ reservations }) =>
+    reservations.at(-1)?.labels?.labels.some(({ key, value }) => key === TOKEN_LABEL && value === token),
+  );
+}
+
+/** In the order of the record's disks. Undefined unless the offer has all of them. */
+export function offeredVolumes(record: VolumeRecord, offer: Offer): Resource[] | undefined {
+  const byId = new Map(offeredFor(record, offer).map((resource) => [resource.disk?.persistence?.id, resource]));
+  const volumes = record.disks.flatMap((_, position) => byId.get(persistenceId(record, position)) ?? []);
+  return volumes.length === record.disks.length ? volumes : undefined;
+}
+
+/** Frees what the offer has of this record, but its volumes only if it is retired. Empty if there is nothing to free. */
+export function releaseOperations(record: VolumeRecord, offer: Offer): Offer_Operation[] {
+  const ours = offeredFor(record, offer).filter(({ disk }) => record.isRetired === true || disk?.persistence === undefined);
   if (ours.length === 0) return [];
   const volumes = ours.filter(({ disk }) => disk?.persistence !== undefined);
   const resources = ours.map((resource) => ({ ...resource, disk: resource.disk?.source && { source: resource.disk.source } }));
   return [...volumes.map((volume) => destroyVolumeOperation(volume)), unreserveOperation(resources)];
 }
 
-function diskSpace(record: VolumeRecord, { size, source }: Disk): Resource {
+export function diskSpace(record: VolumeRecord, { size, source }: Disk): Resource {
   const disk = source && { source: { type: source.type === "path" ? SourceType.PATH : SourceType.MOUNT, [source.type]: { root: source.root } } };
   return { ...reservedScalar(record, "disk", size), disk };
 }

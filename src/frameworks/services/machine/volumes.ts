@@ -1,70 +1,95 @@
 /**
- * The life of the volumes of an index: stored, then created with the first launch, confirmed when a task starts, and finally retired
- * and destroyed. Only a retired record leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
+ * The life of the volumes of an index: stored, then created with the first launch, confirmed when a task starts, kept for a time after
+ * its service is removed, and finally retired and destroyed.
+ *
+ * Only a retired record leads to a DESTROY. An unknown volume is left alone, because a restored backup may lack its record.
  */
 import type { Offer } from "../../../sdk/index.ts";
 import { uncountLocations } from "./placement.ts";
 import { keys, type VolumeRecord } from "./records.ts";
 import { needRole } from "./roles.ts";
-import type { RetiredVolume, Service, State } from "./state.ts";
-import { releaseOperations } from "./volume-resources.ts";
+import type { Release, Service, State, VolumeHolder } from "./state.ts";
+import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
 
 /** One offer can lack a volume that exists: its task may still be ending, or another offer may hold it. */
 const ABSENCE_MS = 60_000;
-/** A retired record is dropped after this long without an offer of its agent. That is also how long the masters remember an agent. */
-const RETENTION_MS = 14 * 86_400_000;
+/** A release is given up after this long without an offer of its agent. That is also how long the masters remember an agent. */
+const RELEASE_TIMEOUT_MS = 14 * 86_400_000;
 
-export function saveVolume(state: State, service: Service, record: VolumeRecord): void {
-  service.volumes.set(record.index, record);
-  state.put(keys.volume(record.token), record);
+export function saveVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
+  attachVolume(state, holder, record);
+  state.put(record.owner, keys.volume(record.token), record);
+}
+
+export function attachVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
+  detachVolume(state, holder, record.index);
+  holder.volumes.set(record.index, record);
+  state.volumesByAgent.add(record.agentId, record);
+}
+
+/** The caller stores or deletes the record. */
+export function detachVolume(state: State, holder: VolumeHolder, index: number): void {
+  const record = holder.volumes.get(index);
+  if (record === undefined) return;
+  holder.volumes.delete(index);
+  state.volumesByAgent.delete(record.agentId, record);
+  endRelease(state, record.token);
 }
 
 export function retireVolume(state: State, service: Service, index: number): void {
-  const volume = service.volumes.get(index);
-  if (volume === undefined) return;
-  service.volumes.delete(index);
+  const record = service.volumes.get(index);
+  if (record === undefined) return;
+  retire(state, service, record);
   uncountLocations(state, service);
-  const record = { ...volume, isRetired: true };
-  state.put(keys.volume(record.token), record);
-  trackRetired(state, record);
 }
 
-export function trackRetired(state: State, record: VolumeRecord): void {
+export function retire(state: State, holder: VolumeHolder, volume: VolumeRecord): void {
+  detachVolume(state, holder, volume.index);
+  const record = { ...volume, isRetired: true };
+  state.put(record.owner, keys.volume(record.token), record);
+  beginRelease(state, record);
+}
+
+export function beginRelease(state: State, record: VolumeRecord): void {
   const { token, agentId, role } = record;
-  const retired = { record, absentSince: undefined };
-  state.retired.set(token, retired);
-  state.retiredByAgent.add(agentId, retired);
-  state.deadlines.set(`retired:${token}`, state.now + RETENTION_MS);
+  const release = { record, absentSince: undefined };
+  state.releases.set(token, release);
+  state.releasesByAgent.add(agentId, release);
+  state.deadlines.set(`release:${token}`, state.now + RELEASE_TIMEOUT_MS);
   needRole(state, role);
   // The tracker suppresses offers while no task waits. This one keeps them coming, and accepts none.
   state.tracker.add({ key: token, resources: [], role, agentId, placement: () => false, build: () => ({}) });
 }
 
-/** Uses the offer to destroy retired volumes. Returns false if it has none. */
-export function releaseRetired(state: State, offer: Offer): boolean {
+/** Uses the offer to release what kept and retired volumes no longer need. Returns false if it has nothing of that. */
+export function releaseOffered(state: State, offer: Offer): boolean {
   const operations = [];
-  for (const retired of state.retiredByAgent.get(offer.agentId?.value ?? "")) {
-    if (retired.record.role !== offer.allocationInfo?.role || isStillInUse(state, retired.record)) continue;
-    const needed = releaseOperations(retired.record, offer);
+  for (const release of state.releasesByAgent.get(offer.agentId?.value ?? "")) {
+    const { record } = release;
+    if (record.role !== offer.allocationInfo?.role || isStillInUse(state, record)) continue;
+    const needed = releaseOperations(record, offer);
     operations.push(...needed);
-    retired.absentSince = needed.length > 0 ? undefined : (retired.absentSince ?? state.now);
-    if (retired.absentSince !== undefined && state.now - retired.absentSince >= ABSENCE_MS) forgetRetired(state, retired);
+    release.absentSince = needed.length > 0 ? undefined : (release.absentSince ?? state.now);
+    if (release.absentSince === undefined) continue;
+    const isDone = record.isRetired === true ? state.now - release.absentSince >= ABSENCE_MS : offeredVolumes(record, offer) !== undefined;
+    if (isDone) endRelease(state, record.token);
   }
   if (operations.length > 0) state.calls.push({ type: "accept", offerId: offer.id?.value ?? "", operations, refuseSeconds: 1 });
   return operations.length > 0;
 }
 
-/** An instance that was wiped keeps its volumes until its grace period is over. */
+/** An instance that was wiped or removed uses its volumes until its grace period is over. */
 function isStillInUse({ instancesByAgent }: State, { agentId, serviceId, index }: VolumeRecord): boolean {
   const instances = instancesByAgent.get(agentId).values();
-  return instances.some(({ record }) => record.serviceId === serviceId && record.index === index && record.stopReason === "requested");
+  return instances.some(({ record }) => record.serviceId === serviceId && record.index === index && record.stopReason !== undefined);
 }
 
-export function forgetRetired(state: State, retired: RetiredVolume): void {
-  const { token, agentId } = retired.record;
-  state.retired.delete(token);
-  state.retiredByAgent.delete(agentId, retired);
-  state.deadlines.clear(`retired:${token}`);
+export function endRelease(state: State, token: string): void {
+  const release = state.releases.get(token);
+  if (release === undefined) return;
+  state.releases.delete(token);
+  state.releasesByAgent.delete(release.record.agentId, release);
+  state.deadlines.clear(`release:${token}`);
   state.tracker.remove(token);
-  state.delete(keys.volume(token));
+  if (release.record.isRetired === true) state.delete(keys.volume(token));
 }

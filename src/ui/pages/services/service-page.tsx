@@ -77,6 +77,15 @@ function Details({ service }: Props): JSX.Element {
       </div>
       {status === "deploying" && <Rollout service={service} />}
       {waiting.length > 0 && <WhyWaiting service={service} />}
+      {service.notices?.map(({ code, message, indexes }) => (
+        <Notice
+          key={code}
+          tone={code === "min_ready" ? "info" : "warn"}
+          title={formatCount(indexes.length, "instance")}
+        >
+          <p class="sentence">{message}</p>
+        </Notice>
+      ))}
       {lastFailure && status !== "running" && status !== "suspended" && (
         <Notice tone="bad" title={`Instance ${lastFailure.index} failed on ${lastFailure.host}`}>
           <p>
@@ -142,6 +151,7 @@ const WAITS: Readonly<Record<Waiting["code"], string>> = {
   dependency: "A dependency is not ready",
   backoff: "Launches are delayed after failures",
   offers: "No agent fits",
+  volume: "A volume is not available",
 };
 
 function WhyWaiting({ service: { waiting, frameworkId } }: Props): JSX.Element {
