@@ -37,6 +37,8 @@ function servicesFramework(discovery: Discovery, dnsPort: number, volumeRetentio
   return {
     name: NAME,
     capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"],
+    // A safe drain then never kills an instance, even while this framework is down.
+    labels: { "mesarch.moves_tasks": "true" },
     async start(term, { log, count, principal, url }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;

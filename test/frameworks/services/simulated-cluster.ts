@@ -10,6 +10,7 @@ import { defaultSettings, type Settings } from "../../../src/frameworks/services
 import type { Call, State } from "../../../src/frameworks/services/machine/state.ts";
 import type { ChangeResult, InstanceView, ServicesEvent, ServiceView } from "../../../src/frameworks/services/views.ts";
 import {
+  type InverseOffer,
   isTerminal,
   type Offer,
   type SchedulerEvent,
@@ -34,6 +35,9 @@ export interface SimulatedAgent {
   isReachable: boolean;
   isDraining: boolean;
   unavailability?: Offer["unavailability"];
+  inverseOffer?: InverseOffer | undefined;
+  /** The framework's latest response to an inverse offer. */
+  response?: "acceptInverseOffers" | "declineInverseOffers";
   /** By role: when its resources are offered again. */
   readonly filters: Map<string, number>;
 }
@@ -114,7 +118,7 @@ export class SimulatedCluster {
     this.#inbox = [{ type: "subscribed", frameworkId: "services", resumed: true, leader: undefined as never }];
     for (const agent of this.agents) {
       agent.filters.clear();
-      if (agent.isDraining) this.drain(agent);
+      this.#sendInverseOffer(agent);
     }
   }
 
@@ -178,16 +182,25 @@ export class SimulatedCluster {
     for (const { id, agent: host } of this.tasks.values()) if (host === agent) this.#reconcile(id);
   }
 
-  drain(agent: SimulatedAgent, unavailability?: Offer["unavailability"]): void {
-    agent.isDraining = unavailability === undefined;
+  /** With an unavailability and no mode, it schedules a window. */
+  drain(
+    agent: SimulatedAgent,
+    unavailability?: Offer["unavailability"],
+    drainMode: string | undefined = unavailability ? undefined : "deadline",
+  ): void {
+    agent.isDraining = drainMode !== undefined;
     agent.unavailability = unavailability;
-    const offer = { id: { value: `inverse-${agent.id}` }, agentId: { value: agent.id }, resources: [], unavailability };
-    this.#inbox.push({ type: "inverseOffers", offers: [offer] });
+    agent.inverseOffer = { id: { value: `inverse-${agent.id}` }, agentId: { value: agent.id }, resources: [], unavailability, drainMode };
+    this.#sendInverseOffer(agent);
   }
 
   undrain(agent: SimulatedAgent): void {
-    [agent.isDraining, agent.unavailability] = [false, undefined];
+    [agent.isDraining, agent.unavailability, agent.inverseOffer] = [false, undefined, undefined];
     this.#inbox.push({ type: "inverseOfferRescinded", offerId: `inverse-${agent.id}` });
+  }
+
+  #sendInverseOffer({ inverseOffer }: SimulatedAgent): void {
+    if (inverseOffer !== undefined) this.#inbox.push({ type: "inverseOffers", offers: [inverseOffer] });
   }
 
   #settle(): void {
@@ -240,7 +253,11 @@ export class SimulatedCluster {
   #call(call: Call): void {
     if (call.type === "addRole") this.#roles.push(call.role);
     else if (call.type === "removeRole") this.#roles = this.#roles.filter((role) => role !== call.role);
-    else if (call.type === "suppress" || call.type === "revive") {
+    else if ("inverseOfferId" in call) {
+      const agent = this.agents.find(({ id }) => call.inverseOfferId === `inverse-${id}`)!;
+      agent.response = call.type;
+      this.#sendInverseOffer(agent);
+    } else if (call.type === "suppress" || call.type === "revive") {
       this.#isSuppressed = call.type === "suppress";
       for (const { filters } of this.agents) filters.clear();
     } else if (call.type === "kill") this.#kill(call.taskId);

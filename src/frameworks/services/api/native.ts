@@ -8,6 +8,7 @@ import { readDefinitions } from "../definitions/read-definitions.ts";
 import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange, ServiceView } from "../views.ts";
 import { type ApiContext, applyAs, changeAs, notFound, type Visible, visibleService, visibleServices } from "./access.ts";
+import { drainImpactResponse } from "./drain-impact.ts";
 import { changeOptions, flag } from "./requests.ts";
 
 export interface ServiceDetails extends ServiceView {
@@ -42,6 +43,7 @@ export const nativeRoutes: Routes<ApiContext> = {
   "PUT /mesarch/v1/scale/*": command((services, id, options, query) => services.scale(id, Number(query.get("instances") || NaN), options)),
   "POST /mesarch/v1/restart/*": command((services, id, options) => services.restart(id, options)),
   "POST /mesarch/v1/rollback/*": command((services, id, options, query) => services.rollback(id, query.get("version") ?? undefined, options)),
+  "GET /mesarch/v1/drain-impact": drainImpactResponse,
   "GET /mesarch/v1/secrets": ({ services }, { user }) => json(services.queries.secretNames(user.principal)),
   "PUT /mesarch/v1/secrets/*": async ({ services }, { user, body }, name) => {
     await user.require("change", { owner: { principal: user.principal } });

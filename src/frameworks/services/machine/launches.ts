@@ -13,6 +13,7 @@ import { type App, isStateful, persistentVolumes, roleOf } from "../definitions/
 import { assignHostPorts, wantedHostPorts } from "../launch/launch.ts";
 import { reservingTaskOf, scalarsOf, taskInfoOf } from "../launch/task-info.ts";
 import { chooseDisks } from "./disks.ts";
+import { isNeededOn } from "./drain-capacity.ts";
 import { addInstance, emitInstance } from "./instances.ts";
 import { portKey, readPeer, withReservedPorts } from "./peers.ts";
 import { checkAvailability, countLocation, locationOf, placementOf } from "./placement.ts";
@@ -122,7 +123,7 @@ function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requi
   const ports = wantedHostPorts(withReservedPorts(app, volume)).filter((port) => !reserved.has(port));
   const placement: Placement = (offer) => {
     if (needsGrowth(volume, app) && state.now < (instance.volumeWait?.insistsUntil ?? 0)) return "it has no room to grow the volume";
-    return checkAvailability(state, offer);
+    return (offer.unavailability !== undefined && isNeededOn(instance.service, volume)) || checkAvailability(state, offer);
   };
   awaitAgent(state, instance, volume.agentId);
   return { resources: resourcesOn(volume, app), ports, agentId: volume.agentId, placement, build };

@@ -2,7 +2,7 @@
 import type { PipelineChange, SchedulerEvent, TrackerCall } from "../../../sdk/index.ts";
 import type { ServicesEvent } from "../views.ts";
 import { converge } from "./converge.ts";
-import { awaitRenewals, receiveInverseOffer, rescindInverseOffer, setVacated } from "./draining.ts";
+import { answerInverseOffers, awaitRenewals, forgetAgent, markDisplaced, receiveInverseOffer, rescindInverseOffer, reviewAgent } from "./draining.ts";
 import { reviewInstance } from "./instances.ts";
 import { finishLoading, loadEntry } from "./load.ts";
 import { killOrphans } from "./orphans.ts";
@@ -32,8 +32,8 @@ const INSTANCES_PER_TAKE = 100;
 const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${string}` ? Kind : never, (state: State, id: string) => void>> = {
   instance: (state, taskId) => reviewInstance(state, state.instances.get(taskId)!),
   service: (state, id) => void state.dirty.add(state.services.get(id)!),
-  vacate: (state, agentId) => setVacated(state, agentId, true),
-  stay: (state, agentId) => setVacated(state, agentId, false),
+  vacate: reviewAgent,
+  stay: forgetAgent,
   orphans: killOrphans,
   release: endRelease,
   removal: (state, key) => purgeRemoval(state, state.removals.get(key)!),
@@ -109,9 +109,11 @@ export class ServicesMachine {
     for (const service of state.dirty) {
       if (budget <= 0) break;
       state.dirty.delete(service);
+      markDisplaced(state, service);
       converge(state, service);
       budget -= 1 + service.instances.size;
     }
+    answerInverseOffers(state);
     this.#drainTracker();
     const wakeAt = state.dirty.size > 0 ? now : Math.min(state.deadlines.next() ?? Infinity, this.#trackerWakeAt ?? Infinity);
     const output = {

@@ -3,6 +3,7 @@ import type { Owner } from "../../../sdk/index.ts";
 import type { App } from "../definitions/app.ts";
 import type { DeploymentView, GroupView, InstanceCounts, InstanceView, RemovalView, ServiceView, VolumeView, Waiting } from "../views.ts";
 import { blockerOf, deploymentView } from "./deployments.ts";
+import { type DetailedImpact, drainImpact, servicesOn } from "./drain-impact.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
 import { unplacedPeers } from "./peers.ts";
@@ -125,6 +126,15 @@ export class Queries {
 
   get volumeRetentionMs(): number {
     return this.#state.settings.volumeRetentionMs;
+  }
+
+  /** Has an id for each instance on the agent. */
+  servicesOn(agentId: string): string[] {
+    return servicesOn(this.#state, agentId);
+  }
+
+  drainImpact(id: string, agentIds: ReadonlySet<string>): DetailedImpact | undefined {
+    return drainImpact(this.#state, id, agentIds);
   }
 
   secretNames(principal: string): string[] {

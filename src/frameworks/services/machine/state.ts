@@ -3,6 +3,7 @@ import { Deadlines, type PipelineChange, type Placement, TaskTracker, type TaskS
 import type { App } from "../definitions/app.ts";
 import type { Failure, InstanceView, ServicesEvent } from "../views.ts";
 import { Counter, IdTree, MultiMap } from "./indexes.ts";
+import { type InverseOfferResponse, InverseOffers } from "./inverse-offers.ts";
 import {
   type GroupRecord,
   type InstanceRecord,
@@ -110,7 +111,7 @@ export interface Release {
 
 export type DeadlineKey = `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphans"}:${string}`;
 
-export type Call = TrackerCall | { readonly type: "addRole" | "removeRole"; readonly role: string };
+export type Call = TrackerCall | InverseOfferResponse | { readonly type: "addRole" | "removeRole"; readonly role: string };
 
 const utf8 = new TextEncoder();
 
@@ -153,8 +154,7 @@ export class State {
   readonly deploying = new Counter<string>();
   /** For each service or group: the services to look at when its deployments have ended. */
   readonly dependents = new Map<string, Set<string>>();
-  /** The agent of each inverse offer. */
-  readonly inverseOffers = new Map<string, string>();
+  readonly inverseOffers = new InverseOffers();
   readonly vacatedAgents = new Set<string>();
   readonly roles = new Set<string>(["*"]);
   /** The number of roles at which the unused ones are dropped. */

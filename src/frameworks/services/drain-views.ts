@@ -1,0 +1,21 @@
+/** The response of `GET /mesarch/v1/drain-impact`. */
+
+/** A service that has fewer ready instances than its minimum without the agents in question. */
+export interface DrainImpact {
+  readonly id: string;
+  /**
+   * `volumes` and `constraint`: it can never leave them. `replicas`: it can once its other replicas are ready.
+   * `replacements`: it can if other agents have room.
+   */
+  readonly cause: "volumes" | "constraint" | "replicas" | "replacements";
+  readonly instances: number;
+  readonly minimum: number;
+  /** Its ready instances on other agents that are not being drained. */
+  readonly remaining: number;
+  /** All of this as a sentence. */
+  readonly message: string;
+}
+
+export interface DrainReport<Impact extends DrainImpact = DrainImpact> {
+  readonly services: readonly Impact[];
+}
