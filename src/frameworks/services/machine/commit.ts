@@ -47,7 +47,7 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
   const existing = state.services.get(proposed.id);
   // The dependencies of its group may have changed.
   if (action === "none") return void state.dirty.add(existing!);
-  const service = existing ?? addService(state, { id: proposed.id, owner: creator!, version, indexes: [], proven: [] });
+  const service = existing ?? addService(state, { id: proposed.id, owner: creator!, version, createdAt: version, indexes: [], proven: [] });
   const previousVersion = existing?.record.version;
   const needsRollout = after !== undefined && runVersion !== service.record.proven[0];
   const wasBlocked = service.record.deployment?.phase === "blocked";

@@ -1,7 +1,7 @@
 /** Decides whether an agent may get an instance. */
-import type { Offer, Placement } from "../../../sdk/index.ts";
+import type { Offer, Placement, Spend } from "../../../sdk/index.ts";
 import { type App, isStateful } from "../definitions/app.ts";
-import { describeConstraint, fieldOf, isSatisfied } from "../../common/constraints.ts";
+import { describeConstraint, fieldOf } from "../../common/constraints.ts";
 import { regionRefusal } from "../../common/regions.ts";
 import { chooseDisks } from "./disks.ts";
 import { Counter } from "./indexes.ts";
@@ -10,18 +10,18 @@ import type { Service, State } from "./state.ts";
 
 export function placementOf(state: State, service: Service, runVersion: string): Placement {
   const { app } = service.versions.get(runVersion)!;
-  const placement = service.placements.get(runVersion) ?? ((offer: Offer): true | string => judge(state, service, runVersion, app, offer));
+  const placement: Placement = service.placements.get(runVersion) ?? ((offer, _planned, spend) => judge(state, service, runVersion, app, offer, spend));
   service.placements.set(runVersion, placement);
   return placement;
 }
 
-function judge(state: State, service: Service, runVersion: string, app: App, offer: Offer): true | string {
+function judge(state: State, service: Service, runVersion: string, app: App, offer: Offer, spend: Spend): true | string {
   const availability = regionRefusal(offer, state.region, app.constraints) ?? checkAvailability(state, offer);
   if (availability !== true) return availability;
   const refusal = state.usage.launchRefusal(service.record.owner.principal, state.settings);
   if (refusal !== undefined) return refusal;
   const spreads = spreadsOf(service, runVersion, app);
-  const violated = app.constraints.find((each) => !isSatisfied(each, fieldOf(offer, each.field), spreads.get(each.field)!));
+  const violated = state.constraints.violated(app.constraints, offer, spend, spreads);
   if (violated !== undefined) return `it does not meet the constraint ${describeConstraint(violated)}`;
   return !isStateful(app) || chooseDisks(app, offer) !== undefined || "it has no free disk of the volume's type and size";
 }

@@ -56,6 +56,10 @@ export class Queries {
     return found && { owner: service!.record.owner, version: found.version, app: found.app };
   }
 
+  createdAt(id: string): string | undefined {
+    return this.#state.services.get(id)?.record.createdAt;
+  }
+
   /** Newest first. */
   versions(id: string): string[] {
     return [...(this.#state.services.get(id)?.versions.keys() ?? [])].reverse();

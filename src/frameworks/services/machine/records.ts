@@ -9,7 +9,7 @@
  *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
  *     volume/<token>             VolumeRecord, written before the resources are reserved
  *     instance/<task id>         InstanceRecord, written before the task is launched
- *     failure/<id>               Failure
+ *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     secret/<owner>/<name>      the value, encrypted
  */
 import type { Owner } from "../../../sdk/index.ts";
@@ -33,6 +33,8 @@ export interface ServiceRecord {
   readonly id: string;
   readonly owner: Owner;
   readonly version: string;
+  /** Its first version. Undefined if release e87e5cc9 created the service. */
+  readonly createdAt?: string | undefined;
   /** The indexes that should have an instance, in ascending order. */
   readonly indexes: readonly number[];
   /** The last two run versions that had a ready instance, newest first. */

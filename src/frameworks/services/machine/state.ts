@@ -1,5 +1,6 @@
 /** The state of the services machine, and the output that its handlers collect. */
 import { Deadlines, type PipelineChange, type Placement, TaskTracker, type TaskStatus, type TrackerCall } from "../../../sdk/index.ts";
+import { ConstraintChecker } from "../../common/constraints.ts";
 import type { App } from "../definitions/app.ts";
 import type { Failure, InstanceView, ServicesEvent } from "../views.ts";
 import { Counter, IdTree, MultiMap } from "./indexes.ts";
@@ -122,6 +123,7 @@ export class State {
   /** The region of the masters. */
   region: string | undefined;
   readonly tracker = new TaskTracker({ orphans: "report" });
+  readonly constraints: ConstraintChecker = new ConstraintChecker();
   readonly deadlines = new Deadlines<DeadlineKey>();
 
   readonly services = new Map<string, Service>();

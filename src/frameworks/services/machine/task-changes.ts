@@ -112,5 +112,5 @@ function fail(state: State, { service, record, status, wasReady }: Instance, tas
   if (isDropped && isImmediate) return;
   const [agentId, host, message] = [launch?.agentId ?? "", launch?.host ?? "", status?.message ?? ""];
   service.lastFailure = { taskId, index, state: stateName(taskState), message, agentId, host, version, at: state.now };
-  state.put(service.record.owner.principal, keys.failure(record.serviceId), service.lastFailure);
+  state.put(service.record.owner.principal, keys.failure(record.serviceId), service.lastFailure, { secret: true });
 }

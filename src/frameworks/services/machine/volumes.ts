@@ -58,7 +58,7 @@ export function beginRelease(state: State, record: VolumeRecord): void {
   state.deadlines.set(`release:${token}`, state.now + RELEASE_TIMEOUT_MS);
   needRole(state, role);
   // The tracker suppresses offers while no task waits. This one keeps them coming, and accepts none.
-  state.tracker.add({ key: token, resources: [], role, agentId, placement: () => false, build: () => ({}) });
+  state.tracker.add({ key: token, owner: record.owner, resources: [], role, agentId, placement: () => false, build: () => ({}) });
 }
 
 /** Uses the offer to release what kept and retired volumes no longer need. Returns false if it has nothing of that. */
