@@ -1,7 +1,7 @@
 /** `mesarch service`: runs the services framework, and manages services through it. */
 import type { Command } from "commander";
 import { MesarchError } from "../../util/base/errors.ts";
-import type { ChangeReport, ServiceDetails } from "../../frameworks/services/api/native.ts";
+import type { ChangeReport } from "../../frameworks/services/api/native.ts";
 import type { ServiceView } from "../../frameworks/services/views.ts";
 import type { ApiCall } from "../../sdk/delegation/api-client.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
@@ -11,6 +11,7 @@ import { duration, integer } from "../config/declare.ts";
 import { checkFramework } from "../config/framework-options.ts";
 import { servicesOptions } from "../config/services-options.ts";
 import { UsageError } from "../config/usage-error.ts";
+import { isInteractive } from "../confirm.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { frameworkApi } from "../framework-api.ts";
 import { readInput } from "../input-file.ts";
@@ -18,14 +19,16 @@ import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
 import { printServiceLogs } from "../services/logs.ts";
+import { API, call, details, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
 import { changesText, services, statusText } from "../services/views.ts";
+import { confirmRemoval, defineVolumeCommands, removalNotes } from "../services/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
 import { parseTail, tailOption } from "../task/tail.ts";
 
-const API = "/mesarch/v1";
 const MAX_FILE_BYTES = 1024 * 1024;
 const MAX_SECRET_BYTES = 64 * 1024;
+const YES_HELP = "do not ask before removing a service that has volumes";
 const sources = { file: true };
 
 const rolloutOptions = { wait: duration({ doc: "Maximum time to wait for the rollout, which continues afterwards", default: "10m", min: 1 }) };
@@ -36,7 +39,7 @@ const logOptions = {
 };
 
 /** A request that changes services. `source` names the file that its errors are about. */
-type ChangeCall = ApiCall & { readonly query?: Readonly<Record<string, string>>; readonly source?: string };
+type ChangeCall = ApiCall & { readonly query?: Readonly<Record<string, string>>; readonly source?: string; readonly mayRemove?: boolean };
 
 export const define: Define = (command, io) => {
   const change = (
@@ -50,9 +53,11 @@ export const define: Define = (command, io) => {
     "create or update the services in a JSON or YAML file (- for standard input), and follow the rollout",
     async ([file = ""], { prune }) => {
       const body = await readInput(file, io, MAX_FILE_BYTES);
-      return { method: "PUT", path: `${API}/services`, query: { prune: String(prune === true) }, body, source: file };
+      return { method: "PUT", path: `${API}/services`, query: { prune: String(prune === true) }, body, source: file, mayRemove: prune === true };
     },
-  ).option("--prune", "remove the services in the file's groups that the file does not list");
+  )
+    .option("--prune", "remove the services in the file's groups that the file does not list")
+    .option("-y, --yes", YES_HELP);
 
   const list = command.command("list").alias("ls").description("list services");
   clientCommand(list).action(() =>
@@ -115,10 +120,23 @@ export const define: Define = (command, io) => {
     path: pathOf("rollback", id),
     ...(version !== undefined && { query: { version } }),
   }));
-  change("remove <id>", "remove a service or a group, and destroy its persistent volumes", ([id = ""]) => ({
+  change("remove <id>", "remove a service or a group; its persistent volumes are kept, by default for a day", ([id = ""]) => ({
     method: "DELETE",
     path: pathOf("services", id),
-  })).alias("rm");
+    mayRemove: true,
+  }))
+    .alias("rm")
+    .option("-y, --yes", YES_HELP);
+  change(
+    "restore <id> [removed]",
+    "bring a removed service back with its volumes; the time chooses among several removals",
+    ([id = "", version]) => ({
+      method: "POST",
+      path: pathOf("restore", id),
+      ...(version !== undefined && { query: { version } }),
+    }),
+  );
+  defineVolumeCommands(command, io);
 
   defineSecrets(command.command("secret").description("store values that only your own services can use"), io);
   defineServe(command.command("serve").description("run an instance of the services framework; further instances wait as standbys"), io);
@@ -138,15 +156,20 @@ function defineChange(
         command,
         io,
         async (client, { wait: waitMs }) => {
-          const flags = command.opts<{ dryRun?: boolean; detach?: boolean }>();
-          const { path, query, source, ...rest } = await request(command.args, flags);
-          const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(flags.dryRun === true) });
+          const flags = command.opts<{ dryRun?: boolean; detach?: boolean; yes?: boolean }>();
+          const { path, query, source, mayRemove, ...rest } = await request(command.args, flags);
           const api = frameworkApi(client, "services");
-          const reply = await api.call({ ...rest, path: `${path}?${parameters}` }).catch((error: unknown) => {
-            const isInFile = source !== undefined && error instanceof MesarchError && error.code === "invalid";
-            throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : error;
-          });
-          const report = reply.body as ChangeReport;
+          const send = async (dryRun: boolean): Promise<ChangeReport> => {
+            const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun) });
+            const reply = await api.call({ ...rest, path: `${path}?${parameters}` }).catch((error: unknown) => {
+              const isInFile = source !== undefined && error instanceof MesarchError && error.code === "invalid";
+              throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : error;
+            });
+            return reply.body as ChangeReport;
+          };
+          if (mayRemove === true && flags.yes !== true && flags.dryRun !== true && isInteractive(io)) await confirmRemoval(io, await send(true));
+          const report = await send(flags.dryRun === true);
+          for (const line of removalNotes(report)) client.note(line);
           for (const warning of report.warnings) client.note(`warning: ${warning}`);
           if (isForPeople(client)) io.stdout.write(changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
@@ -206,25 +229,6 @@ function defineServe(command: Command, io: Io): void {
       ]);
       await runFramework("services", compiled.values, signals, (options) => hostServices(options, { port, domains, volumeRetentionMs }));
     });
-}
-
-async function call(client: Client, request: ApiCall): Promise<unknown> {
-  return (await frameworkApi(client, "services").call(request)).body;
-}
-
-async function details(client: Client, id: string): Promise<ServiceDetails> {
-  return (await call(client, { path: pathOf("services", id) })) as ServiceDetails;
-}
-
-/** An id that names the root is refused, because an unset variable must not remove every service. */
-function pathOf(endpoint: string, id: string): string {
-  const segments = id
-    .trim()
-    .split("/")
-    .filter((segment) => segment !== "");
-  if (segments.length === 0 || segments.some((segment) => segment === "." || segment === ".."))
-    throw new UsageError(`"${id}" is not a name (was a variable not set?)`);
-  return `${API}/${endpoint}/${segments.map((segment) => encodeURIComponent(segment)).join("/")}`;
 }
 
 function isForPeople({ config }: Client): boolean {

@@ -29,7 +29,7 @@ const KINDS: readonly (readonly [RegExp, Completion])[] = [
   [/ hosts$/, "host"],
   [/ (--)?role$/, "role"],
   [/^store delete /, "store"],
-  [/^service \w+ id$/, "service"],
+  [/^service (?!restore|purge)\w+ id$/, "service"],
   [/^cron (?!add )\w+ name$/, "job"],
   [/^context \w+ name$| --context$/, "context"],
   [/ (file|files|destination)$/, "files"],

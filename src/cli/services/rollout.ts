@@ -3,7 +3,7 @@ import { delay } from "../../util/async/abort.ts";
 import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
-import type { ServiceView } from "../../frameworks/services/views.ts";
+import type { Notice, ServiceChange, ServiceView } from "../../frameworks/services/views.ts";
 import type { ApiClient } from "../../sdk/delegation/api-client.ts";
 import { age } from "../output/render.ts";
 import { problemsOf, progressOf } from "./views.ts";
@@ -17,12 +17,14 @@ export interface RolloutOptions {
 const POLL_MS = 200;
 /** The rollout is reported as failed when this many failures of a service's new version were seen without any progress. */
 const MAX_FAILURES = 3;
+/** A program may open its published address a little later than its loopback address. */
+const LOOPBACK_WAIT_MS = 15_000;
 /** More ids than these do not fit a URL. */
 const MAX_NAMED = 20;
 
 /** Resolves when every service has all its instances ready, or is removed. The rollout continues whatever this reports. */
 export async function followRollout(api: ApiClient, { changes }: ChangeReport, { waitMs, signal, note }: RolloutOptions): Promise<void> {
-  const watches = new Map(changes.map(({ id, action }) => [id, new Watch(id, action === "stop", note)]));
+  const watches = new Map(changes.map(({ id, action }) => [id, new Watch(id, action, note)]));
   const deadline = performance.now() + waitMs;
   while (watches.size > 0) {
     const query = watches.size > MAX_NAMED ? "" : `?${new URLSearchParams([...watches.keys()].map((id): [string, string] => ["id", id]))}`;
@@ -45,23 +47,24 @@ export async function followRollout(api: ApiClient, { changes }: ChangeReport, {
 
 class Watch {
   readonly #id: string;
-  readonly #isRemoval: boolean;
+  readonly #action: ServiceChange["action"];
   readonly #note: RolloutOptions["note"];
   readonly #failures = new Set<string>();
   #shown: readonly string[] = [];
   #version: string | undefined;
   #updated = 0;
+  #heldSince: number | undefined;
 
-  constructor(id: string, isRemoval: boolean, note: RolloutOptions["note"]) {
+  constructor(id: string, action: ServiceChange["action"], note: RolloutOptions["note"]) {
     this.#id = id;
-    this.#isRemoval = isRemoval;
+    this.#action = action;
     this.#note = note;
   }
 
   /** Prints what is new. Throws if the rollout has failed. */
   isDone(view: ServiceView | undefined): boolean {
     const id = this.#id;
-    if (view === undefined && !this.#isRemoval) throw new MesarchError("conflict", `${id} was removed during its rollout`);
+    if (view === undefined && this.#action !== "stop") throw new MesarchError("conflict", `${id} was removed during its rollout`);
     const lines = view === undefined ? ["removed"] : [progressOf(view), ...problemsOf(view, Date.parse(view.version))];
     for (const line of lines) if (!this.#shown.includes(line)) this.#note(printable(`${id}: ${line}`));
     this.#shown = lines;
@@ -77,7 +80,19 @@ class Watch {
       const serving = counts.ready > counts.updated ? "; the earlier version keeps serving" : "";
       throw new MesarchError("conflict", `${id} keeps failing${serving}: ${lastFailure!.message}`, { remedy: remedyFor(id) });
     }
+    this.#checkNotices(view);
     return status === "running" || status === "suspended";
+  }
+
+  /** Throws if the rollout will not finish by itself. */
+  #checkNotices({ id, notices = [] }: ServiceView): void {
+    const has = (code: Notice["code"]): boolean => notices.some((notice) => notice.code === code);
+    if (has("cancelled") && this.#action === "restart") throw new MesarchError("conflict", `the rollout of ${id} was cancelled`);
+    this.#heldSince = has("loopback_holds_rollout") ? (this.#heldSince ?? performance.now()) : undefined;
+    if (performance.now() - (this.#heldSince ?? Infinity) < LOOPBACK_WAIT_MS) return;
+    throw new MesarchError("conflict", `the new version of ${id} answers only on loopback, so its rollout has paused`, {
+      remedy: `Make it listen on 0.0.0.0 and apply it again, or run mesarch service rollback ${id}.`,
+    });
   }
 }
 

@@ -53,13 +53,15 @@ export function progressOf({ status, counts, app }: ServiceView): string {
   ].join(", ");
 }
 
-/** Why instances wait, and the last failure unless it is older than `since`. */
-export function problemsOf({ waiting, lastFailure: failure }: ServiceView, since: number = 0): string[] {
-  const waits = waiting.map(
-    ({ indexes, message }) => `waiting (${indexes.length === 1 ? `instance ${indexes[0]}` : `${indexes.length} instances`}): ${message}`,
-  );
-  if (failure === undefined || failure.at < since) return waits;
-  return [...waits, `last failure: ${failure.taskId} on ${failure.host}, ${failure.state}: ${failure.message}`];
+/** Why instances wait, the notices, and the last failure unless it is older than `since`. */
+export function problemsOf({ waiting, notices = [], lastFailure: failure }: ServiceView, since: number = 0): string[] {
+  const which = (indexes: readonly number[]): string => (indexes.length === 1 ? `instance ${indexes[0]}` : `${indexes.length} instances`);
+  const lines = [
+    ...waiting.map(({ indexes, message }) => `waiting (${which(indexes)}): ${message}`),
+    ...notices.map(({ code, indexes, message }) => (code === "min_ready" ? message : `warning (${which(indexes)}): ${message}`)),
+  ];
+  if (failure === undefined || failure.at < since) return lines;
+  return [...lines, `last failure: ${failure.taskId} on ${failure.host}, ${failure.state}: ${failure.message}`];
 }
 
 export function changesText({ changes }: ChangeReport): string {

@@ -7,8 +7,9 @@ import { resolveId } from "../definitions/ids.ts";
 import { readDefinitions } from "../definitions/read-definitions.ts";
 import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange, ServiceView } from "../views.ts";
-import { type ApiContext, applyAs, changeAs, notFound, type Visible, visibleService, visibleServices } from "./access.ts";
+import { type ApiContext, applyAs, changeAs, notFound, requireOnServices, type Visible, visibleService, visibleServices } from "./access.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
+import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
 
 export interface ServiceDetails extends ServiceView {
@@ -20,7 +21,9 @@ export interface ServiceDetails extends ServiceView {
 export interface ChangeReport {
   readonly deploymentId?: string | undefined;
   readonly version: string;
-  readonly changes: readonly Pick<ServiceChange, "id" | "action" | "differences">[];
+  readonly changes: readonly Pick<ServiceChange, "id" | "action" | "differences" | "volumes">[];
+  /** How long the volumes of removed services are kept. Absent in the responses of release e87e5cc9, which destroys them. */
+  readonly volumeRetentionMs?: number;
   readonly warnings: readonly string[];
 }
 
@@ -35,6 +38,7 @@ export const nativeRoutes: Routes<ApiContext> = {
     const definitions = readDefinitions(parseDocument(request.body));
     const result = await applyAs(context, request.user, definitions, { ...changeOptions(request), prune: flag(request, "prune") });
     return report(
+      context,
       result,
       definitions.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`),
     );
@@ -44,6 +48,35 @@ export const nativeRoutes: Routes<ApiContext> = {
   "POST /mesarch/v1/restart/*": command((services, id, options) => services.restart(id, options)),
   "POST /mesarch/v1/rollback/*": command((services, id, options, query) => services.rollback(id, query.get("version") ?? undefined, options)),
   "GET /mesarch/v1/drain-impact": drainImpactResponse,
+  "GET /mesarch/v1/removed": async (context, { user }) => {
+    const visible = await visibleRemovals(context, user);
+    return jsonList(
+      visible
+        .values()
+        .map(({ app, version }) => context.services.queries.removal(app.id, version))
+        .filter((view) => view !== undefined),
+    );
+  },
+  "POST /mesarch/v1/restore/*": async (context, request, name) => {
+    const removal = await chooseRemoval(context, request.user, name, request.query.get("version"));
+    return report(context, await restoreAs(context, request.user, removal, changeOptions(request)));
+  },
+  "DELETE /mesarch/v1/removed/*": async (context, request, name) => {
+    const { app, version } = await chooseRemoval(context, request.user, name, request.query.get("version"));
+    const view = context.services.queries.removal(app.id, version);
+    if (!flag(request, "dryRun")) await context.services.purge(app.id, version);
+    return json(view);
+  },
+  "GET /mesarch/v1/volumes/*": async (context, { user }, name) => {
+    const { id } = await visibleService(context, user, name);
+    return jsonList(context.services.queries.volumes(id));
+  },
+  "POST /mesarch/v1/wipe/*": async (context, { user, query }, name) => {
+    const { id } = await visibleService(context, user, name);
+    await requireOnServices(context, user, "change", [id]);
+    await context.services.wipe(id, query.get("volume") ?? "");
+    return { status: 204 };
+  },
   "GET /mesarch/v1/secrets": ({ services }, { user }) => json(services.queries.secretNames(user.principal)),
   "PUT /mesarch/v1/secrets/*": async ({ services }, { user, body }, name) => {
     await user.require("change", { owner: { principal: user.principal } });
@@ -76,6 +109,7 @@ function command(
   return async (context, request, name) => {
     const id = resolveId(name);
     return report(
+      context,
       await changeAs(context, request.user, [id], changeOptions(request), (options) => run(context.services, id, options, request.query)),
     );
   };
@@ -86,7 +120,8 @@ function viewOf({ queries }: Services, { id, redact }: Visible): ServiceView | u
   return view && { ...view, app: redact(view.app) };
 }
 
-function report({ deploymentId, version, changes, warnings }: ChangeResult, earlier: readonly string[] = []): ApiResponse {
-  const listed = changes.map(({ id, action, differences }) => ({ id, action, differences }));
-  return json({ deploymentId, version, changes: listed, warnings: [...earlier, ...warnings] } satisfies ChangeReport);
+function report({ services }: ApiContext, { deploymentId, version, changes, warnings }: ChangeResult, earlier: readonly string[] = []): ApiResponse {
+  const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences, volumes }));
+  const { volumeRetentionMs } = services.queries;
+  return json({ deploymentId, version, changes: listed, volumeRetentionMs, warnings: [...earlier, ...warnings] } satisfies ChangeReport);
 }

@@ -48,7 +48,14 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
       ? onVolume(state, instance, volume)
       : withNewVolume(state, instance, reservesOnly);
   needRole(state, roleOf(app));
-  state.tracker.add({ key: record.taskId, owner: service.record.owner.principal, role: roleOf(app), ports: wantedHostPorts(app), relaunch: "never", ...requirements });
+  state.tracker.add({
+    key: record.taskId,
+    owner: service.record.owner.principal,
+    role: roleOf(app),
+    ports: wantedHostPorts(app),
+    relaunch: "never",
+    ...requirements,
+  });
 }
 
 function stateless(state: State, instance: Instance): Requirements {

@@ -19,7 +19,7 @@ export function noticesOf(service: Service): Notice[] {
   add(
     "min_ready",
     (instance) => isDeploying(service) && instance.isReady && !instance.isAvailable && !holdsRollout(instance),
-    `must stay ready for ${(deployment?.minReadyMs ?? 0) / 1_000} s before the rollout continues (minReadySeconds)`,
+    `new instances must stay ready for ${(deployment?.minReadyMs ?? 0) / 1_000} s before the rollout continues (minReadySeconds)`,
   );
   add(
     "loopback",

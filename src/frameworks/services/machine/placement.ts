@@ -10,7 +10,8 @@ import type { Service, State } from "./state.ts";
 
 export function placementOf(state: State, service: Service, runVersion: string): Placement {
   const { app } = service.versions.get(runVersion)!;
-  const placement: Placement = service.placements.get(runVersion) ?? ((offer, _planned, spend) => judge(state, service, runVersion, app, offer, spend));
+  const placement: Placement =
+    service.placements.get(runVersion) ?? ((offer, _planned, spend) => judge(state, service, runVersion, app, offer, spend));
   service.placements.set(runVersion, placement);
   return placement;
 }

@@ -1,0 +1,94 @@
+/** The commands and questions about the data of services. */
+import type { Command } from "commander";
+import type { ChangeReport } from "../../frameworks/services/api/native.ts";
+import type { RemovalView, VolumeView } from "../../frameworks/services/views.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { printable } from "../../util/base/printable.ts";
+import { clientCommand, withClient } from "../client.ts";
+import { UsageError } from "../config/usage-error.ts";
+import { confirm, isInteractive } from "../confirm.ts";
+import type { Io } from "../io.ts";
+import { age, type Kind } from "../output/render.ts";
+import { sizeText } from "../resources/views.ts";
+import { API, call, pathOf } from "./requests.ts";
+
+const YES_HELP = "confirm; required without a terminal";
+
+const removals: Kind<RemovalView> = {
+  name: "RemovedService",
+  columns: [
+    { header: "ID", value: ({ id }) => id },
+    { header: "REMOVED", value: ({ version }) => version },
+    { header: "KEPT", value: ({ keptUntil }) => (keptUntil === undefined ? "until purged" : `for ${age(Math.max(0, keptUntil - Date.now()))}`) },
+    { header: "VOLUMES", value: ({ volumes }) => volumes.length, align: "right" },
+    { header: "SIZE", value: ({ volumes }) => sizeText(volumes.reduce((sum, { size }) => sum + size, 0)), align: "right" },
+    { header: "OWNER", value: ({ owner }) => owner.principal, wide: true },
+    { header: "HOSTS", value: ({ volumes }) => [...new Set(volumes.map(({ host }) => host))].join(",") },
+  ],
+};
+
+export function defineVolumeCommands(command: Command, io: Io): void {
+  const removed = command.command("removed").description("list the removed services whose volumes are kept");
+  clientCommand(removed).action(() =>
+    withClient(removed, io, async (client) => client.list(removals, (await call(client, { path: `${API}/removed` })) as RemovalView[])),
+  );
+
+  const purge = command.command("purge <id> [removed]").description("destroy the kept volumes of a removed service now");
+  clientCommand(purge)
+    .option("-y, --yes", YES_HELP)
+    .action((id: string, version: string | undefined, { yes }: { yes?: boolean }) =>
+      withClient(purge, io, async (client) => {
+        const send = (query: Record<string, string>): Promise<unknown> =>
+          call(client, { method: "DELETE", path: `${pathOf("removed", id)}?${new URLSearchParams(query)}` });
+        const found = (await send({ dryRun: "true", ...(version !== undefined && { version }) })) as RemovalView;
+        if (yes !== true) await confirmDestruction(io, found.id, found.volumes);
+        await send({ version: found.version });
+        await client.done("purge", found.id, `the kept volumes of ${found.id} are being destroyed`);
+      }),
+    );
+
+  const wipe = command.command("wipe <id> <index>").description("destroy the volumes of one instance, and start it with empty ones");
+  clientCommand(wipe)
+    .option("-y, --yes", YES_HELP)
+    .action((id: string, index: string, { yes }: { yes?: boolean }) =>
+      withClient(wipe, io, async (client) => {
+        if (!/^\d+$/.test(index)) throw new UsageError(`"${index}" must be the index of an instance, such as 0`);
+        const all = (await call(client, { path: pathOf("volumes", id) })) as VolumeView[];
+        const volumes = all.filter((each) => each.index === Number(index));
+        if (volumes.length === 0) {
+          throw new MesarchError("not_found", `instance ${index} of ${id} has no volumes`, { remedy: `See mesarch service status ${id}.` });
+        }
+        if (yes !== true) await confirmDestruction(io, id, volumes);
+        await call(client, { method: "POST", path: `${pathOf("wipe", id)}?${new URLSearchParams({ volume: volumes[0]!.persistenceId })}` });
+        await client.done("wipe", id, `instance ${index} of ${id} gets empty volumes`);
+      }),
+    );
+}
+
+/** Asks if the change of this dry run removes a service that has volumes. */
+export async function confirmRemoval(io: Io, { changes, volumeRetentionMs }: ChangeReport): Promise<void> {
+  // A framework of release e87e5cc9 does not list the volumes.
+  const affected = changes.filter(({ action, volumes }) => action === "stop" && volumes?.length !== 0);
+  if (affected.length === 0) return;
+  for (const { id, volumes = [] } of affected) printVolumes(io, id, volumes);
+  const fate = volumeRetentionMs ? `kept for ${age(volumeRetentionMs)}, and then destroyed` : "destroyed";
+  await confirm(io, `Remove ${affected.map(({ id }) => id).join(", ")}? Persistent volumes are ${fate}.`);
+}
+
+export function removalNotes({ changes, volumeRetentionMs = 0 }: ChangeReport): string[] {
+  const affected = changes.filter(({ volumes = [] }) => volumes.length > 0);
+  if (volumeRetentionMs === 0) return affected.map(({ id }) => `${id}: its volumes are destroyed with it`);
+  return affected.map(({ id }) => `${id}: its volumes are kept for ${age(volumeRetentionMs)}; mesarch service restore ${id} brings it back`);
+}
+
+async function confirmDestruction(io: Io, id: string, volumes: readonly VolumeView[]): Promise<void> {
+  printVolumes(io, id, volumes);
+  if (isInteractive(io)) return confirm(io, "Destroy these volumes with all their data?");
+  throw new MesarchError("invalid", "not confirmed: these volumes would be destroyed with all their data", { remedy: "To confirm, add --yes." });
+}
+
+function printVolumes({ stderr }: Io, id: string, volumes: readonly VolumeView[]): void {
+  for (const { index, containerPath, size, host } of volumes) {
+    stderr.write(`${printable(`${id}, instance ${index}: volume ${containerPath} (${sizeText(size)}) on ${host}`)}\n`);
+  }
+}

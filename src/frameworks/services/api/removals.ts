@@ -1,0 +1,41 @@
+/** Lists, restores and purges removed services, as far as the caller may. */
+import { MesarchError, type User } from "../../../sdk/index.ts";
+import { resolveId } from "../definitions/ids.ts";
+import type { RemovalRecord } from "../machine/records.ts";
+import { nothingKept } from "../machine/volume-commands.ts";
+import type { ChangeOptions, ChangeResult } from "../views.ts";
+import { type ApiContext, changeAs, targetOf } from "./access.ts";
+import { ownersAffectedBy } from "./id-owners.ts";
+
+export async function visibleRemovals({ services }: ApiContext, user: User, id?: string): Promise<RemovalRecord[]> {
+  const removals = services.queries.removals(id);
+  const mayView = await user.may("view", removals.map(targetOf));
+  return removals.filter((_, i) => mayView[i]);
+}
+
+/** Returns a removal that the caller may change. The version may be omitted if the caller sees only one. */
+export async function chooseRemoval(context: ApiContext, user: User, name: string, version: string | null): Promise<RemovalRecord> {
+  const id = resolveId(name);
+  const found = (await visibleRemovals(context, user, id)).filter((each) => version === null || each.version === version);
+  if (found.length === 0) throw nothingKept(id);
+  if (found.length > 1) {
+    throw new MesarchError("conflict", `volumes are kept from ${found.length} removals of ${id}`, {
+      remedy: "Add the time of one, as mesarch service removed shows it.",
+    });
+  }
+  await user.require("change", targetOf(found[0]!));
+  return found[0]!;
+}
+
+/** The id is checked like that of a new service, because another tenant may have taken its group meanwhile. */
+export async function restoreAs(context: ApiContext, user: User, { app, version }: RemovalRecord, options: ChangeOptions): Promise<ChangeResult> {
+  const { services, names } = context;
+  const targets = ownersAffectedBy(services.queries, { apps: [app], groups: [], warnings: [] }).map((owner) => ({ owner }));
+  if ((await user.may("change", targets)).includes(false)) {
+    throw new MesarchError("refused", `${app.id} cannot be restored, because that id belongs to another principal now`, { remedy: "Ask an admin." });
+  }
+  return changeAs(context, user, [app.id], options, (checked) => {
+    names.checkFree([app.id]);
+    return services.restore(app.id, version, checked);
+  });
+}
