@@ -1,5 +1,6 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
 import { MesarchError, type OwnedTarget, type Owner, type User } from "../../../sdk/index.ts";
+import { takeTurn } from "../../common/turns.ts";
 import { type App, isStateful } from "../definitions/app.ts";
 import { differences } from "../definitions/difference.ts";
 import { resolveId, ROOT } from "../definitions/ids.ts";
@@ -141,6 +142,7 @@ async function commandAs(
   run: (options: ChangeOptions) => Promise<ChangeResult>,
 ): Promise<ChangeResult> {
   try {
+    await takeTurn();
     const planned = await run({ force: true, dryRun: true });
     const named = new Set(written);
     await requireVisible(
@@ -150,6 +152,7 @@ async function commandAs(
     );
     const renewedOwner = await authorize(user, planned);
     const redacted = await unreadableServices(user, planned);
+    await takeTurn();
     // The command fails if its effects are no longer those of the dry run.
     const result = await run({ ...options, authorized: planned, renewedOwner });
     return { ...result, changes: result.changes.map((change) => (redacted.has(change.id) ? redactChange(change) : change)) };
@@ -192,6 +195,7 @@ async function authorize(user: User, planned: ChangeResult): Promise<Owner | und
 
 /** The default role of a service with volumes is not among the roles that a tenant has by default. */
 async function authorizeLaunch(user: User, app: App): Promise<Owner> {
+  await takeTurn();
   try {
     return await user.authorizeLaunch(launchRequestOf(app));
   } catch (error) {

@@ -97,7 +97,7 @@ async function createApp(context: ApiContext, request: ApiRequest): Promise<ApiR
 async function updateApp(context: ApiContext, request: ApiRequest, name: string): Promise<ApiResponse> {
   const { services } = context;
   const id = resolveId(name);
-  const body = bodyOf(request);
+  const body = await bodyOf(request);
   const given = body.node.kind === "object" ? body.entries(limits.entries).filter(([key, value]) => key !== "id" && !value.isEmpty) : [];
   const [key, value] = given.length === 1 && isPartial(request) ? given[0]! : [];
   if (key !== "version" && (key !== "instances" || services.queries.definition(id) === undefined)) return updateApps(context, request, id, body.node);

@@ -14,7 +14,7 @@ import { type ApiContext, applyAs, changeAs, requireVisible, visibleServices } f
 import { deployed } from "./apps.ts";
 import { servicesWithin } from "./hidden-names.ts";
 import { appJson } from "./marathon-json.ts";
-import { readBody } from "./read-body.ts";
+import { readBody, requireAuthor } from "./read-body.ts";
 import { bodyOf, changeOptions, embedded } from "./requests.ts";
 
 const APPS_PER_TURN = 50;
@@ -75,7 +75,8 @@ async function getGroup(context: ApiContext, request: ApiRequest, name: string):
 
 async function createGroup(context: ApiContext, request: ApiRequest, name: string): Promise<ApiResponse> {
   const base = resolveId(name);
-  const body = bodyOf(request);
+  await requireAuthor(request.user);
+  const body = await bodyOf(request);
   const definitions = await readBody(context, request, {
     document: body.node,
     kind: "group",
@@ -87,7 +88,8 @@ async function createGroup(context: ApiContext, request: ApiRequest, name: strin
 /** As in Marathon, each list in the body replaces that list of its group, and `scaleBy` multiplies the group's instances. */
 async function updateGroup(context: ApiContext, request: ApiRequest, name: string | undefined): Promise<ApiResponse> {
   const { queries } = context.services;
-  const body = bodyOf(request);
+  await requireAuthor(request.user);
+  const body = await bodyOf(request);
   const factor = body.entries(limits.entries).find(([key, value]) => key === "scaleBy" && !value.isEmpty)?.[1];
   const id = groupIdOf(body, resolveId(name ?? ROOT));
   const options = changeOptions(request);

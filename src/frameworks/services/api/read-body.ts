@@ -1,9 +1,10 @@
 /** Reads the definitions of a request, together with the stored definitions that they refer to. */
 import { type ApiRequest, MesarchError, type User } from "../../../sdk/index.ts";
 import type { DocumentNode, Problem } from "../../common/documents/document.ts";
-import { parseDocument } from "../../common/documents/parse.ts";
+import { parseDocumentInSteps } from "../../common/documents/parse.ts";
+import { inTurns } from "../../common/turns.ts";
 import type { App } from "../definitions/app.ts";
-import { type Definitions, readDefinitions, type ReadOptions } from "../definitions/read-definitions.ts";
+import { type Definitions, readDefinitionsInSteps, type ReadOptions } from "../definitions/read-definitions.ts";
 import { type History, NO_HISTORY } from "../definitions/saved-app.ts";
 import type { ApiContext } from "./access.ts";
 
@@ -20,6 +21,7 @@ export async function readBody(
   { user, body }: ApiRequest,
   { isPartial = false, document, ...options }: BodyOptions = {},
 ): Promise<Definitions & { readonly warnings: readonly Problem[] }> {
+  await requireAuthor(user);
   const [mayChange, mayRead] = await Promise.all([permissionByOwner(user, "change"), permissionByOwner(user, "readSecrets")]);
   const current = (id: string): App | undefined => {
     const found = queries.definition(id);
@@ -31,7 +33,13 @@ export async function readBody(
     if (owner === undefined || !mayChange(owner)) return NO_HISTORY;
     return { versions: queries.versions(id).map((version) => queries.definition(id, version)!), isRedacted: !mayRead(owner) };
   };
-  return readDefinitions(document ?? parseDocument(body), { ...options, history, current: isPartial ? current : undefined });
+  const parsed = document ?? (await inTurns(parseDocumentInSteps(body)));
+  return inTurns(readDefinitionsInSteps(parsed, { ...options, history, current: isPartial ? current : undefined }));
+}
+
+/** Refuses a caller that may not define services, before its body is parsed. */
+export function requireAuthor(user: User): Promise<void> {
+  return user.require("change", { owner: { principal: user.principal } });
 }
 
 /** The ids are not known before the body is read, so this asks about the caller's own services and about those of all owners. */

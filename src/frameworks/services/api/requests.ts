@@ -1,7 +1,8 @@
 /** Reads the parameters and bodies of requests. */
 import { type ApiRequest, MesarchError } from "../../../sdk/index.ts";
 import { Field } from "../../common/documents/field.ts";
-import { parseDocument } from "../../common/documents/parse.ts";
+import { parseDocumentInSteps } from "../../common/documents/parse.ts";
+import { inTurns } from "../../common/turns.ts";
 import type { ChangeOptions } from "../views.ts";
 
 /** Python clients send `True` and `False`. */
@@ -16,8 +17,8 @@ export function changeOptions(request: ApiRequest): ChangeOptions {
   return { force: flag(request, "force"), dryRun: flag(request, "dryRun") };
 }
 
-export function bodyOf({ body }: ApiRequest): Field {
-  return new Field(parseDocument(body));
+export async function bodyOf({ body }: ApiRequest): Promise<Field> {
+  return new Field(await inTurns(parseDocumentInSteps(body)));
 }
 
 /** The values of `embed` without their prefixes, so that `app.tasks`, `apps.tasks` and `group.apps.tasks` are all `tasks`. */

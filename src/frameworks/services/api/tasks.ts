@@ -14,8 +14,8 @@ import { bodyOf, changeOptions, flag } from "./requests.ts";
 export const taskRoutes: Routes<ApiContext> = {
   "GET /v2/tasks": async (context, request) => listTasks(context, request, await visibleServices(context, request.user)),
   "GET /v2/apps/*/tasks": async (context, request, name) => listTasks(context, request, [await visibleService(context, request.user, name)]),
-  "POST /v2/tasks/delete": (context, request) => {
-    const ids = bodyOf(request).object((fields) =>
+  "POST /v2/tasks/delete": async (context, request) => {
+    const ids = (await bodyOf(request)).object((fields) =>
       fields
         .require("ids")
         .list(limits.instances)

@@ -1,6 +1,7 @@
 /** Reads a document with an app, a group, or a list of them. */
 import { documentOf, type DocumentNode, type Problem } from "../../common/documents/document.ts";
 import { Field } from "../../common/documents/field.ts";
+import { runToEnd, type Steps } from "../../common/steps.ts";
 import type { App, Group } from "./app.ts";
 import { fieldAt } from "./field-paths.ts";
 import { isWithin, readDependencies, readId, resolveId, ROOT } from "./ids.ts";
@@ -38,6 +39,14 @@ export interface ReadOptions {
 
 /** Throws `DocumentError` for the first error. */
 export function readDefinitions(document: DocumentNode, options: ReadOptions = {}): Definitions & { readonly warnings: readonly Problem[] } {
+  return runToEnd(readDefinitionsInSteps(document, options));
+}
+
+/** Each app and each group is one step. */
+export function* readDefinitionsInSteps(
+  document: DocumentNode,
+  options: ReadOptions,
+): Steps<Definitions & { readonly warnings: readonly Problem[] }> {
   const root = new Field(document);
   const reader = new DefinitionsReader(options);
   const isList = document.kind === "list" && options.id === undefined;
@@ -45,8 +54,8 @@ export function readDefinitions(document: DocumentNode, options: ReadOptions = {
     const field = unwrap(entry);
     const named = options.id === undefined ? field : withId(field, resolveId(options.id));
     const kind = options.kind ?? (field.has("apps") || field.has("groups") ? "group" : "app");
-    if (kind === "group") reader.group(named, options.base ?? ROOT);
-    else reader.app(named, options.base ?? ROOT);
+    if (kind === "group") yield* reader.group(named, options.base ?? ROOT);
+    else yield* reader.app(named, options.base ?? ROOT);
   }
   return { apps: reader.apps, groups: reader.groups, warnings: root.warnings };
 }
@@ -95,7 +104,8 @@ class DefinitionsReader {
     this.#options = options;
   }
 
-  app(field: Field, base: string): void {
+  *app(field: Field, base: string): Steps<void> {
+    yield;
     const given = fieldAt(field, "id");
     const id = given && readId(given, base);
     const current = id === undefined ? undefined : this.#options.current?.(id);
@@ -105,8 +115,9 @@ class DefinitionsReader {
     this.apps.push(app);
   }
 
-  group(field: Field, base: string): void {
-    field.object((fields) => {
+  *group(field: Field, base: string): Steps<void> {
+    yield;
+    const content = field.object((fields) => {
       const given = fields.nonEmpty("id");
       const id = given ? readId(given, base) : base;
       fields.ignore("version");
@@ -122,9 +133,10 @@ class DefinitionsReader {
         this.#register(field, id, base);
         this.groups.push({ id, dependencies: readDependencies(fields.get("dependencies"), id), omitted });
       } else fields.unsupported("dependencies", "Give the group an id.");
-      for (const app of fields.get("apps")?.list(limits.appsPerDocument) ?? []) this.app(app, id);
-      for (const group of groups) this.group(group, id);
+      return { id, apps: fields.get("apps")?.list(limits.appsPerDocument) ?? [], groups };
     });
+    for (const app of content.apps) yield* this.app(app, content.id);
+    for (const group of content.groups) yield* this.group(group, content.id);
   }
 
   #register(field: Field, id: string, base: string): void {
