@@ -41,6 +41,9 @@ const SPECIFICATION_FIELDS = Object.keys({
   traceBaggage: true,
   sealedSecrets: true,
   grant: true,
+  confidential: true,
+  sealedDefinition: true,
+  needsEncryption: true,
 } satisfies Record<SpecificationField, true>) as SpecificationField[];
 
 export function stateKey(launchId: string): string {

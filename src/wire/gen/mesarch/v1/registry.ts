@@ -440,7 +440,19 @@ export interface TaskRecord {
     | Uint8Array
     | undefined;
   /** Absent if the run is unrestricted, or was launched by an older master. */
-  grant?: RunGrant | undefined;
+  grant?:
+    | RunGrant
+    | undefined;
+  /** The definition and the status message are encrypted whenever the row is written (13.16). */
+  confidential?:
+    | boolean
+    | undefined;
+  /** An encrypted TaskRecord that has only those parts. This row has placeholders for them. Absent once a master has decrypted it. */
+  sealedDefinition?:
+    | Uint8Array
+    | undefined;
+  /** Set only in a master's memory, if the previous key decrypted the definition. */
+  needsEncryption?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -581,6 +593,8 @@ export interface CandidateRecord {
     | undefined;
   /** Names the key that it seals and opens secrets with (13.16). Empty: it has none. */
   seal: string;
+  /** It can decrypt the `sealed_definition` of a task. */
+  opensDefinitions?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2646,6 +2660,9 @@ function createBaseTaskRecord(): TaskRecord {
     traceBaggage: undefined,
     sealedSecrets: undefined,
     grant: undefined,
+    confidential: undefined,
+    sealedDefinition: undefined,
+    needsEncryption: undefined,
   };
 }
 
@@ -2725,6 +2742,15 @@ export const TaskRecord: MessageFns<TaskRecord> = {
     }
     if (message.grant !== undefined) {
       RunGrant.encode(message.grant, writer.uint32(202).fork()).join();
+    }
+    if (message.confidential !== undefined) {
+      writer.uint32(208).bool(message.confidential);
+    }
+    if (message.sealedDefinition !== undefined) {
+      writer.uint32(218).bytes(message.sealedDefinition);
+    }
+    if (message.needsEncryption !== undefined) {
+      writer.uint32(224).bool(message.needsEncryption);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2863,6 +2889,21 @@ export const TaskRecord: MessageFns<TaskRecord> = {
             message.grant = RunGrant.decode(reader, reader.uint32());
             continue;
           }
+          case 26: {
+            if (tag !== 208) break;
+            message.confidential = reader.bool();
+            continue;
+          }
+          case 27: {
+            if (tag !== 218) break;
+            message.sealedDefinition = reader.bytes();
+            continue;
+          }
+          case 28: {
+            if (tag !== 224) break;
+            message.needsEncryption = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2913,6 +2954,9 @@ export const TaskRecord: MessageFns<TaskRecord> = {
     message.grant = (object.grant !== undefined && object.grant !== null)
       ? RunGrant.fromPartial(object.grant)
       : undefined;
+    message.confidential = object.confidential ?? undefined;
+    message.sealedDefinition = object.sealedDefinition ?? undefined;
+    message.needsEncryption = object.needsEncryption ?? undefined;
     return message;
   },
 };
@@ -3707,6 +3751,7 @@ function createBaseCandidateRecord(): CandidateRecord {
     reach: undefined,
     http: undefined,
     seal: "",
+    opensDefinitions: undefined,
   };
 }
 
@@ -3745,6 +3790,9 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
     }
     if (message.seal !== "") {
       writer.uint32(82).string(message.seal);
+    }
+    if (message.opensDefinitions !== undefined) {
+      writer.uint32(88).bool(message.opensDefinitions);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3821,6 +3869,11 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
             message.seal = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 88) break;
+            message.opensDefinitions = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -3846,6 +3899,7 @@ export const CandidateRecord: MessageFns<CandidateRecord> = {
     message.reach = (object.reach !== undefined && object.reach !== null) ? Reach.fromPartial(object.reach) : undefined;
     message.http = (object.http !== undefined && object.http !== null) ? Address.fromPartial(object.http) : undefined;
     message.seal = object.seal ?? "";
+    message.opensDefinitions = object.opensDefinitions ?? undefined;
     return message;
   },
 };
