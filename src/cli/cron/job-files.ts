@@ -6,6 +6,7 @@ import { type JobDefinition, readJob, readJobs } from "../../frameworks/cron/job
 import type { jobOptions } from "../config/cron-options.ts";
 import { isBlank, type Values } from "../config/declare.ts";
 import { UsageError } from "../config/usage-error.ts";
+import { crontabAdvice } from "./crontab.ts";
 
 export interface JobFlags {
   readonly env?: string[];
@@ -37,6 +38,8 @@ export function jobsOfFile(path: string, content: Uint8Array): { readonly jobs: 
     const { jobs, warnings } = readJobs(parseDocument(content));
     return { jobs: parentsFirst(jobs), warnings: warnings.map((problem) => `${source}: ${describeProblem(problem)}. ${problem.remedy}`) };
   } catch (error) {
+    const remedy = crontabAdvice(path, Buffer.from(content).toString());
+    if (remedy !== undefined) throw new MesarchError("invalid", `${source} is a crontab, not a JSON or YAML file of jobs`, { remedy });
     throw error instanceof MesarchError ? new MesarchError(error.code, `${source}: ${error.message}`, { remedy: error.remedy }) : error;
   }
 }
@@ -68,7 +71,8 @@ export function jobOfOptions(name: string, words: readonly string[], options: Va
   };
   try {
     const { spec, disabled } = readJob(documentOf(job));
-    return { spec, disabled };
+    // The framework gets the schedule as it was written, so that it warns if it stores another form.
+    return { spec: { ...spec, schedule: spec.schedule && schedule }, disabled };
   } catch (error) {
     if (!(error instanceof DocumentError)) throw error;
     const { field, message, remedy } = error.problem;

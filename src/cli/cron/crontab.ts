@@ -1,0 +1,91 @@
+/** Recognizes a crontab, and translates its entries to `mesarch cron add` commands for a POSIX shell. */
+import { basename, resolve } from "node:path";
+import { documentOf } from "../../frameworks/common/documents/document.ts";
+import { readJob } from "../../frameworks/cron/jobs/read-job.ts";
+
+interface Entry {
+  readonly line: number;
+  readonly schedule: string;
+  /** The command. In a system crontab, a user comes before it. */
+  readonly rest: string;
+  /** The assignments above the entry. */
+  readonly variables: ReadonlyMap<string, string>;
+}
+
+const ENTRY = /^(@[a-z]+|[\d*~][^\s:]*(?:[ \t]+\S+){4})[ \t]+(\S.*)$/;
+const ASSIGNMENT = /^([A-Za-z_][\w.-]*)[ \t]*=(.*)$/;
+/** These configure the cron daemon, not the command. */
+const DAEMON_VARIABLES = ["CRON_TZ", "MAILTO", "MAILFROM", "RANDOM_DELAY"];
+
+/** Returns undefined if the text is not a crontab. Every line of the result is a command or a comment, so it can be pasted as a whole. */
+export function crontabAdvice(path: string, text: string): string | undefined {
+  const { entries, unreadLines } = readCrontab(text);
+  if (entries.length === 0 || entries.length < unreadLines.length) return undefined;
+  const isSystemPath = /\/etc\/crontab$|\/cron\.d\/[^/]+$/.test(resolve(path));
+  const hasUsers = isSystemPath || entries.some(({ rest }) => /^(?:root|nobody|daemon|www-data)\s/.test(rest));
+  const prefix = (path === "-" ? undefined : /\w[\w-]{0,99}/.exec(basename(path))?.[0]) ?? "crontab";
+  return [
+    "# These commands create its jobs. A job runs in an empty directory on any agent, and sends no mail.",
+    "# Times are in UTC unless --time-zone is given.",
+    ...entries.map((entry, index) => commandOf(entry, `${prefix}-${index + 1}`, hasUsers)),
+    ...unreadLines.map((line) => `# Line ${line} is left out: it is neither an entry nor a variable.`),
+  ].join("\n");
+}
+
+function readCrontab(text: string): { entries: Entry[]; unreadLines: number[] } {
+  const entries: Entry[] = [];
+  const unreadLines: number[] = [];
+  const variables = new Map<string, string>();
+  for (const [index, written] of text.split(/\r?\n/).entries()) {
+    const content = written.trimStart();
+    if (content === "" || content.startsWith("#")) continue;
+    const [, name, value] = ASSIGNMENT.exec(content) ?? [];
+    const [, schedule, rest] = ENTRY.exec(content) ?? [];
+    if (name !== undefined) variables.set(name, value!.trim().replace(/^(["'])(.*)\1$/, "$2"));
+    else if (schedule === undefined) unreadLines.push(index + 1);
+    else entries.push({ line: index + 1, schedule: schedule.replace(/\s+/g, " "), rest: rest!, variables: new Map(variables) });
+  }
+  // A YAML file of jobs can have a crontab inside a command.
+  return { entries: /^\s{0,8}(?:- )?(?:name|jobs):/m.test(text) ? [] : entries, unreadLines };
+}
+
+function commandOf({ line, schedule, rest, variables }: Entry, name: string, hasUsers: boolean): string {
+  const leftOut = (reason: string): string => `# Line ${line} is left out: ${reason}.`;
+  if (schedule === "@reboot") return leftOut("@reboot has no equivalent; run the program as a service");
+  if (!isSupported(schedule)) return leftOut("its schedule is not supported");
+  const [, user, command = rest] = (hasUsers ? /^(\S+)\s+(\S.*)$/.exec(rest) : undefined) ?? [];
+  // Cron starts a run while an earlier one is still running, and makes up none after an outage.
+  const words = ["mesarch", "cron", "add", name, "--schedule", schedule, "--overlap", "allow", "--catch-up", "none"];
+  const zone = variables.get("CRON_TZ");
+  if (zone) words.push("--time-zone", zone);
+  if (user !== undefined) words.push("--user", user);
+  for (const [key, value] of variables) if (!DAEMON_VARIABLES.includes(key)) words.push("--env", `${key}=${value}`);
+  words.push("--", scriptOf(command, variables.get("SHELL") || "/bin/sh"));
+  // The terminal would interpret them, and could show another command than the one that is pasted.
+  if (words.some((word) => /(?!\t)[\p{Cc}\p{Bidi_Control}]/u.test(word))) return leftOut("it or one of its variables has control characters");
+  return words.map(quote).join(" ");
+}
+
+function isSupported(schedule: string): boolean {
+  try {
+    readJob(documentOf({ name: "sample", command: "true", schedule }));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** In a crontab, `%` ends the command or a line of its standard input, and `\%` is a percent sign: `cat%a%b` prints two lines. */
+function scriptOf(text: string, shell: string): string {
+  const unescaped = text.replace(/\\.|%/g, (match) => (match === "%" ? "\n" : match.replace("\\%", "%")));
+  // The options -n and -q control only mail and logging.
+  const [command = "", ...input] = unescaped.replace(/^(?:-[nq]\s+)+/, "").split("\n");
+  if (input.at(-1) === "") input.pop();
+  const inShell = `${quote(shell)} -c ${quote(command)}`;
+  if (input.length > 0) return `printf '%s\\n' ${input.map(quote).join(" ")} | ${inShell}`;
+  return shell === "/bin/sh" ? command : inShell;
+}
+
+function quote(word: string): string {
+  return /^[\w@/.-][\w@/.:=,+-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
