@@ -56,7 +56,7 @@ export const define: Define = (command, io) => {
   });
 
   const list = command.command("list").alias("ls").description("list jobs, with their next and last runs");
-  clientCommand(list).action(() => withClient(list, io, async (client) => client.list(jobs, await call<JobView[]>(client, { path: JOBS }))));
+  clientCommand(list).action(() => withClient(list, io, listJobs));
 
   onJob("run <name>", "start a run now, also of a paused job", runNow)
     .option("--arguments <text>", "append this text to the command, for this run only")
@@ -132,6 +132,12 @@ async function applyAll(client: Client, definitions: readonly JobDefinition[], i
     reports.push(report);
   }
   if (!isForPeople) await client.document({ kind: "CronJobChangeList", items: reports });
+}
+
+async function listJobs(client: Client): Promise<void> {
+  const all = await call<JobView[]>(client, { path: JOBS });
+  await client.list(jobs, all);
+  for (const { name, warning } of all) if (warning !== undefined) client.note(`warning: job ${name}: ${warning}`);
 }
 
 async function runNow(client: Client, name: string, flags: { arguments?: string; idempotencyKey?: string; wait?: boolean }): Promise<void> {

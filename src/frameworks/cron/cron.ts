@@ -142,6 +142,7 @@ export class Cron {
   #take(pendingBytes: number): Output<string> {
     const { bytes, maxBytes } = this.#term.store.usage;
     const startedAt = this.#clock.now();
+    this.#machine.storeBytes = maxBytes;
     this.#machine.isStoreFull = bytes + pendingBytes > maxBytes * FULL_SHARE_OF_STORE;
     if (!this.#isLoaded || pendingBytes > MAX_BACKLOG_BYTES) return { ...this.#machine.take(this.#now()), wakeAt: startedAt + BACKLOG_POLL_MS };
     for (let steps = 0; steps < MAX_STEPS_PER_TURN && this.#clock.now() < startedAt + TURN_MS; steps += 1) {

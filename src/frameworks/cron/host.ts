@@ -10,7 +10,7 @@ export function cronFramework(settings: Partial<Settings>): Framework {
   scheduleOf("0 3 * * *", "Europe/Berlin", 0)(0);
   return {
     name: "cron",
-    capabilities: ["GPU_RESOURCES"],
+    capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"],
     async start(term, { log, count, url }) {
       const cron = await Cron.start(term, { log, count, settings });
       return { done: cron.done, counts: () => cron.counts(), handle: (request) => handleRequest({ cron, url, log }, request) };

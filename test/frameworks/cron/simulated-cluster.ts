@@ -26,6 +26,8 @@ export class SimulatedCluster {
   /** The error of the active instance's clock. */
   skewMs = 0;
   hasOffers = true;
+  /** Further fields of each offer. */
+  offerFields: object = {};
   /** The number of further writes and calls after which the active instance dies. */
   dieAfter = Infinity;
   /** Decides how a task ends as soon as it has started. Undefined leaves it running. */
@@ -126,7 +128,7 @@ export class SimulatedCluster {
       if (this.#flush() || event !== undefined || hasWorked) isOffered &&= !hasWorked || event?.type === "offers";
       else if (isOffered || !this.hasOffers || this.machine.counts()[1]![2] === 0) return;
       else {
-        const offer: any = offered("a", [scalarResource("cpus", 1_000), scalarResource("mem", 1e6)]);
+        const offer: any = offered("a", [scalarResource("cpus", 1_000), scalarResource("mem", 1e6)], this.offerFields);
         this.#offerIds.add(offer.offers[0].id.value);
         this.#events.push(offer);
         isOffered = true;

@@ -66,11 +66,12 @@ export async function commandAs<T>(context: ApiContext, user: User, action: "sto
 /** Creates or updates the job in the request's body. */
 export async function applyAs(context: ApiContext, { user, body }: ApiRequest, isCreateOnly: boolean = false): Promise<ApplyReport> {
   const { cron } = context;
+  await user.require("change", { owner: { principal: user.principal } });
   if (body.length > MAX_BODY_BYTES) throw new MesarchError("invalid", `the job is larger than ${MAX_BODY_BYTES / 1024} KiB`);
-  const definition = readJob(parseDocument(body));
+  const definition = readJob(parseDocument(body), (name) => cron.view(name)?.spec);
   const { name, parents = [], schedule } = definition.spec;
   const existing = cron.view(name);
-  await user.require("change", existing === undefined ? { owner: { principal: user.principal } } : targetOf(existing));
+  if (existing !== undefined) await user.require("change", targetOf(existing));
   const visible = await visibleJobs(context, user, parents);
   const hidden = parents.find((parent) => !visible.some((job) => job.name === parent));
   if (hidden !== undefined) throw unknownParent(hidden);
@@ -79,8 +80,9 @@ export async function applyAs(context: ApiContext, { user, body }: ApiRequest, i
   if (cron.view(name)?.owner.principal !== user.principal) requireUnchanged(context, name, existing);
   for (const parent of visible) requireUnchanged(context, parent.name, parent);
   const action = await cron.apply(definition, owner, isCreateOnly);
-  const { nextDueAt, isPaused, runs = [] } = cron.view(name) ?? {};
+  const { nextDueAt, isPaused, runs = [], warning } = cron.view(name) ?? {};
   const warnings = definition.warnings.map((problem) => `${describeProblem(problem)}. ${problem.remedy}`);
+  if (warning !== undefined) warnings.push(warning);
   if (schedule !== undefined && nextDueAt === undefined && !isPaused && runs.length === 0) {
     warnings.push("schedule: it has no further due time. Change it, or start the job with mesarch cron run.");
   }

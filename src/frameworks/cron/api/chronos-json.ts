@@ -1,4 +1,5 @@
 /** Jobs, their states and their statistics in the forms that Chronos gives them. */
+import { asReadOf } from "../jobs/duplicated-fields.ts";
 import type { JobView } from "../machine/views.ts";
 import type { JobDetails } from "./native.ts";
 
@@ -18,6 +19,7 @@ export function chronosJob(job: JobView): Record<string, unknown> {
     fetch: spec.fetch ?? [],
     uris: spec.fetch?.map(({ uri }) => uri) ?? [],
     concurrent: spec.overlap === "allow",
+    asRead: asReadOf(spec),
     disabled: job.isPaused,
     successCount,
     errorCount,

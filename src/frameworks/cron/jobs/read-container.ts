@@ -1,11 +1,12 @@
 /** Reads Chronos' `container`, which is flat, unlike Marathon's. */
 import type { Field, Fields } from "../../common/documents/field.ts";
+import type { AsRead } from "./duplicated-fields.ts";
 import { type Container, type KeyValue, limits, type Network } from "./job.ts";
 import { listOf, refuseMisspelled } from "./read-values.ts";
 
 const PORT = { min: 1, max: 65_535 } as const;
 
-export function readContainer(fields: Fields): Container {
+export function readContainer(fields: Fields, asRead: AsRead): Container {
   fields.unsupported("docker", "Write image, network, parameters and forcePullImage directly in container.");
   fields.unsupported("portMappings", "Write them in an entry of container.networkInfos.");
   if (fields.get("privileged")?.boolean()) fields.unsupported("privileged", 'Add {"key": "privileged", "value": "true"} to container.parameters.');
@@ -15,7 +16,7 @@ export function readContainer(fields: Fields): Container {
   const container: Container = {
     type,
     image,
-    ...readNetworks(fields, type),
+    ...readNetworks(fields, type, asRead),
     forcePullImage: fields.get("forcePullImage")?.boolean() ?? false,
     volumes: listOf(fields, "volumes", limits.volumes, (entry) => entry.object((inner) => readVolume(inner, type))) ?? [],
     parameters: listOf(fields, "parameters", limits.entries, readKeyValue) ?? [],
@@ -24,11 +25,12 @@ export function readContainer(fields: Fields): Container {
   return container;
 }
 
-function readNetworks(fields: Fields, type: Container["type"]): Pick<Container, "network" | "networkInfos"> {
+function readNetworks(fields: Fields, type: Container["type"], asRead: AsRead): Pick<Container, "network" | "networkInfos"> {
   const [modeField, name] = [fields.nonEmpty("network"), fields.nonEmpty("networkName")?.string(255)];
   const listed = listOf(fields, "networkInfos", limits.networks, (entry) => entry.object(readNetwork)) ?? [];
   const networkInfos = name === undefined || listed.some((each) => each.name === name) ? listed : [{ name, labels: [], portMappings: [] }, ...listed];
   const mode = modeField?.oneOf(type === "DOCKER" ? ["HOST", "BRIDGE", "USER", "NONE"] : ["HOST", "BRIDGE", "USER"]) ?? "HOST";
+  if (asRead.network === "USER" && modeField !== undefined && mode !== "USER") return { network: mode, networkInfos: [] };
   if (networkInfos.length === 0) {
     if (mode === "USER") modeField!.refuse("USER needs the name of a network", "Add container.networkName.");
     return { network: mode, networkInfos };

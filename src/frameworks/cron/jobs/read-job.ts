@@ -3,9 +3,11 @@ import { MesarchError } from "../../../sdk/index.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
 import type { DocumentNode, Problem } from "../../common/documents/document.ts";
 import { Field, type Fields } from "../../common/documents/field.ts";
+import { fieldsOf, toParsable } from "../schedules/dialects.ts";
 import { parseInterval, parsePeriod } from "../schedules/interval.ts";
 import { isInterval, scheduleOf } from "../schedules/schedule.ts";
 import { TimeZone } from "../schedules/time-zone.ts";
+import { type AsRead, mergeArtifacts, readAsRead } from "./duplicated-fields.ts";
 import { type Artifact, CATCH_UP_POLICIES, type JobSpec, limits, OVERLAP_POLICIES } from "./job.ts";
 import { readContainer } from "./read-container.ts";
 import { listOf, refuseMisspelled } from "./read-values.ts";
@@ -15,6 +17,9 @@ export interface JobDefinition {
   /** Undefined leaves an existing job paused or not, as it is. */
   readonly disabled: boolean | undefined;
 }
+
+/** Returns the stored job of this name, if there is one. */
+type FindStored = (name: string) => JobSpec | undefined;
 
 /** A server adds these to its responses, and users post them again. */
 const RESPONSE_FIELDS = ["successCount", "errorCount", "lastSuccess", "lastError", "errorsSinceLastSuccess", "nextRun", "principal"];
@@ -42,9 +47,9 @@ const ESSENTIAL_FIELDS = [
 const AMOUNT = { max: 2 ** 40 } as const;
 const SECONDS = { max: limits.seconds } as const;
 
-export function readJob(node: DocumentNode): JobDefinition & { readonly warnings: readonly Problem[] } {
+export function readJob(node: DocumentNode, findStored?: FindStored): JobDefinition & { readonly warnings: readonly Problem[] } {
   const root = new Field(node);
-  return { ...root.object(readDefinition), warnings: root.warnings };
+  return { ...root.object((fields) => readDefinition(fields, findStored)), warnings: root.warnings };
 }
 
 /** A file holds one job, a list of jobs, or `{jobs: [...]}`. */
@@ -61,16 +66,17 @@ export function readJobs(node: DocumentNode): { readonly jobs: readonly JobDefin
   return { jobs, warnings: root.warnings };
 }
 
-function readDefinition(fields: Fields): JobDefinition {
+function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition {
   fields.ignore(...RESPONSE_FIELDS);
   const name = readName(fields.require("name"));
   for (const [foreign, own] of Object.entries(FOREIGN_FIELDS)) fields.unsupported(foreign, `Use ${own}.`);
+  const asRead = readAsRead(fields, findStored?.(name));
   const spec: JobSpec = {
     name,
-    ...readCommand(fields),
+    ...readCommand(fields, asRead),
     ...readPlacement(fields),
     ...readTrigger(fields, name),
-    ...readPolicies(fields),
+    ...readPolicies(fields, asRead),
     owner: fields.nonEmpty("owner")?.string(),
     ownerName: fields.nonEmpty("ownerName")?.string(),
     description: fields.nonEmpty("description")?.string(),
@@ -94,11 +100,12 @@ function readName(field: Field): string {
 
 function readCommand(
   fields: Fields,
+  asRead: AsRead,
 ): Pick<JobSpec, "command" | "shell" | "arguments" | "environmentVariables" | "fetch" | "container" | "runAsUser"> {
   fields.unsupported("executor", "Remove it, and start the program with command.");
   for (const name of ["executorFlags", "taskInfoData"]) fields.nonEmpty(name)?.warn("has no effect without an executor", "Remove it.");
   if (flag(fields, "async")) fields.get("async")!.warn("has no effect, as in Chronos 3: a run ends when its command exits", "Remove it.");
-  const container = fields.nonEmpty("container")?.object(readContainer);
+  const container = fields.nonEmpty("container")?.object((inner) => readContainer(inner, asRead));
   const command = fields.nonEmpty("command")?.string(limits.definitionBytes) ?? "";
   const hasCommand = command.trim() !== "";
   if (!hasCommand && container?.image === undefined) fields.require("command").refuse("is blank", "Write the command to run.");
@@ -109,7 +116,7 @@ function readCommand(
     shell,
     arguments: listOf(fields, "arguments", limits.entries, (entry) => entry.string(limits.definitionBytes)),
     environmentVariables: listOf(fields, "environmentVariables", limits.entries, (entry) => entry.object(readVariable)),
-    fetch: readArtifacts(fields),
+    fetch: readArtifacts(fields, asRead),
     container,
     runAsUser: fields.nonEmpty("runAsUser")?.string(255),
   };
@@ -125,12 +132,13 @@ function readVariable(fields: Fields): { name: string; value: string } {
 }
 
 /** Chronos lists each artifact in both `fetch` and `uris` when it responds. */
-function readArtifacts(fields: Fields): Artifact[] | undefined {
+function readArtifacts(fields: Fields, asRead: AsRead): Artifact[] | undefined {
   const plain = (entry: Field): Artifact => ({ uri: entry.string(), extract: true, executable: false, cache: false });
   const fetched =
     listOf(fields, "fetch", limits.artifacts, (entry) => (entry.node.kind === "scalar" ? plain(entry) : entry.object(readArtifact))) ?? [];
-  const listed = listOf(fields, "uris", limits.artifacts, plain) ?? [];
-  const all = [...fetched, ...listed.filter(({ uri }) => uri !== "" && !fetched.some((each) => each.uri === uri))];
+  const listed = listOf(fields, "uris", limits.artifacts, plain)?.filter(({ uri }) => uri !== "") ?? [];
+  // A client that leaves out one of the lists has not emptied it.
+  const all = mergeArtifacts(fetched, listed, fields.self.has("fetch") && fields.self.has("uris") ? asRead : {});
   return all.length === 0 ? undefined : all;
 }
 
@@ -177,7 +185,13 @@ function readTrigger(fields: Fields, name: string): Pick<JobSpec, "schedule" | "
 }
 
 function readSchedule(field: Field, zoneName: string | undefined): string {
-  const text = field.string(500).trim();
+  const written = field.string(500).trim();
+  const text = isInterval(written) ? written : toParsable(written);
+  if (text !== written)
+    field.warn(`is stored as "${text}", which means the same`, "For a longer period than a field has, use an interval such as R//PT90M.");
+  if (!isInterval(text) && fieldsOf(text).length === 5 && /(?:^|[\s,])\w*\//.test(text)) {
+    field.warn("has a step without a range, which vixie cron refuses; it continues to the end of the field", "Write 5-59/15 in place of 5/15.");
+  }
   let first: number | undefined;
   try {
     first = scheduleOf(text, zoneName, 0)(Date.UTC(2000, 0));
@@ -195,13 +209,12 @@ function readSchedule(field: Field, zoneName: string | undefined): string {
 
 function readPolicies(
   fields: Fields,
+  asRead: AsRead,
 ): Pick<JobSpec, "overlap" | "catchUp" | "epsilon" | "retries" | "retryDelay" | "retryUnknown" | "maxCompletionTime" | "softError" | "historyLimit"> {
-  const [epsilon, concurrent] = [fields.nonEmpty("epsilon"), fields.nonEmpty("concurrent")];
+  const epsilon = fields.nonEmpty("epsilon");
   if (epsilon !== undefined && parsePeriod(epsilon.string()) === undefined) epsilon.refuse("is not an ISO 8601 duration", "Write it like PT15M.");
-  const overlap = fields.nonEmpty("overlap")?.oneOf(OVERLAP_POLICIES) ?? (concurrent?.boolean() ? "allow" : "skip");
-  if (concurrent !== undefined && concurrent.boolean() !== (overlap === "allow")) concurrent.refuse("contradicts overlap", "Remove it.");
   return {
-    overlap,
+    overlap: readOverlap(fields, asRead),
     catchUp: fields.nonEmpty("catchUp")?.oneOf(CATCH_UP_POLICIES) ?? "latest",
     epsilon: epsilon?.string().trim(),
     retries: fields.nonEmpty("retries")?.integer({ max: limits.retries }) ?? 2,
@@ -211,6 +224,16 @@ function readPolicies(
     softError: flag(fields, "softError"),
     historyLimit: fields.nonEmpty("historyLimit")?.integer({ min: 1, max: limits.history }) ?? 10,
   };
+}
+
+function readOverlap(fields: Fields, asRead: AsRead): JobSpec["overlap"] {
+  const concurrent = fields.nonEmpty("concurrent");
+  const implied = concurrent?.boolean() ? "allow" : "skip";
+  const overlap = fields.nonEmpty("overlap")?.oneOf(OVERLAP_POLICIES) ?? implied;
+  if (concurrent === undefined || concurrent.boolean() === (overlap === "allow")) return overlap;
+  if (asRead.overlap === overlap) return implied;
+  const isConcurrentUnchanged = asRead.overlap !== undefined && concurrent.boolean() === (asRead.overlap === "allow");
+  return isConcurrentUnchanged ? overlap : concurrent.refuse("contradicts overlap", "Remove one of them.");
 }
 
 function flag(fields: Fields, name: string): true | undefined {

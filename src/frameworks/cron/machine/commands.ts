@@ -2,10 +2,11 @@
 import { MesarchError, type Owner, sameContent } from "../../../sdk/index.ts";
 import { epsilonMsOf } from "../jobs/job.ts";
 import type { JobDefinition } from "../jobs/read-job.ts";
-import { isInterval } from "../schedules/schedule.ts";
-import { link, markSeen, parentsOf, refuseCycle, triggerIfReady, unlink } from "./dependencies.ts";
+import { checkNewSchedule, isInterval } from "../schedules/schedule.ts";
+import { link, markSeen, parentKeys, refuseCycle, triggerIfReady, unlink } from "./dependencies.ts";
 import { catchUp, continueAfter } from "./due-times.ts";
 import { record, trimHistory } from "./history.ts";
+import { parentsOf } from "./parents.ts";
 import { type DefinitionRecord, type JobState, keys } from "./records.ts";
 import { addRun, complete, forgetRun, hasRoomForRun, reviewRun, stopRuns, withdraw } from "./runs.ts";
 import { activeRunsOf, type Job, principalOf, type State } from "./state.ts";
@@ -35,12 +36,14 @@ export function unknownParent(name: string): MesarchError {
 export function apply(state: State, { spec, disabled }: JobDefinition, owner: Owner, isCreateOnly: boolean = false): ApplyAction {
   const existing = state.jobs.get(spec.name);
   const before = existing?.definition;
-  const isRescheduled = before === undefined || before.spec.schedule !== spec.schedule || before.spec.scheduleTimeZone !== spec.scheduleTimeZone;
+  const isNewSchedule = before === undefined || before.spec.schedule !== spec.schedule;
+  const isRescheduled = isNewSchedule || before.spec.scheduleTimeZone !== spec.scheduleTimeZone;
   const definition: DefinitionRecord = {
     spec,
     owner: before === undefined || before.owner.principal === owner.principal ? owner : before.owner,
     uid: before?.uid ?? state.uniqueId(),
-    scheduledAt: before === undefined || before.spec.schedule !== spec.schedule ? state.now.wall : before.scheduledAt,
+    scheduledAt: isNewSchedule ? state.now.wall : before.scheduledAt,
+    dialect: isNewSchedule ? checkNewSchedule(spec.schedule, spec.scheduleTimeZone, state.now.wall) : before.dialect,
     parentOwners: spec.parents?.map((name) => principalOf(state.jobs.get(name) ?? raise(unknownParent(name)))),
   };
   if (existing !== undefined && JSON.stringify(before) === JSON.stringify(definition)) {
@@ -49,16 +52,16 @@ export function apply(state: State, { spec, disabled }: JobDefinition, owner: Ow
   if (before !== undefined && isCreateOnly) {
     throw new MesarchError("conflict", `a different job named '${spec.name}' exists`, { remedy: "Choose another name, or use --replace." });
   }
-  if (!sameContent(before?.spec.parents, spec.parents)) refuseCycle(state, spec);
-  state.usage.check(before, definition, state.settings);
+  if (!sameContent(before && parentKeys(before), parentKeys(definition))) refuseCycle(state, definition);
+  state.usage.checkDefinition(before, definition);
 
   const job = existing ?? { name: spec.name, definition, state: initialState(state, disabled === true) };
   if (disabled !== undefined) setPaused(state, job, disabled);
   const keptParents = existing === undefined ? [] : retire(state, existing);
   job.definition = definition;
   state.jobs.set(job.name, job);
-  state.usage.addJob(definition, 1);
-  link(state, spec);
+  state.usage.updateJob(job);
+  link(state, definition);
   markSeen(state, job, keptParents);
   state.save(job, { key: keys.job(job.name), value: JSON.stringify(definition), secret: true });
   trimHistory(state, job, spec.historyLimit);
@@ -74,8 +77,8 @@ export function apply(state: State, { spec, disabled }: JobDefinition, owner: Ow
 /** Kills the job's tasks, and deletes its history. Its dependent jobs wait until its owner defines it again. */
 export function remove(state: State, job: Job): void {
   for (const active of activeRunsOf(state, job)) forgetRun(state, active);
-  state.usage.addJob(job.definition, -1);
-  unlink(state, job.definition.spec);
+  state.usage.removeJob(job);
+  unlink(state, job.definition);
   state.jobs.delete(job.name);
   state.dueTimes.clear(job.name);
   trimHistory(state, job, 0);
@@ -97,6 +100,7 @@ export function runNow(state: State, job: Job, options: { readonly key?: string 
   const { requests = [] } = job.state;
   const repeated = requests.find(([key]) => key === options.key);
   if (repeated !== undefined) return repeated[1];
+  state.usage.checkRequest(job, options);
   if (!hasRoomForRun(state, job)) {
     throw new MesarchError("exhausted", `too many runs of '${job.name}' have not ended`, { remedy: "Wait for them, or use mesarch cron kill." });
   }
@@ -116,8 +120,7 @@ export function markSucceeded(state: State, job: Job): void {
 /** Finishes with the job's old definition, and returns its parents. */
 function retire(state: State, job: Job): (Job | undefined)[] {
   handleOverdue(state, job);
-  state.usage.addJob(job.definition, -1);
-  unlink(state, job.definition.spec);
+  unlink(state, job.definition);
   return parentsOf(state, job);
 }
 

@@ -3,20 +3,13 @@
  * write spans several jobs, and a takeover between a parent's end and its child's start loses nothing.
  */
 import { MesarchError } from "../../../sdk/index.ts";
-import type { JobSpec } from "../jobs/job.ts";
+import { busyParentOf, parentKey, parentsOf } from "./parents.ts";
+import type { DefinitionRecord } from "./records.ts";
 import { triggerRun } from "./runs.ts";
-import { type Job, principalOf, type State } from "./state.ts";
+import type { Job, State } from "./state.ts";
 
 /** Bounds the search for a cycle. */
 const MAX_ANCESTORS = 2_000;
-
-/** In the order of `spec.parents`. A parent that was removed is undefined. */
-export function parentsOf(state: State, { definition: { spec, parentOwners } }: Job): (Job | undefined)[] {
-  return (spec.parents ?? []).map((name, index) => {
-    const parent = state.jobs.get(name);
-    return parent !== undefined && principalOf(parent) === parentOwners?.[index] ? parent : undefined;
-  });
-}
 
 export function hasCompletedFor(child: Job, parent: Job | undefined): boolean {
   return parent !== undefined && parent.state.completions > (child.state.seen?.[parent.definition.uid] ?? 0);
@@ -28,8 +21,9 @@ export function isReady(state: State, job: Job): boolean {
   return parents.length > 0 && !job.state.isPaused && parents.every((parent) => hasCompletedFor(job, parent));
 }
 
+/** The trigger waits for busy parents, so that it uses up their results too, and the next round starts in step. */
 export function triggerIfReady(state: State, job: Job): void {
-  if (!isReady(state, job)) return;
+  if (!isReady(state, job) || busyParentOf(state, job) !== undefined) return;
   markSeen(state, job);
   triggerRun(state, job, "parents", state.now.wall);
 }
@@ -42,31 +36,36 @@ export function markSeen(state: State, job: Job, kept: readonly (Job | undefined
   state.save(job);
 }
 
-export function link(state: State, { name, parents = [] }: JobSpec): void {
-  for (const parent of parents) state.children.set(parent, (state.children.get(parent) ?? new Set<string>()).add(name));
+export function link(state: State, definition: DefinitionRecord): void {
+  for (const key of parentKeys(definition)) state.children.set(key, (state.children.get(key) ?? new Set<string>()).add(definition.spec.name));
 }
 
-export function unlink(state: State, { name, parents = [] }: JobSpec): void {
-  for (const parent of parents) {
-    const children = state.children.get(parent);
-    if (children?.delete(name) && children.size === 0) state.children.delete(parent);
+export function unlink(state: State, definition: DefinitionRecord): void {
+  for (const key of parentKeys(definition)) {
+    const children = state.children.get(key);
+    if (children?.delete(definition.spec.name) && children.size === 0) state.children.delete(key);
   }
 }
 
+export function parentKeys({ spec: { parents = [] }, parentOwners }: DefinitionRecord): string[] {
+  return parents.map((name, index) => parentKey(name, parentOwners![index]!));
+}
+
 /** Throws "invalid". The message names only the job's own parent, because the caller may not be allowed to view the others. */
-export function refuseCycle(state: State, { name, parents = [] }: JobSpec): void {
-  if (!state.children.has(name)) return;
-  const visited = new Set<string>();
+export function refuseCycle(state: State, { spec: { name, parents = [] }, owner }: DefinitionRecord): void {
+  const children = state.children.get(parentKey(name, owner.principal));
+  if (children === undefined) return;
+  const visited = new Set<Job>();
   for (const parent of parents) {
-    const pending = [parent];
+    const pending = [state.jobs.get(parent)!];
     for (let current = pending.pop(); current !== undefined; current = pending.pop()) {
-      if (current === name)
+      if (children.has(current.name))
         throw new MesarchError("invalid", `parents: ${parent} depends on ${name}`, { remedy: "Remove a parent to break the cycle." });
       if (visited.has(current)) continue;
       if (visited.add(current).size > MAX_ANCESTORS) {
         throw new MesarchError("invalid", `parents: the job would have more than ${MAX_ANCESTORS} ancestors`, { remedy: "Split the chain of jobs." });
       }
-      pending.push(...(state.jobs.get(current)?.definition.spec.parents ?? []));
+      pending.push(...parentsOf(state, current).filter((job) => job !== undefined));
     }
   }
 }

@@ -12,9 +12,9 @@ const MAX_USED_RANGES = 4;
 const RECONCILE_POLL_MS = 100;
 
 /** The job's due times, without those that may have run already. */
-export function unusedTimes({ definition: { spec, scheduledAt }, state: { used } }: Job): Schedule {
+export function unusedTimes({ definition: { spec, scheduledAt, dialect }, state: { used } }: Job): Schedule {
   if (spec.schedule === undefined) return () => undefined;
-  const schedule = scheduleOf(spec.schedule, spec.scheduleTimeZone, scheduledAt);
+  const schedule = scheduleOf(spec.schedule, spec.scheduleTimeZone, scheduledAt, dialect);
   return (after) => {
     let next = schedule(after);
     for (const [from, to] of used) if (next !== undefined && next >= from && next <= to) next = schedule(to);

@@ -1,9 +1,9 @@
 /** Hands queued runs to the task tracker. */
-import { forOwner, type Offer, type Placement } from "../../../sdk/index.ts";
-import { describeConstraint, fieldOf, isSatisfied } from "../../common/constraints.ts";
-import { type JobSpec, roleOf } from "../jobs/job.ts";
+import { forOwner } from "../../../sdk/index.ts";
+import { roleOf } from "../jobs/job.ts";
 import { hostPortsOf, scalarsOf, taskInfoOf } from "../jobs/task-info.ts";
-import { isBehindEarlierRun, reviewRun, withdraw } from "./runs.ts";
+import { placementOf } from "./placement.ts";
+import { holdReason, reviewRun, withdraw } from "./runs.ts";
 import { type ActiveRun, type Job, principalOf, type State } from "./state.ts";
 
 /** Beyond this many, the roles that no offered run needs are left. */
@@ -34,7 +34,7 @@ export function advanceQueue(state: State): boolean {
   return true;
 }
 
-/** An offer must not launch a run whose epsilon has passed while its timer is still pending. */
+/** An offer must not launch a run whose epsilon has passed while its timer is still pending, or whose parent has become busy. */
 export function reviewOffered(state: State): void {
   for (const key of state.queue.offeredKeys()) reviewRun(state, state.runs.get(key)!);
 }
@@ -54,7 +54,7 @@ function taskIdOf(state: State, { name, definition }: Job, dueAt: number, attemp
 function offer(state: State, active: ActiveRun): void {
   const { key, job, run } = active;
   const { spec, owner } = job.definition;
-  if (isBehindEarlierRun(active)) return withdraw(state, active);
+  if (holdReason(state, active) !== undefined) return withdraw(state, active);
   const role = roleOf(spec);
   subscribeTo(state, role);
   state.tracker.add({
@@ -62,7 +62,7 @@ function offer(state: State, active: ActiveRun): void {
     role,
     resources: scalarsOf(spec),
     ports: hostPortsOf(spec),
-    placement: placementOf(spec),
+    placement: placementOf(state, spec),
     // The machine relaunches, because it has a better proof that a task never started.
     relaunch: "never",
     build: ({ offer: { hostname = "" }, ports }) => {
@@ -84,13 +84,4 @@ function subscribeTo(state: State, role: string): void {
   }
   subscribedRoles.add(role);
   calls.push({ type: "addRole", role });
-}
-
-function placementOf({ constraints: given }: JobSpec): Placement | undefined {
-  if (given === undefined) return undefined;
-  const constraints = given.map(([field, operator, value]) => ({ field, operator, value }));
-  return (offered: Offer) => {
-    const violated = constraints.find((each) => !isSatisfied(each, fieldOf(offered, each.field), new Map()));
-    return violated === undefined || `it does not meet the constraint ${describeConstraint(violated)}`;
-  };
 }

@@ -26,7 +26,7 @@ export class Loader {
     const name = key.slice(key.indexOf("/") + 1);
     if (key === keys.generation) this.#stored = value as GenerationRecord;
     else if (key === keys.job(name)) this.#definitions.set(name, value as DefinitionRecord);
-    else this.#addJob(this.#definitions.get(name)!, value as JobState);
+    else this.#addJob(this.#definitions.get(name)!, value as JobState, bytes.length);
   }
 
   /** Activates one job. Returns false when all are active. */
@@ -37,13 +37,13 @@ export class Loader {
     return true;
   }
 
-  #addJob(definition: DefinitionRecord, jobState: JobState): void {
+  #addJob(definition: DefinitionRecord, jobState: JobState, stateBytes: number): void {
     const state = this.#state;
     const job = { name: definition.spec.name, definition, state: jobState };
     this.#definitions.delete(job.name);
     state.jobs.set(job.name, job);
-    state.usage.addJob(definition, 1);
-    link(state, definition.spec);
+    state.usage.updateJob(job, stateBytes);
+    link(state, definition);
     for (const run of jobState.runs) registerRun(state, job, run);
   }
 

@@ -6,7 +6,8 @@ import { triggerIfReady } from "./dependencies.ts";
 import { CLOCK_TOLERANCE_MS, followClockBack, onDue, upcomingTimes } from "./due-times.ts";
 import { advanceQueue, reviewOffered } from "./launches.ts";
 import { Loader } from "./load.ts";
-import { reviewRun } from "./runs.ts";
+import { childrenOf } from "./parents.ts";
+import { reviewRun, wakeRuns } from "./runs.ts";
 import type { Settings } from "./settings.ts";
 import { State, type TermInfo, type Time } from "./state.ts";
 import { applyChange, screenUpdate } from "./task-updates.ts";
@@ -47,6 +48,7 @@ export class CronMachine {
     this.#step(now, (state) => {
       if (event.type === "subscribed") state.subscription = { number: state.subscription.number + 1, at: now.monotonic };
       if (event.type === "subscribed" || event.type === "disconnected") state.isConnected = event.type === "subscribed";
+      if (event.type === "subscribed") state.localRegion = event.region;
       if (event.type === "offers") reviewOffered(state);
       if (event.type !== "update") state.tracker.handle(event);
       else {
@@ -98,6 +100,11 @@ export class CronMachine {
     this.#state.isStoreFull = isFull;
   }
 
+  /** The size to which the store may grow. */
+  set storeBytes(bytes: number) {
+    this.#state.usage.storeBytes = bytes;
+  }
+
   /** In no particular order. */
   names(): string[] {
     return [...this.#state.jobs.keys()];
@@ -114,7 +121,8 @@ export class CronMachine {
   }
 
   hasDependents(name: string): boolean {
-    return this.#state.children.has(name);
+    const job = this.#state.jobs.get(name);
+    return job !== undefined && childrenOf(this.#state, job) !== undefined;
   }
 
   counts(): ObjectCount[] {
@@ -175,6 +183,7 @@ export class CronMachine {
     state.sweeps.set(cause, sweep);
     const job = state.jobs.get(next.value)!;
     followClockBack(state, job);
+    if (job.definition.spec.parents !== undefined) wakeRuns(state, job);
     triggerIfReady(state, job);
     return true;
   }

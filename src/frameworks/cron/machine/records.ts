@@ -12,6 +12,7 @@
  */
 import type { Owner } from "../../../sdk/index.ts";
 import type { JobSpec } from "../jobs/job.ts";
+import type { Dialect } from "../schedules/dialects.ts";
 
 export const RECORD_FORMAT = 1;
 
@@ -38,6 +39,8 @@ export interface DefinitionRecord {
   readonly uid: string;
   /** When the schedule was last changed. */
   readonly scheduledAt: number;
+  /** How the cron expression is read. It changes only with the expression. */
+  readonly dialect?: Dialect;
   /** The principal of each parent when this job was defined, in the order of `spec.parents`. Another principal's job cannot take its place. */
   readonly parentOwners?: readonly string[] | undefined;
 }
@@ -116,6 +119,8 @@ export interface JobState {
   seen?: Record<string, number> | undefined;
   /** The positions of the stored history, without the end. */
   history: [start: number, end: number];
+  /** The stored size of each history entry before position `end`, oldest first. Release e87e5cc9 does not update it. */
+  historySizes?: { readonly end: number; readonly bytes: readonly number[] } | undefined;
   last?: HistoryEntry | undefined;
   successCount: number;
   errorCount: number;

@@ -1,12 +1,16 @@
 /** The life of a run, from its trigger to its last attempt. */
 import { epsilonMsOf } from "../jobs/job.ts";
 import { record, recordWithoutRun } from "./history.ts";
+import { busyParentOf, childrenOf, hasStartingChild, isYielding, wakeChildren } from "./parents.ts";
 import type { HistoryEntry, Run, Trigger } from "./records.ts";
 import { type ActiveRun, activeRunsOf, type Job, principalOf, runKey, type State } from "./state.ts";
 
 /** A failover drops a launch once or twice. More drops suggest a broken agent, so they are followed by exponential backoff. */
 const IMMEDIATE_RELAUNCHES = 3;
 const MAX_BACKOFF_MS = 30_000;
+/** A job's next run waits at most this long for its dependent jobs to start. */
+const YIELD_MS = 2_000;
+const YIELD_POLL_MS = 100;
 
 export type AttemptResult = Pick<HistoryEntry, "outcome" | "exitStatus" | "message"> & { readonly endedAt?: number | undefined };
 
@@ -26,7 +30,7 @@ export function triggerRun(state: State, job: Job, trigger: "schedule" | "parent
 
 export function hasRoomForRun(state: State, job: Job): boolean {
   const { length } = job.state.runs;
-  return length === 0 || (length < state.settings.maxRunsPerJob && state.usage.hasRoomForRun(principalOf(job), state.settings));
+  return length === 0 || (length < state.settings.maxRunsPerJob && state.usage.hasRoomForRun(principalOf(job)));
 }
 
 export function addRun(state: State, job: Job, given: { readonly trigger: Trigger; readonly dueAt: number } & Partial<Run>): ActiveRun {
@@ -48,7 +52,7 @@ export function registerRun(state: State, job: Job, run: Run): ActiveRun {
 
 /** Applies a run's timeouts, and queues it for a launch when nothing holds it back. */
 export function reviewRun(state: State, active: ActiveRun): void {
-  const { key, job, run, readyAt = -Infinity, unreachableSince = Infinity } = active;
+  const { key, job, run, unreachableSince = Infinity } = active;
   const { wall, monotonic } = state.now;
   if (state.runs.get(key) !== active) return;
   if (run.launch !== undefined) {
@@ -56,21 +60,32 @@ export function reviewRun(state: State, active: ActiveRun): void {
     if (givenUpAt > monotonic) return setTimer(state, key, givenUpAt);
     return endAttempt(state, active, { outcome: "unknown", message: "its agent stayed unreachable; the task is killed if the agent returns" });
   }
+  if (isYielding(state, active) && !hasStartingChild(state, job)) active.yieldsUntil = undefined;
+  const readyAt = isYielding(state, active) ? monotonic + YIELD_POLL_MS : (active.readyAt ?? -Infinity);
   const hasDeadline = run.attempt === 1 && run.trigger !== "manual";
   const remainingMs = hasDeadline ? run.dueAt + epsilonMsOf(job.definition.spec) - wall : Infinity;
   if (remainingMs < 0) {
-    const reason = state.tracker.whyWaiting(key)?.message ?? active.lastWaitReason;
+    const reason = holdReason(state, active) ?? state.tracker.whyWaiting(key)?.message ?? active.lastWaitReason;
     return endAttempt(state, active, {
       outcome: "missed",
       message: `it was not launched within epsilon${reason === undefined ? "" : `: ${reason}`}`,
     });
   }
   setTimer(state, key, Math.min(monotonic + remainingMs + 1, readyAt > monotonic ? readyAt : Infinity));
-  if (readyAt > monotonic || isBehindEarlierRun(active) || state.queue.has(key)) return;
+  if (holdReason(state, active) !== undefined) return withdraw(state, active);
+  if (readyAt > monotonic || state.queue.has(key)) return;
   state.queue.add(key, principalOf(job), job.definition.spec.highPriority ? "high" : "normal");
 }
 
-export function isBehindEarlierRun({ job, run }: ActiveRun): boolean {
+/** Returns why a waiting run must let other runs go first, or undefined. */
+export function holdReason(state: State, active: ActiveRun): string | undefined {
+  if (isBehindEarlierRun(active)) return "an earlier run has not ended";
+  if (isYielding(state, active)) return "dependent jobs are started first";
+  const parent = busyParentOf(state, active.job);
+  return parent && `a run of its parent ${parent.name} has not ended`;
+}
+
+function isBehindEarlierRun({ job, run }: ActiveRun): boolean {
   return job.definition.spec.overlap !== "allow" && job.state.runs.some((other) => other.number < run.number || (other !== run && other.launch));
 }
 
@@ -123,16 +138,23 @@ export function endAttempt(state: State, active: ActiveRun, result: AttemptResul
   forgetRun(state, active);
   const isFailure = result.outcome === "failed" || result.outcome === "timed_out";
   if (sequel !== "none" && (result.outcome === "succeeded" || (isFailure && softError))) complete(state, job);
-  // Timers, not direct calls: a later run that ends too must not change the list that a caller is iterating over.
+  wakeRuns(state, job);
+}
+
+/** Uses timers, not direct calls: a run that ends must not change the list that a caller is iterating over. */
+export function wakeRuns(state: State, job: Job): void {
   for (const { key } of activeRunsOf(state, job)) state.runTimers.set(key, state.now.monotonic);
 }
 
-/** Lets the job's dependent jobs run. */
+/** Lets the job's dependent jobs run. Its waiting runs pause briefly, or a job with a backlog would hold them back forever. */
 export function complete(state: State, job: Job): void {
   job.state.completions += 1;
   state.save(job);
-  const children = state.children.get(job.name);
-  if (children !== undefined) state.sweeps.set(`children/${job.name}`, { names: children.values() });
+  if (childrenOf(state, job) === undefined) return;
+  wakeChildren(state, job);
+  if (job.state.runs.some(({ launch }) => launch !== undefined)) return;
+  for (const active of activeRunsOf(state, job)) active.yieldsUntil = state.now.monotonic + YIELD_MS;
+  wakeRuns(state, job);
 }
 
 /** Kills the run's task, if it has one, and keeps no record. */
@@ -143,6 +165,7 @@ export function forgetRun(state: State, active: ActiveRun): void {
   state.runs.delete(key);
   state.runTimers.clear(key);
   state.usage.addRun(principalOf(job), -1);
+  wakeChildren(state, job);
 }
 
 function clearLaunch(state: State, active: ActiveRun): void {

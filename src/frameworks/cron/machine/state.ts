@@ -31,6 +31,8 @@ export interface ActiveRun {
   readonly run: Run;
   /** The end of the pause before its next launch, in monotonic time. */
   readyAt?: number | undefined;
+  /** Until this monotonic time, it lets dependent jobs start first. */
+  yieldsUntil?: number | undefined;
   /** The subscription in which the state of its task was last reported. */
   confirmedIn?: number | undefined;
   unreachableSince?: number | undefined;
@@ -52,11 +54,11 @@ export class State {
   /** When the first term of this generation began. */
   generationSince: number;
   readonly jobs = new Map<string, Job>();
-  /** The names of dependent jobs, by the name of the parent, which need not exist. */
+  /** The names of dependent jobs, by the `parentKey` of the parent, which need not exist. */
   readonly children = new Map<string, Set<string>>();
   readonly runs = new Map<string, ActiveRun>();
   readonly runsByTaskId = new Map<string, ActiveRun>();
-  readonly usage = new Usage();
+  readonly usage: Usage;
   readonly queue: LaunchQueue;
   readonly tracker = new TaskTracker({ orphans: "report" });
   /** The next due time of each job, by name, in wall time. */
@@ -67,6 +69,8 @@ export class State {
   readonly sweeps = new Map<string, Sweep>();
   readonly subscribedRoles = new Set(["*"]);
   isConnected = true;
+  /** The leading master's region. */
+  localRegion: string | undefined;
   subscription: { readonly number: number; readonly at: number };
   /** The launches that earlier terms left. */
   adoptedCount = 0;
@@ -87,6 +91,7 @@ export class State {
     this.now = now;
     this.generationSince = now.wall;
     this.subscription = { number: 0, at: now.monotonic };
+    this.usage = new Usage(settings);
     this.queue = new LaunchQueue(settings);
   }
 
@@ -105,6 +110,7 @@ export class State {
   endStep(): void {
     for (const [job, changes] of this.#changed) {
       const value = this.jobs.get(job.name) === job ? JSON.stringify(job.state) : null;
+      if (value !== null) this.usage.updateJob(job, Buffer.byteLength(value));
       const secret = job.state.runs.some((run) => run.arguments !== undefined);
       this.writes.push([...changes.values(), { key: keys.state(job.name), value, secret }]);
     }

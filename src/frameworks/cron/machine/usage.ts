@@ -1,11 +1,18 @@
-/** Counts what each principal stores and runs, so that one cannot take all of cron's capacity. */
+/**
+ * Counts what each principal stores and runs, so that one cannot take all of cron's capacity.
+ *
+ * A job is charged for its stored records, but at least for its reservation: its definition, a typical state and a full history of
+ * typical entries. Once its owner is at the limit, a job keeps only the history that fits its reservation, and one run at a time.
+ */
 import { MesarchError, storeLimits } from "../../../sdk/index.ts";
-import type { DefinitionRecord } from "./records.ts";
+import { type DefinitionRecord, type HistoryEntry, keys } from "./records.ts";
 import type { Settings } from "./settings.ts";
+import type { Job } from "./state.ts";
 
 /** Typical sizes of the stored records, without the job's name. */
 const STATE_BYTES = 800;
 const HISTORY_ENTRY_BYTES = 280;
+const WAITING_RUN_BYTES = 100;
 
 class Account {
   jobs = 0;
@@ -13,44 +20,104 @@ class Account {
   runs = 0;
 }
 
+interface Charge {
+  readonly definition: DefinitionRecord;
+  readonly definitionBytes: number;
+  /** The part of the reservation that the definition and the state leave for the history. It can be negative. */
+  readonly historyRoom: number;
+  readonly bytes: number;
+}
+
 export class Usage {
+  /** The size to which the store may grow. If it is less than usual, each principal's limit shrinks with it. */
+  storeBytes: number = storeLimits.storeBytes;
+  readonly #settings: Settings;
   readonly #total = new Account();
   readonly #byPrincipal = new Map<string, Account>();
+  readonly #charges = new Map<Job, Charge>();
 
-  addJob(definition: DefinitionRecord, sign: 1 | -1): void {
-    const { principal } = definition.owner;
-    const [own, bytes] = [this.#accountOf(principal), bytesOf(definition)];
-    for (const account of [own, this.#total]) {
-      account.jobs += sign;
-      account.bytes += sign * bytes;
-    }
-    if (own.jobs === 0 && own.runs === 0) this.#byPrincipal.delete(principal);
-    else this.#byPrincipal.set(principal, own);
+  constructor(settings: Settings) {
+    this.#settings = settings;
   }
 
-  /** The principal must have a job. */
+  /** Adds the job, or corrects its charge. */
+  updateJob(job: Job, stateBytes: number = jsonBytes(job.state)): void {
+    const { name, definition } = job;
+    const before = this.#charges.get(job);
+    const definitionBytes = before?.definition === definition ? before.definitionBytes : jsonBytes(definition);
+    const reserved = definitionBytes + reservedForRuns(definition);
+    const fixed = recordBytes(keys.job(name), definitionBytes) + recordBytes(keys.state(name), stateBytes);
+    const bytes = Math.max(reserved, fixed + sum(historySizes(job)));
+    this.#charges.set(job, { definition, definitionBytes, historyRoom: reserved - fixed, bytes });
+    this.#add(definition.owner.principal, { jobs: before === undefined ? 1 : 0, bytes: bytes - (before?.bytes ?? 0) });
+  }
+
+  removeJob(job: Job): void {
+    this.#add(job.definition.owner.principal, { jobs: -1, bytes: -this.#charges.get(job)!.bytes });
+    this.#charges.delete(job);
+  }
+
   addRun(principal: string, sign: 1 | -1): void {
-    for (const account of [this.#accountOf(principal), this.#total]) account.runs += sign;
+    this.#add(principal, { runs: sign });
   }
 
   /** Whether a job that already has a run may get another. There is room for two runs for each allowed job. */
-  hasRoomForRun(principal: string, { maxJobs, maxJobsPerPrincipal }: Settings): boolean {
-    return this.#total.runs < 2 * maxJobs && (principal === "" || this.#accountOf(principal).runs < 2 * maxJobsPerPrincipal);
+  hasRoomForRun(principal: string): boolean {
+    const { maxJobs, maxJobsPerPrincipal } = this.#settings;
+    if (this.#total.runs >= 2 * maxJobs) return false;
+    return principal === "" || (this.#accountOf(principal).runs < 2 * maxJobsPerPrincipal && this.#fitsShare(principal, 0));
+  }
+
+  /** Returns how many history entries the job may keep now. The newest is always kept. */
+  historyLimitOf(job: Job): number {
+    const { owner, spec } = job.definition;
+    if (this.#fitsShare(owner.principal, 0)) return spec.historyLimit;
+    const sizes = historySizes(job).slice(-spec.historyLimit);
+    while (sizes.length > 1 && sum(sizes) > this.#charges.get(job)!.historyRoom) sizes.shift();
+    return sizes.length;
   }
 
   /** Throws "exhausted" if replacing `before` with `after` would exceed a limit. */
-  check(before: DefinitionRecord | undefined, after: DefinitionRecord, settings: Settings): void {
-    const { maxJobs, maxBytes, maxJobsPerPrincipal } = settings;
+  checkDefinition(before: DefinitionRecord | undefined, after: DefinitionRecord): void {
+    const { maxJobs, maxBytes, maxJobsPerPrincipal } = this.#settings;
     const { principal } = after.owner;
-    const growth = bytesOf(after) - (before === undefined ? 0 : bytesOf(before));
-    const checkAccount = (account: Account, holder: string, jobs: number, bytes: number): void => {
-      if (before === undefined && account.jobs >= jobs) throw exhausted(`${holder} may have at most ${jobs} jobs`);
-      if (growth > 0 && account.bytes + growth > bytes)
-        throw exhausted(`${holder} may store at most ${Math.floor(bytes / 1024)} KiB of jobs and history`);
-    };
-    checkAccount(this.#total, "cron", maxJobs, maxBytes);
-    if (principal === "") return;
-    checkAccount(this.#accountOf(principal), `principal '${principal}'`, maxJobsPerPrincipal, (2 * maxBytes * maxJobsPerPrincipal) / maxJobs);
+    if (before === undefined && this.#total.jobs >= maxJobs) throw exhausted(`cron may have at most ${maxJobs} jobs`);
+    if (before === undefined && principal !== "" && this.#accountOf(principal).jobs >= maxJobsPerPrincipal) {
+      throw exhausted(`principal '${principal}' may have at most ${maxJobsPerPrincipal} jobs`);
+    }
+    const growth = jsonBytes(after) + reservedForRuns(after) - (before === undefined ? 0 : jsonBytes(before) + reservedForRuns(before));
+    if (growth > 0 && this.#total.bytes + growth > maxBytes) throw tooManyBytes("cron", maxBytes);
+    this.#checkShare(principal, growth);
+  }
+
+  /** Throws "exhausted" if the arguments and the idempotency key of a run fit neither the job's reservation nor its owner's limit. */
+  checkRequest(job: Job, request: object): void {
+    const room = this.#charges.get(job)!.historyRoom - (historySizes(job).at(-1) ?? 0);
+    this.#checkShare(job.definition.owner.principal, WAITING_RUN_BYTES + jsonBytes(request) - Math.max(0, room));
+  }
+
+  #checkShare(principal: string, growth: number): void {
+    if (growth > 0 && !this.#fitsShare(principal, growth)) throw tooManyBytes(`principal '${principal}'`, this.#shareBytes);
+  }
+
+  #fitsShare(principal: string, growth: number): boolean {
+    return principal === "" || this.#accountOf(principal).bytes + growth <= this.#shareBytes;
+  }
+
+  get #shareBytes(): number {
+    const { maxJobs, maxBytes, maxJobsPerPrincipal } = this.#settings;
+    return ((2 * maxBytes * maxJobsPerPrincipal) / maxJobs) * (this.storeBytes / storeLimits.storeBytes);
+  }
+
+  #add(principal: string, { jobs = 0, bytes = 0, runs = 0 }: Partial<Account>): void {
+    const own = this.#accountOf(principal);
+    for (const account of [own, this.#total]) {
+      account.jobs += jobs;
+      account.bytes += bytes;
+      account.runs += runs;
+    }
+    if (own.jobs === 0 && own.runs === 0) this.#byPrincipal.delete(principal);
+    else this.#byPrincipal.set(principal, own);
   }
 
   #accountOf(principal: string): Account {
@@ -58,11 +125,38 @@ export class Usage {
   }
 }
 
-/** Includes a full history. Each record has the job's name in its key, and once more in its value. */
-function bytesOf(definition: DefinitionRecord): number {
-  const { name, historyLimit } = definition.spec;
+/** Oldest first. The history is never loaded, so entries that e87e5cc9 wrote are assumed to be as large as the latest one. */
+export function historySizes(job: Job): readonly number[] {
+  const { history, historySizes: known, last } = job.state;
+  const [start, end] = history;
+  if (last === undefined || start === end) return [];
+  return known?.end === end ? known.bytes.slice(start - end) : new Array<number>(end - start).fill(entryBytes(job, last));
+}
+
+export function entryBytes({ name }: Job, entry: HistoryEntry): number {
+  return recordBytes(keys.history(name, 0), jsonBytes(entry));
+}
+
+/** Each record has the job's name in its key, and once more in its value. */
+function reservedForRuns({ spec: { name, historyLimit } }: DefinitionRecord): number {
   const perRecord = storeLimits.entryOverheadBytes + 2 * name.length;
-  return Buffer.byteLength(JSON.stringify(definition)) + STATE_BYTES + historyLimit * HISTORY_ENTRY_BYTES + (historyLimit + 2) * perRecord;
+  return STATE_BYTES + historyLimit * HISTORY_ENTRY_BYTES + (historyLimit + 2) * perRecord;
+}
+
+function recordBytes(key: string, valueBytes: number): number {
+  return storeLimits.entryOverheadBytes + key.length + valueBytes;
+}
+
+function jsonBytes(value: object): number {
+  return Buffer.byteLength(JSON.stringify(value));
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
+
+function tooManyBytes(holder: string, limit: number): MesarchError {
+  return exhausted(`${holder} may store at most ${Math.floor(limit / 1024)} KiB of jobs and history`);
 }
 
 function exhausted(message: string): MesarchError {

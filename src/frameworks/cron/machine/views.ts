@@ -1,9 +1,12 @@
 /** Jobs and runs as the APIs show them. */
 import type { Owner } from "../../../sdk/index.ts";
 import type { JobSpec } from "../jobs/job.ts";
-import { hasCompletedFor, parentsOf } from "./dependencies.ts";
-import type { HistoryEntry, JobState, Trigger } from "./records.ts";
-import { isBehindEarlierRun } from "./runs.ts";
+import { dialectWarning } from "../schedules/dialects.ts";
+import { isInterval } from "../schedules/schedule.ts";
+import { hasCompletedFor } from "./dependencies.ts";
+import { isBusy, parentsOf } from "./parents.ts";
+import type { DefinitionRecord, HistoryEntry, JobState, Trigger } from "./records.ts";
+import { holdReason } from "./runs.ts";
 import { type ActiveRun, activeRunsOf, type Job, type State } from "./state.ts";
 
 export interface RunView {
@@ -26,7 +29,9 @@ export interface JobView extends Readonly<
   readonly owner: Owner;
   readonly spec: JobSpec;
   readonly nextDueAt?: number | undefined;
-  /** The parents that have not completed a run since this job was last triggered. */
+  /** Set if the schedule is not due when its reader would expect. */
+  readonly warning?: string | undefined;
+  /** The parents that have not completed a run since this job was last triggered, or have one that has not ended. */
   readonly awaitedParents?: readonly string[] | undefined;
   /** The job cannot run until these are defined again. */
   readonly removedParents?: readonly string[] | undefined;
@@ -46,7 +51,8 @@ export function jobView(state: State, job: Job): JobView {
     spec,
     isPaused,
     nextDueAt,
-    awaitedParents: spec.parents?.filter((_, index) => !hasCompletedFor(job, parents[index])),
+    warning: warningOf(job.definition),
+    awaitedParents: spec.parents?.filter((_, index) => !hasCompletedFor(job, parents[index]) || isBusy(state, parents[index])),
     removedParents: spec.parents?.filter((_, index) => parents[index] === undefined),
     runs: activeRunsOf(state, job).map((active) => runView(state, active)),
     last,
@@ -59,6 +65,12 @@ export function jobView(state: State, job: Job): JobView {
   };
 }
 
+function warningOf({ spec: { schedule, scheduleTimeZone }, dialect }: DefinitionRecord): string | undefined {
+  if (schedule === undefined || isInterval(schedule)) return undefined;
+  const problem = dialectWarning(schedule, scheduleTimeZone, dialect);
+  return problem && `schedule: ${problem.message}. ${problem.remedy}`;
+}
+
 function runView(state: State, active: ActiveRun): RunView {
   const { number: run, attempt, trigger, dueAt, launch, stopReason } = active.run;
   if (launch === undefined) return { run, attempt, trigger, dueAt, state: "waiting", message: whyWaiting(state, active) };
@@ -69,7 +81,8 @@ function runView(state: State, active: ActiveRun): RunView {
 }
 
 function whyWaiting(state: State, active: ActiveRun): string {
-  if (isBehindEarlierRun(active)) return "an earlier run has not ended";
+  const held = holdReason(state, active);
+  if (held !== undefined) return held;
   if ((active.readyAt ?? -Infinity) > state.now.monotonic) return active.run.drops ? "its launches keep being dropped" : "the retry is delayed";
   if (!state.isConnected) return "cron is not connected to a leader";
   return state.tracker.whyWaiting(active.key)?.message ?? active.lastWaitReason ?? "other runs are being launched first";

@@ -16,9 +16,14 @@ export class TimeZone {
     return new TimeZone(() => offsetMs);
   }
 
+  /** Whether the name stands for UTC or an offset from it. */
+  static isFixed(name: string): boolean {
+    return fixedOffsetOf(name.replace(/^Etc\//i, "")) !== undefined;
+  }
+
   /** Accepts IANA names, Java's short names such as PST, and offsets such as +02:00 or GMT+2. Returns undefined for anything else. */
   static named(name: string): TimeZone | undefined {
-    const offset = /^(?:UTC|GMT|Z)?$/i.test(name) ? 0 : parseOffset(name.replace(/^(?:UTC|GMT)/i, ""));
+    const offset = fixedOffsetOf(name);
     if (offset !== undefined) return TimeZone.fixed(offset);
     const key = name.toLowerCase();
     if (!zones.has(key)) {
@@ -60,6 +65,10 @@ export class TimeZone {
     }
     return high * 60_000;
   }
+}
+
+function fixedOffsetOf(name: string): number | undefined {
+  return /^(?:UTC|GMT|Z)?$/i.test(name) ? 0 : parseOffset(name.replace(/^(?:UTC|GMT)/i, ""));
 }
 
 /** Reads +02:00, -0800 or +2 as milliseconds. */

@@ -109,12 +109,15 @@ function Actions({ job: { name, may, isPaused } }: Props): JSX.Element {
   );
 }
 
-function Definition({ job: { spec, owner, successCount, errorCount } }: Props): JSX.Element {
+function Definition({
+  job: { spec, owner, successCount, errorCount, warning },
+}: Props): JSX.Element {
   return (
     <Card title="Definition">
       <Facts
         facts={[
           ["Schedule", <Schedule {...spec} />],
+          ["Warning", warning],
           ["Command", <pre>{[spec.command, ...(spec.arguments ?? [])].join(" ")}</pre>],
           ["Image", spec.container?.image],
           [
