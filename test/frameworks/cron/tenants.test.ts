@@ -6,7 +6,10 @@ import { MesarchError, storeLimits, TaskState } from "../../../src/sdk/index.ts"
 import { MINUTE, SimulatedCluster } from "./simulated-cluster.ts";
 
 const SHARE = 100 * 1024;
-const storedBytes = ({ store }) => [...store].filter(([key]) => key !== "generation").reduce((sum, [key, value]) => sum + storeLimits.entryOverheadBytes + Buffer.byteLength(key + value), 0);
+const storedBytes = ({ store }) =>
+  [...store]
+    .filter(([key]) => key !== "generation")
+    .reduce((sum, [key, value]) => sum + storeLimits.entryOverheadBytes + Buffer.byteLength(key + value), 0);
 
 /** Repeats the action until it is refused, and returns how often it succeeded. */
 function untilExhausted(action): number {

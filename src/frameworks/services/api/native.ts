@@ -1,14 +1,13 @@
 /** The endpoints of `mesarch service`, for what Marathon's API cannot express: reasons, differences, owners and secrets. */
 import { type ApiRequest, type ApiResponse, MesarchError, type User } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
-import { parseDocument } from "../../common/documents/parse.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import { resolveId } from "../definitions/ids.ts";
-import { readDefinitions } from "../definitions/read-definitions.ts";
 import type { Services } from "../services.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange, ServiceView } from "../views.ts";
 import { type ApiContext, applyAs, changeAs, notFound, requireOnServices, type Visible, visibleService, visibleServices } from "./access.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
+import { readBody } from "./read-body.ts";
 import { chooseRemoval, restoreAs, visibleRemovals } from "./removals.ts";
 import { changeOptions, flag } from "./requests.ts";
 
@@ -35,7 +34,7 @@ export const nativeRoutes: Routes<ApiContext> = {
   },
   "GET /mesarch/v1/services/*": async (context, { user }, name) => json(await serviceDetails(context, user, name)),
   "PUT /mesarch/v1/services": async (context, request) => {
-    const definitions = readDefinitions(parseDocument(request.body));
+    const definitions = await readBody(context, request);
     const result = await applyAs(context, request.user, definitions, { ...changeOptions(request), prune: flag(request, "prune") });
     return report(
       context,

@@ -1,5 +1,5 @@
 /** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
-import type { Owner } from "../../../sdk/index.ts";
+import type { Owner, RejectedOffer } from "../../../sdk/index.ts";
 import type { App } from "../definitions/app.ts";
 import type { DeploymentView, GroupView, InstanceCounts, InstanceView, RemovalView, ServiceView, VolumeView, Waiting } from "../views.ts";
 import { blockerOf, deploymentView } from "./deployments.ts";
@@ -7,6 +7,7 @@ import { type DetailedImpact, drainImpact, servicesOn } from "./drain-impact.ts"
 import { healthOf, instanceView } from "./instance-view.ts";
 import { noticesOf } from "./notices.ts";
 import { unplacedPeers } from "./peers.ts";
+import { checkAvailability } from "./placement.ts";
 import { keys, type RemovalRecord } from "./records.ts";
 import { removalView } from "./removals.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
@@ -139,6 +140,15 @@ export class Queries {
 
   drainImpact(id: string, agentIds: ReadonlySet<string>): DetailedImpact | undefined {
     return drainImpact(this.#state, id, agentIds);
+  }
+
+  /** The last offers that did not fit the service's first waiting instances, one for each agent. */
+  rejectedOffers(id: string): (RejectedOffer & { readonly isInMaintenance: boolean })[] {
+    const state = this.#state;
+    const waiting = [...(state.services.get(id)?.instances.values() ?? [])].filter(({ phase }) => phase === "waiting").slice(0, 10);
+    const rejected = waiting.flatMap(({ record }) => state.tracker.rejectedOffers(record.taskId));
+    const byAgent = new Map(rejected.map((each) => [each.offer.agentId?.value, each]));
+    return Array.from(byAgent.values(), (each) => ({ ...each, isInMaintenance: checkAvailability(state, each.offer) !== true }));
   }
 
   secretNames(principal: string): string[] {
