@@ -6,6 +6,7 @@ import { apply as applyDefinitions } from "../../../src/frameworks/services/mach
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
 import { capacityOf } from "../../../src/frameworks/services/machine/rollout.ts";
 import type { State } from "../../../src/frameworks/services/machine/state.ts";
+import { restore } from "../../../src/frameworks/services/machine/volume-commands.ts";
 import { MesarchError, TaskState } from "../../../src/sdk/index.ts";
 import { runs } from "../../support/property-runs.ts";
 import { definitions } from "./definitions.ts";
@@ -28,7 +29,7 @@ const actions = fc.oneof(
   faults[0],
   fc.record({ kind: fc.constant("apply"), id, cmd: fc.constantFrom("a", "b", "sick", "crash"), instances: fc.nat(4), strategy: strategies }),
   fc.record({ kind: fc.constant("scale"), id, instances: fc.nat(4) }),
-  fc.record({ kind: fc.constantFrom("restart", "rollback", "remove", "cancel"), id }),
+  fc.record({ kind: fc.constantFrom("restart", "rollback", "remove", "cancel", "end", "restore"), id }),
   fc.record({ kind: fc.constantFrom("crashTask", "kill", "killAndScale", "toggleReachable", "toggleDrain"), pick }),
 );
 type Action = typeof actions extends fc.Arbitrary<infer T> ? T : never;
@@ -41,7 +42,7 @@ function definition(serviceId: string, cmd: string, instances: number, strategy:
     const unreachableStrategy = { inactiveAfterSeconds: 2, expungeAfterSeconds: 8 };
     return definitions({ ...common, upgradeStrategy: strategy, unreachableStrategy, dependencies: ["/db"] });
   }
-  const container = { volumes: [{ containerPath: "data", persistent: { size: 10 } }] };
+  const container = { volumes: [{ containerPath: "data", persistent: { size: cmd === "final" ? 20 : 10 } }] };
   // In some versions, the instances need each other's addresses.
   const text = Array.from({ length: cmd === "b" ? 0 : instances }, (_, index) => `{{address db ${index}}}`).join() || "none";
   const stateful = { container, templates: [{ env: "PEERS", text }], constraints: [["hostname", "UNIQUE"]] };
@@ -67,6 +68,8 @@ function perform(cluster: SimulatedCluster, action: Action): void {
   if (action.kind === "scale") return command((state) => commands.scale(state, action.id, action.instances, FORCE));
   if ("id" in action) {
     if (action.kind === "rollback") return command((state) => commands.rollback(state, action.id, undefined, FORCE));
+    if (action.kind === "end") return command((state) => commands.endDeployment(state, cluster.service(action.id)?.deploymentId ?? "", {}));
+    if (action.kind === "restore") return command((state) => restore(state, "/db", cluster.machine.queries.removals().at(-1)?.version ?? "", {}));
     if (action.kind === "cancel") return command((state) => commands.cancelDeployment(state, cluster.service(action.id)?.deploymentId ?? "", {}));
     return command((state) => commands[action.kind as "restart" | "remove"](state, action.id, FORCE));
   }
@@ -84,21 +87,23 @@ function indexOf({ env }: SimulatedTask): string {
   return env["MESARCH_INSTANCE_INDEX"]!;
 }
 
-/** Checks after every step that stateful instances are never duplicated, and never lose their volumes while the service exists. */
+/** Checks after every step that stateful instances are never duplicated, return to their volumes, and never lose data. */
 function watchVolumes(cluster: SimulatedCluster): void {
   const volumes = new Map<string, string>();
+  const used = new Set<string>();
   cluster.onStep = (): void => {
     const known = cluster.liveTasks("/db").filter(({ id: taskId }) => cluster.store.has(`instance/${taskId}`));
     assert.equal(new Set(known.map(indexOf)).size, known.length, "an index of a stateful service runs twice");
+    const existing = new Set(cluster.agents.flatMap(({ total }) => total.volumes().map(({ traits }) => traits.volume.id)));
+    assert(used.isSubsetOf(existing), "a volume with data was destroyed");
     if ((cluster.service("/db")?.status ?? "removing") === "removing") return volumes.clear();
     for (const task of known.filter(({ status }) => status.state === TaskState.TASK_RUNNING)) {
       const volume = task.resources.volumes()[0]!.traits.volume.id;
       if (!cluster.instances("/db").some((each) => each.taskId === task.id && each.stopReason === undefined)) continue;
       assert.equal(volumes.get(indexOf(task)) ?? volume, volume, "an instance has not returned to its volume");
       volumes.set(indexOf(task), volume);
+      used.add(volume);
     }
-    const existing = new Set(cluster.agents.flatMap(({ total }) => total.volumes().map(({ traits }) => traits.volume.id)));
-    for (const volume of volumes.values()) assert(existing.has(volume), "a volume in use was destroyed");
   };
 }
 
@@ -134,6 +139,9 @@ test("after any commands and faults, exactly the defined instances run, and remo
     }
 
     cluster.command((state) => commands.remove(state, "/", {}));
+    cluster.run(10_000);
+    cluster.onStep = (): void => {};
+    cluster.now += 86_400_000;
     cluster.run(80_000);
     assert.deepEqual([cluster.liveTasks(), [...cluster.store.keys()]], [[], []]);
     assert(

@@ -53,7 +53,8 @@ test("a deployment succeeds when each index has a ready instance that names its 
     cluster.liveTasks().map(({ env }) => env["MESARCH_INSTANCE_INDEX"]),
     ["0", "1", "2"],
   );
-  t.like(cluster.liveTasks()[0]!.info, { command: { user: "al" }, labels: { labels: [{ key: "mesarch.owner", value: "alice" }] } });
+  t.like(cluster.liveTasks()[0]!.info, { command: { user: "al" } });
+  t.is(cluster.liveTasks()[0]!.info.labels!.labels.find(({ key }) => key === "mesarch.owner")?.value, "alice");
   t.like(cluster.events.at(-1), { type: "deployment", change: "succeeded", deployment: { id: deploymentId } });
 });
 
@@ -303,6 +304,12 @@ test("acceptedResourceRoles chooses between reserved and unreserved resources", 
   t.deepEqual(hosts(running({ role: "public", acceptedResourceRoles: ["*"] }, agents.toReversed())), ["agent1"]);
 });
 
+test("a service uses a remote region only if a constraint asks for it", (t) => {
+  const agents = [{ attributes: { region: "far" } }, { attributes: { region: "home" } }];
+  t.deepEqual(hosts(running({}, agents)), ["agent1"]);
+  t.deepEqual(hosts(running({ constraints: [["@region", "IS", "far"]] }, agents)), ["agent0"]);
+});
+
 test("services start after their dependencies, also those of their groups, across a takeover", (t) => {
   const cluster = new SimulatedCluster();
   const shop = (cmd: string): object => ({
@@ -421,8 +428,10 @@ test("stateful instances are updated one at a time, highest index first, each on
   t.throws(() => cluster.apply({ instances: 3 }), { message: /volumes cannot change/ });
 });
 
-test("volumes survive scaling down, and are destroyed with their service", (t) => {
-  const cluster = running({ instances: 2, ...VOLUME });
+test("volumes survive scaling down, and are destroyed with their service if the retention is 0", (t) => {
+  const cluster = new SimulatedCluster(3, { volumeRetentionMs: 0 });
+  cluster.apply({ instances: 2, ...VOLUME });
+  cluster.run(MINUTE);
   const volumes = volumeIds(cluster);
   for (const instances of [0, 2]) {
     cluster.apply({ instances, ...VOLUME });
@@ -442,7 +451,7 @@ test("a stateful instance waits for its agent until it is wiped or the agent is 
     cluster.run(10 * MINUTE);
     t.deepEqual(hosts(cluster), ["agent0"]);
     if (giveUp === "wipe") cluster.command((state) => commands.kill(state, taskIds(cluster), true));
-    else cluster.report(cluster.liveTasks()[0]!, { state: TaskState.TASK_GONE_BY_OPERATOR });
+    else cluster.markGone(cluster.agents[0]!);
     cluster.run(10 * SECOND);
     t.like(cluster.instances(), [{ host: "agent1", isReady: true }], giveUp);
   }

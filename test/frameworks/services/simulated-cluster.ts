@@ -13,6 +13,7 @@ import {
   type InverseOffer,
   isTerminal,
   type Offer,
+  type Offer_Operation,
   type SchedulerEvent,
   type TaskInfo,
   TaskState,
@@ -33,6 +34,7 @@ export interface SimulatedAgent {
   total: Resources;
   free: Resources;
   isReachable: boolean;
+  isGone?: boolean;
   isDraining: boolean;
   unavailability?: Offer["unavailability"];
   inverseOffer?: InverseOffer | undefined;
@@ -115,7 +117,7 @@ export class SimulatedCluster {
   /** As after a failover of the masters: offers and undelivered events are lost. */
   resubscribe(): void {
     this.#offers.clear();
-    this.#inbox = [{ type: "subscribed", frameworkId: "services", resumed: true, leader: undefined as never }];
+    this.#inbox = [{ type: "subscribed", frameworkId: "services", resumed: true, region: "home", leader: undefined as never }];
     for (const agent of this.agents) {
       agent.filters.clear();
       this.#sendInverseOffer(agent);
@@ -182,6 +184,18 @@ export class SimulatedCluster {
     for (const { id, agent: host } of this.tasks.values()) if (host === agent) this.#reconcile(id);
   }
 
+  markGone(agent: SimulatedAgent): void {
+    [agent.isGone, agent.isReachable] = [true, false];
+    for (const task of this.#live) if (task.agent === agent) this.report(task, { state: TaskState.TASK_GONE_BY_OPERATOR });
+    this.#inbox.push({ type: "failure", agentId: agent.id });
+  }
+
+  operate(agent: SimulatedAgent, operation: Offer_Operation): void {
+    const conversion = valueOf(conversionOf(operation));
+    agent.free = valueOf(agent.free.apply(conversion));
+    agent.total = valueOf(agent.total.apply(conversion));
+  }
+
   /** With an unavailability and no mode, it schedules a window. */
   drain(
     agent: SimulatedAgent,
@@ -246,6 +260,8 @@ export class SimulatedCluster {
         executorIds: [],
         unavailability: agent.unavailability,
       };
+      if (agent.attributes["region"] !== undefined)
+        offer.domain = { faultDomain: { region: { name: agent.attributes["region"] }, zone: { name: "a" } } };
       this.#inbox.push({ type: "offers", offers: [offer] });
     }
   }
@@ -262,7 +278,8 @@ export class SimulatedCluster {
       for (const { filters } of this.agents) filters.clear();
     } else if (call.type === "kill") this.#kill(call.taskId);
     else if (call.type === "reconcile") {
-      for (const id of call.tasks.length > 0 ? call.tasks.map(({ taskId }) => taskId) : this.liveTasks().map((task) => task.id)) this.#reconcile(id);
+      for (const { taskId, agentId } of call.tasks) this.#reconcile(taskId, agentId);
+      if (call.tasks.length === 0) for (const { id } of this.liveTasks()) this.#reconcile(id);
     } else if (call.type === "accept" || call.type === "decline") this.#useOffer(call);
   }
 
@@ -272,11 +289,7 @@ export class SimulatedCluster {
     offer?.agent.filters.set(offer.role, this.now + Math.max(1, call.refuseSeconds) * 1_000);
     for (const operation of call.type === "accept" ? call.operations : []) {
       if (operation.launch !== undefined) for (const info of operation.launch.taskInfos) this.#launch(offer, info);
-      else if (offer !== undefined) {
-        const conversion = valueOf(conversionOf(operation));
-        offer.agent.free = valueOf(offer.agent.free.apply(conversion));
-        offer.agent.total = valueOf(offer.agent.total.apply(conversion));
-      }
+      else if (offer !== undefined) this.operate(offer.agent, operation);
     }
   }
 
@@ -302,10 +315,13 @@ export class SimulatedCluster {
     task.nextAt = this.now + TICK_MS;
   }
 
-  #reconcile(id: string): void {
+  #reconcile(id: string, agentId?: string): void {
     const task = this.tasks.get(id);
-    const isUnreachable = task?.agent.isReachable === false && task.status.state !== TaskState.TASK_GONE_BY_OPERATOR;
-    const known = isUnreachable ? { state: TaskState.TASK_UNREACHABLE } : (task?.status ?? { state: TaskState.TASK_GONE });
+    const agent = task?.agent ?? this.agents.find((each) => each.id === agentId);
+    const isUnreachable = agent?.isReachable === false && agent.isGone !== true;
+    const known = isUnreachable
+      ? { state: TaskState.TASK_UNREACHABLE }
+      : (task?.status ?? { state: agent?.isGone ? TaskState.TASK_GONE_BY_OPERATOR : TaskState.TASK_GONE });
     this.#inbox.push({
       type: "update",
       status: { ...known, taskId: { value: id }, reason: TaskStatus_Reason.REASON_RECONCILIATION, uuid: undefined },

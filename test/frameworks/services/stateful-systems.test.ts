@@ -74,8 +74,10 @@ test("an index keeps its ports by name through updates, no other task gets them,
   t.is(tasksOf(cluster, "/web")[0]!.env["PORT_SQL"], port);
   cluster.command((state) => commands.remove(state, "/web", {}));
   cluster.run(MINUTE);
-  t.is(String(cluster.agents[0]!.total), unreserved);
   t.is(cluster.liveTasks().length, 3);
+  cluster.now += 86_400_000;
+  cluster.run(MINUTE);
+  t.is(String(cluster.agents[0]!.total), unreserved);
 });
 
 test("a template has the instance's variables and secrets, and the addresses of itself and of other services", (t) => {

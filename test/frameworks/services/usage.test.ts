@@ -1,0 +1,49 @@
+import test from "ava";
+import { entryBytes } from "../../../src/core/model/store-limits.ts";
+import * as commands from "../../../src/frameworks/services/machine/commands.ts";
+import { putSecret } from "../../../src/frameworks/services/machine/secrets.ts";
+import { SimulatedCluster } from "./simulated-cluster.ts";
+
+const ALICE = { owner: { principal: "alice" }, force: true };
+const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 1 } }] } };
+const stored = ({ store }) => [...store].reduce((sum, [key, value]) => sum + entryBytes(key, value), 0);
+
+test("every stored byte counts against its owner, also after a takeover", (t) => {
+  const cluster = new SimulatedCluster();
+  cluster.command((state) => putSecret(state, "alice", "key", new Uint8Array(9)));
+  cluster.apply({ id: "shop", apps: ["kept", "serve", "crash"].map((id) => ({ id, cmd: id, env: { TEXT: "ü" }, ...VOLUME })) }, ALICE);
+  cluster.run(10_000);
+  cluster.command((state) => commands.remove(state, "/shop/kept", {}));
+  for (let term = 0; term < 2; term++) {
+    cluster.run(10_000);
+    t.is(
+      cluster.command(({ usage }) => usage.recordBytes("alice")),
+      stored(cluster),
+    );
+    cluster.takeOver();
+  }
+});
+
+test("an owner at its limit can scale down, which stores nothing more", (t) => {
+  const cluster = new SimulatedCluster(1, { capacityPerOwner: { objects: 9, instances: 9, bytes: 15_000 } });
+  const fields = { env: { TEXT: "x".repeat(10_000) } };
+  cluster.apply({ ...fields, instances: 9 }, ALICE);
+  t.throws(() => cluster.apply({ ...fields, instances: 8, backoffSeconds: 2 }, ALICE), { code: "exhausted" });
+  for (let instances = 8; instances > 0; instances--) cluster.apply({ ...fields, instances }, ALICE);
+  cluster.crashAfter(1);
+  for (let attempt = 0; attempt < 2; attempt++) cluster.apply({ ...fields, instances: 0 }, ALICE);
+  cluster.run(10_000);
+  t.deepEqual([cluster.service().status, cluster.machine.queries.versions("/web").length], ["suspended", 1]);
+});
+
+test("the records of instances stop at their owner's limit, and other owners continue", (t) => {
+  const cluster = new SimulatedCluster(3, { recordBytesPerOwner: 20_000 });
+  cluster.apply({ instances: 100, ...VOLUME }, ALICE);
+  cluster.run(10_000);
+  t.true(stored(cluster) < 30_000);
+  t.regex(cluster.service().waiting[0]!.message, /its share of the framework's store/);
+  t.throws(() => cluster.apply({ id: "more" }, ALICE), { code: "exhausted", message: /at most 20000 bytes/ });
+  cluster.apply({ id: "theirs" }, { owner: { principal: "bob" } });
+  cluster.run(10_000);
+  t.is(cluster.service("/theirs").status, "running");
+});
