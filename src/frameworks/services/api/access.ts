@@ -82,8 +82,13 @@ export async function applyAs(
     "change",
     [own, ...owners].map((owner) => ({ owner })),
   );
+  const authorized = new Set([own, ...owners].map(({ principal }) => principal));
   const written = [...definitions.apps, ...definitions.groups].flatMap(({ id, dependencies }) => [id, ...dependencies]);
   return commandAs(context, user, written, options, (checked) => {
+    // Another tenant may have taken one of the ids or their groups while this request waited for its turn.
+    if (ownersAffectedBy(services.queries, definitions).some(({ principal }) => !authorized.has(principal))) {
+      throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
+    }
     names.checkFree(definitions.apps.map(({ id }) => id));
     return services.apply(definitions, { ...options, ...checked, owner: checked.renewedOwner ?? own });
   });

@@ -9,7 +9,7 @@ import { MemoryStore, MesarchError, type User } from "../../../../src/sdk/index.
 /** What these principals may do with the services of others. Any other principal is a tenant. */
 const RIGHTS = { admin: ["view", "stop", "change", "readSecrets"], editor: ["view", "stop", "change"], operator: ["view", "stop"], viewer: ["view"] };
 
-function userOf(principal: string): User {
+export function userOf(principal: string): User {
   const may = (action, { owner }) => owner.principal === principal || (RIGHTS[principal] ?? []).includes(action);
   return {
     principal,
@@ -49,13 +49,14 @@ export async function startApi(t: ExecutionContext) {
   const calls = ["revive", "suppress", "reconcile", "update"].map((name) => [name, async () => {}]);
   const session = { events: on(new EventEmitter(), "event", { signal }), ...Object.fromEntries(calls) };
   const services = await Services.start({ number: 1, generation: 0, session, store: new MemoryStore(), signal }, { log: { warn: () => {} } });
-  const call = clientOf({ services, names: new ServiceNames(services), url: "http://localhost", signal });
+  const context = { services, names: new ServiceNames(services), url: "http://localhost", signal };
+  const call = clientOf(context);
   const succeed = async (route: string, body?: unknown, principal?: string) => {
     const result = await call(route, body, principal);
     t.is(result?.message, undefined, route);
     return result;
   };
-  return { call, succeed, queries: services.queries };
+  return { call, succeed, context, queries: services.queries };
 }
 
 export const idle = (id: string, fields: object = {}) => ({ id, cmd: "serve", instances: 0, ...fields });

@@ -1,6 +1,8 @@
 /** A request removes or stops only what it asks for. */
 import test from "ava";
-import { idle, startApi } from "./in-process.ts";
+import { applyAs } from "../../../../src/frameworks/services/api/access.ts";
+import { definitions } from "../definitions.ts";
+import { idle, startApi, userOf } from "./in-process.ts";
 
 const SHOP = {
   id: "/shop",
@@ -91,4 +93,11 @@ test("the dry run of a kill stops nothing", async (t) => {
   const before = queries.instances("/web");
   await succeed("POST /v2/tasks/delete?dryRun=true", { ids: [before[0].taskId] });
   t.deepEqual(queries.instances("/web"), before);
+});
+
+test("a service is not created in a group that another tenant defines while the request is being authorized", async (t) => {
+  const { succeed, context, queries } = await startApi(t);
+  const authorizeLaunch = () => succeed("POST /v2/groups", { id: "/shop" }, "bob").then(() => ({ principal: "eve" }));
+  await t.throwsAsync(applyAs(context, { ...userOf("eve"), authorizeLaunch }, definitions(idle("/shop/web")), {}), { code: "conflict" });
+  t.deepEqual(queries.serviceIds(), []);
 });
