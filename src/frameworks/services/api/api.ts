@@ -10,6 +10,7 @@ import { eventStream } from "./events.ts";
 import { groupRoutes } from "./groups.ts";
 import { nativeRoutes } from "./native.ts";
 import { pageRoutes } from "./pages.ts";
+import { queueRoutes } from "./queue.ts";
 import { taskRoutes } from "./tasks.ts";
 
 /** Clients choose the form of their requests by this version. */
@@ -25,6 +26,7 @@ const routes: Routes<ApiContext> = {
   ...appRoutes,
   ...groupRoutes,
   ...deploymentRoutes,
+  ...queueRoutes,
   ...nativeRoutes,
   ...pageRoutes,
   "GET /v2/events": eventStream,

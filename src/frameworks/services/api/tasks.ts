@@ -1,4 +1,4 @@
-/** Marathon's endpoints for tasks, and its queue of those that wait to be launched. */
+/** Marathon's endpoints for tasks. */
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../sdk/index.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import { resolveId } from "../definitions/ids.ts";
@@ -8,7 +8,7 @@ import type { Queries } from "../machine/queries.ts";
 import type { InstanceView } from "../views.ts";
 import { type ApiContext, changeAs, requireOnServices, type Visible, visibleService, visibleServices } from "./access.ts";
 import { deployed } from "./apps.ts";
-import { definitionJson, launchedInstances, taskJson, tasksJson, time } from "./marathon-json.ts";
+import { launchedInstances, taskJson, tasksJson } from "./marathon-json.ts";
 import { bodyOf, changeOptions, flag } from "./requests.ts";
 
 export const taskRoutes: Routes<ApiContext> = {
@@ -38,15 +38,6 @@ export const taskRoutes: Routes<ApiContext> = {
     const instance = context.services.queries.instance(taskId);
     if (instance?.serviceId !== resolveId(name)) throw new MesarchError("not_found", `Task '${taskId.slice(0, 256)}' does not exist`);
     return kill(context, request, [instance], ([task]) => ({ task }));
-  },
-  "GET /v2/queue": async (context, { user }) => {
-    const entries = (await visibleServices(context, user)).values().flatMap((visible) => queueJson(context.services.queries, visible));
-    return jsonList(entries, '{"queue":', "}");
-  },
-  "DELETE /v2/queue/*/delay": async (context, { user }, name) => {
-    await requireOnServices(context, user, "change", [resolveId(name)]);
-    await context.services.resetBackoff(resolveId(name));
-    return { status: 204 };
   },
 };
 
@@ -95,19 +86,4 @@ async function kill(
   await requireOnServices(context, request.user, wipe ? "change" : "stop", ids);
   const killed = flag(request, "dryRun") ? instances : await services.kill(taskIds, { wipe });
   return json(body(killed.map((instance) => taskJson(services.queries, instance))));
-}
-
-function queueJson(queries: Queries, { id, redact }: Visible): Json[] {
-  const service = queries.service(id);
-  if (service === undefined || service.waiting.length === 0) return [];
-  const { app, waiting, version } = service;
-  const delayMs = Math.max(0, ...waiting.map(({ until = 0 }) => until - Date.now()));
-  return [
-    {
-      app: { ...definitionJson(redact(app)), version },
-      count: new Set(waiting.flatMap(({ indexes }) => indexes)).size,
-      delay: { timeLeftSeconds: Math.ceil(delayMs / 1_000), overdue: delayMs === 0 },
-      since: time(Date.parse(version)),
-    },
-  ];
 }

@@ -45,6 +45,7 @@ const ROUTES = {
   "PUT /v2/apps/g/web": (app) => ({ ...app, version: undefined }),
   "PUT /v2/apps/g/web?partialUpdate=false": (app) => app,
   "PATCH /v2/apps": (app) => [app],
+  "PUT /mesarch/v1/services": (app) => ({ app }),
   "PUT /v2/groups/g": (app) => ({ apps: [app] }),
 };
 const withoutVersion = (app) => ({ ...app, version: undefined, versionInfo: undefined });
