@@ -1,8 +1,9 @@
 /** Runs the cron machine during one term. It knows no transport and checks no permissions: the API on top of it does. */
 import { type Clock, type Owner, systemClock, type Term } from "../../sdk/index.ts";
 import type { Log, ObjectCount } from "../common/framework.ts";
-import { MachineRunner, type Output, pacer, TURN_MS } from "../common/machine-runner.ts";
+import { MachineRunner, type Output, pacer } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
+import { TURN_MS } from "../common/steps.ts";
 import type { JobDefinition } from "./jobs/read-job.ts";
 import * as commands from "./machine/commands.ts";
 import { CronMachine } from "./machine/machine.ts";

@@ -291,3 +291,16 @@ test("through takeovers at every point, each attempt starts at most once, and ea
   });
   fc.assert(property, runs(60));
 });
+
+test("a job that could only fail at launch is refused, unless its task is already stored", (t) => {
+  const cluster = new SimulatedCluster();
+  const withParameter = (key) => ({ name: "a", container: { image: "i", parameters: [{ key, value: "x" }] } });
+  t.throws(() => cluster.apply({ name: "a", uris: ["relative.tgz"] }), { code: "invalid", message: /fetch\[0\]/ });
+  t.throws(() => cluster.apply(withParameter("no-such")), { code: "invalid", message: /container.parameters/ });
+  cluster.apply(withParameter("label"));
+  cluster.store.set("job/a", cluster.store.get("job/a").replace("label", "no-such"));
+  cluster.takeOver();
+  t.is(cluster.apply({ ...withParameter("no-such"), schedule: "@daily" }), "updated");
+  const portMappings = [0, 65_535].map((hostPort, i) => ({ hostPort, containerPort: 80 + i }));
+  t.is(cluster.apply({ name: "b", container: { image: "i", networkInfos: [{ name: "n", portMappings }] } }), "created");
+});

@@ -72,3 +72,21 @@ test("a caller that may not define jobs is refused before its document is parsed
   const user = { principal: "otto", require: () => Promise.reject(new MesarchError("refused", "no")) };
   await t.throwsAsync(applyAs({}, { user, body: Buffer.from("{ malformed") }), { code: "refused" });
 });
+
+test("an owner's jobs write at a bounded rate and take turns, while another owner's job stays on time", (t) => {
+  const cluster = new SimulatedCluster();
+  const names = Array.from({ length: 100 }, (_, i) => `eve-${i}`);
+  cluster.endOf = ({ name }) => (name === "other" ? TaskState.TASK_FINISHED : undefined);
+  cluster.apply({ name: "other", schedule: "* * * * * *" }, "bob");
+  for (const name of names) {
+    cluster.apply({ name, schedule: "* * * * * *" }, "eve");
+    cluster.change(name, (state, job) => runNow(state, job, { arguments: "x".repeat(50_000) }));
+  }
+  cluster.pass(10_000);
+  let written = 0;
+  cluster.store.set = (key, value) => ((written += value.length), Map.prototype.set.call(cluster.store, key, value));
+  cluster.pass(10_000);
+  t.true(written < 11 * 1024 * 1024);
+  t.is(cluster.minutes("other").length, 20);
+  t.true(names.every((name) => cluster.machine.view(name).last.endedAt > cluster.now.wall - 10_000));
+});

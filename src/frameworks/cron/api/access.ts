@@ -1,10 +1,11 @@
 /** Applies a caller's permissions to what the API shows and changes. The masters make each decision. */
 import { type ApiRequest, MesarchError, type OwnedTarget, systemClock, uriWithoutSecrets, type User } from "../../../sdk/index.ts";
 import { describeProblem } from "../../common/documents/document.ts";
-import { parseDocument } from "../../common/documents/parse.ts";
+import { parseDocumentInSteps } from "../../common/documents/parse.ts";
 import type { Log } from "../../common/framework.ts";
 import { pacer } from "../../common/machine-runner.ts";
 import { HIDDEN, parametersWithoutSecrets } from "../../common/redaction.ts";
+import { inTurns, takeTurn } from "../../common/turns.ts";
 import type { Cron } from "../cron.ts";
 import { type JobSpec, limits } from "../jobs/job.ts";
 import { readJob } from "../jobs/read-job.ts";
@@ -68,7 +69,7 @@ export async function applyAs(context: ApiContext, { user, body }: ApiRequest, i
   const { cron } = context;
   await user.require("change", { owner: { principal: user.principal } });
   if (body.length > MAX_BODY_BYTES) throw new MesarchError("invalid", `the job is larger than ${MAX_BODY_BYTES / 1024} KiB`);
-  const definition = readJob(parseDocument(body), (name) => cron.view(name)?.spec);
+  const definition = readJob(await inTurns(parseDocumentInSteps(body)), (name) => cron.view(name)?.spec);
   const { name, parents = [], schedule } = definition.spec;
   const existing = cron.view(name);
   if (existing !== undefined) await user.require("change", targetOf(existing));
@@ -76,6 +77,7 @@ export async function applyAs(context: ApiContext, { user, body }: ApiRequest, i
   const hidden = parents.find((parent) => !visible.some((job) => job.name === parent));
   if (hidden !== undefined) throw unknownParent(hidden);
   const owner = await user.authorizeLaunch(launchRequestOf(definition.spec));
+  await takeTurn();
   // The caller's own job may have appeared meanwhile, by a retry of this request.
   if (cron.view(name)?.owner.principal !== user.principal) requireUnchanged(context, name, existing);
   for (const parent of visible) requireUnchanged(context, parent.name, parent);

@@ -1,6 +1,7 @@
 /** The changes that users make. Each throws `MesarchError` before it changes anything. Permissions are checked by the API. */
 import { MesarchError, type Owner, sameContent } from "../../../sdk/index.ts";
 import { epsilonMsOf } from "../jobs/job.ts";
+import { checkLaunchable } from "../jobs/launchable.ts";
 import type { JobDefinition } from "../jobs/read-job.ts";
 import { checkNewSchedule, isInterval } from "../schedules/schedule.ts";
 import { link, markSeen, parentKeys, refuseCycle, triggerIfReady, unlink } from "./dependencies.ts";
@@ -53,6 +54,7 @@ export function apply(state: State, { spec, disabled }: JobDefinition, owner: Ow
     throw new MesarchError("conflict", `a different job named '${spec.name}' exists`, { remedy: "Choose another name, or use --replace." });
   }
   if (!sameContent(before && parentKeys(before), parentKeys(definition))) refuseCycle(state, definition);
+  checkLaunchable(spec, before?.spec);
   state.usage.checkDefinition(before, definition);
 
   const job = existing ?? { name: spec.name, definition, state: initialState(state, disabled === true) };

@@ -61,7 +61,7 @@ export function catchUp(state: State, job: Job): void {
   const started = latest.slice(-allowed).filter((dueAt) => now - dueAt <= epsilonMsOf(spec));
   const lastMissed = latest.at(-started.length - 1);
   if (lastMissed !== undefined) {
-    const message = "cron was not active, or had no master, or its clock jumped";
+    const message = "cron was not active, or had no master, or its clock jumped, or too many jobs were due";
     recordWithoutRun(state, job, { trigger: "schedule", outcome: "missed", dueAt: first, lastDueAt: lastMissed, message });
   }
   for (const dueAt of started) triggerRun(state, job, "schedule", dueAt, started.length > 1);

@@ -18,7 +18,8 @@ export function record(state: State, job: Job, given: Omit<HistoryEntry, "endedA
   // A merged entry keeps its run number, and gives back the one that it does not use.
   if (isMerged) job.state.lastRun -= 1;
   else history[1] += 1;
-  state.save(job, { key: keys.history(job.name, history[1] - 1), value: JSON.stringify(job.state.last) });
+  // A message can quote the definition.
+  state.save(job, { key: keys.history(job.name, history[1] - 1), value: JSON.stringify(job.state.last), secret: entry.message !== undefined });
   job.state.historySizes = { end: history[1], bytes: [...earlierSizes, entryBytes(job, job.state.last)] };
   trimHistory(state, job, state.isStoreFull ? 1 : state.usage.historyLimitOf(job));
   state.events.push(`run_${entry.outcome}`);

@@ -17,13 +17,14 @@ class RateLimit {
   readonly #intervalMs: number;
   /** The time at which the bucket is full again. */
   #fullAt = -Infinity;
+  pausedUntil = -Infinity;
 
   constructor(perSecond: number) {
     this.#intervalMs = 1_000 / perSecond;
   }
 
   get availableAt(): number {
-    return this.#fullAt - 250;
+    return Math.max(this.#fullAt - 250, this.pausedUntil);
   }
 
   take(now: number): void {
@@ -81,6 +82,11 @@ export class LaunchQueue {
     this.#queued.delete(key);
     for (const lane of LANES) share.lanes[lane].delete(key);
     if (LANES.every((lane) => share.lanes[lane].size === 0)) this.#turns.delete(share);
+  }
+
+  pauseUntil(principal: string, time: number): void {
+    const share = this.#shares.get(principal);
+    if (share !== undefined) share.rate.pausedUntil = time;
   }
 
   /** Marks the next run as offered and returns its key, if the limits allow one now. */

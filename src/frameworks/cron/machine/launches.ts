@@ -59,6 +59,7 @@ function offer(state: State, active: ActiveRun): void {
   subscribeTo(state, role);
   state.tracker.add({
     key,
+    owner: owner.principal,
     role,
     resources: scalarsOf(spec),
     ports: hostPortsOf(spec),

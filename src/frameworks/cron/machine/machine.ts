@@ -27,6 +27,7 @@ export class CronMachine {
     () => this.#nextDueJob(),
     () => this.#nextRunTimer(),
     () => this.#nextSweep(),
+    () => this.#nextThrottledJob(),
     () => advanceQueue(this.#state),
   ];
 
@@ -92,7 +93,13 @@ export class CronMachine {
     [state.writes, state.calls, state.events] = [[], [], []];
     if (!state.isConnected) return { writes, calls, events, wakeAt: undefined };
     const dueInMs = state.sweeps.size > 0 ? 0 : Math.min(CLOCK_POLL_MS, (state.dueTimes.next() ?? Infinity) - now.wall);
-    const wakeAt = Math.min(now.monotonic + dueInMs, state.runTimers.next() ?? Infinity, state.queue.wakeAt(), this.#trackerWakeAt ?? Infinity);
+    const wakeAt = Math.min(
+      now.monotonic + dueInMs,
+      state.runTimers.next() ?? Infinity,
+      state.queue.wakeAt(),
+      state.throttle.wakeAt(),
+      this.#trackerWakeAt ?? Infinity,
+    );
     return { writes, calls, events, wakeAt };
   }
 
@@ -162,8 +169,20 @@ export class CronMachine {
   #nextDueJob(): boolean {
     const state = this.#state;
     const name = state.dueTimes.takeDue(state.now.wall);
-    if (name !== undefined) onDue(state, state.jobs.get(name)!);
-    return name !== undefined;
+    if (name === undefined) return false;
+    const job = state.jobs.get(name)!;
+    if (!state.throttle.defer(job, state.now.monotonic)) onDue(state, job);
+    return true;
+  }
+
+  #nextThrottledJob(): boolean {
+    const state = this.#state;
+    const job = state.throttle.next(state.now.monotonic);
+    if (job !== undefined && state.jobs.get(job.name) === job) {
+      onDue(state, job);
+      triggerIfReady(state, job);
+    }
+    return job !== undefined;
   }
 
   #nextRunTimer(): boolean {
@@ -183,8 +202,9 @@ export class CronMachine {
     state.sweeps.set(cause, sweep);
     const job = state.jobs.get(next.value)!;
     followClockBack(state, job);
-    if (job.definition.spec.parents !== undefined) wakeRuns(state, job);
-    triggerIfReady(state, job);
+    if (job.definition.spec.parents === undefined) return true;
+    wakeRuns(state, job);
+    if (!state.throttle.defer(job, state.now.monotonic)) triggerIfReady(state, job);
     return true;
   }
 }

@@ -1,10 +1,15 @@
 /** The memory of the cron machine, and the output that it collects. */
-import { Deadlines, type PipelineChange, TaskTracker, type TaskStatus } from "../../../sdk/index.ts";
+import { Deadlines, type PipelineChange, storeLimits, TaskTracker, type TaskStatus } from "../../../sdk/index.ts";
+import { ConstraintChecker } from "../../common/constraints.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import { LaunchQueue } from "./launch-queue.ts";
 import { type DefinitionRecord, type JobState, keys, type Run } from "./records.ts";
 import type { Settings } from "./settings.ts";
+import { Throttle } from "./throttle.ts";
 import { Usage } from "./usage.ts";
+
+/** Launches continue until a principal is this far over its write budget, so that runs go before further due times. */
+const LAUNCH_CREDIT_MS = 1_000;
 
 /** Schedules and records use `wall`, which can jump. Pauses and timeouts use `monotonic`. */
 export interface Time {
@@ -60,6 +65,8 @@ export class State {
   readonly runsByTaskId = new Map<string, ActiveRun>();
   readonly usage: Usage;
   readonly queue: LaunchQueue;
+  readonly throttle: Throttle = new Throttle();
+  readonly constraints: ConstraintChecker = new ConstraintChecker();
   readonly tracker = new TaskTracker({ orphans: "report" });
   /** The next due time of each job, by name, in wall time. */
   readonly dueTimes = new Deadlines();
@@ -111,10 +118,17 @@ export class State {
     for (const [job, changes] of this.#changed) {
       const value = this.jobs.get(job.name) === job ? JSON.stringify(job.state) : null;
       if (value !== null) this.usage.updateJob(job, Buffer.byteLength(value));
-      const secret = job.state.runs.some((run) => run.arguments !== undefined);
-      this.writes.push([...changes.values(), { key: keys.state(job.name), value, secret }]);
+      const secret = job.state.last?.message !== undefined || job.state.runs.some((run) => run.arguments !== undefined);
+      this.#write(principalOf(job), [...changes.values(), { key: keys.state(job.name), value, secret }]);
     }
     this.#changed.clear();
+  }
+
+  #write(principal: string, changes: PipelineChange[]): void {
+    this.writes.push(changes);
+    const bytes = changes.reduce((sum, { key, value }) => sum + storeLimits.entryOverheadBytes + key.length + Buffer.byteLength(value ?? ""), 0);
+    const availableAt = this.throttle.charge(principal, bytes, this.now.monotonic);
+    this.queue.pauseUntil(principal, availableAt - LAUNCH_CREDIT_MS);
   }
 }
 
