@@ -5,7 +5,7 @@ import { readGrant } from "../core/model/caller.ts";
 import { isLaunchId } from "../core/model/ids.ts";
 import { taskResources } from "../core/model/resources/task-resources.ts";
 import type { RowWrite } from "../core/interfaces/registry.ts";
-import type { TaskSeal } from "../core/interfaces/task-seal.ts";
+import type { Sealer, TaskSeal } from "../core/interfaces/task-seal.ts";
 import { CopyingReader } from "../wire/counting-reader.ts";
 import { encoded, type Encoder } from "../wire/encoded.ts";
 import { OperationRecord } from "../wire/gen/mesarch/v1/operations.ts";
@@ -69,7 +69,7 @@ export type DecodedRow =
   | ForeignRow;
 
 /** Encodes a change as one whole row. With `seal`, its secrets are encrypted (13.16). */
-export function encodeChange(change: Change, seal?: TaskSeal): RowWrite {
+export function encodeChange(change: Change, seal?: Sealer): RowWrite {
   const key = rowKey(change);
   if (change.record === undefined) return { key };
   const { record } = seal === undefined ? change : encryptSecrets(change, seal);
@@ -155,7 +155,7 @@ function isValidTask({ launchId, info, agentId }: TaskRecord): boolean {
   return isLaunchId(launchId) && agentId !== "" && info !== undefined && taskResources(info).ok;
 }
 
-function encryptSecrets(change: Change, seal: TaskSeal): Change {
+function encryptSecrets(change: Change, seal: Sealer): Change {
   if (change.table === "storeEntries") return { ...change, record: change.record && seal.sealedEntry(change.record) };
   return mapTask(change, (task) => seal.sealed(task));
 }

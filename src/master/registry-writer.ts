@@ -1,5 +1,5 @@
 /** Turns the changes of a leader's steps into etcd's writes, in the layout of `state-rows.ts`. `registry-reader.ts` is the inverse. */
-import type { TaskSeal } from "../core/interfaces/task-seal.ts";
+import type { Sealer } from "../core/interfaces/task-seal.ts";
 import { type Change, rowKey } from "../core/registry/change.ts";
 import { type EncodedWrite, type RowEncoder, sizeOfWrite } from "../core/registry/row-encoder.ts";
 import { STATE_ROWS_FORMAT } from "../core/registry/formats.ts";
@@ -12,7 +12,7 @@ import { encodeChange } from "./registry-codec.ts";
 type ChangeOf<T extends Change["table"]> = Extract<Change, { table: T }>;
 
 export class RegistryWriter implements RowEncoder {
-  readonly #seal: TaskSeal | undefined;
+  readonly #seal: Sealer | undefined;
   /** Handlers measure a record just before they write it, so the last encoding is kept. Records are immutable. */
   #lastRecord: Change["record"];
   #lastValue: Uint8Array | undefined;
@@ -20,7 +20,7 @@ export class RegistryWriter implements RowEncoder {
   readonly #agentSizes = new WeakMap<AgentRecord, number>();
 
   /** Without `seal`, secrets are stored unencrypted. */
-  constructor(seal?: TaskSeal) {
+  constructor(seal?: Sealer) {
     this.#seal = seal;
   }
 

@@ -6,6 +6,7 @@ import { Credential, type Secret, type TaskInfo } from "../wire/gen/mesos/v1/mes
 import { hasSecrets } from "../core/model/secrets.ts";
 import { mapFields } from "../core/model/map-fields.ts";
 import { decrypted, encrypted, deriveKey } from "./sealed.ts";
+import { encodeDefinition, withDefinition, withoutDefinition } from "./task-definition.ts";
 
 /** The salt is fixed, not per cluster, because all masters need the same key before they have read the registry. */
 const SALT = Buffer.from("secrets of tasks");
@@ -29,21 +30,25 @@ export class KeyFileSeal implements TaskSeal {
     this.id = createHash("sha256").update(key).update(FORMAT).digest("hex").slice(0, 16);
   }
 
-  /** `keyFile` is the contents of the key file. The one that it replaced is used only to decrypt entries of stores. */
+  /** `keyFile` is the contents of the key file. The one that it replaced is used only to decrypt entries of stores and confidential tasks. */
   static async of(keyFile: string, previousKeyFile?: string): Promise<KeyFileSeal> {
     const previousKey = previousKeyFile === undefined ? undefined : await deriveKey(previousKeyFile, SALT);
     return new KeyFileSeal(await deriveKey(keyFile, SALT), previousKey);
   }
 
   sealed(record: TaskRecord): TaskRecord {
-    const { info, sealedSecrets } = record;
-    if (info === undefined || sealedSecrets !== undefined) return record;
+    const { info, sealedSecrets, sealedDefinition } = record;
+    if (info === undefined || sealedSecrets !== undefined || sealedDefinition !== undefined) return record;
+    if (record.confidential === true) {
+      return { ...withoutDefinition(record), sealedDefinition: encrypted(encodeDefinition(record), this.#key), needsEncryption: undefined };
+    }
     let sealed = this.#cache.get(info);
     if (sealed === undefined) this.#cache.set(info, (sealed = this.#seal(info)));
     return sealed.info === undefined ? record : { ...record, ...sealed };
   }
 
   opened(record: TaskRecord): TaskRecord {
+    if (record.sealedDefinition !== undefined) return this.#openDefinition(record, record.sealedDefinition);
     if (record.sealedSecrets === undefined) return record;
     const bytes = decrypted(record.sealedSecrets, this.#key);
     if (bytes === undefined) return record;
@@ -59,10 +64,22 @@ export class KeyFileSeal implements TaskSeal {
 
   openedEntry(record: StoreEntryRecord): StoreEntryRecord {
     if (record.sealedValue === undefined) return record;
-    const current = decrypted(record.sealedValue, this.#key);
-    const value = current ?? (this.#previousKey && decrypted(record.sealedValue, this.#previousKey));
-    if (value === undefined) return record;
-    return { ...record, value: new Uint8Array(value), sealedValue: undefined, needsEncryption: current === undefined };
+    const opened = this.#decryptWithEitherKey(record.sealedValue);
+    return opened === undefined ? record : { ...record, ...opened, sealedValue: undefined };
+  }
+
+  #openDefinition(record: TaskRecord, sealed: Uint8Array): TaskRecord {
+    const opened = this.#decryptWithEitherKey(sealed);
+    if (opened === undefined) return record;
+    const needsEncryption = opened.needsEncryption || undefined;
+    // An older master that rewrites the row seals the empty secret of its placeholder command.
+    return { ...withDefinition(record, opened.value), sealedDefinition: undefined, sealedSecrets: undefined, needsEncryption };
+  }
+
+  #decryptWithEitherKey(sealed: Uint8Array): { value: Uint8Array; needsEncryption: boolean } | undefined {
+    const current = decrypted(sealed, this.#key);
+    const value = current ?? (this.#previousKey && decrypted(sealed, this.#previousKey));
+    return value && { value: new Uint8Array(value), needsEncryption: current === undefined };
   }
 
   #seal(whole: TaskInfo): Sealed {

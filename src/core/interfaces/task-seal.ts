@@ -4,7 +4,7 @@ import type { StoreEntryRecord, TaskRecord } from "../../wire/gen/mesarch/v1/reg
 export interface TaskSeal {
   /** Identifies the key. Records cannot be decrypted with any other key. */
   readonly id: string;
-  /** Encrypts the secrets for storage. Returns the same record if it has none. */
+  /** Encrypts the secrets for storage, or the whole definition of a confidential task. Returns the same record if it has neither. */
   sealed(record: TaskRecord): TaskRecord;
   /** Decrypts the secrets. Returns the same record if nothing is encrypted, or if another key was used. */
   opened(record: TaskRecord): TaskRecord;
@@ -12,3 +12,5 @@ export interface TaskSeal {
   sealedEntry(record: StoreEntryRecord): StoreEntryRecord;
   openedEntry(record: StoreEntryRecord): StoreEntryRecord;
 }
+
+export type Sealer = Pick<TaskSeal, "sealed" | "sealedEntry">;

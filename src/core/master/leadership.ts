@@ -30,7 +30,7 @@ export function begin(state: MasterState, now: number): void {
   maintenance.begin(state, now);
   prune.begin(state, now);
   storeDeletion.begin(state, now);
-  storeEncryption.schedule(state, now);
+  storeEncryption.begin(state, now);
   state.deadlines.set("clock", now + CLOCK_MS);
 }
 
@@ -46,8 +46,10 @@ export function nearlyFull(state: MasterState, _tx: Tx, { reason }: Of<"nearlyFu
   state.nearlyFull = reason;
 }
 
-export function compatibility(state: MasterState, _tx: Tx, input: Of<"compatibility">): void {
+export function compatibility(state: MasterState, tx: Tx, input: Of<"compatibility">): void {
+  const couldSealDefinitions = state.compatibility.canSealDefinitions;
   state.compatibility = input.compatibility;
+  if (input.compatibility.canSealDefinitions !== couldSealDefinitions) storeEncryption.begin(state, tx.now);
 }
 
 /** Changes the policy in place, so that long answers that are under way follow the new ACLs, too. */

@@ -61,9 +61,11 @@ export function historyId(frameworkId: string, slot: number): string {
 
 /**
  * Whether a state row is enough to turn the stored task into `next`. A task with secrets is always written whole, so that each write
- * encrypts them with the key that the masters have at that time (13.16).
+ * encrypts them with the key that the masters have at that time (13.16). So is a confidential task with a status message, because a
+ * state row is not encrypted.
  */
 export function fitsStateRow(format: number, stored: TaskRecord, next: TaskRecord): boolean {
+  if (next.confidential === true && Boolean(next.status?.message)) return false;
   return format >= STATE_ROWS_FORMAT && SPECIFICATION_FIELDS.every((field) => sameContent(stored[field], next[field])) && !hasSecrets(next.info);
 }
 

@@ -17,7 +17,7 @@ import type { Output } from "../../core/master/step/output.ts";
 import type { Compatibility } from "../../core/master/step/settings.ts";
 import { NEWEST_FORMAT } from "../../core/registry/formats.ts";
 import type { Fence, Store } from "../../core/interfaces/registry.ts";
-import type { TaskSeal } from "../../core/interfaces/task-seal.ts";
+import type { Sealer, TaskSeal } from "../../core/interfaces/task-seal.ts";
 import type { HandoverOrder } from "../../telemetry/traces/handover.ts";
 import type { Telemetry } from "../../telemetry/telemetry.ts";
 import type { OperatorRequest } from "../../wire/gen/mesarch/v1/operator.ts";
@@ -116,7 +116,7 @@ export class Leadership {
         },
         settings: options.machine,
         random,
-        encoder: new RegistryWriter(),
+        encoder: new RegistryWriter(deps.seal && onlyConfidentialTasks(deps.seal)),
         sealingEncoder: new RegistryWriter(deps.seal),
         watched: false,
         reign: random.hex(8),
@@ -393,7 +393,13 @@ function compatibilityOf(candidates: readonly KnownCandidate[], seal: TaskSeal |
     format: Math.min(NEWEST_FORMAT, ...candidates.map(({ record }) => Math.max(0, ...record.formats))),
     // A successor that cannot open them would deliver tasks without their secrets.
     canSeal: seal !== undefined && candidates.every(({ record }) => record.seal === seal.id),
+    canSealDefinitions: seal !== undefined && candidates.every(({ record }) => record.seal === seal.id && record.opensDefinitions === true),
   };
+}
+
+/** While the masters' keys differ, a task that is already confidential stays encrypted. */
+function onlyConfidentialTasks(seal: TaskSeal): Sealer {
+  return { sealed: (task) => (task.confidential === true ? seal.sealed(task) : task), sealedEntry: (entry) => entry };
 }
 
 function logEnd({ log }: Telemetry, end: LeadershipEnd): void {

@@ -97,6 +97,8 @@ export interface MasterState {
   /** Whether a leader of this cluster made this mark (9.6). */
   readonly proves: (mark: BatchMark) => boolean;
   compatibility: Compatibility;
+  /** The launch ids that the scan for unencrypted tasks has yet to check (13.16). Undefined when no scan is in progress. */
+  encryptionScan?: Iterator<string, undefined> | undefined;
   /** Random part of ids made by this leadership (1.4). */
   readonly idNonce: string;
   /** Names this leadership in marks (9.6). */

@@ -60,6 +60,8 @@ export interface Compatibility {
   readonly format: number;
   /** Whether they all have this master's key for sealing the secrets of tasks. */
   readonly canSeal: boolean;
+  /** Whether they can also decrypt the definition of a confidential task. */
+  readonly canSealDefinitions?: boolean;
 }
 
 /** Which leadership a machine serves. */

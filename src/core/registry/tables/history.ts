@@ -18,6 +18,10 @@ export class HistoryTable extends OrderedRows<HistoryRecord> {
     return before;
   }
 
+  keyOfLaunch(launchId: string): string | undefined {
+    return this.#keys.get(launchId);
+  }
+
   /** The row of a launch, as long as it is not overwritten. */
   ofLaunch(launchId: string): HistoryRecord | undefined {
     const key = this.#keys.get(launchId);

@@ -4,6 +4,7 @@
  */
 import type { Caller } from "../../../../src/core/model/caller.ts";
 import { type Random, seededRandom } from "../../../../src/util/base/random.ts";
+import type { TaskSeal } from "../../../../src/core/interfaces/task-seal.ts";
 import { Tables } from "../../../../src/core/registry/tables.ts";
 import type { Input } from "../../../../src/core/master/step/input.ts";
 import { MasterMachine } from "../../../../src/core/master/machine.ts";
@@ -21,6 +22,7 @@ import { Recounts } from "./recounts.ts";
 export interface ScenarioOptions {
   readonly settings?: Partial<MasterSettings>;
   readonly generation?: number;
+  readonly seal?: TaskSeal;
 }
 
 /** Wall clock at the first promotion; nothing depends on it. */
@@ -33,6 +35,8 @@ export class Scenario {
   /** Monotonic milliseconds. */
   now = 1_000;
   machine: MasterMachine;
+  /** The key of the next leader that is promoted. */
+  seal: TaskSeal | undefined;
   /** Everything said, oldest first. */
   readonly words: Output[] = [];
   /** Every step taken by any leader. */
@@ -45,7 +49,8 @@ export class Scenario {
   #tokens = 0;
   readonly #recounts = new Recounts();
 
-  constructor({ settings, generation = 1 }: ScenarioOptions = {}) {
+  constructor({ settings, generation = 1, seal }: ScenarioOptions = {}) {
+    this.seal = seal;
     this.settings = { ...defaultMasterSettings, ...settings };
     this.#generation = generation;
     this.tables.apply({ table: "meta", id: "", record: { clusterId: "c1", generation, format: 1 } });
@@ -151,7 +156,7 @@ export class Scenario {
       electedAtMs: WALL + this.now,
     };
     const { settings, tables, random } = this;
-    return new MasterMachine({ leadership, settings, tables, random, encoder: new RegistryWriter() }, this.now);
+    return new MasterMachine({ leadership, settings, tables, random, encoder: new RegistryWriter(this.seal) }, this.now);
   }
 
   #hear(word: Output): void {

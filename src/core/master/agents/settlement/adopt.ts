@@ -20,6 +20,7 @@ import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
 import { resourcesOf } from "../../../registry/tables/tasks.ts";
 import { raiseFormat } from "../../state/format.ts";
 import type { Tx } from "../../step/tx.ts";
+import { isConfidential } from "../../stores/task-encryption.ts";
 import { frameworkError } from "../../../validation/framework.ts";
 
 interface TaskChange {
@@ -110,6 +111,7 @@ function taskRow(
     runId: held.runId,
     group: held.group,
     launchedAt: clusterClock(state, now),
+    ...(isConfidential(state, held.frameworkId, held.info) && { confidential: true }),
   };
 }
 
