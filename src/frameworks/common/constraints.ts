@@ -15,7 +15,7 @@ export type Spread = ReadonlyMap<string, number>;
 const MAX_CACHED_SIZE = 100_000;
 /** Estimated microseconds: for each character or state of a pattern that is compiled, and for each comparison. */
 const COMPILE_COST = 0.2;
-const COMPARISON_COST = 0.01;
+const COMPARISON_COST = 0.025;
 const NO_SPREAD: Spread = new Map();
 
 /** Each machine has its own, so that the costs that it reports depend only on that machine's inputs. */

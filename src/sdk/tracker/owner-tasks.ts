@@ -14,7 +14,7 @@ import type { Placement, RejectedOffer, Spend, WaitReason } from "./types.ts";
 export type Launch = (demand: Demand, allocation: Allocation) => void;
 
 /** Estimated microseconds. */
-const COSTS = { queue: 0.2, placement: 0.5, match: 4, resource: 2, port: 0.5 } as const;
+const COSTS = { queue: 0.2, placement: 1, match: 4, resource: 2, port: 0.5 } as const;
 const MAX_REJECTED_OFFERS = 20;
 
 interface Rejections {
@@ -152,6 +152,7 @@ export class OwnerTasks {
       }
       // The allocation of another task of the group cannot be reused, because its ports may be in another order.
       turn.launch(demand, allocation ?? this.#match(turn, queue.group, demand)!);
+      spend(demand.desired.buildCost ?? 0);
       turn.served.add(queue);
       fitting.clear();
     }

@@ -44,6 +44,8 @@ export interface DesiredTask {
    * this does not reach are compared with the agent's next offer. Default: none, and every offer is compared with the task.
    */
   readonly owner?: string | undefined;
+  /** Estimated microseconds for work in `build` that the task's size does not show. It counts toward the owner's share. Default 0. */
+  readonly buildCost?: number | undefined;
   /** Called when the resources fit. Give similar tasks the same function object: one rejection then covers all of them. */
   readonly placement?: Placement | undefined;
   /**
