@@ -28,14 +28,11 @@ export function isEvicting({ maintenance }: Tables, agent: AgentRecord): boolean
   return (agent.drain !== undefined && (agent.drain.safe ?? agent.drain).killAt === undefined) || maintenance.schedule.isDown(agent);
 }
 
-/** Whether an eviction leaves the framework's tasks and executors alone (17.8). */
+/** Whether a safe drain waits for the framework instead of evicting it. Only rows decide it, so the framework may be down (17.8). */
 export function isSpared(tables: Tables, agent: AgentRecord, frameworkId: string): boolean {
-  return agent.drain?.safe !== undefined && !tables.maintenance.schedule.isDown(agent) && isAwaited(tables, agent, frameworkId);
-}
-
-/** Whether a safe drain of the agent waits for the framework. Only rows decide it, so the framework need not be connected. */
-export function isAwaited(tables: Tables, { drain }: AgentRecord, frameworkId: string): boolean {
-  return movesTasks(tables, frameworkId) || drain?.safe?.declinedBy.includes(frameworkId) === true;
+  const safe = agent.drain?.safe;
+  if (safe === undefined || tables.maintenance.schedule.isDown(agent)) return false;
+  return movesTasks(tables, frameworkId) || safe.declinedBy.includes(frameworkId);
 }
 
 export function movesTasks({ frameworks }: Tables, frameworkId: string): boolean {

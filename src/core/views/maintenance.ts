@@ -2,15 +2,7 @@
 import type { AgentMaintenance, AgentMaintenancePage, FrameworkMaintenance, ListAgentMaintenance } from "../../wire/gen/mesarch/v1/maintenance.ts";
 import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { maintenanceLimits } from "../model/machines.ts";
-import {
-  frameworksOn,
-  isAwaited,
-  isUnderMaintenance,
-  responsesOf,
-  runningExecutors,
-  runningTasks,
-  unavailabilityOf,
-} from "../registry/agent-maintenance.ts";
+import { frameworksOn, isUnderMaintenance, responsesOf, runningExecutors, runningTasks, unavailabilityOf } from "../registry/agent-maintenance.ts";
 import type { Tables } from "../registry/tables.ts";
 import type { LiveFacts } from "./live-facts.ts";
 import type { ViewFilter } from "./view-filter.ts";
@@ -49,7 +41,6 @@ export function frameworksAffected(tables: Tables, agentId: string, record: Agen
     name: tables.frameworks.get(frameworkId)?.info?.name?.slice(0, MAX_NAME_LENGTH).toWellFormed() ?? "",
     tasks: runningTasks(tables.frameworkIndex(frameworkId).tasksOn.get(agentId)),
     response: responses.get(frameworkId),
-    ...(isAwaited(tables, record, frameworkId) && { awaited: true }),
   }));
 }
 

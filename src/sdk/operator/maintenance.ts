@@ -148,6 +148,14 @@ export function drainRequest(agentId: string, options: DrainOptions): Request {
   return safe ? { $case: "drainAgentSafely", value: { ...value, stopImmovable } } : { $case: "drainAgent", value };
 }
 
+/** @internal An older master rejects a call that it does not know as "invalid". */
+export function withUpgradeHint(error: unknown): unknown {
+  if (!(error instanceof MesarchError) || error.code !== "invalid") return error;
+  return new MesarchError("invalid", `the safe drain was not started: ${error.message}`, {
+    remedy: "Older masters do not know this call. Check their versions with `mesarch master list`.",
+  });
+}
+
 function windowMessage(window: MaintenanceWindow): Window {
   const { machines, start, durationMs } = objectOf("window", window);
   if (!(start instanceof Date) || !(Math.abs(start.getTime()) < MAX_MS)) throw invalidArgument("window.start", "a Date before the year 2261", start);

@@ -15,7 +15,7 @@ import { idOf, invalidArgument, numberOf, objectOf, optionsOf, stringOf, strings
 import { grpcError } from "../errors.ts";
 import { type AuthorityChange, changeAuthority, createLoginLink, createToken, type LoginLink } from "./identities.ts";
 import type { Leader } from "../discovery/leader.ts";
-import { type DrainOptions, drainRequest, Maintenance } from "./maintenance.ts";
+import { type DrainOptions, drainRequest, Maintenance, withUpgradeHint } from "./maintenance.ts";
 import { agentHttp } from "../transport/own-credentials.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
 import type { RevokeOptions } from "./credentials.ts";
@@ -262,7 +262,9 @@ export class OperatorClient extends OperatorQueries implements Disposable {
 
   /** Deactivates an agent and empties it. Resolves when the drain is durable; `maintenance.agent` shows its progress. */
   async drainAgent(agentId: string, options: DrainOptions = {}): Promise<string> {
-    return this.connection.command(drainRequest(agentId, options), options);
+    return this.connection.command(drainRequest(agentId, options), options).catch((error: unknown) => {
+      throw options.safe === true ? withUpgradeHint(error) : error;
+    });
   }
 
   /** The agent stays deactivated, and tasks that are already being killed still end. */

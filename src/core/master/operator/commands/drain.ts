@@ -1,9 +1,13 @@
 /** Commands that start and cancel the drain of an agent (17.4). */
 import type { DrainAgent } from "../../../../wire/gen/mesarch/v1/maintenance.ts";
+import type { AgentRecord } from "../../../../wire/gen/mesarch/v1/registry.ts";
 import { type Call_DrainAgent, Call_Type as CallType } from "../../../../wire/gen/mesos/v1/master/master.ts";
 import { maintenanceLimits } from "../../../model/machines.ts";
+import { frameworksOn, movesTasks } from "../../../registry/agent-maintenance.ts";
 import { findKey } from "../../../registry/lookup.ts";
 import { machineText } from "../../../validation/maintenance.ts";
+import { frameworkAddress } from "../../../views/framework-address.ts";
+import type { MasterState } from "../../state/state.ts";
 import { requestReview } from "../../state/review-queue.ts";
 import { drainError, type DrainOptions, startDrain } from "../../maintenance/drain.ts";
 import * as notices from "../../outbound/operator-events.ts";
@@ -30,10 +34,8 @@ export const drainAgent: CommandEntry<"drainAgent", DrainArgs> = {
     if (machine !== undefined) return refuse("invalid", `Agent ${agentId} is part of a maintenance schedule under ${machineText(machine)}`);
     const tooOld = drainError(state);
     if (tooOld !== undefined) return refuse("invalid", tooOld);
-    if (args.safe !== undefined && row.drain?.drained === false && row.drain.safe === undefined) {
-      const remedy = `to replace it with a safe one, first run: mesarch agent drain ${agentId} --cancel`;
-      return refuse("conflict", `agent ${agentId} already has a drain that kills its tasks; ${remedy}`);
-    }
+    const unsafe = args.safe && safeDrainError(state, agentId, row);
+    if (unsafe !== undefined) return refuse("conflict", unsafe);
     startDrain(state, tx, agentId, row, args);
     return done(`agent ${agentId} is ${row.drain?.drained === true ? "drained" : "draining"}`);
   },
@@ -59,6 +61,16 @@ export const cancelDrain: CommandEntry<"cancelDrain"> = {
     return done(`the drain of agent ${agentId} is cancelled; the agent stays deactivated`);
   },
 };
+
+function safeDrainError({ tables, policy }: MasterState, agentId: string, { drain }: AgentRecord): string | undefined {
+  if (drain?.drained === false && drain.safe === undefined) {
+    return `agent ${agentId} already has a drain that kills its tasks; to replace it, first run: mesarch agent drain ${agentId} --cancel`;
+  }
+  const services = frameworkAddress(tables, policy, {}, "services");
+  const id = services.ok ? services.value.frameworkId : "";
+  if (!frameworksOn(tables, agentId).has(id) || movesTasks(tables, id)) return undefined;
+  return "the services framework is too old for a safe drain, which would kill its instances: upgrade it first";
+}
 
 function mesosDrain({ agentId, maxGracePeriod, markGone = false }: Call_DrainAgent): DrainArgs | Rejection {
   const maxGraceMs = maxGracePeriod && Number(maxGracePeriod.seconds ?? 0) * 1000 + Math.floor((maxGracePeriod.nanos ?? 0) / 1e6);

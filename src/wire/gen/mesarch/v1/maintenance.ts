@@ -185,11 +185,7 @@ export interface FrameworkMaintenance {
   name: string;
   tasks: number;
   /** Absent if it has not responded to an inverse offer. */
-  response?:
-    | InverseOfferResponse
-    | undefined;
-  /** A safe drain of this agent waits for the framework, and does not kill its tasks. */
-  awaited?: boolean | undefined;
+  response?: InverseOfferResponse | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1292,7 +1288,7 @@ export const AgentMaintenance: MessageFns<AgentMaintenance> = {
 };
 
 function createBaseFrameworkMaintenance(): FrameworkMaintenance {
-  return { frameworkId: "", name: "", tasks: 0, response: undefined, awaited: undefined };
+  return { frameworkId: "", name: "", tasks: 0, response: undefined };
 }
 
 export const FrameworkMaintenance: MessageFns<FrameworkMaintenance> = {
@@ -1308,9 +1304,6 @@ export const FrameworkMaintenance: MessageFns<FrameworkMaintenance> = {
     }
     if (message.response !== undefined) {
       InverseOfferResponse.encode(message.response, writer.uint32(34).fork()).join();
-    }
-    if (message.awaited !== undefined) {
-      writer.uint32(40).bool(message.awaited);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1344,11 +1337,6 @@ export const FrameworkMaintenance: MessageFns<FrameworkMaintenance> = {
             message.response = InverseOfferResponse.decode(reader, reader.uint32());
             continue;
           }
-          case 5: {
-            if (tag !== 40) break;
-            message.awaited = reader.bool();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1370,7 +1358,6 @@ export const FrameworkMaintenance: MessageFns<FrameworkMaintenance> = {
     message.response = (object.response !== undefined && object.response !== null)
       ? InverseOfferResponse.fromPartial(object.response)
       : undefined;
-    message.awaited = object.awaited ?? undefined;
     return message;
   },
 };
