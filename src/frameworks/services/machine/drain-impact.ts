@@ -23,7 +23,7 @@ const CAUSES: Readonly<Record<DrainImpact["cause"], string>> = {
   volumes: "it can never move, because its volumes are there",
   constraint: "it can never move, because a constraint names the host",
   replicas: "its other replicas are not ready, or are being drained",
-  replacements: "it needs room on another agent",
+  replacements: "it needs room and time to start replacements elsewhere",
 };
 
 export function servicesOn(state: State, agentId: string): string[] {

@@ -1,6 +1,6 @@
 /** Moves instances off agents that are drained or about to be maintained, and answers the inverse offers for them. */
 import type { InverseOffer } from "../../../sdk/index.ts";
-import { DrainCapacity } from "./drain-capacity.ts";
+import { countReady, DrainCapacity } from "./drain-capacity.ts";
 import { stopInstance } from "./instances.ts";
 import type { Announcement, DrainMode } from "./inverse-offers.ts";
 import { millisecondsOf, uncountLocations } from "./placement.ts";
@@ -63,7 +63,7 @@ export function markDisplaced(state: State, service: Service): void {
     capacity ??= new DrainCapacity(service);
     const announcement = state.inverseOffers.get(launch.agentId);
     if (announcement?.mode === "safe_stop_immovable" && capacity.isImmovable(launch)) stopInstance(state, instance, "drained");
-    else if (announcement?.mode !== "deadline" && mustStay(capacity, instance)) setDisplaced(state, instance, false);
+    else if (mustStay(capacity, instance, announcement)) setDisplaced(state, instance, false);
     else {
       setDisplaced(state, instance, true);
       if (!capacity.isStateful && isOverdue(state, announcement)) overdue.push(instance);
@@ -94,9 +94,14 @@ function canDoWithout(state: State, agentId: string): boolean {
   return !locations.entries().some(([service, location]) => new DrainCapacity(service).isImmovable(location));
 }
 
-/** A rollout stops a replica that is not ready, and it could not restart here. The service may need it to regain its quorum. */
-function mustStay(capacity: DrainCapacity, { record, isReady }: Instance): boolean {
-  return capacity.isImmovable(record.launch!) || (capacity.isStateful && !isReady && capacity.ready < capacity.minReady);
+function mustStay(capacity: DrainCapacity, { record, isReady }: Instance, announcement: Announcement | undefined): boolean {
+  if (announcement?.mode === "deadline") return false;
+  if (capacity.isImmovable(record.launch!)) return true;
+  if (!capacity.isStateful) return false;
+  // A replica that is stopped cannot restart here. So it stays if the drain may have been cancelled.
+  if (announcement === undefined) return true;
+  // A rollout would stop a replica that is not ready, although the service may need it to regain its quorum.
+  return !isReady && capacity.ready < capacity.minReady;
 }
 
 function isOverdue({ now }: State, announcement: Announcement | undefined): boolean {
@@ -105,8 +110,9 @@ function isOverdue({ now }: State, announcement: Announcement | undefined): bool
 
 /** A rollout keeps an instance until its replacement is ready. After the deadline, a safe drain waits only for the minimum capacity. */
 function stopSpare(state: State, service: Service, instances: readonly Instance[]): void {
-  const { ready, minReady } = new DrainCapacity(service);
-  let spare = ready - minReady;
+  // As in a rollout, a new instance counts only once it has stayed ready.
+  const ready = countReady(service, ({ isAvailable, record }) => isAvailable || record.isDisplaced === true);
+  let spare = ready - new DrainCapacity(service).minReady;
   for (const instance of instances) {
     const cost = instance.isReady ? 1 : 0;
     if (cost > spare) continue;
