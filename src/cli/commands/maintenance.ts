@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { MesarchError } from "../../util/base/errors.ts";
 import { parseDuration } from "../../util/base/units.ts";
-import type { ScheduledMachine } from "../../wire/gen/mesarch/v1/maintenance.ts";
+import type { AgentMaintenance, ScheduledMachine } from "../../wire/gen/mesarch/v1/maintenance.ts";
 import { Schedule } from "../../wire/gen/mesos/v1/maintenance/maintenance.ts";
 import { decodeJson } from "../../wire/json/index.ts";
 import { type Client, clientCommand, withClient } from "../client.ts";
@@ -10,6 +10,7 @@ import type { Define } from "../commands.ts";
 import { answerOptions } from "../config/client-options.ts";
 import { duration, text } from "../config/declare.ts";
 import { UsageError } from "../config/usage-error.ts";
+import { reportImpact, serviceImpact } from "../maintenance/service-impact.ts";
 import { agentMaintenance, agentMaintenanceRow, isoTime, machines, machineState } from "../output/maintenance.ts";
 import { counted } from "../output/render.ts";
 
@@ -49,7 +50,7 @@ export const define: Define = (command, io) => {
         // A host that is in the schedule with both its name and its address moves to the new window.
         const ids = hosts.flatMap((host) => (named(known, host).length > 0 ? named(known, host) : [host as string | ScheduledMachine]));
         await client.done("add", hosts.join(","), await client.operator.maintenance.add({ machines: ids, start, durationMs: values.duration }));
-        await warnAboutUnmatched(client, hosts);
+        await warnAboutHosts(client, hosts);
       },
       windowOptions,
     ),
@@ -74,7 +75,7 @@ export const define: Define = (command, io) => {
     change.action((hosts: string[], { yes = false }: { yes?: boolean }) =>
       withClient(change, io, async (client) => {
         const ids = await findMachines(client, hosts);
-        if (name === "down" && !yes) await refuseIfBusy(client, ids);
+        if (name === "down") await checkDown(client, ids, yes);
         await client.done(name, hosts.join(","), await client.operator.maintenance[name](ids));
       }),
     );
@@ -98,21 +99,32 @@ async function findMachines(client: Client, hosts: readonly string[]): Promise<S
   });
 }
 
-async function refuseIfBusy({ operator }: Client, ids: readonly ScheduledMachine[]): Promise<void> {
-  const agents = (await operator.maintenance.agents()).filter(({ machine }) =>
-    ids.some(({ hostname, ip }) => hostname === machine?.hostname && ip === machine.ip),
-  );
+async function checkDown(client: Client, ids: readonly ScheduledMachine[], isConfirmed: boolean): Promise<void> {
+  // A confirmed command does not need the permission to list the agents.
+  const listed = await client.operator.maintenance.agents().catch((error: Error) => (isConfirmed ? [] : Promise.reject(error)));
+  const agents = listed.filter(({ machine }) => ids.some(({ hostname, ip }) => hostname === machine?.hostname && ip === machine.ip));
   const tasks = agents.reduce((sum, agent) => sum + agent.tasks, 0);
   if (tasks === 0) return;
+  reportImpact(client, await serviceImpact(client, idsOf(agents), false), "warning: this takes services below their minimum capacity:");
+  if (isConfirmed) return;
   throw new MesarchError("invalid", `not confirmed: ${counted(tasks, "task")} would be killed`, {
-    remedy: "Move the tasks first with `mesarch agent drain`, or confirm with --yes.",
+    remedy: "Move the tasks first with `mesarch agent drain --safe`, or confirm with --yes.",
   });
 }
 
 /** A machine needs no agent yet, but a mistyped name should not go unnoticed. */
-async function warnAboutUnmatched({ operator, note }: Client, hosts: readonly string[]): Promise<void> {
-  const matched = (await operator.maintenance.agents()).flatMap(({ machine }) => machine ?? []);
+async function warnAboutHosts(client: Client, hosts: readonly string[]): Promise<void> {
+  const { operator, note } = client;
+  const agents = await operator.maintenance.agents();
+  const matched = agents.flatMap(({ machine }) => machine ?? []);
   for (const host of hosts) if (named(matched, host).length === 0) note(`warning: "${host}" matches no agent; see \`mesarch agent list -o wide\``);
+  const added = new Set(hosts.flatMap((host) => named(matched, host)));
+  const impact = await serviceImpact(client, idsOf(agents.filter(({ machine }) => machine !== undefined && added.has(machine))), true);
+  reportImpact(client, impact, "warning: these services need the hosts, and keep instances there during the window:");
+}
+
+function idsOf(agents: readonly AgentMaintenance[]): string[] {
+  return agents.map(({ agentId }) => agentId);
 }
 
 function startOf(given: string): Date {

@@ -32,6 +32,7 @@ export interface AgentMaintenanceRow {
   readonly machine: "scheduled" | "down" | "";
   readonly drain: "draining" | "drained" | "";
   readonly markGone: boolean;
+  readonly safe: boolean;
   /** In ISO 8601; empty if no inverse offers are sent. */
   readonly unavailableFrom: string;
   readonly tasks: number;
@@ -49,6 +50,7 @@ export function agentMaintenanceRow(agent: AgentMaintenance): AgentMaintenanceRo
     machine: machine === undefined ? "" : machineState(machine.down),
     drain: drain === undefined ? "" : drainState(drain.drained),
     markGone: drain?.markGone === true,
+    safe: drain?.safe !== undefined,
     unavailableFrom: unavailability === undefined ? "" : isoTime(timeWindowOf(unavailability).start),
     tasks,
     executors,
@@ -62,7 +64,7 @@ export const agentMaintenance: Kind<AgentMaintenanceRow> = {
   columns: [
     { header: "AGENT", value: (row) => row.id },
     { header: "HOST", value: (row) => row.hostname },
-    { header: "STATE", value: (row) => [row.machine, row.drain].filter((state) => state !== "").join(", ") },
+    { header: "STATE", value: (row) => [row.machine, row.drain, row.safe ? "safe" : ""].filter((state) => state !== "").join(", ") },
     { header: "UNAVAILABLE FROM", value: (row) => row.unavailableFrom },
     { header: "TASKS", value: (row) => row.tasks, align: "right" },
     { header: "FRAMEWORKS", value: (row) => row.frameworks.map(({ name, response }) => `${name} (${response})`).join(", ") },

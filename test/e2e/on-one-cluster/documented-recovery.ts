@@ -63,7 +63,7 @@ test.serial("the store lost, a master moved, an agent retired: each documented c
   t.deepEqual(await cluster.witnesses.disturbed(running), []);
 
   const HOST = agent!.name;
-  const drained = run(cluster, "agent drain HOST", { HOST });
+  const drained = run(cluster, "agent drain HOST --safe", { HOST });
   await scheduler.untilEvent("inverseOffers");
   for (const id of running) await scheduler.kill(id);
   t.is((await drained).code, 0);
