@@ -25,6 +25,8 @@ x-etcd: &etcd
     ETCD_INITIAL_CLUSTER: etcd1=http://etcd1:2380,etcd2=http://etcd2:2380,etcd3=http://etcd3:2380
     ETCD_QUOTA_BACKEND_BYTES: "4294967296"
     ETCD_MAX_TXN_OPS: "1024"
+    # A browser on this host can reach the addresses of containers.
+    ETCD_ENABLE_GRPC_GATEWAY: "false"
 
 x-master: &master
   <<: *mesarch

@@ -1,5 +1,6 @@
 /** The leading master and etcd's leader killed together, beside etcd's own election measured in the same way. */
 import { setTimeout as delay } from "node:timers/promises";
+import { callEtcd } from "../../src/cli/dev/call-etcd.ts";
 import type { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import type { Benchmark } from "./benchmark.ts";
 import { high, round, spread, summarize } from "./samples.ts";
@@ -73,12 +74,10 @@ async function firstWrite(etcd: EtcdCluster, without: number): Promise<number> {
     for (;;) {
       deadline.throwIfAborted();
       if (answered.signal.aborted) return Infinity;
-      const response = await fetch(`${endpoint}/v3/kv/put`, {
-        method: "POST",
-        body: JSON.stringify({ key: Buffer.from("bench/written").toString("base64"), value: "" }),
-        signal: AbortSignal.timeout(ATTEMPT_MS),
-      }).catch(() => undefined);
-      if (response?.ok === true) return performance.now();
+      const response = await callEtcd(endpoint, ATTEMPT_MS, ({ kv }, options) => kv.put({ key: Buffer.from("bench/written") }, options)).catch(
+        () => undefined,
+      );
+      if (response !== undefined) return performance.now();
       await delay(1);
     }
   };

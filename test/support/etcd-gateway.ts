@@ -1,4 +1,5 @@
-/** What an etcd administrator does, through the members' HTTP gateway. */
+/** What an etcd administrator does. */
+import { callEtcd, type EtcdCall } from "../../src/cli/dev/call-etcd.ts";
 import type { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "./timeouts.ts";
 
@@ -10,19 +11,19 @@ export class EtcdGateway {
   }
 
   async put(key: string, value: Uint8Array): Promise<void> {
-    await this.#post("kv/put", { key: base64(key), value: Buffer.from(value).toString("base64") });
+    await this.#call(({ kv }, options) => kv.put({ key: bytes(key), value: Buffer.from(value) }, options));
   }
 
   /** The value of a key; undefined if there is none. */
   async get(key: string): Promise<Buffer | undefined> {
-    const { kvs } = (await this.#post("kv/range", { key: base64(key) })) as { kvs?: { value: string }[] };
-    return kvs?.[0] === undefined ? undefined : Buffer.from(kvs[0].value, "base64");
+    const { kvs } = await this.#call(({ kv }, options) => kv.range({ key: bytes(key) }, options));
+    return kvs[0]?.value;
   }
 
   /** How many keys begin with `prefix`. */
   async count(prefix: string): Promise<number> {
-    const range = { key: base64(prefix), range_end: base64(endOf(prefix)), count_only: true };
-    const { count = "0" } = (await this.#post("kv/range", range)) as { count?: string };
+    const range = { key: bytes(prefix), range_end: bytes(endOf(prefix)), count_only: true };
+    const { count } = await this.#call(({ kv }, options) => kv.range(range, options));
     return Number(count);
   }
 
@@ -42,29 +43,25 @@ export class EtcdGateway {
 
   /** Removes what is under `prefix`, gives the space back, and disarms the alarm. */
   async makeRoom(prefix: string): Promise<void> {
-    const { header } = (await this.#post("kv/deleterange", { key: base64(prefix), range_end: base64(endOf(prefix)) })) as {
-      header: { revision: string };
-    };
-    await this.#post("kv/compaction", { revision: header.revision, physical: true });
-    for (const endpoint of this.#endpoints) await this.#post("maintenance/defragment", {}, endpoint);
-    const { alarms = [] } = (await this.#post("maintenance/alarm", { action: "GET" })) as { alarms?: { memberID: string }[] };
-    for (const { memberID } of alarms) await this.#post("maintenance/alarm", { action: "DEACTIVATE", memberID, alarm: "NOSPACE" });
+    await this.#call(async ({ kv }, options) => {
+      const { header } = await kv.deleteRange({ key: bytes(prefix), range_end: bytes(endOf(prefix)) }, options);
+      // It fails if the store is already compacted to this revision.
+      await kv.compact({ revision: header.revision, physical: true }, options).catch(() => {});
+    });
+    for (const endpoint of this.#endpoints) await this.#call(({ maintenance }, options) => maintenance.defragment(options), endpoint);
+    await this.#call(async ({ maintenance }, options) => {
+      const { alarms } = await maintenance.alarm({ action: "Get" }, options);
+      for (const alarm of alarms) await maintenance.alarm({ ...alarm, action: "Deactivate" }, options);
+    });
   }
 
-  async #post(call: string, body: object, endpoint = this.#endpoints[0]!): Promise<unknown> {
-    const response = await fetch(`${endpoint}/v3/${call}`, {
-      method: "POST",
-      body: JSON.stringify(body),
-      signal: AbortSignal.timeout(WAIT_TIMEOUT_MS),
-    });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`${call}: ${text}`);
-    return JSON.parse(text);
+  #call<T>(call: EtcdCall<T>, endpoint = this.#endpoints[0]!): Promise<T> {
+    return callEtcd(endpoint, WAIT_TIMEOUT_MS, call);
   }
 }
 
-function base64(text: string): string {
-  return Buffer.from(text, "latin1").toString("base64");
+function bytes(text: string): Buffer {
+  return Buffer.from(text, "latin1");
 }
 
 /** The first key behind all that begin with it. */

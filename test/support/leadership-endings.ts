@@ -1,6 +1,9 @@
 /** Every way in which a master's leadership can end, applied to a cluster of real processes. */
+import type { Etcd3, IKeyValue } from "etcd3";
+import { callEtcd } from "../../src/cli/dev/call-etcd.ts";
 import { CANDIDATES, KeySpace } from "../../src/master/etcd/keys.ts";
 import type { Member, ProcessCluster } from "./process-cluster.ts";
+import { WAIT_TIMEOUT_MS } from "./timeouts.ts";
 
 /** Resolves when the leadership is over and the former leader runs again. */
 export type LeadershipEnding = (cluster: ProcessCluster, leader: Member) => Promise<void>;
@@ -21,8 +24,8 @@ export const leadershipEndings: Readonly<Record<string, LeadershipEnding>> = {
     await Promise.all(etcd.members.map((_, index) => etcd.restart(index)));
   },
   "loss of the lease": (cluster, leader) =>
-    endedBy(leader, async () => callEtcd(cluster, "lease/revoke", { ID: (await candidateOf(cluster, leader)).lease })),
-  fencing: (cluster, leader) => endedBy(leader, async () => callEtcd(cluster, "kv/deleterange", { key: (await candidateOf(cluster, leader)).key })),
+    endedBy(leader, () => withCandidate(cluster, leader, (etcd, { lease }) => etcd.leaseClient.leaseRevoke({ ID: lease }))),
+  fencing: (cluster, leader) => endedBy(leader, () => withCandidate(cluster, leader, (etcd, { key }) => etcd.kv.deleteRange({ key }))),
 };
 
 async function endedBy(leader: Member, fault: () => Promise<unknown>): Promise<void> {
@@ -36,20 +39,11 @@ async function restart(leader: Member, signal: NodeJS.Signals): Promise<void> {
   leader.start();
 }
 
-interface Candidate {
-  /** Base64. */
-  readonly key: string;
-  readonly lease: string;
-}
-
-async function candidateOf(cluster: ProcessCluster, { name }: Member): Promise<Candidate> {
+/** Calls `change` with the oldest candidate key of a master. */
+function withCandidate(cluster: ProcessCluster, { name }: Member, change: (etcd: Etcd3, candidate: IKeyValue) => Promise<unknown>): Promise<unknown> {
   const { start, end } = new KeySpace().below(`${CANDIDATES}${name}.`);
-  const range = { key: start.toString("base64"), range_end: end.toString("base64"), sort_target: "CREATE", sort_order: "ASCEND" };
-  return ((await callEtcd(cluster, "kv/range", range)) as { readonly kvs: readonly Candidate[] }).kvs[0]!;
-}
-
-async function callEtcd({ etcd }: ProcessCluster, path: string, body: object): Promise<unknown> {
-  const response = await fetch(`${etcd.endpoints[0]}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
-  if (!response.ok) throw new Error(`etcd rejected ${path}: ${await response.text()}`);
-  return response.json();
+  return callEtcd(cluster.etcd.endpoints[0]!, WAIT_TIMEOUT_MS, async (etcd, options) => {
+    const { kvs } = await etcd.kv.range({ key: start, range_end: end, sort_target: "Create", sort_order: "Ascend" }, options);
+    return change(etcd, kvs[0]!);
+  });
 }

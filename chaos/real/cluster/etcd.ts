@@ -1,6 +1,7 @@
 /** The members of the cluster's etcd, each a process to break. */
 import { setTimeout as delay } from "node:timers/promises";
 import { join } from "node:path";
+import { callEtcd, type EtcdCall } from "../../../src/cli/dev/call-etcd.ts";
 import type { EtcdBinary } from "../../../src/cli/dev/etcd-binary.ts";
 import { etcdEnv, etcdFlags } from "../../../src/cli/dev/etcd-flags.ts";
 import type { Belongings } from "../belongings.ts";
@@ -51,20 +52,16 @@ export class EtcdMember {
   async status(): Promise<MemberStatus | undefined> {
     if (!this.daemon.running || this.daemon.frozen) return undefined;
     try {
-      const status = (await this.post("maintenance/status", {}, 500)) as { leader?: string; header?: { member_id?: string } };
-      const hasLeader = status.leader !== undefined && status.leader !== "0";
-      return { leads: hasLeader && status.leader === status.header?.member_id, hasLeader };
+      const { leader, header } = await this.call(500, ({ maintenance }, options) => maintenance.status(options));
+      return { leads: leader === header.member_id, hasLeader: leader !== "0" };
     } catch {
       return undefined;
     }
   }
 
   /** What an administrator asks of this member. Rejects with what it says. */
-  async post(call: string, body: object, timeoutMs: number): Promise<unknown> {
-    const response = await fetch(`${this.endpoint}/v3/${call}`, { method: "POST", body: JSON.stringify(body), signal: AbortSignal.timeout(timeoutMs) });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`${call}: ${text}`);
-    return JSON.parse(text);
+  call<T>(timeoutMs: number, call: EtcdCall<T>): Promise<T> {
+    return callEtcd(this.endpoint, timeoutMs, call);
   }
 }
 
@@ -95,7 +92,7 @@ export class Etcd {
 
   /** The present one. */
   async revision(): Promise<number> {
-    const { header } = (await this.members[0]!.post("kv/range", { key: Buffer.from([0]).toString("base64"), limit: "1" }, READ_MS)) as { header: { revision: string } };
+    const { header } = await this.members[0]!.call(READ_MS, ({ kv }, options) => kv.range({ key: Buffer.from([0]) }, options));
     return Number(header.revision);
   }
 
@@ -127,7 +124,7 @@ function member(node: Node, options: EtcdOptions): EtcdMember {
 }
 
 function launchOf(node: Node, dataDirectory: string, { binary, nodes, network, quotaBytes }: EtcdOptions): Launch {
-  const places = nodes.map((name) => ({ name, client: `http://${address(network, name, "client")}`, peer: `http://${address(network, name, "peer")}` }));
+  const places = nodes.map((name) => ({ name, client: `http://${address(network, name, "client")}`, peer: `https://${address(network, name, "peer")}` }));
   const flags = etcdFlags(places[nodes.indexOf(node)]!, places, dataDirectory);
   const [program, ...args] = [...network.enter(node), binary.path, ...flags, `--quota-backend-bytes=${quotaBytes}`, ...RETENTION] as [string, ...string[]];
   return { program, args, env: etcdEnv(binary) };

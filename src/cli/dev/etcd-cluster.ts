@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { replaceFile } from "../../util/files/replace-file.ts";
+import { askStatus } from "../../master/etcd/status.ts";
+import { callEtcd } from "./call-etcd.ts";
 import { type EtcdBinary, findEtcd } from "./etcd-binary.ts";
 import { etcdEnv, etcdFlags, type EtcdTuning } from "./etcd-flags.ts";
 import { EtcdMember } from "./etcd-member.ts";
@@ -30,6 +32,10 @@ export interface EtcdClusterOptions extends EtcdTuning {
 interface Ports {
   readonly client: number;
   readonly peer: number;
+  /** Absent in the data of earlier releases, whose members connect to each other without TLS. */
+  readonly hasPeerTls?: true;
+  /** The peer port of such a member. It stays open until the stored membership names the new one. */
+  readonly formerPeer?: number;
 }
 
 const PORTS_FILE = "ports.json";
@@ -82,11 +88,31 @@ export class EtcdCluster implements AsyncDisposable {
       members.forEach((member) => member.start());
       options.onStart?.(cluster);
       await Promise.all(members.map((member) => cluster.#untilHealthy(member)));
-      return cluster;
+      if (ports.every(({ formerPeer }) => formerPeer === undefined)) return cluster;
+      await cluster.#updatePeerUrls(ports);
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
       throw error;
     }
+    // The restart closes the former peer ports.
+    await cluster[Symbol.asyncDispose]();
+    await savePorts(
+      directory,
+      ports.map(({ formerPeer: _, ...current }) => current),
+    );
+    return EtcdCluster.#startOnce(options);
+  }
+
+  /** Idempotent, so that the next start completes an interrupted one. */
+  async #updatePeerUrls(ports: readonly Ports[]): Promise<void> {
+    for (const [index, { endpoint }] of this.members.entries()) {
+      await callEtcd(endpoint, this.#startTimeoutMs, async ({ cluster }, options) => {
+        const { header } = await cluster.memberList({}, options);
+        await cluster.memberUpdate({ ID: header.member_id, peerURLs: [peerUrl(ports[index]!.peer)] }, options);
+      });
+    }
+    // A health check is a linearizable read, so each member has then applied all updates.
+    await Promise.all(this.members.map((member) => this.#untilHealthy(member)));
   }
 
   /** Client URLs, one per member, in order. */
@@ -146,7 +172,12 @@ export class EtcdCluster implements AsyncDisposable {
 }
 
 function describeMember(index: number, ports: readonly Ports[], directory: string, binary: EtcdBinary, options: EtcdClusterOptions): EtcdMember {
-  const places = ports.map(({ client, peer }, i) => ({ name: `etcd-${i}`, client: `http://127.0.0.1:${client}`, peer: `http://127.0.0.1:${peer}` }));
+  const places = ports.map(({ client, peer, formerPeer }, i) => ({
+    name: `etcd-${i}`,
+    client: `http://127.0.0.1:${client}`,
+    peer: peerUrl(peer),
+    formerPeer: formerPeer === undefined ? undefined : `http://127.0.0.1:${formerPeer}`,
+  }));
   const own = places[index]!;
   const { quotaBackendBytes: quota } = options;
   const args = [...etcdFlags(own, places, join(directory, own.name), options), ...(quota === undefined ? [] : [`--quota-backend-bytes=${quota}`])];
@@ -161,21 +192,32 @@ async function clusterPorts(directory: string, members: number, reserved?: reado
   const text = await readFile(file, "utf8").catch(() => undefined);
   if (text !== undefined) {
     const ports = JSON.parse(text) as Ports[];
-    if (ports.length === members) return ports;
-    throw new Error(`${file} is for ${ports.length} members, not ${members}: use another data directory`);
+    if (ports.length !== members) throw new Error(`${file} is for ${ports.length} members, not ${members}: use another data directory`);
+    // A single member never connects to its stored peer URL.
+    if (members === 1 || ports.every(({ hasPeerTls }) => hasPeerTls)) return ports;
+    const free = await freePorts(members, [...(reserved ?? []), ...ports.flatMap(({ client, peer }) => [client, peer])]);
+    return savePorts(
+      directory,
+      ports.map(({ client, peer }, i) => ({ client, peer: free[i]!, hasPeerTls: true, formerPeer: peer })),
+    );
   }
   const free = await freePorts(members * 2, reserved);
-  const ports = Array.from({ length: members }, (_, i) => ({ client: free[2 * i]!, peer: free[2 * i + 1]! }));
-  await replaceFile(file, JSON.stringify(ports));
+  return savePorts(
+    directory,
+    Array.from({ length: members }, (_, i) => ({ client: free[2 * i]!, peer: free[2 * i + 1]!, hasPeerTls: true })),
+  );
+}
+
+async function savePorts(directory: string, ports: Ports[]): Promise<Ports[]> {
+  await replaceFile(join(directory, PORTS_FILE), JSON.stringify(ports));
   return ports;
 }
 
+function peerUrl(port: number): string {
+  return `https://127.0.0.1:${port}`;
+}
+
 async function saysItLeads(endpoint: string): Promise<boolean> {
-  try {
-    const response = await fetch(`${endpoint}/v3/maintenance/status`, { method: "POST", body: "{}", signal: AbortSignal.timeout(1_000) });
-    const status = (await response.json()) as { leader?: string; header?: { member_id?: string } };
-    return status.leader !== undefined && status.leader === status.header?.member_id;
-  } catch {
-    return false;
-  }
+  const status = await callEtcd(endpoint, 1_000, askStatus).catch(() => undefined);
+  return status?.isLeader === true;
 }

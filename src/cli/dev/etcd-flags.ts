@@ -4,9 +4,11 @@ import type { EtcdBinary } from "./etcd-binary.ts";
 
 export interface EtcdMemberAddress {
   readonly name: string;
-  /** The client and peer URLs. */
+  /** The client URL, with http, and the peer URL, with https. */
   readonly client: string;
   readonly peer: string;
+  /** The peer URL in the stored membership, while that is being changed to `peer`. */
+  readonly formerPeer?: string | undefined;
 }
 
 export interface RaftTimings {
@@ -21,7 +23,7 @@ export interface EtcdTuning extends RaftTimings {
 }
 
 export function etcdFlags(
-  { name, client, peer }: EtcdMemberAddress,
+  { name, client, peer, formerPeer }: EtcdMemberAddress,
   all: readonly EtcdMemberAddress[],
   dataDirectory: string,
   { heartbeatMs = 50, electionMs = 500, hasDefaultLimits = false }: EtcdTuning = {},
@@ -31,16 +33,29 @@ export function etcdFlags(
     `--data-dir=${dataDirectory}`,
     `--listen-client-urls=${client}`,
     `--advertise-client-urls=${client}`,
-    `--listen-peer-urls=${peer}`,
+    `--listen-peer-urls=${formerPeer === undefined ? peer : `${peer},${formerPeer}`}`,
     `--initial-advertise-peer-urls=${peer}`,
     `--initial-cluster=${all.map((each) => `${each.name}=${each.peer}`).join(",")}`,
     `--heartbeat-interval=${heartbeatMs}`,
     `--election-timeout=${electionMs}`,
     ...(hasDefaultLimits ? [] : [`--max-txn-ops=${limits.etcdTransactionOps}`]),
+    ...browserProtection(client),
     "--pre-vote=true",
     "--logger=zap",
     "--log-outputs=stderr",
     "--log-level=warn",
+  ];
+}
+
+/** Any web page can send HTTP/1 requests to a local port, but it cannot use gRPC without TLS. */
+function browserProtection(client: string): string[] {
+  return [
+    "--enable-grpc-gateway=false",
+    // /health and /metrics remain. By default, etcd serves them to every origin, and under every host name (DNS rebinding).
+    `--cors=${client}`,
+    `--host-whitelist=${new URL(client).hostname},localhost`,
+    // The peer port accepts Raft messages over HTTP/1, and has no such checks. Browsers reject its self-signed certificate.
+    "--peer-auto-tls",
   ];
 }
 

@@ -4,6 +4,7 @@ import type { EtcdOptions } from "../../../src/master/etcd/options.ts";
 import { connectStore } from "../../../src/master/etcd/store.ts";
 import type { Store } from "../../../src/core/interfaces/registry.ts";
 import type { SmallWorld } from "../../contracts/quota-contract.ts";
+import { EtcdGateway } from "../../support/etcd-gateway.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
 
@@ -52,10 +53,10 @@ export class EtcdWorld implements SmallWorld {
 
   async fill(): Promise<void> {
     this.#filled = true;
-    const value = Buffer.alloc(FILLER_BYTES).toString("base64");
+    const value = Buffer.alloc(FILLER_BYTES);
     for (let n = 0; n < FILLERS_MAX; n += 1) {
-      const response = await this.#post("kv/put", { key: this.#fillerKey(n), value });
-      if (!response.ok && (await response.text()).includes("database space exceeded")) return;
+      const error = await new EtcdGateway(this.#cluster).put(`filler/${n}`, value).catch(String);
+      if (error?.includes("database space exceeded")) return;
     }
     throw new Error(`the store was not full after ${FILLERS_MAX} rows: start the cluster with a small quota`);
   }
@@ -67,26 +68,12 @@ export class EtcdWorld implements SmallWorld {
 
   async drain(): Promise<void> {
     this.#filled = false;
-    const range = { key: this.#fillerKey(""), range_end: this.#fillerKey("~") };
-    const deleted = (await (await this.#post("kv/deleterange", range)).json()) as { header: { revision: string } };
-    await this.#post("kv/compaction", { revision: deleted.header.revision, physical: true });
-    await Promise.all(this.#cluster.endpoints.map((endpoint) => this.#post("maintenance/defragment", {}, endpoint)));
-    const { alarms } = (await (await this.#post("maintenance/alarm", { action: "GET" })).json()) as { alarms?: object[] };
-    for (const alarm of alarms ?? []) await this.#post("maintenance/alarm", { ...alarm, action: "DEACTIVATE" });
+    await new EtcdGateway(this.#cluster).makeRoom("filler/");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const store of this.#stores) await store[Symbol.asyncDispose]();
     if (this.#filled) await this.drain(); // the next world needs room
     for (const proxy of this.#proxies) await proxy[Symbol.asyncDispose]();
-  }
-
-  #fillerKey(n: number | string): string {
-    return Buffer.from(`filler/${n}`).toString("base64");
-  }
-
-  /** etcd's own JSON door: the suite must not depend on what it tests. */
-  #post(path: string, body: object, endpoint = this.#cluster.endpoints[0]!): Promise<Response> {
-    return fetch(`${endpoint}/v3/${path}`, { method: "POST", body: JSON.stringify(body), signal: AbortSignal.timeout(WAIT_TIMEOUT_MS) });
   }
 }

@@ -14,7 +14,7 @@ const FULL = /database space exceeded/;
 /** All revisions up to the present are given up: who watches from before has to load anew. */
 async function compact(world: World): Promise<Struck> {
   const member = await etcdLeader(world);
-  await member.post("kv/compaction", { revision: String(world.watcher.revision) }, ADMIN_MS);
+  await member.call(ADMIN_MS, ({ kv }, options) => kv.compact({ revision: String(world.watcher.revision) }, options));
   return { targets: names(world), undo: async () => {} };
 }
 
@@ -34,7 +34,7 @@ async function defragment(world: World): Promise<Struck> {
   const { members } = world.cluster.etcd;
   const working = (async () => {
     const problems: unknown[] = [];
-    for (const member of members) await member.post("maintenance/defragment", {}, ADMIN_MS).catch((error: unknown) => problems.push(error));
+    for (const member of members) await member.call(ADMIN_MS, ({ maintenance }, options) => maintenance.defragment(options)).catch((error: unknown) => problems.push(error));
     if (problems.length === members.length) throw new AggregateError(problems, `no member was defragmented: ${problems.map(String).join("; ")}`);
   })();
   working.catch(() => {}); // told when it is undone
@@ -52,7 +52,7 @@ async function fill(world: World): Promise<Struck> {
 
 async function putBallast(member: EtcdMember, key: string, size: number): Promise<boolean> {
   try {
-    await member.post("kv/put", { key: base64(key), value: Buffer.alloc(size, key).toString("base64") }, ONE_PUT_MS);
+    await member.call(ONE_PUT_MS, ({ kv }, options) => kv.put({ key: Buffer.from(key), value: Buffer.alloc(size, key) }, options));
     return true;
   } catch (error) {
     if (FULL.test(String(error))) return false;
@@ -62,22 +62,18 @@ async function putBallast(member: EtcdMember, key: string, size: number): Promis
 
 async function makeRoom(world: World): Promise<void> {
   const member = await etcdLeader(world);
-  const deleted = (await member.post("kv/deleterange", { key: base64(BALLAST), range_end: base64("ballast0") }, ADMIN_MS)) as { header: { revision: string } };
+  const deleted = await member.call(ADMIN_MS, ({ kv }, options) => kv.deleteRange({ key: Buffer.from(BALLAST), range_end: Buffer.from("ballast0") }, options));
   const revision = Number(deleted.header.revision);
   // The watcher must have seen all that is given up.
   if (!(await until(() => world.watcher.revision >= revision))) throw new Error(`the watcher is at revision ${world.watcher.revision} of ${revision}`);
-  await member.post("kv/compaction", { revision: String(revision), physical: true }, ADMIN_MS);
-  for (const each of world.cluster.etcd.members) await each.post("maintenance/defragment", {}, ADMIN_MS);
-  const { alarms = [] } = (await member.post("maintenance/alarm", { action: "GET" }, ADMIN_MS)) as { alarms?: { memberID: string; alarm: string }[] };
-  for (const { memberID, alarm } of alarms) await member.post("maintenance/alarm", { action: "DEACTIVATE", memberID, alarm }, ADMIN_MS);
+  await member.call(ADMIN_MS, ({ kv }, options) => kv.compact({ revision: String(revision), physical: true }, options));
+  for (const each of world.cluster.etcd.members) await each.call(ADMIN_MS, ({ maintenance }, options) => maintenance.defragment(options));
+  const { alarms } = await member.call(ADMIN_MS, ({ maintenance }, options) => maintenance.alarm({ action: "Get" }, options));
+  for (const { memberID, alarm } of alarms) await member.call(ADMIN_MS, ({ maintenance }, options) => maintenance.alarm({ action: "Deactivate", memberID, alarm }, options));
 }
 
 function names({ cluster }: World): string[] {
   return cluster.etcd.daemons.map(({ name }) => name);
-}
-
-function base64(text: string): string {
-  return Buffer.from(text, "latin1").toString("base64");
 }
 
 export const storeFaults: readonly FaultKind[] = [
