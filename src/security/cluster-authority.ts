@@ -16,7 +16,7 @@ import { Authority, certificatesOf, keyName, tokenInfo, TokenReader } from "./au
 import { identityText, isDue, readIdentity } from "./own-identity.ts";
 import { type Revocations, revokedReason } from "../core/model/revocations.ts";
 import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
-import { certificateLineage, isOwnFramework, issuedIdentity, issuedToken, tokenLineage } from "./issuance.ts";
+import { certificateLineage, issuedIdentity, issuedToken, tokenLineage } from "./issuance.ts";
 import { IssuedRecorder } from "./issued-recorder.ts";
 import { Shares } from "../util/base/shares.ts";
 import { consumerOf } from "../core/model/consumer.ts";
@@ -174,9 +174,17 @@ export class ClusterAuthority implements Identities, Disposable {
       throw new MesarchError("invalid", `a token for a ${grant.kind} needs the name of its principal`);
     if (!(lifeMs >= TOKEN_LIFE_MS.min && lifeMs <= TOKEN_LIFE_MS.max))
       throw new MesarchError("invalid", "a token's lifetime must be between 1 minute and 3650 days");
-    // A drill needs a framework of the admin's own name.
-    if (caller.session !== undefined && !isOwnFramework(caller, grant, lifeMs))
-      throw new MesarchError("refused", "a browser session cannot create tokens, which would outlive it");
+    if (caller.session !== undefined) throw new MesarchError("refused", "a browser session cannot create tokens, which would outlive it");
+    return this.#issueToken(caller, grant, lifeMs);
+  }
+
+  async createDrillToken(caller: EdgeCaller, user: string): Promise<string> {
+    this.#requireManagePermission(caller);
+    const grant: Grant = { kind: "framework", principal: caller.principal, roles: ["*"], users: [...new Set(["root", user])] };
+    return this.#issueToken(caller, grant, TOKEN_LIFE_MS.min);
+  }
+
+  async #issueToken(caller: EdgeCaller, grant: Grant, lifeMs: number): Promise<string> {
     const now = this.#options.clock.wall();
     const lineage = tokenLineage(caller, grant, lifeMs, this.#records?.revocations?.()?.version?.stamp ?? 0);
     const token = await this.#requireAuthority().token(grant, lifeMs, now, lineage);

@@ -17,7 +17,7 @@ export function tokenLineage(caller: EdgeCaller, grant: Grant, lifeMs: number, s
   return { id: newCredentialId(), parents: isDelegated ? [credential.id, ...credential.parents] : [], stamp };
 }
 
-export function isOwnFramework({ principal }: EdgeCaller, grant: Grant, lifeMs: number): boolean {
+function isOwnFramework({ principal }: EdgeCaller, grant: Grant, lifeMs: number): boolean {
   return grant.kind === "framework" && grant.principal === principal && lifeMs === TOKEN_LIFE_MS.min;
 }
 

@@ -12,7 +12,7 @@ import { EtcdCluster } from "../cli/dev/etcd-cluster.ts";
 import { LocalProcess } from "../cli/dev/local-process.ts";
 import type { Grant } from "../core/model/caller.ts";
 import { OperatorClient } from "../sdk/operator/operator.ts";
-import { accountName } from "../sdk/scheduler/framework.ts";
+import { accountName } from "../util/files/account-name.ts";
 import { enrolByToken } from "../security/enrolment.ts";
 import { saveIdentity } from "../security/identity-file.ts";
 import { MesarchError } from "../util/base/errors.ts";

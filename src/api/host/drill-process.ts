@@ -2,9 +2,11 @@
 import { spawn } from "node:child_process";
 import type { DrillLine, DrillOrder } from "../../core/model/drill-stream.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { accountName } from "../../util/files/account-name.ts";
 import { withoutSettings } from "../../util/base/without-settings.ts";
 
 export class DrillProcess {
+  readonly user: string = accountName();
   readonly #program: readonly string[];
   readonly #ca: () => string | undefined;
   #isRunning = false;

@@ -130,7 +130,7 @@ export function openMasterHttp({
     by: "any",
     forBrowsers: true,
     methods: ["POST"],
-    answer: (exchange, { views }) => serveDrill(exchange, views, drillRunner),
+    answer: (exchange, { views }) => serveDrill(exchange, views, drillRunner, identities),
   };
   const bound = [...routes, ...browserRoutes(leaderRelay, uiFiles, sessions), taskRoute, drillRoute].map((route) => ({
     path: route.path,

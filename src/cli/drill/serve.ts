@@ -41,7 +41,11 @@ async function readOrder(input: AsyncIterator<Uint8Array>): Promise<DrillOrder> 
   throw new UsageError("this command is for masters; use mesarch drill run");
 }
 
-async function run({ kind, masters, caller, ca }: DrillOrder, note: (line: string) => void, signal: AbortSignal): Promise<DrillReport> {
+async function run(
+  { kind, masters, caller, frameworkToken, ca }: DrillOrder,
+  note: (line: string) => void,
+  signal: AbortSignal,
+): Promise<DrillReport> {
   // The canaries' framework has the caller's principal. Its certificate also reads their output, as agents accept no token.
   let framework: TlsMaterial | undefined;
   const material = (): TlsMaterial | undefined => framework;
@@ -50,7 +54,7 @@ async function run({ kind, masters, caller, ca }: DrillOrder, note: (line: strin
     agentCredentials: identityCredentials({ material, server: "agent" }),
   };
   using operator = new OperatorClient({ masters, timeoutMs: TIMEOUT_MS, ...secured });
-  if (caller !== undefined) framework = await enrollFramework(operator, caller.principal, { masters, role: ROLE });
+  if (caller !== undefined) framework = await enrollFramework(operator, caller.principal, { masters, role: ROLE }, frameworkToken);
   const credentials = caller && identityCredentials({ material, server: "master" });
   const settings = { rounds: 1, canaries: CANARIES, role: ROLE, agent: undefined, objectiveMs: objectives[kind], timeoutMs: TIMEOUT_MS };
   return await runDrill({ ...settings, kind, id: newId(kind, new Date()), masters, credentials, operator, note, signal });

@@ -4,7 +4,7 @@ import { identityCredentials } from "../../security/channel-credentials.ts";
 import { enrolByToken } from "../../security/enrolment.ts";
 import { loadIdentity } from "../../security/identity-file.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
-import { accountName } from "../../sdk/scheduler/framework.ts";
+import { accountName } from "../../util/files/account-name.ts";
 import type { SchedulerOptions } from "../../sdk/scheduler/scheduler.ts";
 
 const TOKEN_LIFETIME_MS = 60_000;
@@ -26,14 +26,15 @@ export async function frameworkCredentials(operator: OperatorClient, request: Fr
   return identityCredentials({ material: () => material, server: "master" });
 }
 
-/** Obtains a framework certificate for the admin that `operator` authenticates as. */
+/** Obtains a framework certificate for the admin that `operator` authenticates as. Creates a token unless one is given. */
 export async function enrollFramework(
   operator: OperatorClient,
   principal: string,
   request: Omit<FrameworkIdentityRequest, "identity">,
+  token?: string,
 ): Promise<TlsMaterial> {
   const users = request.user === undefined ? [...new Set(["root", accountName()])] : [request.user];
   const grant = { kind: "framework", principal, roles: [request.role], users } as const;
-  const { key, chain: cert, authorities: ca } = await enrolByToken(request.masters, await operator.createToken(grant, TOKEN_LIFETIME_MS));
+  const { key, chain: cert, authorities: ca } = await enrolByToken(request.masters, token ?? (await operator.createToken(grant, TOKEN_LIFETIME_MS)));
   return { key, cert, ca };
 }

@@ -6,6 +6,8 @@ export interface Identities {
   /** Issues a certificate for the caller. `request` is a PKCS #10 request in DER, and `address` is the caller's address. */
   enroll(caller: EdgeCaller, request: Uint8Array, address: string): Promise<EnrollResponse>;
   createToken(caller: EdgeCaller, grant: string, lifeMs: number): Promise<string>;
+  /** The token for a drill's framework, whose tasks run as `user`. It must never be sent to the caller, which may be a browser session. */
+  createDrillToken(caller: EdgeCaller, user: string): Promise<string>;
   change(caller: Caller, change: Change): Promise<void>;
   /** Returns the keys that a new master needs. The caller must present a master's join token. */
   joinMaster(caller: EdgeCaller): Promise<JoinMasterResponse>;

@@ -18,6 +18,8 @@ export interface DrillOrder {
   readonly masters: readonly string[];
   /** Absent if the caller is anonymous. */
   readonly caller?: { readonly principal: string; readonly authorization: string } | undefined;
+  /** The token for the canaries' framework. Present for a browser session, which cannot create one itself. */
+  readonly frameworkToken?: string | undefined;
   /** The CA certificates that vouch for masters and agents. Absent without TLS. */
   readonly ca?: string | undefined;
 }

@@ -1,6 +1,6 @@
 /** Who a framework is, in plain options. */
 import { randomUUID } from "node:crypto";
-import { userInfo } from "node:os";
+import { accountName } from "../../util/files/account-name.ts";
 import { FrameworkInfo, FrameworkInfo_Capability_Type } from "../../wire/gen/mesos/v1/mesos.ts";
 import { cleanText } from "../../util/base/clean-text.ts";
 import { numberOf, objectOf, stringOf, stringsOf } from "../arguments.ts";
@@ -66,13 +66,4 @@ export function frameworkInfo(options: FrameworkOptions): FrameworkInfo {
         ? undefined
         : { labels: Object.entries(objectOf("framework.labels", options.labels)).map(([key, value]) => ({ key, value })) },
   });
-}
-
-/** The account of this process: by its number where it has no name, as in containers, and never one with more rights. */
-export function accountName(): string {
-  try {
-    return userInfo().username;
-  } catch {
-    return String(process.getuid!());
-  }
 }

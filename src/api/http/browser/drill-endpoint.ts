@@ -1,4 +1,5 @@
 /** Runs a drill for the web UI, and streams its progress. Only a standby can: the leader is what the drill stops. */
+import type { Identities } from "../../../core/interfaces/identities.ts";
 import { type DrillOrder, leaderDrillKinds } from "../../../core/model/drill-stream.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import type { LeaderViews } from "../../leader-views.ts";
@@ -6,11 +7,18 @@ import { endSignal, type Exchange } from "../exchange.ts";
 import { jsonBody } from "./operator-endpoint.ts";
 
 export interface DrillRunner {
+  /** The user that a drill and its canaries run as. */
+  readonly user: string;
   /** Returns the drill's output. Throws if it cannot start. */
   start(order: Omit<DrillOrder, "ca">, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }
 
-export async function serveDrill(exchange: Exchange, views: LeaderViews, runner: DrillRunner | undefined): Promise<void> {
+export async function serveDrill(
+  exchange: Exchange,
+  views: LeaderViews,
+  runner: DrillRunner | undefined,
+  identities: Identities | undefined,
+): Promise<void> {
   const kind = await readKind(exchange);
   exchange.releaseBody();
   // The leader checks each call of the drill again. This check keeps other callers from starting a process.
@@ -20,7 +28,10 @@ export async function serveDrill(exchange: Exchange, views: LeaderViews, runner:
   if (leading) throw new MesarchError("conflict", "the leader cannot run a drill against itself", { remedy: "Send the request to a standby." });
   const caller = callerOf(exchange);
   exchange.claimStream();
-  const output = runner.start({ kind, masters: masters.map(({ address }) => address), caller }, endSignal(exchange));
+  const signal = endSignal(exchange);
+  // Only the drill's process gets this token. It exits when this response closes, as it does at the end of the session.
+  const frameworkToken = exchange.caller.session && (await identities?.createDrillToken(exchange.caller, runner.user));
+  const output = runner.start({ kind, masters: masters.map(({ address }) => address), caller, frameworkToken }, signal);
   await exchange.respondWithStream({ "Content-Type": "application/x-ndjson", "X-Accel-Buffering": "no" }, output);
 }
 

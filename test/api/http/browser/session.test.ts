@@ -85,7 +85,7 @@ test.serial("mesarch ui prints a link that logs in once, with a token that every
   t.like(etcd, [{ healthy: true, isLeader: true, error: "" }]);
 });
 
-test.serial("an admin's session obtains neither a certificate nor a lasting token nor another link", async (t) => {
+test.serial("an admin's session obtains neither a certificate nor a token nor another link", async (t) => {
   const session = await logInByLink("ann");
   const enrolment = EnrollRequest.encode({ request: (await makeRequest()).request }).finish();
   t.like(await send(ports[0], ENROLL_PATH, session, enrolment), {
@@ -105,7 +105,7 @@ test.serial("an admin's session obtains neither a certificate nor a lasting toke
   };
   t.regex(await call("createToken", { grant: "mesarch:admin/ann", lifeMs: 60_000 }), /session cannot create tokens/);
   t.regex(await call("createLoginLink", {}), /session cannot create login links/);
-  t.is(await call("createToken", { grant: "mesarch:framework/ann", lifeMs: 60_000 }), "ok");
+  t.regex(await call("createToken", { grant: "mesarch:framework/ann", lifeMs: 60_000 }), /session cannot create tokens/);
 });
 
 test.serial("logging out at any master ends all tokens of that session everywhere, and its streams, but no other session", async (t) => {
