@@ -3,6 +3,7 @@ import { type ActionTarget, denial, type Policy } from "../core/authorization/po
 import type { Action } from "../core/authorization/rules.ts";
 import type { Caller } from "../core/model/caller.ts";
 import { consumerOf } from "../core/model/consumer.ts";
+import { isTenantUser } from "../core/model/tenant-user.ts";
 import type {
   ContainerExit,
   ContainerInput,
@@ -140,6 +141,10 @@ export class PermittedContainers implements LaunchedContainers {
 
   #authorizeUser(task: string, as: Action, user: string | undefined): void {
     const { policy, caller } = this.#context;
-    if (user !== undefined && user !== this.#targetOf(task).user) requirePermission(policy, caller, as, { user });
+    const taskUser = this.#targetOf(task).user;
+    if (user === undefined || user === taskUser) return;
+    // A tenant's user shows that the masters run with --separate-users, so the caller must not get the default users here either.
+    const users = isTenantUser(taskUser ?? "") ? (caller.users ?? []).filter((each) => each !== "nobody") : caller.users;
+    requirePermission(policy, { ...caller, users }, as, { user });
   }
 }

@@ -53,7 +53,7 @@ export class Authority {
     const made = await makeIssuer(`mesarch authority ${issuers.length + 1} ${new Date(now).toISOString().slice(0, 10)}`, now, previous);
     const { certificate, signedByPrevious } = made;
     const sealedKey = await seal(made.key, keyFile);
-    return { issuers: [...issuers, { certificate, signedByPrevious, sealedKey }], tokenGeneration: before?.tokenGeneration ?? 0 };
+    return { ...before, issuers: [...issuers, { certificate, signedByPrevious, sealedKey }], tokenGeneration: before?.tokenGeneration ?? 0 };
   }
 
   /** The certificates of all trusted CAs, in PEM. */
@@ -86,6 +86,7 @@ export class Authority {
       grant: grantText(grant),
       ca: this.#record.issuers.map(({ certificate }) => fingerprint(certificate)).toReversed(),
       gen: this.#record.tokenGeneration,
+      ...(grant.kind === "framework" && this.#record.separatesUsers === true && { ownUser: true }),
       ...(lineage && { jti: lineageUri(lineage) }),
     };
     return new SignJWT(claims)
@@ -134,15 +135,30 @@ export class TokenReader {
   }
 }
 
+export interface TokenClaims {
+  readonly grant: string;
+  readonly ca: readonly string[];
+  readonly gen: number;
+  readonly until: number;
+  readonly jti: string;
+  /** The cluster ran with --separate-users when it issued the token. This claim grants nothing. */
+  readonly ownUser?: true;
+}
+
 /** Parses a token without verifying it, or returns undefined if it is not a cluster token. `ca` has the CA fingerprints, the signer's first. */
-export function claimsOf(
-  token: string,
-): { readonly grant: string; readonly ca: readonly string[]; readonly gen: number; readonly until: number; readonly jti: string } | undefined {
+export function claimsOf(token: string): TokenClaims | undefined {
   const [, body = ""] = token.split(".");
   try {
-    const { iss, grant, ca, gen, exp, jti } = JSON.parse(Buffer.from(body, "base64url").toString()) as Record<string, unknown>;
+    const { iss, grant, ca, gen, exp, jti, ownUser } = JSON.parse(Buffer.from(body, "base64url").toString()) as Record<string, unknown>;
     if (iss !== ISSUER || typeof grant !== "string" || !Array.isArray(ca)) return undefined;
-    return { grant, ca: ca.map(String), gen: Number(gen ?? 0), until: Number(exp ?? 0) * 1_000, jti: String(jti ?? "") };
+    return {
+      grant,
+      ca: ca.map(String),
+      gen: Number(gen ?? 0),
+      until: Number(exp ?? 0) * 1_000,
+      jti: String(jti ?? ""),
+      ...(ownUser === true && { ownUser }),
+    };
   } catch {
     return undefined;
   }

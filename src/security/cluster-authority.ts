@@ -202,7 +202,7 @@ export class ClusterAuthority implements Identities, Disposable {
     }
     const { etcdAccess, keyFile } = this.#options;
     if (etcdAccess === undefined) throw new MesarchError("refused", "this master admits no new masters", { remedy: NO_JOINS });
-    return { ...(await etcdAccess()), authorityKey: keyFile };
+    return { ...(await etcdAccess()), authorityKey: keyFile, ...this.#separatesUsers };
   }
 
   async change(caller: Caller, change: Change): Promise<void> {
@@ -245,7 +245,7 @@ export class ClusterAuthority implements Identities, Disposable {
     let record = this.#records?.current();
     if (record === undefined) {
       if (this.#records?.isLeading !== true) return;
-      record = await Authority.next(undefined, keyFile, clock.wall());
+      record = { ...(await Authority.next(undefined, keyFile, clock.wall())), ...this.#separatesUsers };
       await this.#records!.write(record, undefined);
       log.info("the cluster now has a built-in certificate authority: the masters issue its certificates and tokens");
     }
@@ -267,6 +267,18 @@ export class ClusterAuthority implements Identities, Disposable {
       // The current certificate stays in use until the new one is ready.
       await this.#renew(this.#authority);
     } else if (this.#material === undefined || isDue(this.#material, clock.wall())) await this.#renew(this.#authority!);
+    await this.#recordSeparateUsers(record);
+  }
+
+  get #separatesUsers(): Pick<Authorities, "separatesUsers"> {
+    return this.#options.policy.separatesUsers === true ? { separatesUsers: true } : {};
+  }
+
+  /** `setup --snapshot` and `token create` read the leader's option from the registry. */
+  async #recordSeparateUsers(record: Authorities): Promise<void> {
+    const { separatesUsers: recorded, ...rest } = record;
+    if (this.#records?.isLeading !== true || recorded === this.#separatesUsers.separatesUsers) return;
+    await this.#records.write({ ...rest, ...this.#separatesUsers }, record).catch(() => this.#scheduleCheck(RETRY_MS));
   }
 
   async #renew(authority: Authority): Promise<void> {

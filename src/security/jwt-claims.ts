@@ -3,6 +3,7 @@ import { printable } from "../util/base/printable.ts";
 import type { Grant } from "../core/model/caller.ts";
 import { accept, type Checked, refuse } from "../core/model/checked.ts";
 import { newNameError } from "../core/model/ids.ts";
+import { tenantUser } from "../core/model/tenant-user.ts";
 import { readConfigTree, type ConfigNode } from "../core/model/config-node.ts";
 import { guest, GUEST_MEMBERS } from "./guests.ts";
 
@@ -23,6 +24,8 @@ export interface ClaimMapping {
   readonly principalPrefix?: string | undefined;
   /** Default: the token's own claim `mesarch` lists its kind, roles and users. */
   readonly rules?: readonly ClaimRule[] | undefined;
+  /** The option --separate-users. */
+  readonly separatesUsers?: boolean | undefined;
 }
 
 /** OAuth writes these lists as one string with spaces. */
@@ -42,7 +45,8 @@ export function grantFromClaims(claims: Claims, mapping: ClaimMapping): Checked<
   // A principal without listed users may run tasks as the Unix user of its name. The issuer's names, which users can often
   // choose themselves, are not accounts of the hosts, so only a token that is not mapped at all keeps this default.
   const isMapped = rules !== undefined || principalClaim !== "sub" || principalPrefix !== "";
-  return grant.ok && isMapped ? accept({ users: UNPRIVILEGED_USERS, ...grant.value }) : grant;
+  const users = mapping.separatesUsers === true ? [tenantUser(principal)] : UNPRIVILEGED_USERS;
+  return grant.ok && isMapped ? accept({ users, ...grant.value }) : grant;
 }
 
 function principalName(claims: Claims, claim: string): Checked<string> {

@@ -204,6 +204,8 @@ step("a host that fails while it joins costs no quorum, and the next hosts can j
   etcd("true");
   await h2.sh(`${joinAsMaster(h1, tokens.master)} --name h2`);
   t.deepEqual(await members(h2), ["h1 votes", "h2 votes", "h3 votes"]);
+  for (const host of [h1, h2, h3])
+    t.regex(await host.sh("cd /etc/mesarch; cat master.yaml agent.yaml"), /separate-users: true[^]*operator-exec: false/);
 });
 
 step("the checks of the guide pass, and a failover drill disturbs no service", async (t) => {
@@ -313,6 +315,7 @@ step("after the loss of all masters' hosts, a snapshot and the authority key rec
   h3.write("/var/tmp/bin/systemctl", SYSTEMCTL);
   await h3.sh(`chmod 755 /var/tmp/bin/systemctl; chmod 700 /root; mkdir -p /run/systemd/system; PATH=/var/tmp/bin:$PATH ${setup("authority.key")}`);
   t.is(await h3.sh("ls /run/enabled"), "mesarch-etcd.service\nmesarch-master.service\nmesarch-services.service");
+  t.regex(read(h3, "etc/mesarch/master.yaml"), /separate-users: true/);
   await h4.sh(joinAsAgent(h3, await newToken(h3, "agent")));
   await untilCluster(h3, [h3], [h4]);
   await until("the service", async () => /web/.test(await h3.sh("mesarch service list")));

@@ -7,6 +7,7 @@ import { type Grant, type Kind, KINDS, MASTER_TOKEN_LIFE_MS, TOKEN_LIFE_MS } fro
 import { clientCommand, withClient } from "../client.ts";
 import type { Define } from "../commands.ts";
 import { etcdConfigOf, hostEtcdOptions, hostEtcdSources } from "../host/etcd-options.ts";
+import { claimsOf } from "../../security/authority.ts";
 import { compileOptions } from "../options.ts";
 import { printCredentials, tokens } from "../output/credentials.ts";
 
@@ -19,7 +20,7 @@ const tokenOptions = {
     placeholder: "roles",
   }),
   user: list({
-    doc: "Users that the holder may run tasks as; default: the user nobody and the holder's own name",
+    doc: "Users that the holder may run tasks as; default: mesarch-t-NAME if the masters run with --separate-users, otherwise nobody and NAME",
     default: [],
     placeholder: "users",
   }),
@@ -43,10 +44,13 @@ export const define: Define = (command, io) => {
     const compiled = await compileOptions(create, { ...connectionOptions, ...tokenOptions }, io, () => [], sources);
     const { values } = compiled;
     const grant = grantOf(kind, name, values.role, values.user);
-    if (grant.kind === "framework" && (grant.users?.includes("nobody") ?? true)) io.stderr.write(SHARED_USER_WARNING);
     const lifeMs = values.for ?? (grant.kind === "master" ? MASTER_TOKEN_LIFE_MS.default : DEFAULT_LIFE_MS);
     if (grant.kind === "master" && lifeMs > MASTER_TOKEN_LIFE_MS.max) throw new UsageError("a token for a master may be valid for one day at most");
-    const print = (token: string): void => void io.stdout.write(`${token}\n`);
+    const print = (token: string): void => {
+      const sharesUser = grant.users?.includes("nobody") ?? claimsOf(token)?.ownUser !== true;
+      if (grant.kind === "framework" && sharesUser) io.stderr.write(SHARED_USER_WARNING);
+      io.stdout.write(`${token}\n`);
+    };
     if (values.authorityKey !== undefined)
       return print(await createWithoutMaster(await etcdConfigOf(compiled, create, io), values.authorityKey, grant, lifeMs));
     return withClient(create, io, async ({ operator }) => print(await operator.createToken(grant, lifeMs)), tokenOptions);

@@ -63,6 +63,11 @@ export const agentOptions = {
     default: true,
     group: identity,
   }),
+  operatorExec: onOff({
+    doc: "Apply allow-exec to callers of the kinds operator and viewer, too; disable it on a master's host, where they could read the cluster's keys",
+    default: true,
+    group: identity,
+  }),
   domain: domainOption,
   ...agentSecurityOptions,
 

@@ -150,6 +150,11 @@ export const masterOptions = {
     placeholder: "names",
     group: frameworks,
   }),
+  separateUsers: onOff({
+    doc: "Give each principal whose credential lists no users its own user, mesarch-t-NAME, instead of nobody; agents create the accounts (see docs/security.md)",
+    default: false,
+    group: frameworks,
+  }),
   requireMemoryLimit: onOff({
     doc: "Refuse tasks without a memory limit from frameworks that may not run tasks as root",
     default: false,

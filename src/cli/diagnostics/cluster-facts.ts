@@ -45,7 +45,7 @@ export function readPage(operator: OperatorClient, { kind, address }: Daemon, pa
 }
 
 /** Returns the daemons that serve HTTP. */
-function daemonsOf(masters: readonly MasterView[], agents: readonly AgentView[]): Daemon[] {
+export function daemonsOf(masters: readonly MasterView[], agents: readonly AgentView[]): Daemon[] {
   const ofMasters = masters.flatMap(({ name, httpAddress: address }): Daemon[] => (address === undefined ? [] : [{ kind: "master", name, address }]));
   const ofAgents = agents.flatMap(({ connected, record }): Daemon[] => {
     const [host, { port = 0, hostname = "" } = {}] = [parseHostPort(record?.address ?? "")?.host, record?.info];

@@ -8,11 +8,13 @@ import type { MasterConfig } from "../config/master-options.ts";
 import { etcdAccess } from "../daemons/etcd-access.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { type ClusterFacts, readClusterFacts } from "./cluster-facts.ts";
+import { readDaemonFlags } from "./daemon-flags.ts";
 import { checkEtcdMembers } from "./etcd-checks.ts";
 import { failure, type Finding, skipped } from "./finding.ts";
 import { checkHost } from "./host-checks.ts";
 import { readHostFacts } from "./host-facts.ts";
 import { type LocalDaemons, localOptions, readLocalDaemons } from "./local-daemons.ts";
+import { checkTenantIsolation } from "./tenant-checks.ts";
 
 /** Where `mesarch setup` keeps etcd's data. */
 const ETCD_DIRECTORY = "/var/lib/mesarch/etcd";
@@ -41,15 +43,17 @@ export async function examine(client: Client, options: Values<typeof examineOpti
     examineEtcd(daemons.master),
     readClusterFacts(client.operator).catch((error: Error) => error),
   ]);
+  const facts = cluster instanceof Error ? undefined : cluster;
+  const isolation = checkTenantIsolation(await readDaemonFlags(client.operator, facts, daemons));
   const now = Date.now();
   return {
     sections: {
       host: [...daemons.findings, ...checkHost(host, now)],
       etcd,
-      cluster: cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now),
+      cluster: [...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)), ...isolation],
     },
     daemons,
-    cluster: cluster instanceof Error ? undefined : cluster,
+    cluster: facts,
   };
 }
 

@@ -17,6 +17,8 @@ export type Check =
   | "cluster"
   | "masters"
   | "agents"
+  | "tenant-users"
+  | "master-keys"
   | "clocks"
   | "versions";
 

@@ -15,6 +15,9 @@ export interface Settings {
   readonly defaults: Values;
 }
 
+/** Keeps operators from reading the cluster's keys through the agent on a master's host. */
+export const MASTER_HOST_AGENT: Values = { "operator-exec": false };
+
 export const clientUrl = (address: string): string => `https://${hostPort(address, ETCD_PORTS.client)}`;
 export const peerUrl = (address: string): string => `https://${hostPort(address, ETCD_PORTS.peer)}`;
 
@@ -46,7 +49,7 @@ export function etcdSettings({ name, address }: HostRecord, paths: HostPaths): S
   };
 }
 
-export function masterSettings({ name, address }: HostRecord, paths: HostPaths, etcdPrefix: string | undefined): Settings {
+export function masterSettings({ name, address, isolatesTenants }: HostRecord, paths: HostPaths, etcdPrefix: string | undefined): Settings {
   return {
     managed: {
       name,
@@ -61,14 +64,14 @@ export function masterSettings({ name, address }: HostRecord, paths: HostPaths, 
       "etcd-key": paths.masterKey,
       ...(etcdPrefix !== undefined && { "etcd-prefix": etcdPrefix }),
     },
-    defaults: { "trusted-frameworks": ["services", "cron"], ...listenOn(address) },
+    defaults: { "trusted-frameworks": ["services", "cron"], ...(isolatesTenants === true && { "separate-users": true }), ...listenOn(address) },
   };
 }
 
-export function agentSettings({ name, address }: HostRecord, paths: HostPaths, masters: readonly string[]): Settings {
+export function agentSettings({ name, address, isolatesTenants }: HostRecord, paths: HostPaths, masters: readonly string[]): Settings {
   return {
     managed: { masters, hostname: name, "advertise-host": address, "require-security": true },
-    defaults: { "work-dir": paths.state("agent"), ...listenOn(address) },
+    defaults: { "work-dir": paths.state("agent"), ...(isolatesTenants === true && MASTER_HOST_AGENT), ...listenOn(address) },
   };
 }
 

@@ -52,6 +52,10 @@ export class Host {
     this.timeoutMs = timeoutMs;
   }
 
+  withRecord(changes: Partial<HostRecord>): Host {
+    return new Host({ ...this.record, ...changes }, this.paths, this);
+  }
+
   /** Stops the daemons before a file changes. If the command is interrupted, the next run therefore starts them with the new files. */
   async install(daemons: readonly HostDaemon[], files: readonly WantedFile[]): Promise<void> {
     const present = await Promise.all(files.map(({ path }) => readText(path)));

@@ -16,6 +16,7 @@ import { readAuthorityKey } from "../security/master-security.ts";
 import { progressLines } from "../snapshot/progress.ts";
 import { checkRestorable, restoreSnapshot } from "../snapshot/restore.ts";
 import type { Snapshot } from "../snapshot/snapshot-file.ts";
+import { MASTER_HOST_AGENT } from "./configs.ts";
 import {
   agentIdentityPath,
   enrolAgent,
@@ -45,9 +46,12 @@ export interface Backup {
   readonly authorityKey: string;
 }
 
-export async function planSetup(host: Host, admin: Admin, backup: Backup | undefined): Promise<Step[]> {
-  const { paths } = host;
-  const isMember = await isBootstrapped(host);
+export async function planSetup(found: Host, admin: Admin, backup: Backup | undefined): Promise<Step[]> {
+  const { paths } = found;
+  const isMember = await isBootstrapped(found);
+  // An existing cluster keeps its settings, also when it is restored on a new host.
+  const isolatesTenants = backup === undefined || backup.snapshot.meta.authorities?.separatesUsers === true;
+  const host = isMember ? found : found.withRecord({ isolatesTenants });
   const present = await readKeys(paths);
   if (isMember && (present === undefined || !hasEtcdData(paths))) {
     throw new MesarchError("conflict", `this host has lost ${present === undefined ? "its keys" : "the data of its etcd member"}`, {
@@ -68,10 +72,10 @@ export async function planSetup(host: Host, admin: Admin, backup: Backup | undef
 }
 
 /** Contacts the masters, so that a wrong address or token is reported before any change. */
-export async function planMasterJoin(host: Host, admin: Admin, masters: readonly string[], token: string): Promise<Step[]> {
-  const present = await readKeys(host.paths);
-  const isMember = present !== undefined && hasEtcdData(host.paths);
-  await refuseForeignAgent(host, token);
+export async function planMasterJoin(found: Host, admin: Admin, masters: readonly string[], token: string): Promise<Step[]> {
+  const present = await readKeys(found.paths);
+  const isMember = present !== undefined && hasEtcdData(found.paths);
+  await refuseForeignAgent(found, token);
   let response: JoinMasterResponse;
   try {
     response = await fetchMasterKeys(masters, token);
@@ -84,7 +88,10 @@ export async function planMasterJoin(host: Host, admin: Admin, masters: readonly
   }
   const { authorityKey, etcdCaCertificate: certificate, etcdCaKey: key, etcdEndpoints, etcdPrefix } = response;
   if (isMember && present.authorityKey.trim() !== authorityKey.trim()) throw otherClusterError("a master");
+  const host = isMember ? found : found.withRecord({ isolatesTenants: response.separatesUsers === true });
+  const hasAgent = (await readRecord(host.paths))?.role === "agent";
   return [
+    ...(host.record.isolatesTenants === true && hasAgent ? [protectAgentStep(host)] : []),
     recordStep(host),
     keysStep(host, { authorityKey, etcd: { certificate, key } }),
     { title: "Join etcd as a learner, and vote after catching up", run: () => joinEtcd(host, etcdEndpoints) },
@@ -153,6 +160,17 @@ function recordStep(host: Host): Step {
         await supervisor.stop(daemon);
       }
       await files.write(paths.record, `${JSON.stringify(record, undefined, 2)}\n`, { mode: 0o644 });
+    },
+  };
+}
+
+/** An agent that already runs on this host must get its new options before the cluster's keys arrive. */
+function protectAgentStep(host: Host): Step {
+  return {
+    title: "Restart the agent with operator-exec: false",
+    async run() {
+      await host.configure("agent", { managed: {}, defaults: MASTER_HOST_AGENT });
+      await host.supervisor.start("agent");
     },
   };
 }

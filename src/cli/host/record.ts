@@ -13,6 +13,8 @@ export interface HostRecord {
   readonly init: "systemd" | "none";
   /** The path of the etcd program. An agent's host has none. */
   readonly etcd?: string | undefined;
+  /** Setup and join write `separate-users` and `operator-exec`. This is decided when the host gets its master. */
+  readonly isolatesTenants?: boolean | undefined;
 }
 
 export interface HostRequest {
@@ -43,7 +45,14 @@ export function decideRecord(request: HostRequest, before: HostRecord | undefine
   const all = keepsDaemons ? before.daemons : HOST_DAEMONS.filter((daemon) => !request.without?.includes(daemon));
   // On a host that joined, setup only repairs and starts what is there. It must never create another etcd.
   const role = request.role === "first" && isMember ? before.role : request.role;
-  return { role, name, address, daemons: role === "agent" ? ["agent"] : all, init };
+  return {
+    role,
+    name,
+    address,
+    daemons: role === "agent" ? ["agent"] : all,
+    init,
+    ...(before?.isolatesTenants === true && { isolatesTenants: true }),
+  };
 }
 
 function conflict(message: string, remedy: string): MesarchError {

@@ -16,6 +16,7 @@ export interface JwtOptions {
   readonly jwtPrincipalClaim?: string | undefined;
   readonly jwtPrincipalPrefix?: string | undefined;
   readonly jwtClaimRules?: string | undefined;
+  readonly separateUsers?: boolean | undefined;
 }
 
 /** Rejects with `ConfigError` if a file cannot be used. A key server that is down is only logged, and retried. */
@@ -34,6 +35,7 @@ export async function startJwtVerifier(options: JwtOptions & { readonly jwtKeys:
     principalClaim: options.jwtPrincipalClaim,
     principalPrefix: options.jwtPrincipalPrefix,
     rules: jwtClaimRules === undefined ? undefined : await loadJsonOption("jwt-claim-rules", jwtClaimRules, readClaimRules),
+    separatesUsers: options.separateUsers,
     clock: systemClock,
     log,
   });

@@ -10,6 +10,8 @@ export interface PolicyOptions {
   readonly taskPrivileges?: string | undefined;
   readonly trustedFrameworks?: readonly string[];
   readonly requireMemoryLimit?: boolean;
+  readonly separateUsers?: boolean;
+  readonly operatorExec?: boolean;
   readonly rootSubmissions?: boolean;
   readonly publicLeader?: boolean;
 }
@@ -17,7 +19,13 @@ export interface PolicyOptions {
 /** The policy's ACLs and task privileges are reloaded when their files change. Rejects with `ConfigError` if they are invalid. */
 export async function loadPolicy(options: PolicyOptions, reloadContext: ReloadContext): Promise<Policy> {
   const { acls, taskPrivileges, rootSubmissions = true, publicLeader: isLeaderPublic, requireMemoryLimit } = options;
-  const policy: Policy = { rootSubmissions, isLeaderPublic, ...(requireMemoryLimit === true && { requiresMemoryLimit: true }) };
+  const policy: Policy = {
+    rootSubmissions,
+    isLeaderPublic,
+    ...(requireMemoryLimit === true && { requiresMemoryLimit: true }),
+    ...(options.separateUsers === true && { separatesUsers: true }),
+    ...(options.operatorExec === false && { operatorExec: false }),
+  };
   const trusted = (options.trustedFrameworks ?? []).map((pair) => pair.split("=").map((part) => part.trim()));
   if (trusted.length > 0) Object.assign(policy, { trustedFrameworks: new Map(trusted.map(([name, principal = name]) => [name, principal])) });
   const reloaded = async <K extends keyof Policy>(key: K, what: string, read: () => Promise<Policy[K]>): Promise<void> =>

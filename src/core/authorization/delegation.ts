@@ -62,5 +62,7 @@ export function defaultUserOf(policy: Policy, owner: Caller, frameworkUser: stri
   const launcher = launcherFor(owner, frameworkUser);
   if (mayRunAsRoot(policy, launcher)) return "";
   const { caller } = launcher;
-  return usersOf(caller).find((user) => user !== "root" && denial(policy, caller, "runTask", { owner: owner.principal, user }) === undefined) ?? "";
+  return (
+    usersOf(policy, caller).find((user) => user !== "root" && denial(policy, caller, "runTask", { owner: owner.principal, user }) === undefined) ?? ""
+  );
 }

@@ -2,6 +2,7 @@
 import { printable } from "../../util/base/printable.ts";
 import type { Caller, Grant } from "../model/caller.ts";
 import { isWithin } from "../model/roles.ts";
+import { tenantUser } from "../model/tenant-user.ts";
 import { accountOf, type Acls, isAllowed } from "./acls.ts";
 import { type Action, type Rule, rules, type Scope } from "./rules.ts";
 import type { TaskPrivileges } from "./task-privileges.ts";
@@ -15,6 +16,10 @@ export interface Policy {
   readonly taskPrivileges?: TaskPrivileges | undefined;
   /** The tasks of those frameworks must have a memory limit. */
   readonly requiresMemoryLimit?: boolean | undefined;
+  /** A caller whose credential lists no users has a user of its own, instead of `nobody`. */
+  readonly separatesUsers?: boolean | undefined;
+  /** If false, operators and viewers may not run commands on this agent, whatever the ACLs allow. Default true. */
+  readonly operatorExec?: boolean | undefined;
   /** The principal of each framework that may act for its users, by the framework's name. No other principal may use these names. */
   readonly trustedFrameworks?: ReadonlyMap<string, string> | undefined;
   /** The current rights of the principals that have a password. */
@@ -43,8 +48,11 @@ const COMMON = { role: "*", user: "nobody" } as const;
 /** Returns a human-readable reason if the caller may not perform the action, and otherwise undefined. */
 export function denial(policy: Policy, caller: Caller, action: Action, about: ActionTarget = NO_TARGET): string | undefined {
   if (caller.kind === "itself") return undefined;
-  const { what, acl, may, orBy, explicit }: Rule = rules[action];
+  const { what, acl, may, orBy, explicit, isExec }: Rule = rules[action];
   const { acls } = policy;
+  if (isExec === true && policy.operatorExec === false && (caller.kind === "operator" || caller.kind === "viewer")) {
+    return `${nameOf(caller)} may not ${what}: this agent runs with --no-operator-exec, so ask an admin or the task's owner`;
+  }
   if (orBy !== undefined && policy[orBy] === true) return undefined;
   if (acls !== undefined && acl !== undefined && !ignoresAcls(caller, may)) {
     const needsEntry = explicit === true && caller.kind !== undefined && (caller.kind === "anybody" || may[caller.kind] === undefined);
@@ -54,8 +62,9 @@ export function denial(policy: Policy, caller: Caller, action: Action, about: Ac
   }
   if (caller.kind === undefined) return undefined;
   const scope = caller.kind === "anybody" ? undefined : may[caller.kind];
-  if (scope !== undefined && isInScope[scope](caller, about)) return undefined;
-  return `${nameOf(caller)} may not ${what}${subject(what, about)}`;
+  if (scope !== undefined && isInScope[scope](caller, about, policy)) return undefined;
+  const hasOwnUser = scope === "users" && policy.separatesUsers === true && caller.users === undefined;
+  return `${nameOf(caller)} may not ${what}${subject(what, about)}${hasOwnUser ? `: its user is ${tenantUser(caller.principal)}` : ""}`;
 }
 
 /**
@@ -77,12 +86,12 @@ export function asFramework(caller: Caller, owner: string): Caller {
   return caller.kind === undefined && caller.principal === "" ? { ...caller, principal: owner } : caller;
 }
 
-const isInScope: { readonly [S in Scope]: (caller: Caller, about: ActionTarget) => boolean } = {
+const isInScope: { readonly [S in Scope]: (caller: Caller, about: ActionTarget, policy: Policy) => boolean } = {
   any: () => true,
   own: ({ principal }, { owner, onBehalfOf }) => principal !== "" && (owner === principal || onBehalfOf === principal),
   roles: (caller, { roles = [] }) => roles.length > 0 && roles.every((role) => rolesOf(caller).some((listed) => covers(listed, role))),
-  ownInRoles: (caller, about) => isInScope.roles(caller, about) && (!about.owner || about.owner === caller.principal),
-  users: (caller, { user }) => usersOf(caller).includes(user || "root"),
+  ownInRoles: (caller, about, policy) => isInScope.roles(caller, about, policy) && (!about.owner || about.owner === caller.principal),
+  users: (caller, { user }, policy) => usersOf(policy, caller).includes(user || "root"),
 };
 
 function rolesOf({ kind, principal, roles }: Caller): readonly string[] {
@@ -92,7 +101,8 @@ function rolesOf({ kind, principal, roles }: Caller): readonly string[] {
 }
 
 /** Returns the users that the caller may run tasks as. A principal's name never grants root, nor a group as in `name:group`. */
-export function usersOf({ principal, users }: Caller): readonly string[] {
+export function usersOf({ separatesUsers }: Policy, { principal, users }: Caller): readonly string[] {
+  if (separatesUsers === true && principal !== "") return users ?? [tenantUser(principal)];
   return users ?? (accountOf(principal) === "root" || principal.includes(":") ? [COMMON.user] : [COMMON.user, principal]);
 }
 

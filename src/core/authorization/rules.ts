@@ -25,6 +25,8 @@ export interface Rule {
   readonly orBy?: "isLeaderPublic";
   /** A permissive ACL file does not grant the action to the kinds that `may` omits: an entry must. */
   readonly explicit?: true;
+  /** The action runs a command on an agent's host, or attaches to one. `--no-operator-exec` denies it to operators and viewers. */
+  readonly isExec?: true;
 }
 
 const readers = { framework: "own", viewer: "any", operator: "any", admin: "any" } as const;
@@ -97,17 +99,27 @@ export const rules = {
   accessSandbox: { what: "read this sandbox", acl: "access_sandboxes", may: inSandboxes },
   signalTask: { what: "send signals to this task", may: { framework: "own", ...operators } },
   viewContainer: { what: "see this container", acl: "view_containers", may: readers },
-  startSession: { what: "run commands beside this task", acl: "launch_nested_container_sessions_under_parent_with_user", may: inContainers },
+  startSession: {
+    what: "run commands beside this task",
+    acl: "launch_nested_container_sessions_under_parent_with_user",
+    may: inContainers,
+    isExec: true,
+  },
   startSessionAs: { what: "run commands as this user", acl: "launch_nested_container_sessions_as_user", may: asOthers },
-  launchContainer: { what: "launch containers beside this task", acl: "launch_nested_containers_under_parent_with_user", may: inContainers },
+  launchContainer: {
+    what: "launch containers beside this task",
+    acl: "launch_nested_containers_under_parent_with_user",
+    may: inContainers,
+    isExec: true,
+  },
   launchContainerAs: { what: "launch containers as this user", acl: "launch_nested_containers_as_user", may: asOthers },
-  attachInput: { what: "write to this container", acl: "attach_containers_input", may: inContainers },
-  attachOutput: { what: "read what this container writes", acl: "attach_containers_output", may: inContainers },
+  attachInput: { what: "write to this container", acl: "attach_containers_input", may: inContainers, isExec: true },
+  attachOutput: { what: "read what this container writes", acl: "attach_containers_output", may: inContainers, isExec: true },
   waitContainer: { what: "wait for this container", acl: "wait_nested_containers", may: inContainers },
   killContainer: { what: "end this container", acl: "kill_nested_containers", may: inContainers },
   removeContainer: { what: "remove this container", acl: "remove_nested_containers", may: inContainers },
   viewStandalone: { what: "see containers that belong to no task", acl: "view_standalone_containers", may: { viewer: "any", ...operators } },
-  launchStandalone: { what: "launch containers that belong to no task", acl: "launch_standalone_containers", may: operators },
+  launchStandalone: { what: "launch containers that belong to no task", acl: "launch_standalone_containers", may: operators, isExec: true },
   waitStandalone: { what: "wait for containers that belong to no task", acl: "wait_standalone_containers", may: operators },
   killStandalone: { what: "end containers that belong to no task", acl: "kill_standalone_containers", may: operators },
   removeStandalone: { what: "remove containers that belong to no task", acl: "remove_standalone_containers", may: operators },

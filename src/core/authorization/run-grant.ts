@@ -41,7 +41,7 @@ export function authorizeRun(policy: Policy, launcher: Launcher, { command, cont
   if (denied !== undefined) return refuse(denied);
   if (mayRunAsRoot(policy, launcher)) return accept(undefined);
 
-  const listed = usersOf(caller)
+  const listed = usersOf(policy, caller)
     .slice(0, MAX_LISTED_USERS)
     .filter((user) => userDenial(policy, launcher, user) === undefined);
   const users = new Set(listed);

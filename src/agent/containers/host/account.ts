@@ -3,8 +3,10 @@ import { userInfo } from "node:os";
 import { promisify } from "node:util";
 import { MesarchError } from "../../../util/base/errors.ts";
 import type { Login, UserIds } from "../../../core/model/run-user.ts";
+import { isTenantUser } from "../../../core/model/tenant-user.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { SharedWork } from "../../util/shared-work.ts";
+import { createTenantAccount, hostAccountName } from "./tenant-account.ts";
 
 /** A user of this host other than the agent's own. */
 export interface Account {
@@ -24,6 +26,7 @@ const NOT_FOUND = 2;
 const NO_GROUP = 65_534;
 
 const lookups = new SharedWork<Account>();
+const creations = new SharedWork<void>();
 
 /**
  * Returns undefined if `user` is the agent's own user. Rejects with `invalid` for an unknown user, `refused` if the agent cannot switch
@@ -53,9 +56,23 @@ export async function findRunAccount(
   { user, grant }: { readonly user?: string | undefined; readonly grant?: RunGrant | undefined },
   mayChange: boolean,
 ): Promise<Account | undefined> {
-  const account = await findAccount(user, mayChange);
+  const find = (): Promise<Account | undefined> => findAccount(user, mayChange);
+  const isAuthorized = user !== undefined && (grant?.users.includes(user) ?? true);
+  const account = await (isAuthorized ? findOrCreate(user, find) : find());
   if (grant !== undefined) refuseRoot(user ?? "", account?.uid ?? process.getuid?.());
   return account;
+}
+
+/** Creates a missing account if it is a tenant's (`--separate-users`). The run must be authorized for `user`. */
+async function findOrCreate<T>(user: string, find: () => Promise<T>): Promise<T> {
+  try {
+    return await find();
+  } catch (error) {
+    if (!isTenantUser(user) || (error as MesarchError).code !== "invalid") throw error;
+  }
+  await creations.join(user, () => createTenantAccount(user), new AbortController().signal);
+  // The first attempt may share a lookup that began before the account existed.
+  return find().catch(find);
 }
 
 export function refuseRoot(user: string, uid: number | undefined): void {
@@ -65,9 +82,9 @@ export function refuseRoot(user: string, uid: number | undefined): void {
   });
 }
 
-/** Looks up a user with its groups. A number without an account is a uid in no group. Rejects as `findAccount` does. */
+/** Looks up an authorized user with its groups. A number without an account is a uid in no group. Rejects as `findAccount` does. */
 export async function findHostUser(user: string): Promise<Account & UserIds> {
-  const account = await lookUp(user, LOOKUP_MS).catch((error: unknown) => {
+  const account = await findOrCreate(user, () => lookUp(user, LOOKUP_MS)).catch((error: unknown) => {
     if (!isId(user) || (error as MesarchError).code !== "invalid") throw error;
   });
   if (account === undefined) return { name: user, uid: Number(user), gid: NO_GROUP, groups: [NO_GROUP] };
@@ -104,7 +121,7 @@ export function ownLogin(): Login {
 
 /** Tasks that start together share one lookup, because each costs a fork of the agent. No result is cached. */
 function lookUp(user: string, lookupMs: number): Promise<Account> {
-  return lookups.join(`${lookupMs} ${user}`, () => queryUserDatabase(user, lookupMs), new AbortController().signal);
+  return lookups.join(`${lookupMs} ${user}`, () => queryUserDatabase(hostAccountName(user), lookupMs), new AbortController().signal);
 }
 
 async function queryUserDatabase(user: string, lookupMs: number): Promise<Account> {

@@ -1,0 +1,69 @@
+/** Creates the accounts of the users that `--separate-users` assigns to principals. */
+import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { promisify } from "node:util";
+import { isTenantUser } from "../../../core/model/tenant-user.ts";
+import { MesarchError } from "../../../util/base/errors.ts";
+import { printable } from "../../../util/base/printable.ts";
+import { PATH } from "../../util/run-exclusively.ts";
+
+/** The limit of useradd(8). */
+const MAX_NAME_LENGTH = 32;
+/** Above the ranges of subordinate ids and of systemd's containers, and below 2^31. */
+const IDS = { first: 0x7000_0000, count: 0x0ff0_0000 } as const;
+/** useradd(8) waits up to 15 s for the lock of the user database. */
+const TIMEOUT_MS = 30_000;
+/** Exit statuses of useradd(8). */
+const ID_IN_USE = 4;
+const NAME_IN_USE = 9;
+
+/** The tail of a serial queue, because concurrent changes would compete for that lock. */
+let last: Promise<unknown> = Promise.resolve();
+
+/** Returns the name in the host's user database. It differs only for a tenant's user whose name is too long. */
+export function hostAccountName(user: string): string {
+  return isTenantUser(user) && user.length > MAX_NAME_LENGTH ? `mesarch-h-${digest(user)}`.slice(0, MAX_NAME_LENGTH) : user;
+}
+
+/** Creates a locked account with a group of its own, unless it exists. Rejects with `refused`. */
+export async function createTenantAccount(user: string): Promise<void> {
+  const name = hostAccountName(user);
+  const created = last.then(() => addAccount(name));
+  last = created.catch(() => {});
+  await created.catch((cause: Error & { readonly stderr?: string }) => {
+    throw new MesarchError("refused", `the account ${name} cannot be created: ${printable((cause.stderr || cause.message).trim())}`, {
+      remedy: "Install useradd (package passwd or shadow-utils) on this host, or create the account yourself.",
+      cause,
+    });
+  });
+}
+
+async function addAccount(name: string): Promise<void> {
+  const run = (program: string, ...args: string[]): Promise<unknown> =>
+    promisify(execFile)(program, ["--system", ...args, "--", name], { env: { PATH }, timeout: TIMEOUT_MS });
+  const addUser = (...args: string[]): Promise<unknown> =>
+    run("useradd", ...args, "--gid", name, "--no-log-init", "--no-create-home", "--home-dir", "/nonexistent", "--shell", "/usr/sbin/nologin").catch(
+      (error: { readonly code?: unknown }) => {
+        if (error.code !== NAME_IN_USE) throw error;
+      },
+    );
+  const id = await preferredId(name);
+  // With --force, an existing group is kept, and an id that is in use is replaced by a free one.
+  await run("groupadd", "--force", ...(id === undefined ? [] : ["--gid", id]));
+  await addUser(...(id === undefined ? [] : ["--uid", id])).catch((error: { readonly code?: unknown }) => {
+    if (error.code !== ID_IN_USE) throw error;
+    return addUser();
+  });
+}
+
+/** The same id on every host keeps tenants apart on shared file systems, too. Returns undefined in a user namespace, which has few ids. */
+async function preferredId(name: string): Promise<string | undefined> {
+  const map = await readFile("/proc/self/uid_map", "utf8").catch(() => undefined);
+  if (map !== undefined && !map.includes(String(2 ** 32 - 1))) return undefined;
+  return String(IDS.first + (Number.parseInt(digest(name).slice(0, 12), 16) % IDS.count));
+}
+
+function digest(text: string): string {
+  return createHash("sha256").update(text).digest("hex");
+}

@@ -1,0 +1,34 @@
+/** Checks the two options that `setup` writes for a new cluster. An older cluster works without them, so every status is `ok`. */
+import { type Finding, ok, someOf } from "./finding.ts";
+
+/** A master, or an agent on a master's host. */
+export interface DaemonFlags {
+  readonly kind: "master" | "agent";
+  readonly name: string;
+  /** As in the response to `/flags`. */
+  readonly flags: Readonly<Record<string, string>>;
+}
+
+const SEPARATE_USERS =
+  "Set separate-users: true in each master.yaml, and restart the masters. These tenants must then apply their services and jobs again: see docs/security.md.";
+const OPERATOR_EXEC = "Set operator-exec: false in agent.yaml on the hosts of masters, and restart those agents.";
+
+export function checkTenantIsolation(daemons: readonly DaemonFlags[]): Finding[] {
+  const secured = daemons.filter(({ flags }) => flags["require_security"] === "true");
+  const { master: masters, agent: agents } = Object.groupBy(secured, ({ kind }) => kind);
+  return [masters && checkUsers(masters), agents && checkKeys(agents)].filter((finding) => finding !== undefined);
+}
+
+function checkUsers(masters: readonly DaemonFlags[]): Finding {
+  const sharing = masters.filter(({ flags }) => flags["separate_users"] !== "true").map(({ name }) => name);
+  if (sharing.length === 0) return ok("tenant-users", "each tenant with a default token has its own user");
+  const message = `tenants with default tokens share the user nobody, and can read each other's secrets (masters: ${someOf(sharing)})`;
+  return { ...ok("tenant-users", message), remedy: SEPARATE_USERS };
+}
+
+function checkKeys(agents: readonly DaemonFlags[]): Finding {
+  const open = agents.filter(({ flags }) => flags["operator_exec"] !== "false" && flags["allow_exec"] !== "false");
+  const names = (daemons: readonly DaemonFlags[]): string => someOf(daemons.map(({ name }) => name));
+  if (open.length === 0) return ok("master-keys", `operators cannot run commands through the agent on ${names(agents)}`);
+  return { ...ok("master-keys", `operators can read the cluster's keys through the agent on ${names(open)}`), remedy: OPERATOR_EXEC };
+}
