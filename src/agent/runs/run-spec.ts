@@ -72,7 +72,7 @@ export function runSpecOf(accepted: TaskAccepted, sandbox: string, agentId: stri
 }
 
 /**
- * Tells a task without GPUs that it has none, because CUDA would otherwise take those of other tasks. An agent that offers no GPUs
+ * Hides all GPUs from a task that has none, because CUDA would otherwise take those of other tasks. An agent that offers no GPUs
  * does not manage them. A custom executor is exempt, because its later tasks can bring GPUs.
  */
 export function noGpuVariables({ task }: TaskAccepted, { resources }: Pick<AgentSettings, "resources">): Readonly<Record<string, string>> {

@@ -11,7 +11,7 @@ const MAX_ARGUMENT_BYTES = 128 * 1024 - 1;
 /** Returns what this version cannot do, so that no task runs differently from its definition. */
 export function taskSupportError(task: TaskInfo, servesHttp: boolean): string | undefined {
   const { executor } = task;
-  // What a custom executor does with its tasks is its own matter; the default one has no process.
+  // A custom executor interprets its tasks itself, and the default executor has no process.
   const isProcess = executor === undefined || (task.taskId === undefined) !== (executor.type === ExecutorType.DEFAULT);
   // The container of the default executor applies to its tasks.
   const { command, container } = task.taskId === undefined ? (executor ?? task) : task;
