@@ -35,6 +35,7 @@ export class WebService {
       cpus: 0.05,
       mem: 128,
       portDefinitions: [{ name: "http" }],
+      minReadySeconds: 1,
       healthChecks: [{ path: "/", delaySeconds: 0, intervalSeconds: 1 }],
     };
     await this.#api.call({ method: "PUT", path: "/mesarch/v1/services?force=true", body, signal: this.#signal });

@@ -184,7 +184,7 @@ test.serial("draining an agent moves its instances without a failed request", as
   t.deepEqual(await releases(), ["one", "one"]);
 });
 
-test.serial("an instance returns to its volume with its secret, and removing the service frees the disk", async (t) => {
+test.serial("an instance returns to its volume with its secret, and removing the service frees all but the volume", async (t) => {
   const report = join(cluster.directory, "report");
   await active.call("putSecret", "", "db/password", Buffer.from("s3cret"));
   const database = {
@@ -206,5 +206,5 @@ test.serial("an instance returns to its volume with its secret, and removing the
     (await cluster.operator.agents()).flatMap(({ total }) => total).filter(({ role }) => role === "services").length;
   t.is(await reserved(), 4, "cpus, mem, ports and disk");
   await active.call("remove", "/db");
-  await eventually("the reservations are gone", async () => (await reserved()) === 0);
+  await eventually("only the volume is left", async () => (await reserved()) === 1);
 });

@@ -130,6 +130,20 @@ onHost("6.11: an operator may suspend a service with volumes, but only its owner
   t.is((await service("eve", "remove", "data")).code, 0);
 });
 
+onHost("6.11: only the owner and admins restore, wipe or purge volumes, and another tenant does not see them", async (t) => {
+  t.notRegex((await service("bob", "removed")).out, /data/);
+  t.regex((await service("otto", "removed")).out, /\/data /);
+  const codes = (...args) => Promise.all(["bob", "otto"].map(async (name) => (await service(name, ...args)).code));
+  t.deepEqual(await codes("restore", "data"), [3, 4]);
+  t.deepEqual(await codes("purge", "data", "--yes"), [3, 4]);
+  t.like(await service("ann", "restore", "data"), { code: 0 });
+  t.deepEqual(await codes("wipe", "data", "0", "--yes"), [3, 4]);
+  const container = { type: "MESOS", volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 32 } }] };
+  t.like(await apply("eve", { ...SLEEPER, id: "data", role: "eve", container }), { code: 0 });
+  t.like((await api("eve", "GET", "/mesarch/v1/volumes/data")).body, [{ size: 32 }]);
+  t.like(await service("eve", "purge", "mine", "--yes"), { code: 0 });
+});
+
 onHost("6.11: an owner whose new credential lists another user gets its services running as that user", async (t) => {
   await secured.login("framework", "bob", "--user=nobody");
   t.like(await service("bob", "restart", "bob/db"), { code: 0 });

@@ -56,6 +56,7 @@ export function servicesWorkload({ api, recorder, chance, witnesses }: WorkloadC
       cpus: WITNESS_CPUS,
       mem: 32,
       portDefinitions: [],
+      minReadySeconds: 1,
       env: { RELEASE: release, ...(release.endsWith(CRASHING) && { BEATS: "40", STATUS: "1" }) },
       // Replacing an unreachable instance would exceed the maximum by design.
       unreachableStrategy: "disabled",
