@@ -3,10 +3,10 @@ import { ApiClient, OperatorClient } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { handleRequest } from "./api/api.ts";
-import { resolve } from "./dns/answers.ts";
+import { resolve, type Zones } from "./dns/answers.ts";
 import { Discovery } from "./dns/discovery.ts";
 import { serveDns } from "./dns/server.ts";
-import { type DiscoveredInstance, ServiceNames } from "./dns/service-names.ts";
+import { type NameEntry, ServiceNames } from "./dns/service-names.ts";
 import { Services } from "./services.ts";
 
 export interface ServicesHostOptions {
@@ -26,10 +26,10 @@ export async function hostServices(options: HostOptions, { port, domains, volume
   const active = new ApiClient({ name: NAME, operator, identity, timeoutMs: LOOKUP_TIMEOUT_MS });
   const discovery = new Discovery(async (name) => {
     const { body } = await active.call({ path: `/mesarch/v1/discovery/${name}` });
-    return (body as { readonly instances?: DiscoveredInstance[] }).instances;
+    return body as NameEntry;
   });
-  using _dns =
-    port === 0 ? undefined : await serveDns({ ip, port, resolve: (question) => resolve(question, domains, (name) => discovery.lookUp(name)) });
+  const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
+  using _dns = port === 0 ? undefined : await serveDns({ ip, port, resolve: (question) => resolve(question, zones) });
   await hostFramework(servicesFramework(discovery, port, volumeRetentionMs), options);
 }
 

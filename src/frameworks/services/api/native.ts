@@ -90,7 +90,7 @@ export const nativeRoutes: Routes<ApiContext> = {
   // Standby instances answer DNS queries from this.
   "GET /mesarch/v1/discovery/:name": ({ names, principal }, { user }, name) => {
     if (user.principal !== principal) throw new MesarchError("refused", "only the framework's own instances may read this; use DNS instead");
-    return json({ instances: names.lookUp(name) });
+    return json(names.lookUp(name));
   },
 };
 

@@ -1,124 +1,124 @@
 /**
- * Decides the answer to a DNS question. Below each domain, for the service `/shop/web`:
+ * Decides the answer to a DNS question. Each domain is a zone with an SOA and an NS record. Below it, for the service `/shop/web`:
  *
  *     web.shop               A and AAAA of the ready instances; SRV of their first port
  *     0.web.shop             the same of instance 0, also before it is ready, so that peers can find each other
  *     _http._tcp.web.shop    SRV of the port named `http`
  *     _web.shop._tcp         SRV of all TCP ports, and `_http._web.shop._tcp` of one, as in Mesos-DNS
+ *     web-shop               stands for `web.shop` in the domains of Mesos-DNS, except after an index
  *     10-0-0-7.addr          the target of an SRV record
+ *
+ * The ancestors of these names, such as `shop`, `shop._tcp` and `_tcp.web.shop`, are empty non-terminals: they exist without records.
+ * NXDOMAIN for one of them would let a resolver deny all names below it (RFC 8020).
  */
-import { isIP } from "node:net";
-import type { Answer, Question } from "dns-packet";
-import type { DiscoveredInstance, DiscoveredPort } from "./service-names.ts";
+import type { Question } from "dns-packet";
+import { isMesosDnsDomain } from "./mesos-dns-names.ts";
+import { addressIn, addressRecords, nsRecord, soaRecord, srvRecords, targetRecords } from "./records.ts";
+import type { Sections } from "./response-encoder.ts";
+import type { DiscoveredInstance, DiscoveredPort, NameEntry } from "./service-names.ts";
 
-/** Resolves with undefined if there is no service of this name. */
-export type LookUp = (name: string) => Promise<readonly DiscoveredInstance[] | undefined>;
+export type LookUp = (name: string) => Promise<NameEntry>;
 
-export interface Resolution {
-  readonly code: "NOERROR" | "NXDOMAIN" | "REFUSED";
-  readonly answers: Answer[];
-  readonly additionals: Answer[];
+export interface Zones {
+  readonly domains: readonly string[];
+  /** The address or host name of this server. */
+  readonly server: string;
+  readonly lookUp: LookUp;
 }
 
-/** An instance is killed two seconds after it has left discovery. */
-const TTL_SECONDS = 1;
+export interface Resolution extends Sections {
+  readonly code: "NOERROR" | "NXDOMAIN" | "REFUSED";
+}
+
 /** A larger service is answered with a different sample each time. */
 const MAX_RECORDS = 100;
 
+/** The meaning of a name without its domain. */
 interface Query {
+  /** `ancestor` has no records. It exists if the service exists, or a service below that name. */
+  readonly kind: "service" | "ports" | "ancestor";
   readonly service: string;
-  /** Present for a name that has only SRV records. */
-  readonly protocol?: string;
-  readonly port?: string;
+  readonly protocol?: string | undefined;
+  readonly port?: string | undefined;
 }
 
+const NAME_FORMS: readonly (readonly [Query["kind"], RegExp])[] = [
+  ["ports", /^_(?<port>[^.]+)\._(?<protocol>tcp|udp)\.(?<service>[^_]+)$/],
+  ["ports", /^(?:_(?<port>[^.]+)\.)?_(?<service>[^_]+)\._(?<protocol>tcp|udp)$/],
+  // Without a protocol, this selects no port.
+  ["ports", /^_(?:tcp|udp)\.(?<service>[^_]+)$/],
+  ["ancestor", /^(?<service>[^_]+)\._(?:tcp|udp)$/],
+];
+
+/** These exist in every zone. */
+const FIXED_ANCESTORS: readonly string[] = ["addr", "_tcp", "_udp"];
+
 /** A name outside of the domains is refused, so that a resolver goes on to its next server. `random` returns a number in [0, 1). */
-export async function resolve(
-  question: Question,
-  domains: readonly string[],
-  lookUp: LookUp,
-  random: () => number = Math.random,
-): Promise<Resolution> {
-  const name = question.name.toLowerCase();
-  const domain = domains.find((each) => name === each || name.endsWith(`.${each}`));
-  if (domain === undefined || (question.class ?? "IN") !== "IN") return { code: "REFUSED", answers: [], additionals: [] };
-  const found = (answers: Answer[], additionals: Answer[] = []): Resolution => ({ code: "NOERROR", answers, additionals });
-  const local = name.slice(0, Math.max(0, name.length - domain.length - 1));
-  if (local === "") return found([]);
+export async function resolve(question: Question, { domains, server, lookUp }: Zones, random: () => number = Math.random): Promise<Resolution> {
+  const [name, type] = [question.name.toLowerCase(), question.type];
+  const [domain] = domains.filter((each) => name === each || name.endsWith(`.${each}`)).sort((a, b) => b.length - a.length);
+  if (domain === undefined || (question.class ?? "IN") !== "IN" || type === "AXFR" || type === "IXFR") return { code: "REFUSED" };
+  const local = name.slice(0, -domain.length - 1);
+  const found = name === domain ? apexRecords(domain, type, server) : await recordsOf(local, domain, type, lookUp, random);
+  if (found?.answers?.length) return { code: "NOERROR", ...found };
+  const exists = found !== undefined || FIXED_ANCESTORS.includes(local) || domains.some((each) => each.endsWith(`.${name}`));
+  return { code: exists ? "NOERROR" : "NXDOMAIN", authorities: [soaRecord(domain, server)] };
+}
+
+function apexRecords(domain: string, type: string, server: string): Sections {
+  if (type === "NS") return { answers: [nsRecord(domain, server)], additionals: targetRecords([server], domain) };
+  return type === "SOA" || type === "ANY" ? { answers: [soaRecord(domain, server)] } : {};
+}
+
+/** Resolves with undefined if the name does not exist. */
+async function recordsOf(local: string, domain: string, type: string, lookUp: LookUp, random: () => number): Promise<Sections | undefined> {
+  const name = `${local}.${domain}`;
   const literal = addressIn(local);
-  if (literal !== undefined) return found(addressRecords(question, [literal]));
+  if (literal !== undefined) return { answers: addressRecords(name, type, [literal]) };
 
   const query = parse(local);
-  const instances = await instancesOf(query.service, lookUp);
-  if (instances === undefined) return { code: "NXDOMAIN", answers: [], additionals: [] };
+  const { instances, hasDescendants } = await listedInstances(query.service, domain, lookUp);
+  if (instances === undefined) return hasDescendants === true && query.kind !== "ports" ? {} : undefined;
+  if (query.kind === "ancestor") return {};
   const sample = shuffled(instances, random).slice(0, MAX_RECORDS);
-  if (question.type !== "SRV")
-    return found(
-      query.protocol === undefined
-        ? addressRecords(
-            question,
-            sample.map(({ address }) => address),
-          )
-        : [],
-    );
+  if (query.kind === "service" && type !== "SRV") return { answers: addressRecords(name, type, sample.map(addressOf)) };
+  if (type !== "SRV" && type !== "ANY") return {};
   const ports = sample.flatMap((instance) => portsOf(instance, query)).slice(0, MAX_RECORDS);
-  const targetOf = (address: string): string => `${address.replace(/[.:]/g, "-").replace(/^-/, "0-").replace(/-$/, "-0")}.addr.${domain}`;
-  return found(
-    ports.map(({ address, port }) => ({
-      type: "SRV",
-      name: question.name,
-      ttl: TTL_SECONDS,
-      data: { priority: 0, weight: 1, port, target: targetOf(address) },
-    })),
-    [...new Set(ports.map(({ address }) => address))].map((address) => addressRecord(targetOf(address), address)),
-  );
+  return { answers: srvRecords(name, ports, domain), additionals: targetRecords(ports.map(addressOf), domain) };
 }
 
 function parse(local: string): Query {
-  const labels = local.split(".");
-  const [first = "", second = ""] = labels;
-  const protocolOf = (label: string | undefined): string | undefined => (label === "_tcp" || label === "_udp" ? label.slice(1) : undefined);
-  const [leading, trailing] = [protocolOf(second), protocolOf(labels.at(-1))];
-  if (!first.startsWith("_")) return { service: local };
-  if (leading !== undefined && labels.length > 2) return { service: labels.slice(2).join("."), protocol: leading, port: first.slice(1) };
-  if (trailing === undefined) return { service: local };
-  const hasPort = labels.length > 2 && second.startsWith("_");
-  return {
-    service: labels
-      .slice(hasPort ? 1 : 0, -1)
-      .join(".")
-      .slice(1),
-    protocol: trailing,
-    ...(hasPort && { port: first.slice(1) }),
-  };
+  for (const [kind, pattern] of NAME_FORMS) {
+    const { service, protocol, port } = pattern.exec(local)?.groups ?? {};
+    if (service !== undefined) return { kind, service, protocol, port };
+  }
+  return { kind: "service", service: local };
 }
 
 /** The name of an instance comes first, so that no other service can take it. */
-async function instancesOf(name: string, lookUp: LookUp): Promise<DiscoveredInstance[] | undefined> {
+async function listedInstances(name: string, domain: string, lookUp: LookUp): Promise<NameEntry> {
   const [, index, service] = /^(\d{1,6})\.(.+)$/s.exec(name) ?? [];
-  const replicas = service === undefined ? undefined : (await lookUp(service))?.filter((instance) => instance.index === Number(index));
-  if (replicas === undefined) return (await lookUp(name))?.filter(({ isReady }) => isReady);
-  // During a rolling update, an instance and its replacement have the same index.
-  return replicas.some(({ isReady }) => isReady) ? replicas.filter(({ isReady }) => isReady) : replicas.slice(-1);
+  const replicas = service === undefined ? undefined : (await lookUp(service)).instances?.filter((instance) => instance.index === Number(index));
+  if (replicas !== undefined) {
+    // During a rolling update, an instance and its replacement have the same index.
+    const ready = replicas.filter(({ isReady }) => isReady);
+    return { instances: ready.length > 0 ? ready : replicas.slice(-1) };
+  }
+  const { instances, mesosDnsInstances = instances, hasDescendants } = await lookUp(name);
+  return { instances: (isMesosDnsDomain(domain) ? mesosDnsInstances : instances)?.filter(({ isReady }) => isReady), hasDescendants };
 }
 
-function portsOf({ ports }: DiscoveredInstance, { protocol, port }: Query): readonly DiscoveredPort[] {
-  if (protocol === undefined) return ports.slice(0, 1);
-  return ports.filter(({ name, protocols }) => protocols.includes(protocol) && (port === undefined || name?.toLowerCase() === port));
+/** Mesos-DNS lists the port `http_api` as `http-api`. */
+function portsOf({ ports }: DiscoveredInstance, { kind, protocol = "", port }: Query): readonly DiscoveredPort[] {
+  if (kind === "service") return ports.slice(0, 1);
+  const candidates = ports.filter(({ protocols }) => protocols.includes(protocol));
+  if (port === undefined) return candidates;
+  const exact = candidates.filter(({ name }) => name?.toLowerCase() === port);
+  return exact.length > 0 ? exact : candidates.filter(({ name }) => name?.toLowerCase().replaceAll("_", "-") === port);
 }
 
-function addressIn(local: string): string | undefined {
-  if (!local.endsWith(".addr")) return undefined;
-  const label = local.slice(0, -".addr".length);
-  return [label.replaceAll("-", "."), label.replaceAll("-", ":")].find((address) => isIP(address) !== 0);
-}
-
-function addressRecords({ name, type }: Question, addresses: readonly string[]): Answer[] {
-  return [...new Set(addresses)].map((address) => addressRecord(name, address)).filter((record) => record.type === type);
-}
-
-function addressRecord(name: string, address: string): Answer {
-  return { type: isIP(address) === 6 ? "AAAA" : "A", name, ttl: TTL_SECONDS, data: address };
+function addressOf({ address }: DiscoveredInstance | DiscoveredPort): string {
+  return address;
 }
 
 function shuffled<T>(items: readonly T[], random: () => number): T[] {

@@ -1,8 +1,6 @@
 /** The source of an instance's DNS answers: its own state while it is active, and otherwise the active instance. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { DiscoveredInstance, ServiceNames } from "./service-names.ts";
-
-type Found = readonly DiscoveredInstance[] | undefined;
+import type { NameEntry, ServiceNames } from "./service-names.ts";
 
 /** With the TTL of a second, this stays below the two seconds for which an instance outlives its entry. */
 const FRESH_MS = 250;
@@ -14,38 +12,39 @@ const MAX_REQUESTS = 32;
 export class Discovery {
   /** Set during a term of this instance. */
   names: ServiceNames | undefined;
-  readonly #askActive: (name: string) => Promise<Found>;
-  /** Only services that exist are kept, so that queries for other names evict nothing. */
-  readonly #cache = new Map<string, { readonly at: number; readonly instances: Found }>();
-  readonly #requests = new Map<string, Promise<Found>>();
+  readonly #askActive: (name: string) => Promise<NameEntry>;
+  /** Only names that exist are kept, so that queries for other names evict nothing. */
+  readonly #cache = new Map<string, { readonly at: number; readonly entry: NameEntry }>();
+  readonly #requests = new Map<string, Promise<NameEntry>>();
 
-  constructor(askActive: (name: string) => Promise<Found>) {
+  constructor(askActive: (name: string) => Promise<NameEntry>) {
     this.#askActive = askActive;
   }
 
   /** Rejects if there is neither an active instance nor an earlier answer. */
-  async lookUp(name: string): Promise<Found> {
-    if (!/^[a-z0-9][a-z0-9.-]*$/.test(name)) return undefined;
+  async lookUp(name: string): Promise<NameEntry> {
+    if (!/^[a-z0-9][a-z0-9.-]*$/.test(name)) return {};
     const cached = this.#cache.get(name);
-    if (cached !== undefined && performance.now() - cached.at < FRESH_MS) return cached.instances;
+    if (cached !== undefined && performance.now() - cached.at < FRESH_MS) return cached.entry;
     if (this.names !== undefined) return this.#remember(name, this.names.lookUp(name));
     const request = this.#request(name, cached !== undefined);
-    return cached === undefined ? request : Promise.race([request.catch(() => cached.instances), sleep(WAIT_MS, cached.instances)]);
+    return cached === undefined ? request : Promise.race([request.catch(() => cached.entry), sleep(WAIT_MS, cached.entry)]);
   }
 
-  async #request(name: string, isKnown: boolean): Promise<Found> {
+  async #request(name: string, isKnown: boolean): Promise<NameEntry> {
     const pending = this.#requests.get(name);
     if (pending !== undefined) return pending;
     if (this.#requests.size >= (isKnown ? 2 : 1) * MAX_REQUESTS) throw new Error("too many lookups are in progress");
-    const request = this.#askActive(name).then((instances) => this.#remember(name, instances));
+    const request = this.#askActive(name).then((entry) => this.#remember(name, entry));
     this.#requests.set(name, request);
     return request.finally(() => this.#requests.delete(name));
   }
 
-  #remember(name: string, instances: Found): Found {
+  #remember(name: string, entry: NameEntry): NameEntry {
+    const exists = entry.instances !== undefined || entry.mesosDnsInstances !== undefined || entry.hasDescendants === true;
     this.#cache.delete(name);
-    if (instances !== undefined) this.#cache.set(name, { at: performance.now(), instances });
+    if (exists) this.#cache.set(name, { at: performance.now(), entry });
     if (this.#cache.size > MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!);
-    return instances;
+    return entry;
   }
 }

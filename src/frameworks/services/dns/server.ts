@@ -1,22 +1,17 @@
 /** An authoritative DNS server over UDP and TCP. It forwards nothing, so it cannot be used as an open resolver. */
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
-import dns, { type Packet, type Question } from "dns-packet";
 import { MesarchError } from "../../../sdk/index.ts";
-import type { Resolution } from "./answers.ts";
+import { type Resolve, respond, UDP_BYTES } from "./messages.ts";
+import { uint16 } from "./response-encoder.ts";
 import { addressesOf, serveUdp } from "./udp-sockets.ts";
 
 export interface DnsServerOptions {
   readonly ip: string;
   readonly port: number;
-  readonly resolve: (question: Question) => Promise<Resolution>;
+  readonly resolve: Resolve;
 }
 
-const CODES = { NOERROR: 0, FORMERR: 1, SERVFAIL: 2, NXDOMAIN: 3, NOTIMP: 4, REFUSED: 5 } as const;
-const OPCODE_BITS = 0xf << 11;
-/** Without EDNS, and with it: the size that passes networks unfragmented. */
-const UDP_BYTES = { plain: 512, extended: 1_232 } as const;
-const TCP_BYTES = 65_535;
 /** Queries that wait for their answer. Further ones are dropped, and their clients repeat them. */
 const MAX_PENDING = 1_000;
 const MAX_CONNECTIONS = 256;
@@ -36,7 +31,8 @@ export async function serveDns({ ip, port, resolve }: DnsServerOptions): Promise
   };
   let udp: Disposable | undefined;
   const connections = new Set<Socket>();
-  const tcp = createServer((socket) => {
+  // A client may close its side as soon as it has sent its query.
+  const tcp = createServer({ allowHalfOpen: true }, (socket) => {
     const others = connections.values().filter(({ remoteAddress }) => remoteAddress === socket.remoteAddress);
     if (others.toArray().length >= MAX_CONNECTIONS_PER_ADDRESS) return void socket.destroy();
     const timer = setTimeout(() => socket.destroy(), CONNECTION_MS);
@@ -79,42 +75,7 @@ async function serveConnection(socket: Socket, answer: (message: Buffer) => Prom
       const response = await answer(received.subarray(2, end));
       if (response === undefined) return;
       received = received.subarray(end);
-      await new Promise((sent) => socket.write(Buffer.concat([Buffer.of(response.length >> 8, response.length & 0xff), response]), sent));
+      await new Promise((sent) => socket.write(Buffer.concat([uint16(response.length), response]), sent));
     }
   }
-}
-
-/** Rejects for a message that cannot be decoded. */
-async function respond(message: Buffer, isTcp: boolean, resolve: DnsServerOptions["resolve"]): Promise<Buffer | undefined> {
-  const { id, type, flags = 0, questions = [], additionals: options = [] } = dns.decode(message);
-  if (type !== "query") return undefined;
-  const reply = (code: keyof typeof CODES, more: number = 0): Packet => ({
-    id,
-    type: "response",
-    flags: (flags & (dns.RECURSION_DESIRED | OPCODE_BITS)) | CODES[code] | more,
-    questions: questions.slice(0, 1),
-  });
-  if ((flags & OPCODE_BITS) !== 0) return dns.encode(reply("NOTIMP"));
-  if (questions.length !== 1) return dns.encode(reply("FORMERR"));
-  const resolution = await resolve(questions[0]!).catch(() => undefined);
-  if (resolution === undefined) return dns.encode(reply("SERVFAIL"));
-
-  const { code, answers, additionals } = resolution;
-  const option = options.find((each) => each.type === "OPT");
-  const limit = isTcp ? TCP_BYTES : Math.min(Math.max(option?.udpPayloadSize ?? 0, UDP_BYTES.plain), UDP_BYTES.extended);
-  const own =
-    option === undefined
-      ? []
-      : [{ ...option, udpPayloadSize: UDP_BYTES.extended, extendedRcode: 0, ednsVersion: 0, flags: 0, flag_do: false, options: [] }];
-  const authority = code === "REFUSED" ? 0 : dns.AUTHORITATIVE_ANSWER;
-  const forms: Packet[] = [
-    { ...reply(code, authority), answers, additionals: [...additionals, ...own] },
-    { ...reply(code, authority), answers, additionals: own },
-  ];
-  const fitting = forms.find((form) => dns.encodingLength(form) <= limit);
-  if (fitting !== undefined) return dns.encode(fitting);
-  // Some resolvers never repeat a query over TCP, so a truncated response has as many records as fit.
-  const truncated = { ...reply(code, authority | dns.TRUNCATED_RESPONSE), answers: [...answers], additionals: own };
-  while (truncated.answers.length > 0 && dns.encodingLength(truncated) > limit) truncated.answers.length >>= 1;
-  return dns.encode(truncated);
 }

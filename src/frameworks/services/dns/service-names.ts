@@ -5,6 +5,18 @@ import type { Network } from "../definitions/app.ts";
 import { taskName } from "../launch/task-info.ts";
 import type { Services } from "../services.ts";
 import type { InstanceView } from "../views.ts";
+import { type Claim, holderOf, mesosDnsLabel } from "./mesos-dns-names.ts";
+import { NameTree } from "./name-tree.ts";
+
+/** A standby gets this from the active instance, as JSON. Release e87e5cc9 sends and reads only `instances`. */
+export interface NameEntry {
+  /** The launched instances of the service with this name. Undefined if there is no such service. */
+  readonly instances?: readonly DiscoveredInstance[] | undefined;
+  /** Replaces `instances` in the domains of Mesos-DNS, if the name is the label of a different service. */
+  readonly mesosDnsInstances?: readonly DiscoveredInstance[] | undefined;
+  /** The name of a service ends with this one. */
+  readonly hasDescendants?: boolean | undefined;
+}
 
 export interface DiscoveredInstance {
   readonly index: number;
@@ -25,16 +37,17 @@ export class ServiceNames {
   readonly #services: Pick<Services, "queries">;
   /** An entry may outlast its service for a moment. */
   readonly #ids = new Map<string, string>();
+  /** By their label in Mesos-DNS. */
+  readonly #idsByLabel = new Map<string, Set<string>>();
+  readonly #tree = new NameTree();
 
   constructor(services: Pick<Services, "queries" | "subscribe">) {
     this.#services = services;
-    for (const id of services.queries.serviceIds()) this.#ids.set(taskName(id), id);
+    for (const id of services.queries.serviceIds()) this.#add(id);
     services.subscribe((event) => {
       if (event.type !== "service") return;
-      const name = taskName(event.id);
-      if (this.#idOf(name) !== undefined) return;
-      if (event.change === "defined") this.#ids.set(name, event.id);
-      else this.#ids.delete(name);
+      if (services.queries.definition(event.id) === undefined) this.#remove(event.id);
+      else this.#add(event.id);
     });
   }
 
@@ -49,10 +62,56 @@ export class ServiceNames {
     }
   }
 
-  /** Returns the instances that have been launched, or undefined if there is no such service. */
-  lookUp(name: string): DiscoveredInstance[] | undefined {
+  lookUp(name: string): NameEntry {
     const id = this.#idOf(name);
-    if (id === undefined) return undefined;
+    const holder = this.#idsByLabel.has(name) ? this.#holderOf(name) : id;
+    const instancesOfHolder = (): DiscoveredInstance[] => (holder === undefined ? [] : this.#instancesOf(holder));
+    return {
+      instances: id === undefined ? undefined : this.#instancesOf(id),
+      mesosDnsInstances: holder === id ? undefined : instancesOfHolder(),
+      hasDescendants: this.#tree.hasDescendants(name),
+    };
+  }
+
+  /** Warns about each service that is not listed under its label in Mesos-DNS. The other service may be another tenant's, so it is not named. */
+  warningsOf(ids: readonly string[]): string[] {
+    return [...Map.groupBy(ids, (id) => mesosDnsLabel(taskName(id)))].flatMap(([label, claimants]) => {
+      const holder = this.#holderOf(label);
+      return claimants
+        .filter((id) => id !== holder && this.#idsByLabel.get(label)?.has(id) === true)
+        .map((id) => `The Mesos-DNS name ${label} does not lead to ${id}, because another service has it too. Choose another id if clients use it.`);
+    });
+  }
+
+  #add(id: string): void {
+    const name = taskName(id);
+    const label = mesosDnsLabel(name);
+    this.#idsByLabel.set(label, (this.#idsByLabel.get(label) ?? new Set<string>()).add(id));
+    if (this.#idOf(name) === undefined) this.#ids.set(name, id);
+    this.#tree.add(name);
+  }
+
+  #remove(id: string): void {
+    const name = taskName(id);
+    const label = mesosDnsLabel(name);
+    const ids = this.#idsByLabel.get(label);
+    ids?.delete(id);
+    if (ids?.size === 0) this.#idsByLabel.delete(label);
+    if (this.#idOf(name) !== undefined) return;
+    this.#ids.delete(name);
+    this.#tree.delete(name);
+  }
+
+  #holderOf(label: string): string | undefined {
+    const { queries } = this.#services;
+    const claims = [...(this.#idsByLabel.get(label) ?? [])].flatMap((id): Claim[] => {
+      const owner = queries.definition(id)?.owner;
+      return owner === undefined ? [] : [{ id, principal: owner.principal, createdAt: queries.createdAt(id) ?? "" }];
+    });
+    return holderOf(label, claims);
+  }
+
+  #instancesOf(id: string): DiscoveredInstance[] {
     const { queries } = this.#services;
     const mode = queries.definition(id)!.app.networks[0]?.mode ?? "host";
     return queries.instances(id).flatMap((instance) => (["staging", "running"].includes(instance.phase) ? discovered(instance, mode) : []));

@@ -27,8 +27,12 @@ const SERVICES = {
 
 async function server(t) {
   const [port] = await freePorts(1);
-  const lookUp = async (name) => (name === "broken" ? Promise.reject(new Error("no instance is active")) : SERVICES[name]);
-  const served = await serveDns({ ip: "127.0.0.1", port: port!, resolve: (question) => resolve(question, ["svc.test"], lookUp) });
+  const lookUp = async (name) => (name === "broken" ? Promise.reject(new Error("no instance is active")) : { instances: SERVICES[name] });
+  const served = await serveDns({
+    ip: "127.0.0.1",
+    port: port!,
+    resolve: (question) => resolve(question, { domains: ["svc.test"], server: "127.0.0.1", lookUp }),
+  });
   t.teardown(() => served[Symbol.dispose]());
   const resolver = new Resolver({ timeout: 20_000, tries: 1 });
   resolver.setServers([`127.0.0.1:${port}`]);
@@ -89,13 +93,14 @@ test("one address cannot take all TCP connections", async (t) => {
 });
 
 test("a standby answers from its last lookup while no instance is active", async (t) => {
+  const entry = { instances: SERVICES["web.shop"] };
   let isActive = true;
   let requests = 0;
-  const discovery = new Discovery(async (name) => (requests++, isActive ? SERVICES[name] : Promise.reject(new Error("unavailable"))));
-  t.deepEqual(await Promise.all([discovery.lookUp("web.shop"), discovery.lookUp("web.shop")]), [SERVICES["web.shop"], SERVICES["web.shop"]]);
+  const discovery = new Discovery(async () => (requests++, isActive ? entry : Promise.reject(new Error("unavailable"))));
+  t.deepEqual(await Promise.all([discovery.lookUp("web.shop"), discovery.lookUp("web.shop")]), [entry, entry]);
   t.is(requests, 1);
   isActive = false;
-  while (requests === 1) t.is(await discovery.lookUp("web.shop"), SERVICES["web.shop"]);
+  while (requests === 1) t.is(await discovery.lookUp("web.shop"), entry);
   await t.throwsAsync(discovery.lookUp("large"));
-  t.is(await discovery.lookUp("../secrets"), undefined);
+  t.deepEqual(await discovery.lookUp("../secrets"), {});
 });

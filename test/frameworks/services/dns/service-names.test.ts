@@ -5,7 +5,7 @@ import { ServiceNames } from "../../../../src/frameworks/services/dns/service-na
 function addressesOf(mode: string, hostAddress: string): string[] {
   const instance = { index: 0, phase: "running", isReady: true, host: "h1", hostAddress, addresses: ["10.0.0.7"], ports: [] };
   const queries = { serviceIds: () => ["/web"], definition: () => ({ app: { networks: [{ mode }] } }), instances: () => [instance] };
-  return new ServiceNames({ queries, subscribe: () => {} }).lookUp("web").map(({ address }) => address);
+  return new ServiceNames({ queries, subscribe: () => {} }).lookUp("web").instances.map(({ address }) => address);
 }
 
 test("an instance has its agent's address, unless it is on a container network", (t) => {
