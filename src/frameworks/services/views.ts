@@ -175,6 +175,8 @@ export interface ChangeResult {
 }
 
 export interface ChangeOptions {
+  /** Receives the check that a definition can be launched, which builds a task, so that the caller can run it later. Default: it runs now. */
+  readonly deferLaunchCheck?: ((check: () => void) => void) | undefined;
   /** Takes over services that are part of a deployment. Without it, such a command fails with `DeploymentConflictError`. */
   readonly force?: boolean | undefined;
   /** Checks the command and returns its changes without making them. */

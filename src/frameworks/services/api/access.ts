@@ -148,18 +148,20 @@ async function commandAs(
 ): Promise<ChangeResult> {
   try {
     await takeTurn();
-    const planned = await run({ force: true, dryRun: true });
+    const launchChecks: (() => void)[] = [];
+    const planned = await run({ force: true, dryRun: true, deferLaunchCheck: (check) => void launchChecks.push(check) });
     const named = new Set(written);
     await requireVisible(
       context,
       user,
       planned.changes.flatMap(({ id }) => (named.has(id) ? [] : [id])),
     );
+    for (const check of launchChecks) await takeTurn().then(check);
     const renewedOwner = await authorize(user, planned);
     const redacted = await unreadableServices(user, planned);
     await takeTurn();
     // The command fails if its effects are no longer those of the dry run.
-    const result = await run({ ...options, authorized: planned, renewedOwner });
+    const result = await run({ ...options, authorized: planned, renewedOwner, deferLaunchCheck: () => {} });
     return { ...result, changes: result.changes.map((change) => (redacted.has(change.id) ? redactChange(change) : change)) };
   } catch (error) {
     throw await withoutHiddenNames(context.services.queries, user, error, written);

@@ -27,6 +27,9 @@ import { awaitAgent } from "./volume-agents.ts";
 import { createOperations, reservedPorts, reservedScalar, volumeResources } from "./volume-resources.ts";
 import { saveVolume } from "./volumes.ts";
 
+/** Estimated microseconds to render one character of a template. */
+const TEMPLATE_COST = 0.1;
+
 type Requirements = Pick<DesiredTask, "resources" | "ports" | "agentId" | "placement" | "build">;
 
 /** With `reservesOnly`, the task creates the volumes of a new index, and exits without running the service. */
@@ -53,6 +56,7 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
     owner: service.record.owner.principal,
     role: roleOf(app),
     ports: wantedHostPorts(app),
+    buildCost: TEMPLATE_COST * (app.templates ?? []).reduce((length, { text }) => length + text.length, 0),
     relaunch: "never",
     ...requirements,
   });

@@ -89,7 +89,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
   if (options.authorized !== undefined && !sameContent(targetsOf(proposal), targetsOf(options.authorized))) {
     throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
   }
-  for (const change of changes) checkRunnable(state, change, change.owner ?? request.owner!);
+  for (const change of changes) checkRunnable(state, change, change.owner ?? request.owner!, options);
   if (options.force !== true) checkLocks(state, changes);
   checkCapacity(state, changes, groups, request.owner);
   checkRoles(state, changes, request.owner);
@@ -153,11 +153,12 @@ function targetsOf({ changes, groups }: ChangeResult): string[] {
   return [...services, ...groups.map(({ id, owner }) => JSON.stringify([id, owner?.principal]))].sort();
 }
 
-function checkRunnable(state: State, { id, action, before, after, edit }: Proposed, owner: Owner): void {
+function checkRunnable(state: State, { id, action, before, after, edit }: Proposed, owner: Owner, options: ChangeOptions): void {
   if (after === undefined || (action !== "start" && action !== "restart")) return;
   for (const { source } of Object.values(after.secrets)) readSecret(state, owner, source);
   const isStoredDefinition = edit.runVersion !== undefined || edit.restores !== undefined;
-  if (!isStoredDefinition) checkLaunchable(after, (source) => readSecret(state, owner, source), before);
+  const { deferLaunchCheck = (check: () => void): void => check() } = options;
+  if (!isStoredDefinition) deferLaunchCheck(() => checkLaunchable(after, (source) => readSecret(state, owner, source), before));
   if (before !== undefined) checkStorageChange(state.services.get(id)!, after, edit.isRollback === true);
 }
 
