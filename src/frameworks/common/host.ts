@@ -164,7 +164,8 @@ async function handle(request: ApiRequest, active: () => Serving | undefined, tu
   }
   return reporting.request(request, async (traceparent) => {
     await authorizeBody(request);
-    return turns.serve(request, async () => available()?.handle(request, traceparent) ?? refusal());
+    const response = await turns.serve(request, async () => available()?.handle(request, traceparent) ?? refusal());
+    return turns.paced(request, response);
   });
 }
 

@@ -14,8 +14,6 @@ import { RoleSubscriptions } from "./role-subscriptions.ts";
 import { TURN_MS } from "./steps.ts";
 import { chargeWrite } from "./turns.ts";
 
-export { TURN_MS };
-
 export interface InverseOfferResponse {
   readonly type: "acceptInverseOffers" | "declineInverseOffers";
   readonly inverseOfferId: string;

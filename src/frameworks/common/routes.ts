@@ -1,5 +1,4 @@
 /** Routing and JSON responses for the APIs of the built-in frameworks. */
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../sdk/index.ts";
 
 /** `parameters` are the decoded parts of the path that the pattern's `:name` and `*` matched, in order. */
@@ -8,7 +7,7 @@ export type RouteHandler<Context> = (context: Context, request: ApiRequest, ...p
 /** A key is a method and a pattern, such as "GET /jobs/:name". One `*` in a pattern matches one or more segments. */
 export type Routes<Context> = Readonly<Record<string, RouteHandler<Context>>>;
 
-/** A response is written in parts of about this many characters, with a turn of the event loop after each. */
+/** A response is written in parts of about this many characters. The host gives each part a turn of its own. */
 const PART_CHARACTERS = 64 * 1024;
 
 /** Calls the first route that matches. Empty segments are ignored, because clients send both `//` and a trailing `/`. */
@@ -41,7 +40,6 @@ export function jsonList(items: Iterable<unknown>, before: string = "", after: s
       if (part.length < PART_CHARACTERS) continue;
       yield part;
       part = "";
-      await nextTurn();
     }
     yield `${part}]${after}`;
   }

@@ -7,7 +7,7 @@
  * The current request is kept in an `AsyncLocalStorage`, so that routes and commands need not pass it on.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { type ApiRequest, type Clock, MesarchError } from "../../sdk/index.ts";
+import { type ApiRequest, type ApiResponse, type Clock, MesarchError } from "../../sdk/index.ts";
 import { runToEnd, type Steps, TURN_MS } from "./steps.ts";
 import { WriteBudget } from "./write-budget.ts";
 
@@ -98,6 +98,20 @@ export class Turns {
       caller.requests -= 1;
       caller.bodyBytes -= bodyBytes;
       this.#schedule();
+    }
+  }
+
+  /** Produces each part of a long response in a turn of its own. An event stream is left alone, because it must not fall behind. */
+  paced(request: ApiRequest, response: ApiResponse): ApiResponse {
+    const { body, headers } = response;
+    const isEventStream = String(headers?.["content-type"]).startsWith("text/event-stream");
+    return typeof body !== "object" || isEventStream ? response : { ...response, body: this.#parts(request, body) };
+  }
+
+  async *#parts<Part>(request: ApiRequest, parts: AsyncIterable<Part>): AsyncGenerator<Part> {
+    for await (const part of parts) {
+      yield part;
+      await this.serve(request, async () => {});
     }
   }
 

@@ -133,7 +133,7 @@ export class OwnerTasks {
       const spentBefore = plan.spent;
       turn.spend(COSTS.queue);
       if (!rejected.has(queue.group)) this.#placeQueue(turn, queue);
-      if (!served.has(queue)) this.#progress.spend(plan.spent - spentBefore);
+      this.#progress.spend(plan.spent - spentBefore, served.has(queue));
     }
     return undefined;
   }

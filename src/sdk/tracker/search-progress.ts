@@ -8,6 +8,9 @@
 
 /** Estimated microseconds for the comparisons of one owner that launch nothing, on one offer. */
 const SEARCH_BUDGET = 2_000;
+/** Launches count only beyond this, which takes a single very large task. */
+const LAUNCH_ALLOWANCE = 20_000;
+const MAX_DEBT = 50 * SEARCH_BUDGET;
 /** An unfinished search resumes after this long for each of the owner's cursors, so that all of them use about 4 % of the time. */
 const PAUSE_SECONDS_PER_CURSOR = 0.05;
 /** The cursor of an agent that is never offered again stays until the owner has no waiting task, or until this limit. */
@@ -38,8 +41,9 @@ export class SearchProgress {
     this.#credit = Math.min(this.#credit, 0) + SEARCH_BUDGET;
   }
 
-  spend(cost: number): void {
-    this.#credit -= cost;
+  spend(cost: number, hasLaunched: boolean): void {
+    const charged = hasLaunched ? Math.max(0, cost - LAUNCH_ALLOWANCE) : cost;
+    this.#credit = Math.max(-MAX_DEBT, this.#credit - charged);
   }
 
   /** Returns the order for this source's offer. Queues that its earlier offers were compared with come last, for any budget that is left. */

@@ -23,7 +23,7 @@ function framework() {
   const queued: string[] = [];
   const value = new Uint8Array(256 * KIB);
   const write = (principal: string) => serve(principal, () => runner.command(() => writes.push([{ key: `key${queued.push(principal)}`, value }])));
-  return { time, serve, store, write, queued };
+  return { turns, time, serve, store, write, queued };
 }
 
 async function settle(): Promise<void> {
@@ -45,6 +45,21 @@ test("a caller's request is served while the first of another caller's large doc
   await begun.promise;
   await Promise.all([serve("pay", () => log.push("pay")), ...documents]);
   t.deepEqual(log, ["begin", "pay", "end", "begin", "end"]);
+});
+
+test("many long responses to one caller get no more turns than one response to another", async (t) => {
+  const { turns, time } = framework();
+  const finished: string[] = [];
+  async function* parts() {
+    for (let i = 0; i < 5; i += 1) yield String(time.advance(1));
+  }
+  const read = async (principal: string): Promise<void> => {
+    const request = { method: "GET", user: { principal }, signal: new AbortController().signal };
+    await Array.fromAsync(turns.paced(request, { status: 200, body: parts() }).body);
+    finished.push(principal);
+  };
+  await Promise.all([...Array(20).fill("ads"), "pay"].map(read));
+  t.is(finished[0], "pay");
 });
 
 test("a caller pauses after a long turn, and others do not", async (t) => {

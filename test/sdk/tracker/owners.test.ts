@@ -90,6 +90,12 @@ test("an offer is used for few tasks that are large or cannot be built, and then
   }
 });
 
+test("an owner skips offers after a launch that cost several times the budget", (t) => {
+  const tracker = new TaskTracker();
+  for (let i = 0; i < 10; i += 1) tracker.add(desired(`ads-${i}`, { owner: "ads", buildCost: 40_000 }));
+  t.is(launchedIds(Array.from({ length: 20 }, () => answer(tracker))).length, 2);
+});
+
 test("tasks without an owner are all compared with each offer", (t) => {
   const tracker = new TaskTracker();
   const compared = addUnplaceable(tracker, undefined, 100, 20_000);
