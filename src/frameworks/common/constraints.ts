@@ -68,11 +68,11 @@ export function fieldOf(offer: Offer, field: string): string | undefined {
 }
 
 /** @param value the agent's value of the constraint's field. */
-function isSatisfied(
+export function isSatisfied(
   constraint: Constraint,
   value: string | undefined,
   spread: Spread,
-  matches: (pattern: string, text: string) => boolean,
+  matches: (pattern: string, text: string) => boolean = matchesUncached,
 ): boolean {
   const { operator, value: given } = constraint;
   if (value === undefined) return operator === "UNLIKE";
@@ -108,4 +108,9 @@ function isSameValue(value: string, given: string): boolean {
 
 function scalarText(value: number): string {
   return String(Math.round(value * 1_000) / 1_000);
+}
+
+function matchesUncached(pattern: string, text: string): boolean {
+  const read = readPattern(pattern);
+  return read.ok && read.value.matches(text);
 }
