@@ -13,6 +13,7 @@ import { TelemetryRecorder } from "../../src/telemetry/recorder.ts";
 import type { AgentMessage, MasterMessage } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import type { BatchMark } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import type { SchedulerItem } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
+import type { Instance } from "../../src/wire/gen/mesarch/v1/store.ts";
 import { Call, Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { Chance } from "../../chaos/sim/chance.ts";
 import { Network } from "../../chaos/sim/network.ts";
@@ -170,7 +171,7 @@ export class SchedulerClient {
   #number = 0;
   readonly frameworkId: string;
 
-  constructor(node: Node, frameworkId: string, caller: EdgeCaller = ANONYMOUS) {
+  constructor(node: Node, frameworkId: string, caller: EdgeCaller = ANONYMOUS, instance?: Instance) {
     this.frameworkId = frameworkId;
     this.#stream = new SchedulerStream(node.master.schedulers, { send: (item) => void this.items.push(item), close: () => (this.closed = true) }, caller);
     const id = { value: frameworkId };
@@ -178,13 +179,13 @@ export class SchedulerClient {
       type: Call_Type.SUBSCRIBE,
       frameworkId: id,
       subscribe: { frameworkInfo: { id, user: "root", name: frameworkId, roles: ["*"], failoverTimeout: 60, capabilities: [{ type: 6 }] } },
-    } as Partial<Call>);
+    } as Partial<Call>, instance);
   }
 
   /** Returns the number by which the reply is known. */
-  call(call: Partial<Call>): number {
+  call(call: Partial<Call>, instance?: Instance): number {
     this.#number += 1;
-    this.held = this.#stream.calls([{ number: this.#number, call: Call.fromPartial({ frameworkId: { value: this.frameworkId }, ...call } as object), traceparent: "" }]);
+    this.held = this.#stream.calls([{ number: this.#number, call: Call.fromPartial({ frameworkId: { value: this.frameworkId }, ...call } as object), traceparent: "", instance }]);
     return this.#number;
   }
 

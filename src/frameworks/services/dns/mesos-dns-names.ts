@@ -21,6 +21,7 @@ export function isMesosDnsDomain(domain: string): boolean {
 /** A long name is cut. If that would leave dashes at its end, they are skipped, and the next characters are used instead. */
 export function mesosDnsLabel(name: string): string {
   const whole = name.replaceAll(".", "-");
+  if (whole.length <= MAX_LABEL_LENGTH) return whole;
   const start = whole.slice(0, MAX_LABEL_LENGTH).replace(/-+$/, "");
   return (start + whole.slice(start.length).replace(/^-+/, "")).slice(0, MAX_LABEL_LENGTH);
 }
