@@ -1,4 +1,4 @@
-/** What an etcd administrator does. */
+/** Reads, writes and maintains etcd directly, as its administrator would. */
 import { callEtcd, type EtcdCall } from "../../src/cli/dev/call-etcd.ts";
 import type { EtcdCluster } from "../../src/cli/dev/etcd-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "./timeouts.ts";

@@ -65,7 +65,7 @@ export const masterSecurityOptions = {
     group,
   }),
   previousAuthorityKey: path({
-    doc: "The key file that authority-key replaced; the masters use it only to decrypt the secret values in the stores of frameworks, and encrypt them again with the new key",
+    doc: "The key file that authority-key replaced; the masters use it only to decrypt the secret values in the stores of frameworks and the tasks of those frameworks, and encrypt them again with the new key",
     group,
   }),
   credentials: path({ doc: PASSWORDS, group }),
