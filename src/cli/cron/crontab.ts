@@ -55,15 +55,15 @@ function commandOf({ line, schedule, rest, variables }: Entry, name: string, has
   if (!isSupported(schedule)) return leftOut("its schedule is not supported");
   const [, user, command = rest] = (hasUsers ? /^(\S+)\s+(\S.*)$/.exec(rest) : undefined) ?? [];
   // Cron starts a run while an earlier one is still running, and makes up none after an outage.
-  const words = ["mesarch", "cron", "add", name, "--schedule", schedule, "--overlap", "allow", "--catch-up", "none"];
+  const args = ["mesarch", "cron", "add", name, "--schedule", schedule, "--overlap", "allow", "--catch-up", "none"];
   const zone = variables.get("CRON_TZ");
-  if (zone) words.push("--time-zone", zone);
-  if (user !== undefined) words.push("--user", user);
-  for (const [key, value] of variables) if (!DAEMON_VARIABLES.includes(key)) words.push("--env", `${key}=${value}`);
-  words.push("--", scriptOf(command, variables.get("SHELL") || "/bin/sh"));
+  if (zone) args.push("--time-zone", zone);
+  if (user !== undefined) args.push("--user", user);
+  for (const [key, value] of variables) if (!DAEMON_VARIABLES.includes(key)) args.push("--env", `${key}=${value}`);
+  args.push("--", scriptOf(command, variables.get("SHELL") || "/bin/sh"));
   // The terminal would interpret them, and could show another command than the one that is pasted.
-  if (words.some((word) => /(?!\t)[\p{Cc}\p{Bidi_Control}]/u.test(word))) return leftOut("it or one of its variables has control characters");
-  return words.map(quote).join(" ");
+  if (args.some((arg) => /(?!\t)[\p{Cc}\p{Bidi_Control}]/u.test(arg))) return leftOut("it or one of its variables has control characters");
+  return args.map(quote).join(" ");
 }
 
 function isSupported(schedule: string): boolean {
@@ -86,6 +86,6 @@ function scriptOf(text: string, shell: string): string {
   return shell === "/bin/sh" ? command : inShell;
 }
 
-function quote(word: string): string {
-  return /^[\w@/.-][\w@/.:=,+-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+function quote(arg: string): string {
+  return /^[\w@/.-][\w@/.:=,+-]*$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`;
 }

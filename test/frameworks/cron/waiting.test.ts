@@ -1,4 +1,4 @@
-/** What holds a run back: busy parents, maintenance windows and regions. */
+/** Busy parents, maintenance windows and remote regions make a run wait. */
 import test from "ava";
 import { remove, runNow } from "../../../src/frameworks/cron/machine/commands.ts";
 import { TaskState } from "../../../src/sdk/index.ts";

@@ -43,7 +43,7 @@ export function dialectOfNew(text: string): Dialect {
 
 /**
  * Rewrites the forms of vixie cron that the parser lacks: `$` for the last day, and a step beyond the field's range. The result is
- * what is stored, because e87e5cc9 must be able to parse it when it takes over.
+ * stored, because e87e5cc9 must be able to parse it when it takes over.
  */
 export function toParsable(text: string): string {
   const fields = fieldsOf(text);
