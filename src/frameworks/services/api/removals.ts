@@ -30,7 +30,7 @@ export async function chooseRemoval(context: ApiContext, user: User, name: strin
 /** The id is checked like that of a new service, because another tenant may have taken its group meanwhile. */
 export async function restoreAs(context: ApiContext, user: User, { app, version }: RemovalRecord, options: ChangeOptions): Promise<ChangeResult> {
   const { services, names } = context;
-  const targets = ownersAffectedBy(services.queries, { apps: [app], groups: [], warnings: [] }).map((owner) => ({ owner }));
+  const targets = ownersAffectedBy(services.queries, { apps: [app], groups: [] }).map((owner) => ({ owner }));
   if ((await user.may("change", targets)).includes(false)) {
     throw new MesarchError("refused", `${app.id} cannot be restored, because that id belongs to another principal now`, { remedy: "Ask an admin." });
   }

@@ -8,7 +8,7 @@ import type { Offer } from "../../../sdk/index.ts";
 import { uncountLocations } from "./placement.ts";
 import { keys, type VolumeRecord } from "./records.ts";
 import { needRole } from "./roles.ts";
-import type { Release, Service, State, VolumeHolder } from "./state.ts";
+import type { Service, State, VolumeHolder } from "./state.ts";
 import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
 
 /** One offer can lack a volume that exists: its task may still be ending, or another offer may hold it. */
