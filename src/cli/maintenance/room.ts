@@ -9,7 +9,7 @@ interface Candidate {
   /** Only its host name, attributes and domain are set. */
   readonly offer: Offer;
   readonly free: Resources;
-  /** What earlier replacements have taken, in thousandths. */
+  /** The amounts that earlier replacements use, in thousandths. */
   readonly taken: Map<string, number>;
 }
 
