@@ -68,3 +68,11 @@ export const drainForgotten: SourceBug = {
   replace: "",
   breaks: ["I46"],
 };
+
+export const safeDrainKills: SourceBug = {
+  name: "a safe drain waits only for frameworks that are connected",
+  file: "src/core/master/maintenance/eviction.ts",
+  find: "if (isSpared(state.tables, agent, record.frameworkId))",
+  replace: "if (isSpared(state.tables, agent, record.frameworkId) && state.subscriptions.byFramework.has(record.frameworkId))",
+  breaks: ["I46"],
+};

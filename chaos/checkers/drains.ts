@@ -59,6 +59,7 @@ function carriedOut(tally: Tally, evidence: Evidence, faults: FaultWindows, call
   const launches = registry.byAgent.get(agent) ?? [];
   const killDue = faults.deadline(call.endedAt, deadlineMs + settleMs);
   for (const launch of isOverdue(killDue) ? launches : []) {
+    if (spares(evidence, call, launch.framework)) continue;
     const row = launch.versions.findLast(({ commit }) => commit.t <= killDue)?.row;
     if (row !== undefined && !isEnd(row.latest) && !row.killed)
       tally.violated(`${launch.task} was not killed at the deadline of the drain of ${agent}`, call.end);
@@ -70,6 +71,11 @@ function carriedOut(tally: Tally, evidence: Evidence, faults: FaultWindows, call
   if (emptyAt < Infinity && evidence.isInReach(agent) && isOverdue(faults.deadline(emptyAt, settleMs))) {
     tally.violated(`nothing is left on ${agent}, but its drain did not finish`, call.end);
   }
+}
+
+/** A safe drain never kills a task of a framework that moves its tasks itself (17.8). */
+function spares(evidence: Evidence, drain: Call<"drain">, framework: string): boolean {
+  return drain.value.safe === true && evidence.calls("subscribe").some(({ value }) => value.framework === framework && value.movesTasks === true);
 }
 
 /** The SDK does not return the revision of a response. */
@@ -104,16 +110,18 @@ function mayHaveEnded(evidence: Evidence, agent: string, from: number, to: numbe
   return calls.some(({ value, outcome, invokedAt, endedAt }) => value.agent === agent && outcome !== "fail" && invokedAt <= to && endedAt >= from);
 }
 
-function evictedWithCause(tally: Tally, evidence: Evidence, { task, agent, versions }: Launch): void {
+function evictedWithCause(tally: Tally, evidence: Evidence, { task, agent, framework, versions }: Launch): void {
   const version = versions.find(({ row }) => row?.evicted === true);
   if (version === undefined) return;
   tally.tested();
   const { commit, revision } = version;
   if (mayBeDown(evidence, agent, commit.t)) return;
   const isDraining = [revision - 1, revision].some((each) => at(evidence.registry.agents.get(agent), each)?.drain !== undefined);
-  const isDue = evidence
+  const due = evidence
     .calls("drain")
-    .some(({ value, outcome, invokedAt }) => value.agent === agent && outcome !== "fail" && invokedAt + value.deadlineMs <= commit.t);
-  if (!isDue || !(isDraining || mayHaveEnded(evidence, agent, commit.t - WATCH_LAG_MS, commit.t)))
+    .filter(({ value, outcome, invokedAt }) => value.agent === agent && outcome !== "fail" && invokedAt + value.deadlineMs <= commit.t);
+  if (due.length === 0 || !(isDraining || mayHaveEnded(evidence, agent, commit.t - WATCH_LAG_MS, commit.t)))
     tally.violated(`${task} was evicted from ${agent}, but no drain was due`, commit);
+  else if (due.every((call) => spares(evidence, call, framework)))
+    tally.violated(`${task} was evicted from ${agent} by a safe drain, which must wait for ${framework}`, commit);
 }

@@ -22,7 +22,7 @@ export type Outcome = "invoke" | "ok" | "fail" | "unknown";
 
 interface Calls {
   /** `partitionAware`: true unless said otherwise. */
-  readonly subscribe: { readonly framework: string; readonly failoverTimeoutMs: number; readonly partitionAware?: boolean };
+  readonly subscribe: { readonly framework: string; readonly failoverTimeoutMs: number; readonly movesTasks?: true; readonly partitionAware?: boolean };
   readonly launch: {
     readonly framework: string;
     readonly offers: readonly string[];
@@ -46,7 +46,7 @@ interface Calls {
   readonly acknowledgeOperation: { readonly framework: string; readonly operation: string };
   /** `cpus` is the role's limit; 0 removes its quota. */
   readonly setQuota: { readonly role: string; readonly cpus: number };
-  readonly drain: { readonly agent: string; readonly deadlineMs: number; readonly markGone: boolean };
+  readonly drain: { readonly agent: string; readonly deadlineMs: number; readonly markGone: boolean; readonly safe?: true };
   readonly cancelDrain: { readonly agent: string };
   /** Gives a machine a maintenance window. */
   readonly schedule: { readonly host: string };

@@ -2,6 +2,7 @@
  * Frameworks: schedulers that want a number of services to run and jobs to be done, and go about it like any user. Some
  * speak through the SDK, some do not know it. The scheduler process may die; what the framework remembers stays.
  */
+import { MOVES_TASKS_LABEL } from "../../src/core/model/labels.ts";
 import { isTerminal, TaskState, type Offer, type SchedulerEvent, type TaskStatus } from "../../src/sdk/index.ts";
 import { launchOperation } from "../../src/sdk/scheduler/calls.ts";
 import type { Offer_Operation, OperationStatus } from "../../src/wire/gen/mesos/v1/mesos.ts";
@@ -24,6 +25,8 @@ import { executorOf, type KnownTask, Workload, type WorkloadPlan } from "./workl
 export interface FrameworkPlan extends WorkloadPlan {
   readonly failoverTimeoutS: number;
   readonly partitionAware: boolean;
+  /** It has the label that makes a safe drain wait until its tasks end. */
+  readonly movesTasks?: boolean;
   /** How often an update is not acknowledged at first. */
   readonly forgetsAck: number;
   /** Its schedulers speak through the SDK. */
@@ -160,6 +163,7 @@ export class SimFramework implements SchedulerListener, Meddler {
       framework: this.name,
       failoverTimeoutS,
       partitionAware,
+      labels: this.plan.movesTasks === true ? { [MOVES_TASKS_LABEL]: "true" } : {},
       role: this.#role,
       avoids: this.#avoids,
       start: this.#starts,
@@ -250,8 +254,8 @@ export class SimFramework implements SchedulerListener, Meddler {
   }
 
   asks(): OpenCall {
-    const { name, failoverTimeoutS, partitionAware } = this.plan;
-    return this.#invoke("subscribe", { framework: name, failoverTimeoutMs: failoverTimeoutS * 1_000, partitionAware });
+    const { name, failoverTimeoutS, partitionAware, movesTasks } = this.plan;
+    return this.#invoke("subscribe", { framework: name, failoverTimeoutMs: failoverTimeoutS * 1_000, partitionAware, ...(movesTasks && { movesTasks }) });
   }
 
   subscribed(): void {

@@ -18,6 +18,8 @@ export interface Order {
   readonly target: number;
   /** How long an agent is out of service. */
   readonly forMs: number;
+  /** A drain is a safe one. */
+  readonly safe?: true;
 }
 
 interface Habit {
@@ -62,7 +64,8 @@ function drawKind(seed: number, name: OrderName, from: number, to: number): Orde
   for (let at = from + chance.between(0, 2) * everyMs; at < to && orders.length < most; at += chance.between(0.3, 1.7) * everyMs) {
     orders.push({ at: Math.round(at), name, target: chance.integer(0, 99), forMs: Math.round(chance.tailed(chance.pick([500, 20_000]))) });
   }
-  return orders;
+  const safe = new Chance(seed, "order/safeDrain");
+  return orders.map((order) => (name === "drain" && safe.happens(0.4) ? { ...order, safe: true } : order));
 }
 
 function drawGivenUp(seed: number, to: number, broken: readonly number[]): Order[] {

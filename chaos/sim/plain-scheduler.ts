@@ -193,7 +193,8 @@ export class PlainScheduler implements SchedulerClient {
   #info(): FrameworkInfo {
     const { framework, failoverTimeoutS, partitionAware, role } = this.#life;
     const capabilities = [Capability.MULTI_ROLE, Capability.SHARED_RESOURCES, ...(partitionAware ? [Capability.PARTITION_AWARE] : [])].map((type) => ({ type }));
-    return FrameworkInfo.fromPartial({ id: { value: framework }, user: "root", name: framework, roles: [role], failoverTimeout: failoverTimeoutS, capabilities });
+    const labels = { labels: Object.entries(this.#life.labels).map(([key, value]) => ({ key, value })) };
+    return FrameworkInfo.fromPartial({ id: { value: framework }, user: "root", name: framework, roles: [role], failoverTimeout: failoverTimeoutS, capabilities, labels });
   }
 
   #heard({ item }: SchedulerItem, asked: OpenCall): void {

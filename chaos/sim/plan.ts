@@ -184,7 +184,7 @@ export function drawPlan(seed: number, durationMs = 600_000): Plan {
   const heals = new Chance(seed, "heals");
   const drawn = heals.happens(BROKEN) ? drawBroken(heals, cluster) : undefined;
   const broken = drawn === undefined ? drawLostGuide(new Chance(seed, "guide"), cluster) : drawStranger(new Chance(seed, "stranger"), drawn, masters);
-  const plan: Plan = drawVolumes(drawChecks(drawExecutors(drawAversions({ ...cluster, ...(broken && { broken }) }))));
+  const plan: Plan = drawMovers(drawVolumes(drawChecks(drawExecutors(drawAversions({ ...cluster, ...(broken && { broken }) })))));
   // Who stays away must be waited for no longer by the next leader than by this one. A stranger has to find out by itself.
   const handover = broken === undefined || broken.frameworks.length === 0 || broken.strangerFirst === true ? [] : [{ at: healAt(plan) + HANDOVER_MS, name: "stepDown" as const, target: LEADER, forMs: 1 }];
   const orders = drawOrders(seed, QUIET_MS, healAt(plan), (broken?.agents ?? []).map(({ index }) => index));
@@ -226,6 +226,13 @@ function drawChecks(plan: Plan): Plan {
     const checked = new Chance(plan.seed, `checked/${framework.name}`).pick([0, 0, 0, 0.7]);
     return checked === 0 ? framework : { ...framework, checked };
   });
+  return { ...plan, frameworks };
+}
+
+function drawMovers(plan: Plan): Plan {
+  const frameworks = plan.frameworks.map((framework) =>
+    new Chance(plan.seed, `movesTasks/${framework.name}`).happens(0.5) ? { ...framework, movesTasks: true } : framework,
+  );
   return { ...plan, frameworks };
 }
 

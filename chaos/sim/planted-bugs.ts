@@ -26,4 +26,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   { ...resourceBugs.dataLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.limitForgotten, plan: "drain", seeds: 3 },
   { ...resourceBugs.drainForgotten, plan: "drain", seeds: 3 },
+  { ...resourceBugs.safeDrainKills, plan: "safe-drain", seeds: 3 },
 ];

@@ -1,5 +1,6 @@
 /** The operator's commands for reservations, quota, maintenance and drains. After healing it undoes those that withhold resources. */
 import { reserved, reserveOperation } from "../../src/sdk/index.ts";
+import { drainRequest } from "../../src/sdk/operator/maintenance.ts";
 import type { OperatorRequest } from "../../src/wire/gen/mesarch/v1/operator.ts";
 import { AgentRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import { Value_Type } from "../../src/wire/gen/mesos/v1/mesos.ts";
@@ -67,12 +68,13 @@ export class ResourceCommands {
     return update({ cpus: CPU_LIMITS[target % CPU_LIMITS.length]!, disk: DISK_LIMIT_MB }, target % 2 === 0 ? { cpus: 0.5 } : {});
   }
 
-  /** A third of the drains are cancelled, whether or not they have finished. */
-  async #drain(agent: string, { target, forMs }: Order): Promise<void> {
+  /** A third of the drains are cancelled, whether or not they have finished. A safe one may wait forever, so it is cancelled at healing. */
+  async #drain(agent: string, { target, forMs, safe }: Order): Promise<void> {
     const deadlineMs = DEADLINES_MS[target % DEADLINES_MS.length]!;
     const markGone = target % 10 === 9;
-    this.#undo.set(`drain/${agent}`, () => this.#reactivate(agent, false));
-    const sent = this.#send("drain", { agent, deadlineMs, markGone }, { $case: "drainAgent", value: { agentId: agent, deadlineMs, markGone } });
+    this.#undo.set(`drain/${agent}`, () => this.#reactivate(agent, safe === true));
+    const request = drainRequest(agent, { deadlineMs, markGone, safe });
+    const sent = this.#send("drain", { agent, deadlineMs, markGone, ...(safe && { safe }) }, request);
     this.#running.push(sent);
     await sent;
     await this.#wait(forMs);

@@ -58,6 +58,7 @@ export interface SchedulerLife {
   readonly failoverTimeoutS: number;
   readonly role: string;
   readonly partitionAware: boolean;
+  readonly labels: Readonly<Record<string, string>>;
   /** A host to be excluded by offer constraints; not by the SDK, which has none. */
   readonly avoids: string | undefined;
   /** Its number among those of the framework. */

@@ -112,7 +112,7 @@ export class SdkScheduler implements SchedulerClient {
   }
 
   async #live(): Promise<void> {
-    const { process, network, listener, masters, framework, failoverTimeoutS, role, seed, start } = this.#life;
+    const { process, network, listener, masters, framework, failoverTimeoutS, role, labels, seed, start } = this.#life;
     const known = this.#chance.happens(ALIASES) ? masters.map((address) => `${hostOf(address)}:7050`) : masters;
     const random = new Chance(seed, `sdk/${framework}/${start}`).random;
     while (process.alive && !listener.over) {
@@ -122,7 +122,7 @@ export class SdkScheduler implements SchedulerClient {
         this.#session = await openSession(
           {
             masters: known,
-            framework: { id: framework, name: framework, user: "root", failoverTimeoutSeconds: failoverTimeoutS, roles: [role], capabilities: ["SHARED_RESOURCES", "RESERVATION_REFINEMENT"] },
+            framework: { id: framework, name: framework, user: "root", failoverTimeoutSeconds: failoverTimeoutS, roles: [role], labels, capabilities: ["SHARED_RESOURCES", "RESERVATION_REFINEMENT"] },
             clock: process.clock,
             maxQueuedEvents: this.#chance.pick(QUEUES),
           },

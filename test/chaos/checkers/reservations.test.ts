@@ -144,3 +144,17 @@ test("I46: a drain does not disappear, evict early, or finish while a task runs"
     /s1 is drained while t1 still runs/,
   );
 });
+
+test("I46: a safe drain waits for a framework that moves its tasks, and for no other", (t) => {
+  const safely = (movesTasks?: true): Story => {
+    const story = calm().running("t1");
+    for (const { op, value } of story.events) if (op === "subscribe") Object.assign(value, { movesTasks });
+    return story
+      .call("drain", ADMIN, { agent: "s1", deadlineMs: 0, markGone: false, safe: true })
+      .commit(agentRow({ drain: "draining", active: false }))
+      .ok();
+  };
+  accepted(t, safely(true).beats("t1", 20_000), "I46");
+  rejected(t, safely(true).row("t1", { killed: true, evicted: true }), "I46", /by a safe drain/);
+  rejected(t, safely().beats("t1", 20_000), "I46", /t1 was not killed at the deadline/);
+});
