@@ -2,7 +2,7 @@
 import { storeLimits } from "../../model/store-limits.ts";
 import type { MasterState } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
-import { encryptLaunch, launchesToCheck } from "./task-encryption.ts";
+import { encryptLaunch, launchesToCheck } from "../tasks/encryption.ts";
 
 /** At most 2,000 entries and about 5 MiB a second, which leaves most of etcd's time to other writes. */
 const ENTRIES_AT_ONCE = 100;

@@ -33,7 +33,7 @@ import { type Subscription, type MasterState, clusterClock } from "../state/stat
 import { type Verdict, masterStatus } from "../outbound/task-status.ts";
 import { formatError, raiseFormat } from "../state/format.ts";
 import type { Tx } from "../step/tx.ts";
-import { isConfidential } from "../stores/task-encryption.ts";
+import { isConfidential } from "./encryption.ts";
 import { inferredType } from "../../validation/checks.ts";
 import { authorizeLaunch } from "./launch-authorization.ts";
 import { mixedRevocableError, taskError, taskIdError } from "../../validation/task.ts";

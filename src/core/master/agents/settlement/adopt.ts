@@ -20,7 +20,7 @@ import { RESOURCES_FORMAT } from "../../../registry/formats.ts";
 import { resourcesOf } from "../../../registry/tables/tasks.ts";
 import { raiseFormat } from "../../state/format.ts";
 import type { Tx } from "../../step/tx.ts";
-import { isConfidential } from "../../stores/task-encryption.ts";
+import { isConfidential } from "../../tasks/encryption.ts";
 import { frameworkError } from "../../../validation/framework.ts";
 
 interface TaskChange {
