@@ -79,6 +79,14 @@ inBrowser("a service is listed, shown with its instances and its fields as text,
   await page.getByRole("list", { name: "Timeline" }).getByText("Running").waitFor();
 });
 
+inBrowser("the drain dialog names the services that need the agent", async (t) => {
+  await settled();
+  const tab = await site.open(t, "otto", `agents/${(await web()).instances[0].agentId}`);
+  await tab.page.getByRole("button", { name: "Drain", exact: true }).click();
+  await tab.shows(/\/shop\/web would have \d of 2 ready, and needs 2/);
+  t.deepEqual(await tab.accessibilityViolations(), []);
+});
+
 inBrowser("a rollout that is stuck shows why, and is rolled back", async (t) => {
   await settled();
   const tab = await site.open(t, "bob", "services/shop/web");

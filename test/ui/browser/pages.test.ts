@@ -259,10 +259,12 @@ test.serial.runIf(Chromium.installed)("an agent is drained, and the drain is und
   async function drain(deadline: string): Promise<void> {
     await page.getByRole("button", { name: "Drain", exact: true }).click();
     await page.getByLabel("Kill the remaining tasks").selectOption({ label: deadline });
+    await page.getByLabel("Wait for services").setChecked(deadline !== "Immediately");
     await page.getByRole("dialog").getByRole("button", { name: "Drain" }).click();
   }
 
   await drain("After 1 hour");
+  await tab.shows("Waits for services");
   await tab.shows(/Waiting for \d tasks? to move/);
   await navigate(tab, "Maintenance");
   await rowsOf(tab, "plain", "Draining", "shop").getByRole("link", { name: "plain" }).click();

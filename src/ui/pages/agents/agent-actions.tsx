@@ -5,16 +5,7 @@ import { command } from "../../data/client.ts";
 import { may } from "../../data/permissions.ts";
 import { formatCount } from "../../format.ts";
 import { type Agent, agentName } from "./agent-state.tsx";
-
-const MINUTE_MS = 60_000;
-/** The first is the default. */
-const DEADLINES = [
-  [2 * MINUTE_MS, "After 2 minutes"],
-  [10 * MINUTE_MS, "After 10 minutes"],
-  [60 * MINUTE_MS, "After 1 hour"],
-  [24 * 60 * MINUTE_MS, "After 1 day"],
-  [0, "Immediately"],
-] as const;
+import { DrainFields } from "./drain-fields.tsx";
 
 export function AgentActions({ agent }: { readonly agent: Agent }): JSX.Element | null {
   const { id: agentId, record, drainState, tasks } = agent;
@@ -22,7 +13,10 @@ export function AgentActions({ agent }: { readonly agent: Agent }): JSX.Element 
   const name = agentName(agent);
 
   async function drain(fields: FormData): Promise<string> {
-    await command("drainAgent", { agentId, deadlineMs: Number(fields.get("deadline")) });
+    const request = { agentId, deadlineMs: Number(fields.get("deadline")) };
+    const stopImmovable = fields.has("stopImmovable");
+    if (fields.has("safe")) await command("drainAgentSafely", { ...request, stopImmovable });
+    else await command("drainAgent", request);
     return `Draining ${name}`;
   }
 
@@ -69,14 +63,7 @@ export function AgentActions({ agent }: { readonly agent: Agent }): JSX.Element 
           The agent gets no new tasks, and frameworks are asked to move theirs elsewhere. It runs{" "}
           {formatCount(tasks, "task")} now.
         </p>
-        <label class="field">
-          Kill the remaining tasks
-          <select name="deadline">
-            {DEADLINES.map(([ms, title]) => (
-              <option value={ms}>{title}</option>
-            ))}
-          </select>
-        </label>
+        <DrainFields agentId={agentId} />
       </Action>
     </>
   );

@@ -84,6 +84,10 @@ export function AgentMaintenanceCard({ agentId }: { readonly agentId: string }):
             <Facts
               facts={[
                 ["Progress", progressText(agent)],
+                [
+                  "Mode",
+                  agent.drain?.safe && "Waits for services, and for frameworks that decline",
+                ],
                 ["Drain started", agent.drain && <Time ms={agent.drain.startedMs} />],
                 [
                   "Unavailable",
