@@ -24,7 +24,7 @@ process.on("message", (request: Request) => {
   );
 });
 
-const framework = { name: "services", capabilities: ["RESERVATION_REFINEMENT"] } as const;
+const framework = { name: "services", capabilities: ["RESERVATION_REFINEMENT"], labels: { "mesarch.moves_tasks": "true" } } as const;
 for await (const term of campaign({ masters: process.argv[2]!, framework, takeoverAfterMs: 20_000 })) {
   try {
     active = await Services.start(term, { log: console, settings: { startupMs: 500, deregistrationMs: 1_000 } });
