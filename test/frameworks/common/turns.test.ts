@@ -1,4 +1,4 @@
-/** Callers share the event loop and the writes of a framework. Time passes only where a test says so. */
+/** Callers share the event loop and the writes of a framework. Time passes only when a test advances it. */
 import { setImmediate as nextIteration } from "node:timers/promises";
 import test from "ava";
 import { parseDocumentInSteps } from "../../../src/frameworks/common/documents/parse.ts";

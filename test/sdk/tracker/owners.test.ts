@@ -42,7 +42,7 @@ for (const [name, shape] of Object.entries(shapes)) {
 test("a search resumes after a short filter, until every task has met every agent", (t) => {
   const tracker = new TaskTracker();
   const compared = addUnplaceable(tracker, "ads", 12, 500);
-  const filters = [..."abcabcabc"].map((agent) => answer(tracker, agent).refuseSeconds);
+  const filters = "abcabcabc".split("").map((agent) => answer(tracker, agent).refuseSeconds);
   t.is(new Set(compared).size, 36);
   t.true(filters.slice(0, 6).every((seconds) => seconds > 0 && seconds < 1));
   t.deepEqual(filters.slice(6), [5, 5, 5]);
