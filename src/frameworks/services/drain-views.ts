@@ -5,9 +5,9 @@ export interface DrainImpact {
   readonly id: string;
   /**
    * `volumes` and `constraint`: it can never leave them. `replicas`: it can once its other replicas are ready.
-   * `replacements`: it can if other agents have room.
+   * `rollout`: it can once its new version works. `replacements`: it can if other agents have room.
    */
-  readonly cause: "volumes" | "constraint" | "replicas" | "replacements";
+  readonly cause: "volumes" | "constraint" | "replicas" | "rollout" | "replacements";
   readonly instances: number;
   readonly minimum: number;
   /** Its ready instances on other agents that are not being drained. */

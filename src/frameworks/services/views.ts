@@ -23,7 +23,7 @@ export interface ServiceView {
 
 /** A condition of running instances that their counts do not show. All but `min_ready` are warnings. */
 export interface Notice {
-  readonly code: "min_ready" | "loopback" | "loopback_holds_rollout" | "restart_delayed" | "cancelled" | "volume_too_small";
+  readonly code: "min_ready" | "not_listening" | "loopback" | "loopback_holds_rollout" | "restart_delayed" | "cancelled" | "volume_too_small";
   readonly message: string;
   readonly indexes: readonly number[];
 }

@@ -1,6 +1,6 @@
 import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
-import { LOOPBACK_ONLY_LABEL, TaskStatus_Reason } from "../../../src/sdk/index.ts";
+import { LOOPBACK_ONLY_LABEL, TaskState, TaskStatus_Reason } from "../../../src/sdk/index.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 
 const SECOND = 1_000;
@@ -118,7 +118,7 @@ test("an instance on loopback is ready, but replaces only one that is on loopbac
   }
 });
 
-test("ending a deployment leaves both versions running, through scaling and a takeover, until a restart", (t) => {
+test("ending a deployment leaves both versions running, through scaling and a takeover, until it is applied again", (t) => {
   const cluster = running(3, VOLUME);
   const { deploymentId } = deploy(cluster, "v2", 3, VOLUME, 6 * SECOND);
   cluster.command((state) => commands.endDeployment(state, deploymentId, {}));
@@ -126,9 +126,8 @@ test("ending a deployment leaves both versions running, through scaling and a ta
   cluster.takeOver();
   deploy(cluster, "v2", 4, VOLUME);
   t.deepEqual([live(cluster, "v1").length, starts(cluster, "v2"), notices(cluster), cluster.service().status], [2, 2, ["cancelled"], "running"]);
-  cluster.command((state) => commands.restart(state, "/web", {}));
-  cluster.run(2 * MINUTE);
-  t.is(live(cluster, "v2").length, 4);
+  deploy(cluster, "v2", 4, VOLUME);
+  t.deepEqual([live(cluster, "v2").length, starts(cluster, "v2")], [4, 4]);
 });
 
 test("an instance is replaced at its limit of consecutive failures, and the failure names the result", (t) => {
@@ -140,6 +139,8 @@ test("an instance is replaced at its limit of consecutive failures, and the fail
   cluster.run(MINUTE);
   t.is(task!.killedAt, undefined);
   failChecks(cluster, [task], 1);
+  cluster.run(0);
+  cluster.report(task!, { state: TaskState.TASK_KILLING, reason: undefined, message: "Kill ordered" });
   cluster.run(5 * SECOND);
   t.like(cluster.service(), { counts: { ready: 3 }, lastFailure: { taskId: task!.id, message: "status 503" } });
 });
@@ -172,10 +173,48 @@ test("checks that fail together during a rollout do not end the old instances to
   const cluster = running(4, VOLUME);
   deploy(cluster, "v2", 4, VOLUME, 20 * SECOND);
   failChecks(cluster, cluster.liveTasks(), 1);
-  cluster.run(MINUTE);
+  cluster.run(SECOND);
+  deploy(cluster, "v2", 5, VOLUME);
   t.is(live(cluster, "v1").length, 2);
 });
 
 test("a definition that can only fail at launch is refused", (t) => {
   t.throws(() => new SimulatedCluster().apply({ fetch: ["app.tgz"] }), { code: "invalid", message: /fetch/ });
+});
+
+test("a rollback during an outage replaces one replica at a time", (t) => {
+  const cluster = running(4, VOLUME);
+  deploy(cluster, "v2", 4, VOLUME, 2 * MINUTE);
+  const failing = cluster.liveTasks();
+  failChecks(cluster, failing, 1);
+  cluster.run(SECOND);
+  cluster.command((state) => commands.rollback(state, "/web", undefined, {}));
+  cluster.run(2 * MINUTE);
+  t.deepEqual([new Set(failing.map(({ killedAt }) => killedAt)).size, live(cluster, "v1").length], [4, 4]);
+});
+
+test("an instance that does not listen yet replaces a reachable one only after two minutes", (t) => {
+  const cluster = running(1);
+  listen(cluster, "v1", false);
+  deploy(cluster, "v2", 1);
+  t.deepEqual([live(cluster, "v1").length, notices(cluster)], [1, ["not_listening"]]);
+  cluster.run(2 * MINUTE);
+  t.is(cluster.service().status, "running");
+});
+
+test("ending a deployment keeps the instance that clients can reach, even if it is the younger one", (t) => {
+  const cluster = running(1);
+  listen(cluster, "v1", false);
+  const { deploymentId } = deploy(cluster, "v2", 1, {}, SECOND);
+  cluster.crash(live(cluster, "v1")[0]);
+  listen(cluster, "v2", true);
+  cluster.command((state) => commands.endDeployment(state, deploymentId, {}));
+  cluster.run(MINUTE);
+  t.deepEqual([live(cluster, "v1").length, live(cluster, "v2").length], [1, 0]);
+});
+
+test("a drain names a failing rollout as the reason why instances cannot move", (t) => {
+  const cluster = running(2);
+  deploy(cluster, "sick", 2);
+  t.like(cluster.machine.queries.drainImpact("/web", new Set(["agent0"])), { cause: "rollout" });
 });

@@ -49,11 +49,14 @@ for (const pauseMs of [0, MINUTE]) {
   test(`a service that is defined again ${pauseMs} ms after its removal starts empty, and either can be restored`, (t) => {
     const cluster = running();
     const first = mounted(cluster);
-    cluster.command((state) => commands.remove(state, "/web", {}));
-    cluster.run(pauseMs);
-    t.regex(cluster.apply(sized(50), { force: true }).warnings[0]!, /starts without the data/);
+    cluster.machine.command(cluster.now, (state) => commands.remove(state, "/web", {}));
+    if (pauseMs > 0) cluster.run(pauseMs);
+    t.regex(cluster.apply(sized(100), { force: true }).warnings[0]!, /starts without the data/);
     cluster.run(MINUTE);
-    t.regex(String(mounted(cluster)), /^[^,]+:50$/);
+    t.deepEqual(
+      mounted(cluster).map((volume) => first.includes(volume)),
+      [false],
+    );
     t.throws(() => act(cluster, restore, removals(cluster)[0]), { code: "conflict" });
     act(cluster, commands.remove);
     const [older, newer] = removals(cluster);
@@ -198,5 +201,29 @@ test("a volume survives a drain with --mark-gone that is cancelled after its tas
   const volumes = mounted(cluster);
   cluster.report(cluster.liveTasks()[0]!, { state: TaskState.TASK_GONE_BY_OPERATOR });
   cluster.run(MINUTE);
+  t.deepEqual(mounted(cluster), volumes);
+});
+
+test("a restored service has the indexes that it had, even with a gap", (t) => {
+  const cluster = running({ instances: 2 });
+  cluster.command((state) => commands.killAndScale(state, [cluster.instances()[0]!.taskId], {}));
+  cluster.run(MINUTE);
+  const volumes = mounted(cluster);
+  act(cluster, commands.remove);
+  act(cluster, restore, removals(cluster)[0]);
+  t.deepEqual(mounted(cluster), volumes);
+});
+
+test("a removal keeps the volume of a task that became unreachable before it reported its start", (t) => {
+  const cluster = new SimulatedCluster(1);
+  cluster.apply(sized(100));
+  cluster.run(0);
+  cluster.setReachable(cluster.agents[0]!, false);
+  cluster.run(MINUTE);
+  const volumes = mounted(cluster);
+  act(cluster, commands.remove);
+  cluster.setReachable(cluster.agents[0]!, true);
+  cluster.run(5 * MINUTE);
+  act(cluster, restore, removals(cluster)[0]);
   t.deepEqual(mounted(cluster), volumes);
 });

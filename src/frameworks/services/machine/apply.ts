@@ -26,7 +26,7 @@ export function apply(state: State, { apps, groups }: Definitions, options: Appl
   const listed = new Set([...apps, ...groups].flatMap(({ id }) => [id, ...ancestorsOf(id)]));
   const below = groups.flatMap((group) => replacedChildren(state, group, listed, options)).flatMap((id) => [...state.tree.subtree(id)]);
   const removal = removalOf(state, new Set(below).difference(listed));
-  const edits = [...apps.map((app): Edit => ({ id: app.id, app })), ...removal.edits];
+  const edits = [...apps.map((app): Edit => ({ id: app.id, app, resumes: true })), ...removal.edits];
   const defined = groups.map(({ id, dependencies, omitted = [] }): [string, Group | undefined] => {
     const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;
     return [id, { id, dependencies: kept ?? dependencies }];

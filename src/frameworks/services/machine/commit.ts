@@ -4,14 +4,14 @@ import type { App } from "../definitions/app.ts";
 import type { Action, ChangeOptions, ChangeResult } from "../views.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
 import { emitDeployment, joinDeployment, leaveDeployment } from "./deployments.ts";
-import { forgetInstance, reviewInstance } from "./instances.ts";
+import { forgetInstance, reviewInstance, stopInstance } from "./instances.ts";
 import { renewOwner } from "./owners.ts";
 import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
 import { type DeploymentPart, keys, type VersionRecord } from "./records.ts";
 import { transferVolumes } from "./removals.ts";
-import { rulesFor } from "./rollout-rules.ts";
+import { isHalted, rulesFor } from "./rollout-rules.ts";
 import { indexesFor } from "./scaling.ts";
-import { currentVersion, isDeploying, type Service, type State, updateService } from "./state.ts";
+import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
 import { Usage } from "./usage.ts";
 
 /** Throws before it changes anything. */
@@ -48,14 +48,19 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
   // The dependencies of its group may have changed.
   if (action === "none") return void state.dirty.add(existing!);
   const service = existing ?? addService(state, { id: proposed.id, owner: creator!, version, createdAt: version, indexes: [], proven: [] });
+  // The removal may not have stopped them yet, and they run on the volumes that it keeps.
+  if (isRemoving(service)) for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
   const previousVersion = existing?.record.version;
   const needsRollout = after !== undefined && runVersion !== service.record.proven[0];
   const wasBlocked = service.record.deployment?.phase === "blocked";
   const waits = needsRollout && (action === "start" || action === "restart" || wasBlocked);
-  const indexes = after === undefined ? [] : indexesFor(existing, after, edit.dropped);
+  const restored = state.removals.get(edit.restores ?? "")?.record.indexes;
+  const indexes = after === undefined ? [] : (restored ?? indexesFor(existing, after, edit.dropped));
   const rules = existing && after && rulesFor(state, existing, { app: after, runVersion, indexes, isRollback: edit.isRollback === true });
   const deployment: DeploymentPart = {
     ...rules,
+    isHalted: action !== "restart" && isHalted(service),
+    removedIndexes: after === undefined ? service.record.indexes : undefined,
     restores: edit.restores,
     id,
     version,

@@ -2,7 +2,7 @@
 import { isStateful } from "../definitions/app.ts";
 import { deleteService } from "./catalog.ts";
 import { awaitDependencies, leaveDeployment } from "./deployments.ts";
-import { mayRecover, restartUnhealthy } from "./health-restarts.ts";
+import { restartUnhealthy } from "./health-restarts.ts";
 import { stopInstance } from "./instances.ts";
 import { launchInstance } from "./launches.ts";
 import { replaceOrphans } from "./orphans.ts";
@@ -65,9 +65,12 @@ function planOf(service: Service, isBlocked: boolean): Plan<InstanceMember> {
   const { indexes, proven } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
   const isPaused = isBlocked || isHalted(service);
+  const instances = [...service.instances.values()].filter(({ isLost }) => !isLost);
+  const isProven = ({ record }: Instance): number => Number(record.runVersion === proven[0]);
+  if (isPaused) instances.sort((a, b) => isProven(b) - isProven(a));
   const { stops, launches } = planRollout({
     indexes,
-    members: [...service.instances.values()].filter(({ isLost }) => !isLost).map((instance) => memberOf(instance, runVersion, isPaused)),
+    members: instances.map((instance) => memberOf(instance, runVersion, isPaused)),
     target: runVersion,
     fallback: isPaused || proven[0] === runVersion ? undefined : proven[0],
     strategy: app.upgradeStrategy,
@@ -89,8 +92,8 @@ function memberOf(instance: Instance, target: string, isPaused: boolean): Instan
     index,
     runVersion,
     isLaunched: launch !== undefined,
-    isReady: isPaused || isDisplaced ? instance.isReady : instance.isAvailable,
-    mayRecover: runVersion !== target && mayRecover(instance),
+    isReady: isDisplaced ? instance.isReady : instance.isAvailable,
+    mayRecover: !isDisplaced && instance.phase === "running" && instance.service.record.proven.includes(runVersion),
     isStopping: stopReason !== undefined,
     isDisplaced,
   };

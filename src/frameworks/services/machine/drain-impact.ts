@@ -23,6 +23,7 @@ const CAUSES: Readonly<Record<DrainImpact["cause"], string>> = {
   volumes: "it can never move, because its volumes are there",
   constraint: "it can never move, because a constraint names the host",
   replicas: "its other replicas are not ready, or are being drained",
+  rollout: "its instances cannot move until its new version works; correct that version, or roll it back",
   replacements: "it needs room and time to start replacements elsewhere",
 };
 
@@ -45,6 +46,9 @@ export function drainImpact(state: State, id: string, agentIds: ReadonlySet<stri
   }
   if (counts.remaining >= counts.minimum) return undefined;
   if (capacity.isStateful) return withMessage({ ...counts, cause: "replicas" });
+  const [proven] = service.record.proven;
+  const isUnproven = proven !== undefined && proven !== currentVersion(service).runVersion;
+  if (isUnproven && service.record.deployment?.phase === "rolling") return withMessage({ ...counts, cause: "rollout" });
   return withMessage({ ...counts, cause: "replacements", replacement: replacementOf(service, live.filter(stays)) });
 }
 

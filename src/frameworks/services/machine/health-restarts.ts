@@ -5,9 +5,8 @@
  * For example, the database of four instances is down. One is restarted, and its replacement fails too. The other three keep running,
  * and are ready again when the database is. If instead all four hang, each replacement that becomes ready lets the next one go.
  */
-import { healthOf } from "./instance-view.ts";
 import { stopInstance } from "./instances.ts";
-import type { Instance, Service, State } from "./state.ts";
+import type { Service, State } from "./state.ts";
 
 /** The share of a service's instances that may be restarting at one time. */
 const RESTARTING_SHARE = 0.25;
@@ -31,11 +30,4 @@ export function restartUnhealthy(state: State, service: Service): void {
     stopInstance(state, instance, "unhealthy");
   }
   if (isAnyHeld) state.deadlines.setEarlier(`service:${record.id}`, Math.min(...healthRestarts.values()) + RESTART_TIMEOUT_MS);
-}
-
-/** Whether its checks began to fail during the deployment, so that it will either recover or get its turn to be restarted. */
-export function mayRecover(instance: Instance): boolean {
-  const { app, phase, service, readinessSince } = instance;
-  const isRestartable = app.healthChecks.every(({ maxConsecutiveFailures }) => maxConsecutiveFailures > 0);
-  return phase === "running" && healthOf(instance) === false && isRestartable && readinessSince > Date.parse(service.record.version);
 }

@@ -8,7 +8,7 @@ import { uncountLocations } from "./placement.ts";
 import { type InstanceRecord, keys } from "./records.ts";
 import { availableAt } from "./rollout-rules.ts";
 import { currentVersion, type Instance, type Service, type State, updateInstance, updateService } from "./state.ts";
-import { retireVolume } from "./volumes.ts";
+import { confirmVolume, retireVolume } from "./volumes.ts";
 
 export function addInstance(state: State, service: Service, record: InstanceRecord): Instance {
   const instance: Instance = {
@@ -40,6 +40,8 @@ export function addInstance(state: State, service: Service, record: InstanceReco
 /** The tracker kills its task if that is still alive, now or when its agent returns. */
 export function forgetInstance(state: State, instance: Instance): void {
   const { service, record } = instance;
+  // An unreachable task may have written to its volume without reporting its start.
+  if (instance.phase === "unreachable") confirmVolume(state, instance);
   instance.phase = "ended";
   setReady(state, instance, false);
   service.instances.delete(record.taskId);

@@ -1,7 +1,7 @@
 /** Explains the conditions of running instances that a service's counts do not show. */
 import type { Notice } from "../views.ts";
 import { needsGrowth } from "./reservation-plan.ts";
-import { isHalted, isHeldForLoopback } from "./rollout-rules.ts";
+import { isHalted, isHeldForLoopback, isYetToListen, LISTEN_TIMEOUT_MS } from "./rollout-rules.ts";
 import { currentVersion, type Instance, isDeploying, type Service } from "./state.ts";
 
 const LOOPBACK = "answers only on loopback, not at the address that discovery publishes";
@@ -11,6 +11,7 @@ export function noticesOf(service: Service): Notice[] {
   const { runVersion } = currentVersion(service);
   const running = [...service.instances.values()].filter(({ phase, record }) => phase === "running" && record.stopReason === undefined);
   const holdsRollout = (instance: Instance): boolean => isDeploying(service) && isHeldForLoopback(instance);
+  const isPending = ({ isReady, isAvailable }: Instance): boolean => isDeploying(service) && isReady && !isAvailable;
   const notices: Notice[] = [];
   const add = (code: Notice["code"], applies: (instance: Instance) => boolean, message: string): void => {
     const indexes = running.filter(applies).map(({ record }) => record.index);
@@ -18,12 +19,17 @@ export function noticesOf(service: Service): Notice[] {
   };
   add(
     "min_ready",
-    (instance) => isDeploying(service) && instance.isReady && !instance.isAvailable && !holdsRollout(instance),
+    (instance) => isPending(instance) && !holdsRollout(instance) && !isYetToListen(instance),
     `new instances must stay ready for ${(deployment?.minReadyMs ?? 0) / 1_000} s before the rollout continues (minReadySeconds)`,
   );
   add(
+    "not_listening",
+    (instance) => isPending(instance) && isYetToListen(instance),
+    `the new version does not listen on its ports yet; the rollout waits up to ${LISTEN_TIMEOUT_MS / 1_000} s for that`,
+  );
+  add(
     "loopback",
-    (instance) => instance.record.isLoopbackOnly === true && !holdsRollout(instance),
+    (instance) => instance.record.isLoopbackOnly === true && instance.record.runVersion === runVersion && !holdsRollout(instance),
     `the program ${LOOPBACK}. Make it listen on 0.0.0.0, unless a local proxy serves it`,
   );
   add(
@@ -39,7 +45,7 @@ export function noticesOf(service: Service): Notice[] {
   add(
     "cancelled",
     ({ record }) => isHalted(service) && record.runVersion !== runVersion,
-    `an earlier version still runs, because the rollout was cancelled. Run mesarch service restart ${id} to finish it, or mesarch service rollback ${id}`,
+    `an earlier version still runs, because the rollout was cancelled. Apply the definition again to finish it, or run mesarch service rollback ${id}`,
   );
   add(
     "volume_too_small",

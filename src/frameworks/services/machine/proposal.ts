@@ -8,6 +8,7 @@ import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
 import { groupBytes, storedBytes } from "./catalog.ts";
 import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
 import { checkRoles } from "./owners.ts";
+import { isHalted } from "./rollout-rules.ts";
 import { readSecret } from "./secrets.ts";
 import { servicePortAssigner } from "./service-ports.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
@@ -23,6 +24,8 @@ export interface Edit {
   readonly runVersion?: string | undefined;
   /** The version that the service leaves is not started again. */
   readonly isRollback?: boolean | undefined;
+  /** If the definition is unchanged, a rollout of it that was cancelled continues. */
+  readonly resumes?: boolean | undefined;
   /** The key of a removal whose volumes the service gets back. */
   readonly restores?: string | undefined;
   /** The indexes to give up when scaling down. */
@@ -117,7 +120,9 @@ function effectOf(service: Service | undefined, edit: Edit, version: string): Pr
   const changed = differences(current.app, after);
   // The two stored numbers differ if a takeover interrupted a change that overwrote its version.
   const isScaled = after.instances !== current.app.instances || after.instances !== service.record.indexes.length || isRemoving(service);
-  const action = runVersion !== current.runVersion ? "restart" : isScaled ? "scale" : changed.length > 0 ? "update" : "none";
+  const isUnfinished = isHalted(service) && service.instances.values().some(({ record }) => record.runVersion !== runVersion);
+  const resumes = edit.resumes === true && changed.length === 0 && isUnfinished;
+  const action = runVersion !== current.runVersion || resumes ? "restart" : isScaled ? "scale" : changed.length > 0 ? "update" : "none";
   return { ...common, action, runVersion, differences: changed };
 }
 

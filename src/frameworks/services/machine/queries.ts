@@ -214,7 +214,8 @@ function waitingOf(state: State, service: Service): Waiting[] {
     const reason = phase === "waiting" && problem === undefined ? state.tracker.whyWaiting(record.taskId) : undefined;
     if (reason === undefined) continue;
     const host = service.volumes.get(record.index)?.host;
-    const message = host === undefined ? reason.message : `waiting for its volume on ${host}: ${reason.message}`;
+    const hint = reason.code === "no_offers" ? "; is that agent drained or deactivated?" : "";
+    const message = host === undefined ? reason.message : `waiting for its volume on ${host}: ${reason.message}${hint}`;
     const entry = byMessage.get(message) ?? { code: "offers", message, indexes: [], rejected: reason.rejected };
     entry.indexes.push(record.index);
     byMessage.set(message, entry);

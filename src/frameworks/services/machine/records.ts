@@ -62,6 +62,8 @@ export interface DeploymentPart extends RolloutRules {
   readonly action: Action;
   /** The version that cancelling returns to. Undefined if the deployment created the service. */
   readonly previousVersion?: string | undefined;
+  /** For a removal: the indexes that the service had. */
+  readonly removedIndexes?: readonly number[] | undefined;
   /** The key of the removal whose volumes the service gets back. */
   readonly restores?: string | undefined;
   /** `blocked`: its dependencies are being deployed. */
@@ -75,6 +77,8 @@ export interface RemovalRecord {
   /** The id and version of the deployment that removed it. */
   readonly deploymentId: string;
   readonly version: string;
+  /** Undefined if release e87e5cc9 began the removal. */
+  readonly indexes: readonly number[] | undefined;
   readonly keptUntil: number;
 }
 

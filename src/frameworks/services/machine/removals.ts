@@ -43,8 +43,8 @@ export function removalKeyOf({ record }: Service): string {
 
 function storeRemoval(state: State, service: Service): Removal {
   const { owner, deployment } = service.record;
-  const { id: deploymentId, version } = deployment!;
-  const record = { app: currentVersion(service).app, owner, deploymentId, version, keptUntil: state.now + state.settings.volumeRetentionMs };
+  const { id: deploymentId, version, removedIndexes: indexes } = deployment!;
+  const record = { app: currentVersion(service).app, owner, deploymentId, version, indexes, keptUntil: state.now + state.settings.volumeRetentionMs };
   state.put(owner.principal, removalKeyOf(service), record, { secret: true });
   return addRemoval(state, record);
 }

@@ -3,6 +3,9 @@ import { isStateful } from "../definitions/app.ts";
 import type { RolloutRules, VersionRecord } from "./records.ts";
 import { currentVersion, type Instance, isDeploying, type Service, type State } from "./state.ts";
 
+/** The wait for a port is limited, because the new version may use none, and an older agent reports nothing. */
+export const LISTEN_TIMEOUT_MS = 120_000;
+
 export interface RolloutTarget extends Pick<VersionRecord, "app" | "runVersion"> {
   readonly indexes: readonly number[];
   readonly isRollback: boolean;
@@ -19,7 +22,7 @@ export function rulesFor(state: State, service: Service, { app, runVersion, inde
   const left = currentVersion(service).runVersion;
   const earlier = activeRules(service);
   if (runVersion === left) {
-    if (indexes.length === 0 || earlier.minReadyMs === undefined) return { fallbackIndexes: [], isHalted: earlier.isHalted };
+    if (indexes.length === 0 || earlier.minReadyMs === undefined) return { fallbackIndexes: [] };
   } else if (proven === undefined || indexes.length === 0) return { fallbackIndexes: [] };
 
   const old = startedInstances(service).filter(({ record }) => record.runVersion !== runVersion);
@@ -32,7 +35,6 @@ export function rulesFor(state: State, service: Service, { app, runVersion, inde
     fallbackIndexes: isRollback && left === proven ? [] : indexes.filter((index) => fallback.has(index)),
     minReadyMs: app.minReadySeconds === undefined ? defaultMs : app.minReadySeconds * 1_000,
     needsPublishedAddress: wasReachable && app.upgradeStrategy.minimumHealthCapacity > 0,
-    isHalted: runVersion === left ? earlier.isHalted : undefined,
   };
 }
 
@@ -52,7 +54,13 @@ export function fallbackIndexesOf(service: Service): Set<number> {
 /** When the instance counts in the rollout, if it stays as it is. */
 export function availableAt(instance: Instance): number | undefined {
   if (!instance.isReady || isHeldForLoopback(instance)) return undefined;
-  return instance.readinessSince + (rulesOf(instance).minReadyMs ?? 0);
+  return instance.readinessSince + Math.max(rulesOf(instance).minReadyMs ?? 0, isYetToListen(instance) ? LISTEN_TIMEOUT_MS : 0);
+}
+
+/** Without a check of its port, an instance can be ready before it listens, and then listen only on loopback. */
+export function isYetToListen(instance: Instance): boolean {
+  const hasPort = instance.app.ports.some(({ protocol }) => protocol !== "udp");
+  return hasPort && instance.record.isLoopbackOnly === undefined && rulesOf(instance).needsPublishedAddress === true;
 }
 
 export function isHeldForLoopback(instance: Instance): boolean {

@@ -7,7 +7,7 @@ export interface Member {
   readonly runVersion: string;
   readonly isLaunched: boolean;
   readonly isReady: boolean;
-  /** It is not ready, but is stopped only when its replacement is. */
+  /** It runs a version that has worked, so it may become ready again. */
   readonly mayRecover: boolean;
   readonly isStopping: boolean;
   readonly isDisplaced: boolean;
@@ -15,7 +15,7 @@ export interface Member {
 
 export interface Situation<M extends Member> {
   readonly indexes: readonly number[];
-  /** Oldest first, without the instances that are lost. */
+  /** Without the instances that are lost. Of two that are equally good, the first is kept. */
   readonly members: readonly M[];
   readonly target: string;
   /** The run version that last worked, as long as no instance of `target` has been ready. */
@@ -81,7 +81,10 @@ class Planner<M extends Member> {
       open.filter(({ outdated }) => outdated?.isReady !== true),
       open.filter(({ outdated }) => outdated?.isReady === true).reverse(),
     ];
-    for (const slot of failed) if (!this.#canMoveFirst(slot) && slot.outdated?.mayRecover !== true) this.#stopOutdated(slot);
+    // If checks fail for a common cause, the minimum capacity is kept running, so that it is back when the cause is gone.
+    const recoverable = failed.filter(({ outdated }) => outdated?.mayRecover === true);
+    const spared = new Set(recoverable.slice(0, Math.max(0, this.#minReady - ready - restoring.size)));
+    for (const slot of failed) if (!this.#canMoveFirst(slot) && !spared.has(slot)) this.#stopOutdated(slot);
     const spare = Math.max(0, ready - this.#minReady);
     for (const slot of working.filter((each) => !this.#canMoveFirst(each)).slice(0, spare)) this.#stopOutdated(slot);
     // Indexes that have nothing left take the room before those that still have their old instance.

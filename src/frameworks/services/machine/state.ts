@@ -64,6 +64,8 @@ export interface Instance {
   checkFailingSince: number | undefined;
   /** How often in a row the primary health check has failed, as far as this term has seen. */
   healthFailures: number;
+  /** The result of its last failure. */
+  healthMessage?: string | undefined;
   /** A health check has reached its limit of failures. */
   needsRestart: boolean;
   isReady: boolean;

@@ -8,7 +8,7 @@ import { addOrphan, forgetOrphan } from "./orphans.ts";
 import { millisecondsOf } from "./placement.ts";
 import { keys } from "./records.ts";
 import { backoffKey, currentVersion, type Instance, type State, updateInstance } from "./state.ts";
-import { saveVolume } from "./volumes.ts";
+import { confirmVolume } from "./volumes.ts";
 
 const MAX_MESSAGE_LENGTH = 1_000;
 /** A failover drops the launches that are in flight, so a few drops in a row are retried without a delay. */
@@ -44,11 +44,6 @@ function wasNeverReported(status: TaskStatus | undefined): boolean {
   return status?.state === TaskState.TASK_GONE && status.reason === TaskStatus_Reason.REASON_RECONCILIATION && status.executorId === undefined;
 }
 
-function confirmVolume(state: State, { service, record }: Instance): void {
-  const volume = service.volumes.get(record.index);
-  if (volume?.isConfirmed === false) saveVolume(state, service, { ...volume, isConfirmed: true });
-}
-
 function update(state: State, instance: Instance, status: TaskStatus): void {
   const [before, wasHealthy] = [instance.status?.state, healthOf(instance)];
   state.unconfirmed.delete(instance);
@@ -65,7 +60,10 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   if (loopbackOnly !== instance.record.isLoopbackOnly) updateInstance(state, instance, { isLoopbackOnly: loopbackOnly });
   instance.isHealthy = status.healthy ?? instance.isHealthy;
   if (status.healthy === true) instance.healthFailures = 0;
-  else if (status.healthy === false && status.reason === TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED) instance.healthFailures += 1;
+  else if (status.healthy === false && status.reason === TaskStatus_Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED) {
+    instance.healthFailures += 1;
+    instance.healthMessage = instance.status.message;
+  }
   if (status.checkStatus !== undefined) {
     const isPassed = isCheckPassed(instance.app, status.checkStatus);
     if (isPassed || instance.isCheckPassed === true) instance.checkFailingSince = isPassed ? undefined : state.now;
@@ -92,9 +90,8 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   forgetInstance(state, instance);
 }
 
-/** The last update before the kill has the result of the primary check. */
-function healthFailureOf({ isHealthy, status }: Instance): string {
-  return (isHealthy === false && status?.message) || "a health check failed repeatedly";
+function healthFailureOf({ isHealthy, healthMessage }: Instance): string {
+  return (isHealthy === false && healthMessage) || "a health check failed repeatedly";
 }
 
 /** The first failure of an index is retried immediately. */

@@ -8,7 +8,7 @@ import type { Offer } from "../../../sdk/index.ts";
 import { uncountLocations } from "./placement.ts";
 import { keys, type VolumeRecord } from "./records.ts";
 import { needRole } from "./roles.ts";
-import type { Service, State, VolumeHolder } from "./state.ts";
+import type { Instance, Service, State, VolumeHolder } from "./state.ts";
 import { offeredVolumes, releaseOperations } from "./volume-resources.ts";
 
 /** One offer can lack a volume that exists: its task may still be ending, or another offer may hold it. */
@@ -19,6 +19,11 @@ const RELEASE_TIMEOUT_MS = 14 * 86_400_000;
 export function saveVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
   attachVolume(state, holder, record);
   state.put(record.owner, keys.volume(record.token), record);
+}
+
+export function confirmVolume(state: State, { service, record }: Instance): void {
+  const volume = service.volumes.get(record.index);
+  if (volume?.isConfirmed === false) saveVolume(state, service, { ...volume, isConfirmed: true });
 }
 
 export function attachVolume(state: State, holder: VolumeHolder, record: VolumeRecord): void {
