@@ -80,7 +80,9 @@ function perform(cluster: SimulatedCluster, action: Action): void {
   else if (task === undefined) return;
   else if (action.kind === "crashTask") cluster.crash(task);
   else if (action.kind === "kill") command((state) => commands.kill(state, [task.id], false));
-  else command((state) => commands.killAndScale(state, [task.id], FORCE));
+  // The templates of /db could name an index forever that was given up before it had a volume.
+  else if (cluster.machine.queries.instance(task.id)?.volumes.length !== 0 || task.resources.volumes().length === 0)
+    command((state) => commands.killAndScale(state, [task.id], FORCE));
 }
 
 function indexOf({ env }: SimulatedTask): string {
