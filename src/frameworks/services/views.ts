@@ -109,7 +109,7 @@ export interface VolumeView {
 export interface RemovalView {
   readonly id: string;
   readonly owner: Owner;
-  /** The time of the removal. It tells removals of the same id apart. */
+  /** The time of the removal. It distinguishes removals of the same id. */
   readonly version: string;
   /** Undefined after etcd was restored: the volumes are then kept until they are purged. */
   readonly keptUntil: number | undefined;

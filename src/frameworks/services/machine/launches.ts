@@ -133,7 +133,7 @@ function onVolume(state: State, instance: Instance, volume: VolumeRecord): Requi
   const reserved = new Set(Object.values(volume.ports ?? {}));
   const ports = wantedHostPorts(withReservedPorts(app, volume)).filter((port) => !reserved.has(port));
   const placement: Placement = (offer) => {
-    if (needsGrowth(volume, app) && state.now < (instance.volumeWait?.insistsUntil ?? 0)) return "it has no room to grow the volume";
+    if (needsGrowth(volume, app) && state.now < (instance.volumeWait?.waitsUntil ?? 0)) return "it has no room to grow the volume";
     return (offer.unavailability !== undefined && isNeededOn(instance.service, volume)) || checkAvailability(state, offer);
   };
   awaitAgent(state, instance, volume.agentId);

@@ -43,7 +43,7 @@ export interface ServiceRecord {
   readonly deployment?: DeploymentPart | undefined;
 }
 
-/** What a rollout may do, decided from the instances that ran when it began; see rollout-rules.ts. */
+/** The limits of a rollout, decided from the instances that ran when it began; see rollout-rules.ts. */
 export interface RolloutRules {
   /** The indexes in which the version that worked last may be started again. */
   readonly fallbackIndexes?: readonly number[] | undefined;

@@ -93,14 +93,14 @@ export interface Deployment {
   isSuperseded: boolean;
 }
 
-/** What is known about the volumes that a waiting instance needs. */
+/** The known state of the volumes that a waiting instance needs. */
 export interface VolumeWait {
   /** The masters' latest answer about the agent. */
   agent?: "unreachable" | "unknown" | undefined;
   /** Since when the offers of the agent have lacked a volume. */
   absentSince?: number | undefined;
   /** Until when the instance waits for room to grow its volumes, and for the ports that it had. */
-  insistsUntil?: number;
+  waitsUntil?: number;
   /** When offer operations may be sent again. */
   retryAt?: number;
 }

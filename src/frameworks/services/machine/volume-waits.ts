@@ -7,7 +7,7 @@ import { waitingOn } from "./volume-agents.ts";
 import { saveVolume } from "./volumes.ts";
 
 /** One offer may have only a part of what is free on its agent. So an instance waits this long for room to grow, and for its old ports. */
-const INSIST_MS = 10_000;
+const RESOURCE_WAIT_MS = 10_000;
 /** Operations that the masters reject must not use up every offer of the agent. */
 const RETRY_MS = 2_000;
 /** For a moment, another offer may hold a volume. */
@@ -20,11 +20,11 @@ export function prepareVolumes(state: State, offer: Offer): boolean {
     const volume = service.volumes.get(record.index)!;
     if (volume.role !== offer.allocationInfo?.role) continue;
     const wait = instance.volumeWait!;
-    const plan = planReservation(volume, app, offer, state.now >= (wait.insistsUntil ?? Infinity));
+    const plan = planReservation(volume, app, offer, state.now >= (wait.waitsUntil ?? Infinity));
     wait.agent = undefined;
     wait.absentSince = plan === undefined ? (wait.absentSince ?? state.now) : undefined;
     if (plan === undefined) continue;
-    wait.insistsUntil ??= state.now + INSIST_MS;
+    wait.waitsUntil ??= state.now + RESOURCE_WAIT_MS;
     if (!sameContent(plan.record, volume)) {
       saveVolume(state, service, plan.record);
       state.tracker.remove(record.taskId);
