@@ -145,7 +145,10 @@ test.serial("Marathon's API, called at the standby, manages apps, groups, tasks 
   await deployed();
   t.deepEqual(
     (await api("GET", "/v2/apps/g/*")).body.apps.map(({ id, instances }) => [id, instances]),
-    [["/g/a", 0]],
+    [
+      ["/g/a", 0],
+      ["/g/h/a", 0],
+    ],
   );
   for (const path of ["/v2/groups/g", "/v2/apps/a"]) t.is((await api("DELETE", path)).status, 200);
   await deployed();

@@ -109,10 +109,11 @@ async function updateApp(context: ApiContext, request: ApiRequest, name: string)
 
 async function updateApps(context: ApiContext, request: ApiRequest, id: string | undefined, document?: DocumentNode): Promise<ApiResponse> {
   const { queries } = context.services;
+  const isAbsent = (each: string): boolean => (queries.service(each)?.status ?? "removing") === "removing";
   const mustExist = request.method === "PATCH";
-  if (mustExist && id !== undefined && queries.definition(id) === undefined) throw notFound(id);
+  if (mustExist && id !== undefined && isAbsent(id)) throw notFound(id);
   const definitions = await readBody(context, request, { id, kind: "app", isPartial: isPartial(request), document });
-  const created = definitions.apps.find((app) => queries.definition(app.id) === undefined);
+  const created = definitions.apps.find((app) => isAbsent(app.id));
   if (mustExist && created !== undefined) throw notFound(created.id);
   const result = await applyAs(context, request.user, definitions, changeOptions(request));
   return deployed(result, id !== undefined && created !== undefined ? 201 : 200, definitions.warnings);

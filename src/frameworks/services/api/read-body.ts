@@ -24,7 +24,9 @@ export async function readBody(
   await requireAuthor(user);
   const [mayChange, mayRead] = await Promise.all([permissionByOwner(user, "change"), permissionByOwner(user, "readSecrets")]);
   const current = (id: string): App | undefined => {
-    const found = queries.definition(id);
+    const found = queries.service(id);
+    // A new service must not inherit the fields of one that is still being removed.
+    if (found?.status === "removing") return undefined;
     if (found === undefined || mayChange(found.owner.principal)) return found?.app;
     throw new MesarchError("refused", `principal '${user.principal}' may not change ${id}`);
   };

@@ -15,6 +15,8 @@ export interface Definitions {
   readonly apps: readonly App[];
   /** Outer groups come before the groups inside them. */
   readonly groups: readonly GroupUpdate[];
+  /** The ids of the apps that return to a stored version. */
+  readonly rollbacks?: ReadonlySet<string>;
 }
 
 const GROUP_LISTS = ["apps", "groups", "dependencies"] as const;
@@ -57,7 +59,7 @@ export function* readDefinitionsInSteps(
     if (kind === "group") yield* reader.group(named, options.base ?? ROOT);
     else yield* reader.app(named, options.base ?? ROOT);
   }
-  return { apps: reader.apps, groups: reader.groups, warnings: root.warnings };
+  return { apps: reader.apps, groups: reader.groups, rollbacks: reader.rollbacks, warnings: root.warnings };
 }
 
 /** Removes the wrapper of a saved response, `{"app": …}`. */
@@ -97,6 +99,7 @@ const REPLACES: Readonly<Record<string, readonly string[]>> = {
 class DefinitionsReader {
   readonly apps: App[] = [];
   readonly groups: GroupUpdate[] = [];
+  readonly rollbacks = new Set<string>();
   readonly #ids = new Set<string>();
   readonly #options: ReadOptions;
 
@@ -110,7 +113,9 @@ class DefinitionsReader {
     const id = given && readId(given, base);
     const current = id === undefined ? undefined : this.#options.current?.(id);
     const history = (id === undefined ? undefined : this.#options.history?.(id)) ?? NO_HISTORY;
-    const app = (current && requestedVersion(field, history)) ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base));
+    const earlier = current && requestedVersion(field, history);
+    if (earlier !== undefined) this.rollbacks.add(earlier.id);
+    const app = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base));
     this.#register(field, app.id, base);
     this.apps.push(app);
   }

@@ -3,7 +3,7 @@ import { uriWithoutSecrets } from "../../../sdk/index.ts";
 import { HIDDEN, parametersWithoutSecrets } from "../../common/redaction.ts";
 import type { App, Image } from "./app.ts";
 
-/** What `uriWithoutSecrets` leaves of a query. */
+/** `uriWithoutSecrets` replaces a query with this. */
 const HIDDEN_QUERY = "?…";
 
 /** Hides the same fields as the masters hide in a task. */

@@ -19,7 +19,7 @@ import { fieldAt, withField } from "./field-paths.ts";
 import { redactedField, withoutSecrets, withSecretsOf } from "./redaction.ts";
 import { EXTENSION_FIELDS, writeAppWithLegacyFields } from "./write-app.ts";
 
-/** What is stored about a service that the caller may change. */
+/** The stored versions of a service that the caller may change. */
 export interface History {
   /** Newest first. */
   readonly versions: readonly { readonly version: string; readonly app: App }[];

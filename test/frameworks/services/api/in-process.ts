@@ -6,7 +6,7 @@ import { ServiceNames } from "../../../../src/frameworks/services/dns/service-na
 import { Services } from "../../../../src/frameworks/services/services.ts";
 import { MemoryStore, MesarchError, type User } from "../../../../src/sdk/index.ts";
 
-/** What these principals may do with the services of others. Any other principal is a tenant. */
+/** The permissions of these principals on the services of others. Any other principal is a tenant. */
 const RIGHTS = { admin: ["view", "stop", "change", "readSecrets"], editor: ["view", "stop", "change"], operator: ["view", "stop"], viewer: ["view"] };
 
 export function userOf(principal: string): User {

@@ -1,6 +1,7 @@
-/** What `/v2` reports about tasks that are not ready, are being stopped, or wait for an offer. */
+/** The responses of `/v2` for tasks that are not ready, are being stopped, or wait for an offer. */
 import test from "ava";
-import { kill, killAndScale } from "../../../../src/frameworks/services/machine/commands.ts";
+import { apply } from "../../../../src/frameworks/services/machine/apply.ts";
+import { kill, killAndScale, remove } from "../../../../src/frameworks/services/machine/commands.ts";
 import { SimulatedCluster } from "../simulated-cluster.ts";
 import { clientOf, send } from "./in-process.ts";
 
@@ -11,9 +12,10 @@ function start(agents = 2) {
   const services = {
     queries: cluster.machine.queries,
     killAndScale: async (ids, options) => cluster.command((state) => killAndScale(state, ids, options)),
+    apply: async (definitions, options) => cluster.command((state) => apply(state, definitions, options)),
     subscribe: (listener) => (cluster.events.forEach(listener), () => {}),
   };
-  const context = { services, signal: new AbortController().signal };
+  const context = { services, names: { checkFree: () => {} }, signal: new AbortController().signal };
   const pass = (task) => {
     cluster.report(task, { checkStatus: { http: { statusCode: 200 } } });
     cluster.run(0);
@@ -66,6 +68,30 @@ test("killing a task with scale does not count one that is already being stopped
   cluster.command((state) => kill(state, [ids[0]], false));
   await call("POST /v2/tasks/delete?scale=true", { ids: ids.slice(0, 2) });
   t.is(cluster.service().app.instances, 2);
+});
+
+test("an app inherits nothing from one with its id that is still being removed", async (t) => {
+  const { cluster, call } = start();
+  cluster.apply({ env: { OLD: "1" } });
+  cluster.run(5_000);
+  cluster.command((state) => remove(state, "/web", {}));
+  t.like(await call("PATCH /v2/apps/web?force=true", { cmd: "next" }), { code: "not_found" });
+  await call("PUT /v2/apps/web?force=true", { cmd: "next" });
+  t.deepEqual([cluster.service().app.cmd, cluster.service().app.env], ["next", {}]);
+});
+
+test("a rollback in a list of apps never starts the version that it leaves", async (t) => {
+  const { cluster, call } = start();
+  const { version } = cluster.apply({ cmd: "sick", healthChecks: [{}] });
+  cluster.apply({ cmd: "next" }, { force: true });
+  cluster.run(20_000);
+  await call("PUT /v2/apps", [{ id: "web", version }]);
+  cluster.crash(cluster.liveTasks()[0]);
+  cluster.run(5_000);
+  t.deepEqual(
+    cluster.liveTasks().map(({ info }) => info.command.value),
+    ["sick"],
+  );
 });
 
 for (const [fields, ...reasons] of [
