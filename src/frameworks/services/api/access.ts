@@ -84,7 +84,7 @@ export async function applyAs(
   );
   const authorized = new Set([own, ...owners].map(({ principal }) => principal));
   const written = [...definitions.apps, ...definitions.groups].flatMap(({ id, dependencies }) => [id, ...dependencies]);
-  return commandAs(context, user, written, options, (checked) => {
+  const result = await commandAs(context, user, written, options, (checked) => {
     // Another tenant may have taken one of the ids or their groups while this request waited for its turn.
     if (ownersAffectedBy(services.queries, definitions).some(({ principal }) => !authorized.has(principal))) {
       throw new MesarchError("conflict", "the services changed while the request was being authorized", { remedy: "Repeat the request." });
@@ -92,6 +92,7 @@ export async function applyAs(
     names.checkFree(definitions.apps.map(({ id }) => id));
     return services.apply(definitions, { ...options, ...checked, owner: checked.renewedOwner ?? own });
   });
+  return { ...result, warnings: [...result.warnings, ...names.warningsOf(definitions.apps.map(({ id }) => id))] };
 }
 
 /** Runs a command on an existing service or group, as far as the caller may. */

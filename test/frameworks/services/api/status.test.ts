@@ -15,7 +15,7 @@ function start(agents = 2) {
     apply: async (definitions, options) => cluster.command((state) => apply(state, definitions, options)),
     subscribe: (listener) => (cluster.events.forEach(listener), () => {}),
   };
-  const context = { services, names: { checkFree: () => {} }, signal: new AbortController().signal };
+  const context = { services, names: { checkFree: () => {}, warningsOf: () => [] }, signal: new AbortController().signal };
   const pass = (task) => {
     cluster.report(task, { checkStatus: { http: { statusCode: 200 } } });
     cluster.run(0);
