@@ -56,3 +56,12 @@ test("a faulty job file that contains a crontab keeps its own error", (t) => {
   const file = `name: a\ncpus: many\ncommand: |\n${"  0 0 * * * work\n".repeat(5)}`;
   t.throws(() => jobsOfFile("a.yaml", Buffer.from(file)), { message: /cpus: must be a number/ });
 });
+
+test("other encodings and line endings give the same commands, and a command that cannot be decoded is left out", (t) => {
+  const advice = (content: Buffer): string => t.throws(() => jobsOfFile("-", content)).remedy;
+  const text = "# täglich\n0 3 * * * backup\n";
+  for (const content of [Buffer.from(`\ufeff${text}`, "utf16le"), Buffer.from(text, "latin1"), Buffer.from(text.replaceAll("\n", "\r"))]) {
+    t.is(advice(content), advice(Buffer.from(text)));
+  }
+  t.regex(advice(Buffer.from("0 3 * * * backup /café", "latin1")), /Line 1 is left out: .* not UTF-8/);
+});

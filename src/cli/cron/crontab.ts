@@ -2,6 +2,7 @@
 import { basename, resolve } from "node:path";
 import { documentOf } from "../../frameworks/common/documents/document.ts";
 import { readJob } from "../../frameworks/cron/jobs/read-job.ts";
+import { decodeTextFile } from "../../util/base/decode-text-file.ts";
 
 interface Entry {
   readonly line: number;
@@ -17,8 +18,9 @@ const ASSIGNMENT = /^([A-Za-z_][\w.-]*)[ \t]*=(.*)$/;
 /** These configure the cron daemon, not the command. */
 const DAEMON_VARIABLES = ["CRON_TZ", "MAILTO", "MAILFROM", "RANDOM_DELAY"];
 
-/** Returns undefined if the text is not a crontab. Every line of the result is a command or a comment, so it can be pasted as a whole. */
-export function crontabAdvice(path: string, text: string): string | undefined {
+/** Returns undefined if the file is not a crontab. Every line of the result is a command or a comment, so it can be pasted as a whole. */
+export function crontabAdvice(path: string, content: Uint8Array): string | undefined {
+  const text = decode(content);
   const { entries, unreadLines } = readCrontab(text);
   if (entries.length === 0 || entries.length < unreadLines.length) return undefined;
   const isSystemPath = /\/etc\/crontab$|\/cron\.d\/[^/]+$/.test(resolve(path));
@@ -32,11 +34,20 @@ export function crontabAdvice(path: string, text: string): string | undefined {
   ].join("\n");
 }
 
+/** Cron accepts any encoding, and often only a comment is not UTF-8. Such bytes become U+FFFD. */
+function decode(content: Uint8Array): string {
+  try {
+    return decodeTextFile(content);
+  } catch {
+    return new TextDecoder().decode(content);
+  }
+}
+
 function readCrontab(text: string): { entries: Entry[]; unreadLines: number[] } {
   const entries: Entry[] = [];
   const unreadLines: number[] = [];
   const variables = new Map<string, string>();
-  for (const [index, written] of text.split(/\r?\n/).entries()) {
+  for (const [index, written] of text.split(/\r\n?|\n/).entries()) {
     const content = written.trimStart();
     if (content === "" || content.startsWith("#")) continue;
     const [, name, value] = ASSIGNMENT.exec(content) ?? [];
@@ -63,6 +74,7 @@ function commandOf({ line, schedule, rest, variables }: Entry, name: string, has
   args.push("--", scriptOf(command, variables.get("SHELL") || "/bin/sh"));
   // The terminal would interpret them, and could show another command than the one that is pasted.
   if (args.some((arg) => /(?!\t)[\p{Cc}\p{Bidi_Control}]/u.test(arg))) return leftOut("it or one of its variables has control characters");
+  if (args.some((arg) => arg.includes("\ufffd"))) return leftOut("it or one of its variables is not UTF-8; convert the file");
   return args.map(quote).join(" ");
 }
 

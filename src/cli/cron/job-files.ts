@@ -38,7 +38,7 @@ export function jobsOfFile(path: string, content: Uint8Array): { readonly jobs: 
     const { jobs, warnings } = readJobs(parseDocument(content));
     return { jobs: parentsFirst(jobs), warnings: warnings.map((problem) => `${source}: ${describeProblem(problem)}. ${problem.remedy}`) };
   } catch (error) {
-    const remedy = crontabAdvice(path, Buffer.from(content).toString());
+    const remedy = crontabAdvice(path, content);
     if (remedy !== undefined) throw new MesarchError("invalid", `${source} is a crontab, not a JSON or YAML file of jobs`, { remedy });
     throw error instanceof MesarchError ? new MesarchError(error.code, `${source}: ${error.message}`, { remedy: error.remedy }) : error;
   }
