@@ -1,4 +1,5 @@
 /** Translates a task's ContainerInfo into the container settings of a run. */
+import { appliedDockerInfo } from "../../core/validation/ignored-fields.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { networksOf } from "../../core/agent/networks.ts";
 import { entryPointOf, withParameters } from "./docker-parameters.ts";
@@ -104,8 +105,9 @@ export function asContainer(
 ): RunSpec {
   const { root, network, groupSandbox, images } = provided;
   const sandbox = root === undefined ? spec.sandbox : SANDBOX;
-  const { linuxInfo, rlimitInfo, docker, hostname, volumes = [] } = container ?? {};
+  const { linuxInfo, rlimitInfo, hostname, volumes = [] } = container ?? {};
   const isDocker = container?.type === ContainerType.DOCKER;
+  const docker = container && appliedDockerInfo(container);
   const capabilities = capabilitiesOf(linuxInfo?.boundingCapabilities, linuxInfo?.effectiveCapabilities ?? linuxInfo?.capabilityInfo);
   const secrets = volumes.flatMap(({ containerPath: target = "", mode, source }) =>
     source?.secret === undefined ? [] : [{ target, isReadOnly: mode === VolumeMode.RO, data: source.secret.value?.data ?? new Uint8Array() }],

@@ -10,11 +10,11 @@ import { containerFieldError } from "./container-fields.ts";
 import { networkingError } from "./docker/networking.ts";
 import { parseDockerParameters } from "./docker/parameters.ts";
 import { resourcesError } from "./docker/resources.ts";
-import { appliedParameters } from "./ignored-fields.ts";
+import { appliedDockerInfo } from "./ignored-fields.ts";
 
 /** `memoryBytes` is the memory limit of the task. */
 export function containerSupportError(container: ContainerInfo, memoryBytes: number): string | undefined {
-  const settings = parseDockerParameters(appliedParameters(container));
+  const settings = parseDockerParameters(appliedDockerInfo(container)?.parameters ?? []);
   if (!settings.ok) return settings.error;
   const requested = settings.value.container;
   return (

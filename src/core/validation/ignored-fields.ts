@@ -6,7 +6,6 @@ import {
   ContainerInfo_DockerInfo_Network as DockerNetwork,
   ContainerInfo_Type as ContainerType,
   LinuxInfo_IpcMode as IpcMode,
-  type Parameter,
   type Volume,
 } from "../../wire/gen/mesos/v1/mesos.ts";
 
@@ -27,9 +26,9 @@ export function ignoredFields(container: ContainerInfo): string[] {
   return Object.keys(findings).filter((path) => findings[path]);
 }
 
-/** Docker parameters apply only to a container with an image. */
-export function appliedParameters({ type, docker, mesos }: ContainerInfo): readonly Parameter[] {
-  return type === ContainerType.DOCKER || mesos?.image !== undefined ? (docker?.parameters ?? []) : [];
+/** A DockerInfo applies only to a container with an image. */
+export function appliedDockerInfo({ type, docker, mesos }: ContainerInfo): ContainerInfo["docker"] {
+  return type === ContainerType.DOCKER || mesos?.image !== undefined ? docker : undefined;
 }
 
 function otherTypeFields({ type, docker, mesos }: ContainerInfo): Findings {
@@ -38,6 +37,7 @@ function otherTypeFields({ type, docker, mesos }: ContainerInfo): Findings {
   if (type === ContainerType.DOCKER) return { "mesos.image": mesosImage !== undefined && mesosImage !== docker.image };
   return {
     "docker.image": mesosImage !== docker.image,
+    "docker.privileged": mesosImage === undefined && docker.privileged === true,
     "docker.network": (docker.network ?? DockerNetwork.HOST) !== DockerNetwork.HOST,
     "docker.port_mappings": docker.portMappings.length > 0,
     "docker.parameters": docker.parameters.some(({ key }) => mesosImage === undefined || Object.hasOwn(NETWORK_PARAMETERS, dockerParameterName(key))),

@@ -79,7 +79,7 @@ test("a missing host path is created for a DOCKER container, as with `docker run
   const volumes = [{ hostPath: "/srv/data", containerPath: "/data", mode: 1 }];
   const result = (info) => asContainer(spec, { value: "x", uris: [], arguments: [] }, info, { root: image }, none).container.volumes;
   t.deepEqual(result(container({ volumes })), [{ source: "/srv/data", target: "/data", isReadOnly: false }]);
-  t.deepEqual(result({ ...docker({}), ...container({ volumes }), docker: { image: "app", parameters: [] } }), [
+  t.deepEqual(result({ ...container({ volumes }), type: 1, docker: { image: "app", parameters: [] } }), [
     { source: "/srv/data", target: "/data", isReadOnly: false, isMade: true },
   ]);
 });
@@ -95,4 +95,12 @@ test("a volume from a secret is a file with its content", (t) => {
   const volumes = [{ containerPath: "/keys/token", mode: 2, source: { type: 3, secret } }];
   const result = asContainer(spec, { value: "x", uris: [], arguments: [] }, container({ volumes }), { root: image }, none).container;
   t.like(result, { volumes: [], secrets: [{ target: "/keys/token", isReadOnly: true, data: Buffer.from("hunter2") }] });
+});
+
+test("a DockerInfo has no effect on a container of type MESOS without an image", (t) => {
+  const specWith = (docker) => {
+    const container = ContainerInfo.fromPartial({ type: 2, volumes: [{ containerPath: "data", hostPath: "/srv" }], docker });
+    return asContainer({ sandbox: "/sandbox" }, { value: "./run" }, container, {}, new Set());
+  };
+  t.deepEqual(specWith({ image: "app", privileged: true }), specWith(undefined));
 });

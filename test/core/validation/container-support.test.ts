@@ -122,6 +122,7 @@ test("6.1: a task with fields that Mesos ignores is started, and the fields are 
     [{ ...withOptions("gpus=all"), type: MESOS }, "docker.image", "docker.parameters"],
     [{ type: MESOS, mesos: IMAGE, docker: { ...docker, network: BRIDGE, portMappings } }, "docker.network", "docker.port_mappings"],
     [{ type: MESOS, mesos: { image: { type: 2, docker: { name: "app", credential: { principal: "me" } } } } }, "image.docker.credential"],
+    [{ type: MESOS, docker: { ...docker, privileged: true } }, "docker.image", "docker.privileged"],
     [{ type: MESOS, volumes: [SECRET_WITH_PATH] }, "volumes.source (fields of other types)"],
     [{ type: DOCKER, mesos: IMAGE, docker: { image: "other" } }, "mesos.image"],
     [{ type: DOCKER, docker, networkInfos: [{ name: "a" }] }, "network_infos.name"],
