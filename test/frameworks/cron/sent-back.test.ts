@@ -23,6 +23,7 @@ for (const [before, change, meant] of [
   [{ fetch: [a] }, { uris: undefined }, {}],
   [{}, { uris: ["/b"] }],
   [{ container: networked }, { container: { ...networked, network: "HOST" } }, { container: { image: "i" } }],
+  [{ container: networked }, { container: { ...networked, networkInfos: [] } }, { container: { image: "i" } }],
 ]) {
   test(`the change ${JSON.stringify(change)} of ${JSON.stringify(before)} is stored, also when it is repeated`, (t) => {
     const stored = read(before).spec;
@@ -43,5 +44,17 @@ test("a job file with both lists means the same each time that it is applied", (
     { fetch: [a], uris: ["/a", "/b"] },
   ]) {
     t.deepEqual(read(file, read(file).spec), read(file));
+  }
+});
+
+test("the placeholders in a response do not replace a job's secrets", (t) => {
+  for (const hidden of [
+    { environmentVariables: [{ name: "PASSWORD", value: "(hidden)" }] },
+    { container: { image: "i", parameters: [{ key: "env", value: "(hidden)" }] } },
+    { fetch: ["https://example.com/a?…"] },
+    { command: "https://example.com/a?…" },
+  ]) {
+    const sent = response(read(hidden).spec);
+    t.throws(() => read(sent), { message: /placeholder/ });
   }
 });

@@ -32,6 +32,7 @@ function readNetworks(fields: Fields, type: Container["type"], asRead: AsRead): 
   const mode = modeField?.oneOf(type === "DOCKER" ? ["HOST", "BRIDGE", "USER", "NONE"] : ["HOST", "BRIDGE", "USER"]) ?? "HOST";
   if (asRead.network === "USER" && modeField !== undefined && mode !== "USER") return { network: mode, networkInfos: [] };
   if (networkInfos.length === 0) {
+    if (asRead.network === "USER" && fields.self.has("networkInfos")) return { network: "HOST", networkInfos };
     if (mode === "USER") modeField!.refuse("USER needs the name of a network", "Add container.networkName.");
     return { network: mode, networkInfos };
   }

@@ -3,6 +3,7 @@ import { MesarchError } from "../../../sdk/index.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
 import type { DocumentNode, Problem } from "../../common/documents/document.ts";
 import { Field, type Fields } from "../../common/documents/field.ts";
+import { HIDDEN, HIDDEN_QUERY } from "../../common/redaction.ts";
 import { fieldsOf, toParsable } from "../schedules/dialects.ts";
 import { parseInterval, parsePeriod } from "../schedules/interval.ts";
 import { isInterval, scheduleOf } from "../schedules/schedule.ts";
@@ -82,6 +83,9 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
     description: fields.nonEmpty("description")?.string(),
     dataProcessingJobType: flag(fields, "dataProcessingJobType"),
   };
+  if (fields.self.has("asRead") && hasPlaceholder(spec)) {
+    fields.self.refuse("has a placeholder for a hidden value", "Read the job as its owner or as an admin, or write the value itself.");
+  }
   const disabled = fields.nonEmpty("disabled")?.boolean();
   refuseMisspelled(fields, ESSENTIAL_FIELDS);
   const text = JSON.stringify(spec);
@@ -90,6 +94,13 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
   }
   // Parsing drops the fields that are undefined, so the result equals what is loaded from the store.
   return { spec: JSON.parse(text) as JobSpec, disabled };
+}
+
+/** Whether the job is from a response to a caller that may not read its secrets. */
+function hasPlaceholder({ command, environmentVariables = [], fetch = [], container }: JobSpec): boolean {
+  const settings = [...environmentVariables, ...(container?.parameters ?? [])];
+  const uris = [command, ...fetch.map(({ uri }) => uri)];
+  return settings.some(({ value }) => value === HIDDEN) || uris.some((uri) => uri.endsWith(HIDDEN_QUERY));
 }
 
 function readName(field: Field): string {
