@@ -33,14 +33,16 @@ export const DUPLICATED_FIELDS: readonly DuplicatedField[] = [
     legacy: { path: "uris", read: urisOf },
     canBeEmptied: true,
     adopt: (fetch, uris) => {
-      const artifacts = new Map(fetch.list(limits.artifacts).map((entry) => [uriOf(entry), entry]));
-      return listOf(uris.list(limits.artifacts).map((entry) => artifacts.get(uriOf(entry)) ?? entry));
+      // One URI can be fetched to several paths, so each entry of `fetch` is used once.
+      const unused = Map.groupBy(fetch.list(limits.artifacts), uriOf);
+      return listOf(uris.list(limits.artifacts).map((entry) => unused.get(uriOf(entry))?.shift() ?? entry));
     },
   },
   {
     modern: { path: "networks", read: networkMode },
     legacy: { path: "container.docker.network", read: dockerNetworkMode },
     // The name of a USER network is in `ipAddress`.
+    appliesTo: (app) => app.has("networks") || fieldAt(app, "ipAddress")?.isEmpty !== false,
     adopt: (_networks, network) => (dockerNetworkMode(network) === "container" ? undefined : documentOf([{ mode: dockerNetworkMode(network) }])),
   },
   {

@@ -1,10 +1,7 @@
 /** Hides the secrets of a definition, and restores them when a client sends the redacted definition back. */
 import { uriWithoutSecrets } from "../../../sdk/index.ts";
-import { HIDDEN, parametersWithoutSecrets } from "../../common/redaction.ts";
+import { HIDDEN, HIDDEN_QUERY, parametersWithoutSecrets } from "../../common/redaction.ts";
 import type { App, Image } from "./app.ts";
-
-/** `uriWithoutSecrets` replaces a query with this. */
-const HIDDEN_QUERY = "?…";
 
 /** Hides the same fields as the masters hide in a task. */
 export function withoutSecrets(app: App): App {

@@ -37,7 +37,9 @@ export function readSavedApp(field: Field, { versions, isRedacted }: History, re
   const isSaved = named !== undefined || looksLikeResponse(field);
   // Clients often remove the version. One that is not stored is from another service or cluster, or is too old.
   const candidates = time === undefined ? versions.map(({ app }) => app) : named === undefined ? [] : [named];
-  const resolved = isSaved ? DUPLICATED_FIELDS.reduce((each, pair) => resolve(each, pair, candidates, named !== undefined), field) : field;
+  const isContainerSaved = current !== undefined && hasSavedContainer(field);
+  const pairs = DUPLICATED_FIELDS.filter(({ legacy }) => isSaved || (isContainerSaved && legacy.path.startsWith("container.")));
+  const resolved = pairs.reduce((each, pair) => resolve(each, pair, candidates, named !== undefined), field);
   const app = read(isSaved || field.has("versionInfo") ? withExtensions(resolved, current) : resolved);
   // A URI loses its password without a placeholder, so only the caller's permissions show that it was redacted.
   const wasRedacted = redactedField(app) !== undefined || (isSaved && isRedacted);
@@ -56,6 +58,11 @@ export function versionTime(field: Field): number | undefined {
 /** Responses spell out all defaults. Unlike Marathon's own, they have both `networks` and legacy fields. */
 function looksLikeResponse(field: Field): boolean {
   return ["networks", "killSelection", "backoffFactor"].every((name) => field.has(name)) && (field.has("uris") || field.has("ports"));
+}
+
+/** To change an image or a mapping, clients send back only the `container` of a response. */
+function hasSavedContainer(field: Field): boolean {
+  return ["portMappings", "docker.portMappings", "docker.network"].every((path) => fieldAt(field, `container.${path}`) !== undefined);
 }
 
 /** The client has not seen these fields, so their absence is not a request to remove them. */

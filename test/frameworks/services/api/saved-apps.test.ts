@@ -10,6 +10,7 @@ const PORTS = {
   ],
 };
 const BRIDGE = { container: { docker: { image: "web" }, portMappings: [{ containerPort: 80, servicePort: 1 }] } };
+const NAMED = { ...BRIDGE, networks: [{ name: "inner" }] };
 const files = ({ fetch }) => fetch.map(({ uri, executable }) => uri + (executable ? "*" : "")).join();
 const ports = (app) => app.ports.map(({ name, containerPort, servicePort }) => `${name ?? containerPort ?? ""}:${servicePort}`).join();
 const network = ({ networks: [{ name, mode }] }) => name ?? mode;
@@ -20,6 +21,12 @@ const EDITS = {
   "a changed fetch with emptied uris": [FILES, (app) => Object.assign(app, { fetch: ["/c"], uris: [] }), files, "/c"],
   "a replaced uri": [FILES, (app) => (app.uris[1] = "/c"), files, "/a*,/c"],
   "a first uri": [{}, (app) => app.uris.push("/c"), files, "/c"],
+  "a uri beside a file that is fetched twice": [
+    { fetch: [FILES.fetch[0], { uri: "/a", destPath: "b" }] },
+    (app) => app.uris.push("/c"),
+    files,
+    "/a*,/a,/c",
+  ],
   "emptied uris": [FILES, (app) => (app.uris = []), files, ""],
   "an added port definition": [PORTS, (app) => app.portDefinitions.push({ name: "c", port: 3 }), ports, "a:1,b:2,c:3"],
   "emptied port definitions": [PORTS, (app) => (app.portDefinitions = []), ports, ""],
@@ -91,6 +98,26 @@ test("contradicting changes are refused, and a handwritten app gets the files of
   t.regex((await call("PUT /v2/apps/g/web", { ...app, fetch: ["/c"], uris: ["/d"] })).message, /both were changed/);
   await succeed("PUT /v2/apps/g/web", { ...FILES, uris: ["/c"] });
   t.is(files(stored()), "/a*,/b,/c");
+});
+
+test("a client can send back only the container", async (t) => {
+  for (const [fields, edit, describe, expected] of [
+    EDITS["a changed mapping"],
+    EDITS["a changed Docker mapping"],
+    EDITS["a changed Docker network"],
+    [NAMED, (app) => (app.container.docker.image = "web:2"), network, "inner"],
+  ]) {
+    const { app, succeed, stored } = await savedApp(t, fields);
+    edit(app);
+    await succeed("PUT /v2/apps/g/web", { container: app.container });
+    t.is(describe(stored()), expected);
+  }
+});
+
+test("a client that does not know networks can change the name of the network", async (t) => {
+  const { app, succeed, stored } = await savedApp(t, NAMED);
+  await succeed("PUT /v2/apps/g/web", { ...app, networks: undefined, ipAddress: { networkName: "outer" } });
+  t.is(network(stored()), "outer");
 });
 
 const PRIVATE = {
