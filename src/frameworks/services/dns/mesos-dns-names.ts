@@ -22,7 +22,7 @@ export function isMesosDnsDomain(domain: string): boolean {
 export function mesosDnsLabel(name: string): string {
   const whole = name.replaceAll(".", "-");
   if (whole.length <= MAX_LABEL_LENGTH) return whole;
-  const start = whole.slice(0, MAX_LABEL_LENGTH).replace(/-+$/, "");
+  const start = whole.slice(0, MAX_LABEL_LENGTH).replace(/(?<!-)-+$/, "");
   return (start + whole.slice(start.length).replace(/^-+/, "")).slice(0, MAX_LABEL_LENGTH);
 }
 
