@@ -11,6 +11,7 @@ export interface DaemonFlags {
 
 const SEPARATE_USERS =
   "Set separate-users: true in each master.yaml, and restart the masters. These tenants must then apply their services and jobs again: see docs/security.md.";
+const ACL_USERS = "Check that its run_tasks entries allow each tenant only a user of its own.";
 const OPERATOR_EXEC = "Set operator-exec: false in agent.yaml on the hosts of masters, and restart those agents.";
 
 export function checkTenantIsolation(daemons: readonly DaemonFlags[]): Finding[] {
@@ -20,6 +21,9 @@ export function checkTenantIsolation(daemons: readonly DaemonFlags[]): Finding[]
 }
 
 function checkUsers(masters: readonly DaemonFlags[]): Finding {
+  if (masters.some(({ flags }) => flags["acls"] !== undefined)) {
+    return { ...ok("tenant-users", "the ACL file decides whether tenants share a user, also with separate-users"), remedy: ACL_USERS };
+  }
   const sharing = masters.filter(({ flags }) => flags["separate_users"] !== "true").map(({ name }) => name);
   if (sharing.length === 0) return ok("tenant-users", "each tenant with a default token has its own user");
   const message = `tenants with default tokens share the user nobody, and can read each other's secrets (masters: ${someOf(sharing)})`;
