@@ -23,14 +23,19 @@ export function schedule(state: MasterState, now: number): void {
 
 /** The deadline `encryptStores`. The versions of the entries stay. */
 export function due(state: MasterState, tx: Tx): void {
-  const { storeEntries } = state.tables;
   if (!state.compatibility.canSeal || state.stalled || state.readOnly !== "" || state.nearlyFull !== "") return schedule(state, tx.now);
+  // Tasks come first, because operators remove the previous key as soon as the stores report no unencrypted value.
+  continueScan(state, tx);
+  if (state.encryptionScan === undefined && tx.bytes === 0) encryptEntries(state, tx);
+  if (hasWork(state)) state.deadlines.set("encryptStores", tx.now + PAUSE_MS);
+}
+
+function encryptEntries(state: MasterState, tx: Tx): void {
+  const { storeEntries } = state.tables;
   for (const id of storeEntries.toEncrypt.values().take(ENTRIES_AT_ONCE)) {
     if (tx.bytes >= BYTES_AT_ONCE) break;
     tx.put({ table: "storeEntries", id, record: { ...storeEntries.get(id)!, needsEncryption: false } });
   }
-  if (tx.bytes === 0) continueScan(state, tx);
-  if (hasWork(state)) state.deadlines.set("encryptStores", tx.now + PAUSE_MS);
 }
 
 function continueScan(state: MasterState, tx: Tx): void {

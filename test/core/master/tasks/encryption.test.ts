@@ -9,7 +9,7 @@ import { RegistryLoader } from "../../../../src/master/registry-reader.ts";
 import { RegistryWriter } from "../../../../src/master/registry-writer.ts";
 import { KeyFileSeal } from "../../../../src/security/key-file-seal.ts";
 import { HeldTask } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
-import { TaskRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
+import { StoreEntryRecord, TaskRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskInfo, TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { task } from "../kit/framework-double.ts";
 import { InstanceDouble } from "../kit/instance-double.ts";
@@ -114,6 +114,21 @@ test("13.16 tasks and history that the previous key decrypted are rewritten with
   s.failover();
   setSupport(s, true);
   s.advance(10_000);
+  t.deepEqual(contents(load(s, await KeyFileSeal.of("new key"))), expected);
+});
+
+test("13.16 no task needs the previous key once the stores report no unencrypted value", async (t) => {
+  const s = scenario();
+  const expected = contents(s.tables);
+  s.seal = await KeyFileSeal.of("new key", "key");
+  const loaded = load(s, s.seal);
+  for (const table of ["tasks", "history"]) for (const [id, record] of loaded[table]) s.tables.apply({ table, id, record });
+  const [[storeId]] = s.tables.stores;
+  s.tables.apply({ table: "storeEntries", id: `${storeId}/key`, record: StoreEntryRecord.fromPartial({ secret: true, needsEncryption: true }) });
+  s.failover();
+  setSupport(s, true);
+  for (let ms = 0; ms < 10_000 && s.tables.storeEntries.toEncrypt.size > 0; ms += 10) s.advance(10);
+  t.is(s.tables.storeEntries.toEncrypt.size, 0);
   t.deepEqual(contents(load(s, await KeyFileSeal.of("new key"))), expected);
 });
 
