@@ -46,6 +46,7 @@ step("tenants with default tokens run as different users, without any further st
   await h1.sh(as(LONG_NAME, `cron add look -- '{ id -un; cat /proc/${pid}/environ; } > /var/tmp/seen 2>&1; true'`));
   await h1.sh(as(LONG_NAME, "cron run look --wait"));
   t.regex(await h1.sh("cat /var/tmp/seen"), /^mesarch-h-\w{22}\n.*Permission denied$/);
+  t.is(await h1.sh(as("ads", "run -- id -un")), "mesarch-t-ads");
   t.regex((await h1.run(as("ads", "run --user nobody -- true"))).err, /its user is mesarch-t-ads/);
 });
 

@@ -16,7 +16,7 @@ import type { Define } from "../commands.ts";
 import { Exit, EXIT_INTERRUPTED, EXIT_TERMINATED } from "../exit-codes.ts";
 import { type Io, writeOn } from "../io.ts";
 import { mastersCache } from "../user-cache.ts";
-import { frameworkCredentials } from "../security/framework-identity.ts";
+import { frameworkCredentials, tenantUserOf } from "../security/framework-identity.ts";
 import { userIdentity } from "../security/user-identity.ts";
 import { addOptions, compileOptions, repeatable } from "../options.ts";
 import { Job } from "../run/job.ts";
@@ -36,7 +36,7 @@ const runOptions = {
   disk: decimal({ doc: "Disk space in MiB, or with a unit, for example 1GiB", default: 0, min: 0, parse: parseMebibytes, group: task }),
   gpus: integer({ doc: "Number of GPUs", default: 0, min: 0, group: task }),
   role: text({ doc: "Role whose offers are used", default: "*", group: task }),
-  user: text({ doc: "User that runs the task; default: the current one", group: task }),
+  user: text({ doc: "User that runs the task; default: the one that --separate-users assigns to you, otherwise the current one", group: task }),
   instances: integer({ doc: "Number of tasks to run", default: 1, min: 1, max: 10_000, group: task }),
   wait: duration({ doc: "Maximum time to wait for resources before the command gives up with exit code 124; default: no limit", min: 1, group: task }),
   ...healthOptions,
@@ -130,6 +130,7 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   const masters = { masters: config.masters, mastersFile: mastersCache(io.env), identity: userIdentity(config.identity, io.env), trace: traceOfEnvironment(io.env) };
   using operator = new OperatorClient({ ...masters, timeoutMs: config.timeout });
   const credentials = await frameworkCredentials(operator, { ...masters, role: config.role, user: config.user });
+  const user = config.user ?? (await tenantUserOf(operator, masters.identity));
   const session = await connectScheduler({
     ...masters,
     credentials,
@@ -141,7 +142,7 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
       failoverTimeoutSeconds: flags.detach === true ? DETACHED_FAILOVER_SECONDS : ATTACHED_FAILOVER_SECONDS,
       ...(flags.detach === true && { labels: { [DETACHED_LABEL]: "run" } }),
       capabilities: [...(config.gpus > 0 ? (["GPU_RESOURCES"] as const) : []), ...(volumes.uses.length > 0 ? VOLUME_CAPABILITIES : [])],
-      ...(config.user !== undefined && { user: config.user }),
+      ...(user !== undefined && { user }),
     },
   });
   const over = new AbortController();

@@ -26,6 +26,13 @@ export async function frameworkCredentials(operator: OperatorClient, request: Fr
   return identityCredentials({ material: () => material, server: "master" });
 }
 
+/** Returns the user that `--separate-users` assigns to this identity. Asks the masters only if it could have one. */
+export async function tenantUserOf(operator: OperatorClient, identity: string | undefined): Promise<string | undefined> {
+  const grant = identity === undefined ? undefined : loadIdentity(identity)?.grant;
+  if (grant?.kind !== "framework" || grant.users !== undefined) return undefined;
+  return (await operator.status()).tenantUser;
+}
+
 /** Obtains a framework certificate for the admin that `operator` authenticates as. Creates a token unless one is given. */
 export async function enrollFramework(
   operator: OperatorClient,

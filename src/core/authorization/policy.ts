@@ -100,6 +100,11 @@ function rolesOf({ kind, principal, roles }: Caller): readonly string[] {
   return principal.includes("%") ? [COMMON.role] : [COMMON.role, principal, `${principal}/%`];
 }
 
+/** Returns the user to which `--separate-users` limits a framework. With ACLs, they decide instead. */
+export function assignedUser({ separatesUsers, acls }: Policy, { kind, principal, users }: Caller): string | undefined {
+  return separatesUsers === true && acls === undefined && kind === "framework" && users === undefined ? tenantUser(principal) : undefined;
+}
+
 /** Returns the users that the caller may run tasks as. A principal's name never grants root, nor a group as in `name:group`. */
 export function usersOf({ separatesUsers }: Policy, { principal, users }: Caller): readonly string[] {
   if (separatesUsers === true && principal !== "") return users ?? [tenantUser(principal)];

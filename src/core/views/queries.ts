@@ -5,7 +5,7 @@
 import type { OperatorEvent, OperatorRequest, OperatorResponse, Status } from "../../wire/gen/mesarch/v1/operator.ts";
 import { cleanText } from "../../util/base/clean-text.ts";
 import type { Caller } from "../model/caller.ts";
-import { denial, type Policy } from "../authorization/policy.ts";
+import { assignedUser, denial, type Policy } from "../authorization/policy.ts";
 import type { OrderedRows } from "../registry/tables/rows.ts";
 import { isExecutor, type Tables } from "../registry/tables.ts";
 import { frameworkAddress } from "./framework-address.ts";
@@ -159,7 +159,7 @@ export function read(tables: Tables, call: OperatorCall, { policy, caller }: Ask
         refusal(denial(policy, caller, "viewMaintenanceStatus")) ?? { $case: "agentMaintenance", value: agentMaintenancePage(tables, call.value, sight, live) }
       );
     case "getStatus":
-      return { $case: "status", value: status(tables, live, call.value.overview === true) };
+      return { $case: "status", value: { ...status(tables, live, call.value.overview === true), tenantUser: assignedUser(policy, caller) } };
     case "listMasters":
       return { $case: "masters", value: { masters: [] } };
     default:

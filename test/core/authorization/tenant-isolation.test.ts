@@ -1,7 +1,7 @@
 import test from "ava";
 import { PermittedContainers } from "../../../src/api/permitted-containers.ts";
 import { defaultUserOf } from "../../../src/core/authorization/delegation.ts";
-import { denial } from "../../../src/core/authorization/policy.ts";
+import { assignedUser, denial } from "../../../src/core/authorization/policy.ts";
 import { readAcls } from "../../../src/core/authorization/read-acls.ts";
 import { isTenantUser, tenantUser } from "../../../src/core/model/tenant-user.ts";
 import { grantFromClaims } from "../../../src/security/jwt-claims.ts";
@@ -23,6 +23,14 @@ test("6.10 with --separate-users, no principal's name gives access to another ac
 test("6.10 --separate-users keeps listed users, and applies to mapped JWTs", (t) => {
   t.is(defaultUserOf(separate, { kind: "framework", principal: "ads", users: ["nobody"] }, "root"), "nobody");
   t.like(grantFromClaims({ sub: "ads" }, { principalPrefix: "sso-", ...separate }), { value: { users: ["mesarch-t-sso-ads"] } });
+});
+
+test("6.10 only a framework that is limited to its own user is told to use it", (t) => {
+  const ads = { kind: "framework", principal: "ads" } as const;
+  t.is(assignedUser(separate, ads), "mesarch-t-ads");
+  t.is(assignedUser({}, ads), undefined);
+  t.is(assignedUser(separate, { ...ads, users: ["web"] }), undefined);
+  t.is(assignedUser(separate, { ...ads, kind: "admin" }), undefined);
 });
 
 test("--no-operator-exec denies operators and viewers every launch and attachment, also with permissive ACLs", async (t) => {

@@ -424,7 +424,11 @@ export interface Status {
     | Versions
     | undefined;
   /** Absent in the response of a master that does not know format 4. */
-  registryFormat?: number | undefined;
+  registryFormat?:
+    | number
+    | undefined;
+  /** The only user that the caller may run tasks as, if --separate-users assigns it one. */
+  tenantUser?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3557,6 +3561,7 @@ function createBaseStatus(): Status {
     uiUrl: undefined,
     versions: undefined,
     registryFormat: undefined,
+    tenantUser: undefined,
   };
 }
 
@@ -3627,6 +3632,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.registryFormat !== undefined) {
       writer.uint32(1040).uint32(message.registryFormat);
+    }
+    if (message.tenantUser !== undefined) {
+      writer.uint32(1050).string(message.tenantUser);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3754,6 +3762,11 @@ export const Status: MessageFns<Status> = {
             message.registryFormat = reader.uint32();
             continue;
           }
+          case 131: {
+            if (tag !== 1050) break;
+            message.tenantUser = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -3805,6 +3818,7 @@ export const Status: MessageFns<Status> = {
       ? Versions.fromPartial(object.versions)
       : undefined;
     message.registryFormat = object.registryFormat ?? undefined;
+    message.tenantUser = object.tenantUser ?? undefined;
     return message;
   },
 };
