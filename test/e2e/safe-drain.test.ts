@@ -2,9 +2,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
-import { runCli } from "../../src/cli/program.ts";
+import { runCliOnTerminal } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
-import { memoryIo } from "../support/memory-io.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { startServices } from "../support/web-service.ts";
 
@@ -30,12 +29,7 @@ async function apply(t, id, fields) {
   return instancesOf(id);
 }
 
-async function drainOnTerminal(answer, ...args) {
-  const io = memoryIo({ MESARCH_MASTERS: cluster.addresses.join() });
-  const stdin = { ...io.stdin, isTTY: true, read: () => [Buffer.from(answer)] };
-  const code = await runCli(["agent", "drain", ...args], { ...io, stdin, stderr: { ...io.stderr, isTTY: true } });
-  return { code, err: io.err() };
-}
+const drainOnTerminal = (answer, ...args) => runCliOnTerminal(cluster.addresses, answer, "agent", "drain", ...args);
 
 test.serial("a drain names the services that have no room elsewhere, and asks only on a terminal", async (t) => {
   const [{ agentId }] = await apply(t, "stateless/movable", {});
