@@ -289,7 +289,8 @@ export class ProcessContainers implements Containers, InnerCommands {
     );
     const check = (runId: string): Promise<void> =>
       this.#keepMemoryLimit(runId).catch((problem: unknown) => this.#report(`memory limit of run ${runId}`, problem));
-    if (this.#options.controlGroups !== undefined) this.#oom = new OomWatch({ clock: this.#clock, runs: () => watch.live(), check });
+    const hasOomKill = (runId: string): boolean => this.#options.controlGroups?.exceededMemory(runId) !== undefined;
+    if (this.#options.controlGroups !== undefined) this.#oom = new OomWatch({ clock: this.#clock, runs: () => watch.live(), hasOomKill, check });
     if (!this.tools.diskUse) return;
     this.#disk = new DiskUse({
       clock: this.#clock,

@@ -15,7 +15,8 @@ const RUNS_PER_TURN = 25;
 export interface OomWatchOptions {
   readonly clock: Clock;
   runs(): Iterable<string>;
-  /** Never rejects. */
+  hasOomKill(runId: string): boolean;
+  /** Called one poll after `hasOomKill`, so that a parent that exits because of its child can log that and return its own status. Never rejects. */
   check(runId: string): Promise<void>;
 }
 
@@ -23,6 +24,8 @@ export class OomWatch implements Disposable {
   readonly #options: OomWatchOptions;
   #kills: number | undefined;
   #pollsUntilCheck = 1;
+  /** The runs in which the previous poll found an OOM kill. */
+  readonly #affected: string[] = [];
   #cancel: (() => void) | undefined;
 
   constructor(options: OomWatchOptions) {
@@ -42,19 +45,20 @@ export class OomWatch implements Disposable {
   }
 
   async #poll(): Promise<void> {
+    for (const runId of this.#affected.splice(0)) {
+      if (this.#cancel !== undefined) await this.#options.check(runId);
+    }
     const runs = [...this.#options.runs()];
     if (runs.length === 0) return;
-    const isDue = --this.#pollsUntilCheck === 0;
-    if (isDue) this.#pollsUntilCheck = POLLS_PER_CHECK;
     const kills = numbersIn("/proc/vmstat").get("oom_kill");
-    // One poll later, so that a parent that exits because of its child can still log that and return its own status.
-    if (kills !== this.#kills) this.#pollsUntilCheck = 1;
+    this.#pollsUntilCheck -= 1;
+    if (kills === this.#kills && this.#pollsUntilCheck > 0) return;
     this.#kills = kills;
-    if (!isDue) return;
+    this.#pollsUntilCheck = POLLS_PER_CHECK;
     for (const [index, runId] of runs.entries()) {
       if (index % RUNS_PER_TURN === 0) await nextTurn();
       if (this.#cancel === undefined) return;
-      await this.#options.check(runId);
+      if (this.#options.hasOomKill(runId)) this.#affected.push(runId);
     }
   }
 }
