@@ -11,8 +11,6 @@ export function failureReplies(input: Input, message = FAILED): readonly Output[
     case "call":
     case "storeCall":
       return [{ kind: "reply", token: input.token, code: 500, message }];
-    case "acceptRest":
-      return [{ kind: "reply", token: input.token, code: 500, message: FAILED_MIDWAY }];
     case "rest":
       return input.onFailure ?? [];
     case "operator":

@@ -59,7 +59,6 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   instanceAlive: standbys.heartbeat,
   etcdQuota: storeRoom.etcdQuota,
   call: schedulerCalls.call,
-  acceptRest: schedulerCalls.acceptRest,
   rest: inSteps.goOn,
   schedulerClosed: instances.streamClosed,
   agentOpened: agents.opened,
@@ -194,9 +193,11 @@ export class MasterMachine {
     }
     const step = tx.finish();
     countTraffic(this.#state, input, step.messages);
-    if (step.continuation?.kind !== "rest") return step;
-    const onFailure = input.kind === "rest" ? input.onFailure : failureReplies(input, FAILED_MIDWAY);
-    return { ...step, continuation: { ...step.continuation, ...(onFailure !== undefined && { onFailure }) } };
+    if (step.continuation === undefined) return step;
+    if (input.kind === "rest") return { ...step, continuation: { ...input, ...step.continuation } };
+    const onFailure = failureReplies(input, FAILED_MIDWAY);
+    const accept = schedulerCalls.acceptOf(input);
+    return { ...step, continuation: { ...step.continuation, onFailure, ...(accept && { accept }) } };
   }
 
   /** When to step with `{kind: "deadline"}` next; undefined when nothing is pending. */

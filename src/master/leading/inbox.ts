@@ -185,11 +185,12 @@ export class Inbox {
   #count({ input, bytes, load }: Waiting, change: 1 | -1): void {
     if (change === 1) load?.add(bytes);
     else load?.remove(bytes);
-    if (load !== this.#loads.calls || !("subscription" in input)) return;
-    const left = (this.#calls.get(input.subscription) ?? 0) + change;
-    if (left > 0) return void this.#calls.set(input.subscription, left);
-    this.#calls.delete(input.subscription);
-    load.readOn(input.subscription);
+    const origin = input.kind === "rest" ? input.accept : input;
+    if (load !== this.#loads.calls || origin === undefined || !("subscription" in origin)) return;
+    const left = (this.#calls.get(origin.subscription) ?? 0) + change;
+    if (left > 0) return void this.#calls.set(origin.subscription, left);
+    this.#calls.delete(origin.subscription);
+    load.readOn(origin.subscription);
   }
 
   /** As of a mailbox. */

@@ -21,9 +21,9 @@ const FIRST_ERROR_STATUS = 400;
 /** Runs one step of the machine, and traces it if it handles an ACCEPT. `wall` is milliseconds since 1970. */
 export function tracedStep(telemetry: Telemetry, machine: MasterMachine, input: Input, now: number, wall: number): Step {
   if (!telemetry.enabled) return machine.step(input, now);
-  if (input.kind === "acceptRest") {
+  if (input.kind === "rest" && input.accept !== undefined) {
     const step = machine.step(input, now);
-    traceRefusedTasks(telemetry, step.messages, input.traceparent, wall);
+    traceRefusedTasks(telemetry, step.messages, input.accept.traceparent, wall);
     return step;
   }
   return input.kind === "call" && input.call.type === Call_Type.ACCEPT ? tracedAccept(telemetry, machine, input, now, wall) : machine.step(input, now);

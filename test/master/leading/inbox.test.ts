@@ -13,7 +13,7 @@ function inbox({ capacity = 4, maxBytes = 1_000 } = {}) {
   /** Calls by their tokens, and what agents said by its session. */
   const takeAll = (): string[] => {
     const taken: string[] = [];
-    for (let next = box.take(); next !== undefined; next = box.take()) taken.push(next.kind === "call" ? `call ${next.token}` : `${next.kind} ${"session" in next ? next.session : "subscription" in next ? next.subscription : ""}`);
+    for (let next = box.take(); next !== undefined; next = box.take()) taken.push(next.kind === "call" ? `call ${next.token}` : `${next.kind} ${"session" in next ? next.session : "subscription" in next ? next.subscription : (next.accept?.subscription ?? "")}`);
     return taken;
   };
   return { box, work, takeAll };
@@ -51,8 +51,8 @@ test("3.17, 10.8 what is left of a call comes before all others of its framework
   const first = call(7, 1);
   for (const input of [first, call(7, 2), call(8, 3)]) box.push(input, 0);
   t.is(box.take(), first);
-  box.putBack(first, { kind: "acceptRest", subscription: "7", token: 1, traceparent: "", rest: { items: [], offerIds: [], refuseSeconds: undefined } });
-  t.deepEqual(takeAll(), ["call 3", "acceptRest 7", "call 2"]);
+  box.putBack(first, { kind: "rest", work: "", accept: { subscription: "7", traceparent: "" } });
+  t.deepEqual(takeAll(), ["call 3", "rest 7", "call 2"]);
 });
 
 const operator = ($case: string, token: number) =>
@@ -104,13 +104,13 @@ test("3.6, 3.17 where calls are refused they need not wait; the rest of one that
   const first = call(7, 1);
   for (const input of [first, call(7, 2), call(8, 3), call(9, 4)]) box.push(input, 0);
   t.is(box.take(), first);
-  box.putBack(first, { kind: "acceptRest", subscription: "7", token: 1, traceparent: "", rest: { items: [], offerIds: [], refuseSeconds: undefined } });
+  box.putBack(first, { kind: "rest", work: "", accept: { subscription: "7", traceparent: "" } });
   work.mayBegin = false;
   t.deepEqual(takeAll(), []);
   work.mayRefuse = true;
   t.deepEqual(takeAll(), ["call 3", "call 4"]);
   work.mayBegin = true;
-  t.deepEqual(takeAll(), ["acceptRest 7", "call 2"]);
+  t.deepEqual(takeAll(), ["rest 7", "call 2"]);
 });
 
 test("3.17 however much agents say, a call has its turn", (t) => {
@@ -152,10 +152,10 @@ test("3.18 what goes first is bounded, too, and who waits behind the rest of a l
   for (let i = 0; i < 2; i += 1) box.take();
   t.deepEqual(await resolved(acknowledging), [true]);
   t.is(box.take(), long);
-  box.putBack(long, { kind: "acceptRest", subscription: "7", token: 1, traceparent: "", rest: { items: [], offerIds: [], refuseSeconds: undefined } });
+  box.putBack(long, { kind: "rest", work: "", accept: { subscription: "7", traceparent: "" } });
   const accepting = box.room("calls", "7");
   t.deepEqual(await resolved(accepting), [false]);
-  while (box.take()?.kind !== "acceptRest") box.push(call(8, 7), 0);
+  while (box.take()?.kind !== "rest") box.push(call(8, 7), 0);
   t.deepEqual(await resolved(accepting), [true]);
 });
 
@@ -180,6 +180,6 @@ test("13.17 a principal has one turn, however many subscriptions it has, and the
   box.push(by("modest", call(4, 42)), 0);
   t.like(box.take(), { token: 11 });
   t.is(box.take(), long);
-  box.putBack(long, { kind: "acceptRest", subscription: "4", token: 41, traceparent: "", rest: { items: [], offerIds: [], refuseSeconds: undefined } });
-  t.deepEqual(takeAll(), ["call 21", "acceptRest 4", "call 31", "call 42", "call 12"]);
+  box.putBack(long, { kind: "rest", work: "", accept: { subscription: "4", traceparent: "" } });
+  t.deepEqual(takeAll(), ["call 21", "rest 4", "call 31", "call 42", "call 12"]);
 });

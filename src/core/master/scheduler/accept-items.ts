@@ -2,7 +2,6 @@
 import { limits } from "../../model/limits.ts";
 import { elementsError, measure, type MessageSize, sizeError } from "../../model/message-size.ts";
 import { type Offer_Operation, Offer_Operation_Type as OperationType, type TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
-import type { AcceptItem } from "../step/input.ts";
 
 /** The budget of one step, in ordinary tasks: a few milliseconds. */
 const TASKS_PER_STEP = 100;
@@ -21,6 +20,12 @@ const CONVERSIONS: ReadonlySet<OperationType | undefined> = new Set([
   OperationType.GROW_VOLUME,
   OperationType.SHRINK_VOLUME,
 ]);
+
+/** One task of an operation, or an operation without tasks. */
+export interface AcceptItem {
+  readonly operation: Offer_Operation;
+  readonly task?: TaskInfo;
+}
 
 export interface MeasuredItem extends AcceptItem {
   /** Set if the item is too large to be examined. Its tasks are refused with this message. */

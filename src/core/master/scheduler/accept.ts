@@ -5,15 +5,27 @@ import { Resources } from "../../model/resources/resources.ts";
 import { Offer_Operation_Type as OperationType, TaskStatus_Reason as Reason } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Offer_Operation, OfferID } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call_Accept } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
-import type { AcceptItem, AcceptRest, LaunchTrace } from "../step/input.ts";
-import { isConversion, itemsOf, nextItems, tasksOf } from "./accept-items.ts";
+import type { LaunchTrace } from "../step/input.ts";
+import { type AcceptItem, isConversion, itemsOf, nextItems, tasksOf } from "./accept-items.ts";
 import * as launch from "../tasks/launch.ts";
 import * as groups from "../tasks/launch-group.ts";
 import * as offers from "../offers/offers.ts";
 import * as feedback from "../operations/feedback.ts";
 import * as operations from "./accept-operations.ts";
 import { type Subscription, type MasterState, type Offer, confirmedStream } from "../state/state.ts";
+import { oncePerStep } from "../state/in-steps.ts";
 import type { Tx } from "../step/tx.ts";
+
+/** What is still to be done of an ACCEPT, and with which offers. */
+interface AcceptRest {
+  readonly items: readonly AcceptItem[];
+  readonly offerIds: readonly OfferID[];
+  readonly refuseSeconds: number | undefined;
+  /** Why the offers were not valid together, once that is known: for all items alike. */
+  readonly denied?: string;
+  /** An earlier step made reservations or volumes that no task has used, so the rest of the offers is returned without a filter. */
+  readonly hasUnusedResults?: boolean;
+}
 
 /** What the accepted offers give, still to be used. */
 interface Grant extends launch.Grant {
@@ -44,23 +56,31 @@ export function addsAnything(call: Call_Accept): boolean {
   return launchesAnything(call) || call.operations.some(({ type }) => type === OperationType.RESERVE || type === OperationType.CREATE);
 }
 
-/** Begins an ACCEPT, and ends it if it is short; else what is left of it is returned, for `goOn`. */
+/** A long ACCEPT continues in later steps. If its subscription ends meanwhile, its offers end too, and `onInterrupted` is called. */
 export function accept(
   state: MasterState,
   tx: Tx,
   subscription: Subscription,
   { operations, offerIds, filters }: Call_Accept,
   trace: LaunchTrace,
-): AcceptRest | undefined {
+  onInterrupted: () => void,
+): void {
   const items = operations.flatMap(itemsOf);
-  return goOn(state, tx, subscription, { items, offerIds, refuseSeconds: filters?.refuseSeconds }, trace);
+  let rest = goOn(state, tx, subscription, { items, offerIds, refuseSeconds: filters?.refuseSeconds }, trace);
+  if (rest === undefined) return;
+  oncePerStep(state, tx, (next) => {
+    const current = state.subscriptions.byId.get(subscription.id);
+    if (current === undefined) onInterrupted();
+    rest = current && goOn(state, next, current, rest!, trace);
+    return rest !== undefined;
+  });
 }
 
 /**
  * Handles the next items. What they leave of the offers stays an offer until the rest is handled, so that it ends like
  * any other when its agent goes away in between.
  */
-export function goOn(
+function goOn(
   state: MasterState,
   tx: Tx,
   subscription: Subscription,

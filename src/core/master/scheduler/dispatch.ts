@@ -3,7 +3,7 @@ import { type Call, Call_Type as CallType } from "../../../wire/gen/mesos/v1/sch
 import * as accept from "./accept.ts";
 import { concernsAwaited } from "../tasks/unheard-after-restore.ts";
 import { afterwards } from "../state/in-steps.ts";
-import type { Input, LaunchTrace } from "../step/input.ts";
+import type { Continuation, Input, LaunchTrace } from "../step/input.ts";
 import * as inverseOffers from "../maintenance/inverse-offers.ts";
 import * as kill from "../tasks/kill.ts";
 import * as lifetime from "../frameworks/lifetime.ts";
@@ -25,14 +25,16 @@ import { offeredRolesDenial } from "../frameworks/permitted-roles.ts";
 
 const ACCEPTED: Answer = { code: 202, message: "" };
 const TORN_DOWN: Answer = { code: 202, message: "" };
-const ENDED_MIDWAY = "The subscription ended during this call; a part of the call was done. Subscribe again, and repeat it";
+const ENDED_MIDWAY: Answer = {
+  code: PARTLY_APPLIED,
+  message: "The subscription ended during this call; a part of the call was done. Subscribe again, and repeat it",
+};
 
 type CallInput = Extract<Input, { kind: "call" }>;
 
 /** Handles a call and answers it; the answer waits until all the call wrote is durable. */
 export function call(state: MasterState, tx: Tx, input: CallInput): void {
   const answer = answerTo(state, tx, input);
-  if (tx.continuation?.kind === "acceptRest") return; // The last of its steps answers.
   const reply = (last: Tx): void => last.send({ kind: "reply", token: input.token, ...answer });
   if (answer !== TORN_DOWN) return afterwards(state, tx, reply);
   // All that follows rests on the one row that is written by now (4.1).
@@ -41,16 +43,13 @@ export function call(state: MasterState, tx: Tx, input: CallInput): void {
   tx.send({ kind: "closeScheduler", subscription: input.subscription });
 }
 
-/** Goes on with an ACCEPT. Its subscription may have ended meanwhile, and its offers with it; who called is elsewhere, perhaps. */
-export function acceptRest(state: MasterState, tx: Tx, input: Extract<Input, { kind: "acceptRest" }>): void {
-  const subscription = state.subscriptions.byId.get(input.subscription);
-  if (subscription === undefined) return tx.send({ kind: "reply", token: input.token, code: PARTLY_APPLIED, message: ENDED_MIDWAY });
-  const rest = accept.goOn(state, tx, subscription, input.rest, traceOf(input));
-  if (rest === undefined) tx.send({ kind: "reply", token: input.token, ...ACCEPTED });
-  else tx.defer({ ...input, rest });
+/** Identifies an ACCEPT in its later steps. Returns undefined for any other input. */
+export function acceptOf(input: Input): Continuation["accept"] {
+  if (input.kind !== "call" || input.call.type !== CallType.ACCEPT) return undefined;
+  return { subscription: input.subscription, traceparent: input.traceparent };
 }
 
-function traceOf({ traceparent, callSpan, traceBaggage }: Pick<CallInput, "traceparent" | "callSpan" | "traceBaggage">): LaunchTrace {
+function traceOf({ traceparent, callSpan, traceBaggage }: CallInput): LaunchTrace {
   return { traceparent, call: callSpan, ...(traceBaggage && { traceBaggage }) };
 }
 
@@ -126,14 +125,14 @@ function handle(state: MasterState, tx: Tx, input: CallInput, subscription: Subs
       lifetime.remove(state, tx, subscription.frameworkId);
       return TORN_DOWN;
     case CallType.ACCEPT: {
-      const { token, traceparent, callSpan, traceBaggage } = input;
       const denied = offeredRolesDenial(state, subscription, asked.accept!);
       if (denied !== undefined) return { code: 403, message: `Not authorized: ${denied}` };
       // The later steps of a long ACCEPT find the caller here.
       state.subscriptions.put(subscription);
-      const rest = accept.accept(state, tx, subscription, asked.accept!, traceOf(input));
-      if (rest !== undefined) tx.defer({ kind: "acceptRest", subscription: subscription.id, token, traceparent, callSpan, traceBaggage, rest });
-      return undefined;
+      // It is sent after the last step, and may change until then.
+      const answer = { ...ACCEPTED };
+      accept.accept(state, tx, subscription, asked.accept!, traceOf(input), () => Object.assign(answer, ENDED_MIDWAY));
+      return answer;
     }
     case CallType.DECLINE: {
       const { offerIds, filters } = asked.decline!;

@@ -4,9 +4,8 @@
  *
  * What is left stays in the machine; the input that goes on with it only names it.
  */
-import { assert } from "../../../util/base/assert.ts";
 import { limits } from "../../model/limits.ts";
-import type { Input } from "../step/input.ts";
+import type { Continuation } from "../step/input.ts";
 import type { MasterState } from "./state.ts";
 import type { Tx } from "../step/tx.ts";
 
@@ -71,6 +70,11 @@ export function afterwards(state: MasterState, tx: Tx, act: (tx: Tx) => void): v
   });
 }
 
+/** For work that limits itself: calls `act` once in each later step, for as long as it returns true. */
+export function oncePerStep(state: MasterState, tx: Tx, act: (tx: Tx) => boolean): void {
+  add(state, tx, (next, budget) => (next === tx || act(next) ? undefined : budget));
+}
+
 /** Runs a generator over as many steps as it needs, with each yield as one item, and then passes its result to `act`. */
 export function withResult<T>(state: MasterState, tx: Tx, work: Generator<undefined, T>, act: (tx: Tx, result: T) => void): void {
   let result: T;
@@ -81,13 +85,12 @@ export function withResult<T>(state: MasterState, tx: Tx, work: Generator<undefi
   afterwards(state, tx, (last) => act(last, result));
 }
 
-export function goOn(state: MasterState, tx: Tx, { work }: Extract<Input, { kind: "rest" }>): void {
+export function goOn(state: MasterState, tx: Tx, { work }: Continuation): void {
   doSome(state, tx, work);
 }
 
 function add(state: MasterState, tx: Tx, piece: Piece): void {
   const { continuation: rest } = tx;
-  assert(rest === undefined || rest.kind === "rest", "an ACCEPT is left by itself");
   const work = rest?.work ?? state.unfinished.begin();
   state.unfinished.get(work)!.push(piece);
   if (rest === undefined) doSome(state, tx, work);

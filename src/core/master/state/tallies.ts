@@ -110,7 +110,7 @@ export function countTraffic(state: MasterState, input: Input, outputs: readonly
     const frameworkId = subscriptions.byId.get(input.subscription)?.frameworkId;
     if (frameworkId !== undefined) trafficOf(tallies, frameworkId).countCall(input.call);
   }
-  const isAccept = input.kind === "acceptRest" || (input.kind === "call" && input.call.type === CallType.ACCEPT);
+  const isAccept = input.kind === "rest" ? input.accept !== undefined : input.kind === "call" && input.call.type === CallType.ACCEPT;
   for (const output of outputs) {
     if (output.kind !== "event") continue;
     const frameworkId = subscriptions.byId.get(output.subscription)?.frameworkId;

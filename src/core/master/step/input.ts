@@ -8,7 +8,6 @@ import type { PlainCaller } from "../../model/caller.ts";
 import type { OperatorRequest } from "../../../wire/gen/mesarch/v1/operator.ts";
 import type { BatchMark, CallSpan, LeaderRecord, TaskRecord, TraceBaggage } from "../../../wire/gen/mesarch/v1/registry.ts";
 import type { Instance, StoreCall } from "../../../wire/gen/mesarch/v1/store.ts";
-import type { Offer_Operation, OfferID, TaskInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { Call } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Call as MesosOrder } from "../../../wire/gen/mesos/v1/master/master.ts";
 import type { Acls } from "../../authorization/acls.ts";
@@ -27,25 +26,9 @@ export type SessionId = number;
 export type SubscriptionId = string;
 /** Names one call that waits for an answer. */
 export type Token = number;
-/** One task of an operation, or an operation without tasks. */
-export interface AcceptItem {
-  readonly operation: Offer_Operation;
-  readonly task?: TaskInfo;
-}
 
 /** What a launch's row keeps of its trace. `call`: absent where nothing is traced. */
 export type LaunchTrace = Pick<TaskRecord, "traceparent" | "call" | "traceBaggage">;
-
-/** What is still to be done of an ACCEPT, and with which offers. */
-export interface AcceptRest {
-  readonly items: readonly AcceptItem[];
-  readonly offerIds: readonly OfferID[];
-  readonly refuseSeconds: number | undefined;
-  /** Why the offers were not valid together, once that is known: for all items alike. */
-  readonly denied?: string;
-  /** An earlier step made reservations or volumes that no task has used, so the rest of the offers is returned without a filter. */
-  readonly hasUnusedResults?: boolean;
-}
 
 export type Input =
   /** SUBSCRIBE. Answered by SUBSCRIBED, or ERROR and `closeScheduler`. */
@@ -84,18 +67,14 @@ export type Input =
       readonly callSpan?: CallSpan | undefined;
       readonly traceBaggage?: TraceBaggage | undefined;
     }
-  /** Left by the step before of an ACCEPT of many tasks (3.8); it was admitted there. */
-  | {
-      readonly kind: "acceptRest";
-      readonly subscription: SubscriptionId;
-      readonly token: Token;
-      readonly traceparent: string;
-      readonly callSpan?: CallSpan | undefined;
-      readonly traceBaggage?: TraceBaggage | undefined;
-      readonly rest: AcceptRest;
-    }
   /** Goes on with what a step before has left (13.8). `onFailure`: what whoever asked for it is told if that fails. */
-  | { readonly kind: "rest"; readonly work: string; readonly onFailure?: readonly Output[] }
+  | {
+      readonly kind: "rest";
+      readonly work: string;
+      readonly onFailure?: readonly Output[];
+      /** Present if the work is an ACCEPT, whose later steps are counted and traced like its first. */
+      readonly accept?: { readonly subscription: SubscriptionId; readonly traceparent: string };
+    }
   /** The stream of events of a subscription ended. `ours`: we closed it or were stalled. `explicit`: its framework announced the close (10.5). */
   | { readonly kind: "schedulerClosed"; readonly subscription: SubscriptionId; readonly ours: boolean; readonly explicit?: true }
   /** An agent's stream is open (or was, when this leadership began) and greeted. */
@@ -164,3 +143,5 @@ export type Input =
 
 /** Does not compile if an input contains a function. */
 export type InputsArePlainData = AssertAssignable<Input, WithoutFunctions<Input>>;
+
+export type Continuation = Extract<Input, { kind: "rest" }>;

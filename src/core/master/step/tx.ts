@@ -8,7 +8,7 @@ import type { Atom } from "../../pipeline.ts";
 import { type Change, rowKey } from "../../registry/change.ts";
 import { type EncodedWrite, type RowEncoder, sizeOfWrite } from "../../registry/row-encoder.ts";
 import type { Tables } from "../../registry/tables.ts";
-import type { Input } from "./input.ts";
+import type { Continuation } from "./input.ts";
 import type { Output } from "./output.ts";
 
 /** The changes of one `put`, and the etcd writes that store them. */
@@ -22,7 +22,7 @@ export interface Step {
   /** For each atom, the changes that revert it. Applied from last to first, they undo the step (3.7). */
   readonly undo: readonly (readonly Change[])[];
   /** The unfinished part of the input. It is handled next, after any deadlines that are due. */
-  readonly continuation: Input | undefined;
+  readonly continuation: Continuation | undefined;
 }
 
 export class Tx {
@@ -35,7 +35,7 @@ export class Tx {
   readonly #atoms: StepAtom[] = [];
   readonly #messages: Output[] = [];
   readonly #undo: (readonly Change[])[] = [];
-  #continuation: Input | undefined;
+  #continuation: Continuation | undefined;
   #bytes = 0;
 
   constructor(tables: Tables, now: number, encoder: RowEncoder, opening: () => Change | undefined = () => undefined) {
@@ -107,12 +107,12 @@ export class Tx {
   }
 
   /** Defers the rest of a long input to later steps, which keeps every step short. */
-  defer(continuation: Input | undefined): void {
+  defer(continuation: Continuation | undefined): void {
     this.#continuation = continuation;
   }
 
   /** The input that was last passed to `defer`. */
-  get continuation(): Input | undefined {
+  get continuation(): Continuation | undefined {
     return this.#continuation;
   }
 
