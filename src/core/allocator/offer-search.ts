@@ -79,7 +79,12 @@ export class OfferSearch {
     if (changed) this.#state.withheld.delete(agent);
     this.#budget -= VISIT_COST;
     if (!agent.active) return;
-    const visit = new AgentVisit(agent, !changed, this.#state.modest.size > 0 ? [] : this.#state.settings.minimum, this.#state.takingRevocable.size > 0);
+    const visit = new AgentVisit(
+      agent,
+      !changed,
+      this.#state.modest.size > 0 ? [] : this.#state.settings.minimum,
+      this.#state.takingRevocable.size > 0,
+    );
     if (visit.hasUnreserved && this.#state.quota.hasUnmetGuarantee) {
       visit.onlyOwed = true;
       this.#serve(this.#state.tree.root, visit, out);
