@@ -94,6 +94,8 @@ export interface HistoryEntry {
   readonly exitStatus?: number | undefined;
   readonly message?: string | undefined;
   readonly willRetry?: true | undefined;
+  /** The cluster was restored since this attempt was launched. Later attempts may have run, and have no entries. */
+  readonly mayHaveRetried?: true | undefined;
 }
 
 /** Both ends are included. */

@@ -12,7 +12,7 @@ const MAX_BACKOFF_MS = 30_000;
 const YIELD_MS = 2_000;
 const YIELD_POLL_MS = 100;
 
-export type AttemptResult = Pick<HistoryEntry, "outcome" | "exitStatus" | "message"> & { readonly endedAt?: number | undefined };
+export type AttemptResult = Pick<HistoryEntry, "outcome" | "exitStatus" | "message" | "mayHaveRetried"> & { readonly endedAt?: number | undefined };
 
 /**
  * Starts a run that is due, as the job's overlap policy allows.

@@ -93,7 +93,8 @@ function onEnded(state: State, active: ActiveRun, change: Ended): void {
   const isUncertain = outcome === "never_started" || outcome === "unknown";
   if (run.launch.generation !== state.term.generation && (isUncertain || (result.endedAt ?? 0) <= state.generationSince)) {
     const message = "the cluster was restored since its launch; retries and dependent jobs may have run, and are not repeated";
-    return endAttempt(state, active, { ...result, outcome: isUncertain ? "unknown" : result.outcome, message }, "none");
+    const mayHaveRetried = outcome !== "finished" || undefined;
+    return endAttempt(state, active, { ...result, outcome: isUncertain ? "unknown" : result.outcome, message, mayHaveRetried }, "none");
   }
   if (outcome === "never_started" && status?.state === TaskState.TASK_DROPPED) {
     if (run.stopReason === undefined) return relaunch(state, active);
