@@ -3,7 +3,8 @@
  * long-lived parent does not gather a listener per request.
  */
 
-import { systemClock, type Clock } from "./clock.ts";
+import { backgroundClock, systemClock, type Clock } from "./clock.ts";
+import { startTimeout } from "./timeout.ts";
 
 /**
  * Calls `act` when the signal fires, and at once if it has fired already: an aborted signal tells late listeners
@@ -66,16 +67,25 @@ export function anySignal(signals: readonly (AbortSignal | undefined)[]): Scoped
   return { signal: controller.signal, [Symbol.dispose]: dispose };
 }
 
-/** Fires with `signal`'s reason, or with a `TimeoutError` after `ms`, whichever comes first. */
+function timeoutError(ms: number): DOMException {
+  return new DOMException(`no answer within ${ms} ms`, "TimeoutError");
+}
+
+/** Like `AbortSignal.timeout`, but with `startTimeout`. Its timers cannot be cancelled, so periodic work uses `withDeadline`. */
+export function timeoutSignal(ms: number): AbortSignal {
+  const timeout = new AbortController();
+  startTimeout(ms, () => timeout.abort(timeoutError(ms)), backgroundClock);
+  return timeout.signal;
+}
+
+/** Fires with `signal`'s reason, or with a `TimeoutError` after a timeout of `ms` (see `startTimeout`), whichever comes first. */
 export function withDeadline(
   signal: AbortSignal | undefined,
   ms: number,
   clock: Clock = systemClock,
 ): ScopedSignal {
   const timeout = new AbortController();
-  const cancel = clock.after(ms, () => {
-    timeout.abort(new DOMException(`no answer within ${ms} ms`, "TimeoutError"));
-  });
+  const cancel = startTimeout(ms, () => timeout.abort(timeoutError(ms)), clock);
   const either = anySignal([signal, timeout.signal]);
   onAbort(either.signal, cancel);
   return {

@@ -3,6 +3,8 @@
  * and the simulation can move time by hand (see manual-clock.ts).
  */
 
+import { TIMEOUT_SCALE_VARIABLE } from "../base/without-settings.ts";
+
 export interface Clock {
   /** Monotonic milliseconds, with a fraction, from an arbitrary start. For every duration and deadline. */
   now(): number;
@@ -15,6 +17,8 @@ export interface Clock {
   after(ms: number, callback: () => void): () => void;
   /** Set if `untilTick` aligns periodic work. Simulated clocks leave it out, so that tests cover unaligned timers too. */
   readonly alignsTicks?: boolean;
+  /** Set on real clocks, whose timeouts do not count stalls (timeout.ts). It is the factor for fixed limits: 1, except in tests. */
+  readonly timeoutScale?: number;
 }
 
 /**
@@ -35,6 +39,7 @@ function clockWith(hold: <T extends NodeJS.Timeout | NodeJS.Immediate>(timer: T)
     now: () => performance.now(),
     wall: () => Date.now(),
     alignsTicks: true,
+    timeoutScale: Math.max(1, Number(process.env[TIMEOUT_SCALE_VARIABLE]) || 1),
 
     after(ms, callback) {
       if (!(ms > 0)) {
