@@ -1,0 +1,52 @@
+/** Answers an offer: launches the waiting tasks that fit, and declines the rest. */
+import type { Offer } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { Demand } from "./demand.ts";
+import { endTask } from "./lifecycle.ts";
+import { type BuiltLaunch, OfferPlan } from "./offer-plan.ts";
+import type { Allocation } from "./offer-pool.ts";
+import type { TrackerState } from "./tracker-state.ts";
+
+/** The filter on declined offers while no task waits. Adding a task clears it. */
+const IDLE_REFUSE_SECONDS = 3_600;
+
+export function useOffer(state: TrackerState, offer: Offer): void {
+  const offerId = offer.id?.value ?? "";
+  state.offerFlow.noteOffer();
+  if (state.waiting.size === 0) return void state.outbox.calls.push({ type: "decline", offerId, refuseSeconds: IDLE_REFUSE_SECONDS });
+  const plan: OfferPlan = new OfferPlan(offer, state.nextPort);
+  try {
+    state.waiting.place(plan, (demand, allocation) => launch(state, plan, demand, allocation));
+  } finally {
+    // Even if a placement function throws, the tasks that were placed before it must be launched.
+    answerOffer(state, offerId, plan);
+  }
+}
+
+function answerOffer(state: TrackerState, offerId: string, plan: OfferPlan): void {
+  state.nextPort = plan.pool.nextPort;
+  const refuseSeconds = plan.refuseSeconds(state.options.refuseSeconds);
+  if (plan.planned.length === 0) state.outbox.calls.push({ type: "decline", offerId, refuseSeconds });
+  else state.outbox.calls.push({ type: "accept", offerId, operations: plan.operations, refuseSeconds });
+}
+
+function launch(state: TrackerState, plan: OfferPlan, demand: Demand, allocation: Allocation): void {
+  const entry = state.table.byKey.get(demand.desired.key)!;
+  const attempt = entry.task.attempt + 1;
+  let built: BuiltLaunch;
+  let taskId: string;
+  try {
+    built = plan.build(demand, allocation, attempt);
+    taskId = state.table.newTaskId(entry, built.task.taskId?.value || entry.task.key, attempt);
+  } catch (error) {
+    plan.buildFailed(demand);
+    entry.launchError = error;
+    return endTask(state, entry, "never_started", undefined);
+  }
+  built.task.taskId = { value: taskId };
+  built.task.name ??= entry.task.key;
+  const { agentId, hostname = "" } = plan.offer;
+  entry.task = { ...entry.task, phase: "launched", attempt, taskId, agentId: agentId?.value ?? "", hostname, ports: allocation.ports };
+  state.table.byTaskId.set(taskId, entry);
+  plan.add(demand, allocation, built, entry.task);
+  state.outbox.report(entry, { type: "launched", task: entry.task });
+}

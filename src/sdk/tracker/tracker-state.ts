@@ -1,0 +1,24 @@
+import { FollowUps } from "./follow-ups.ts";
+import { OfferFlow } from "./offer-flow.ts";
+import { Outbox } from "./outbox.ts";
+import { TaskTable } from "./task-table.ts";
+import type { TaskTrackerOptions } from "./types.ts";
+import { WaitingTasks } from "./waiting-tasks.ts";
+
+/** The memory of a `TaskTracker`, which launches.ts and lifecycle.ts work on. */
+export class TrackerState {
+  readonly options: Required<TaskTrackerOptions>;
+  readonly table: TaskTable = new TaskTable();
+  readonly waiting: WaitingTasks = new WaitingTasks();
+  readonly outbox: Outbox = new Outbox();
+  readonly followUps: FollowUps;
+  readonly offerFlow: OfferFlow;
+  /** Ports are assigned in rotation, so that a port is not reused while clients may still know it. */
+  nextPort: number = 0;
+
+  constructor(options: Required<TaskTrackerOptions>) {
+    this.options = options;
+    this.followUps = new FollowUps(this.outbox, options.retryMs);
+    this.offerFlow = new OfferFlow(options.suppress);
+  }
+}
