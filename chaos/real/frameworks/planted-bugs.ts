@@ -40,9 +40,9 @@ export const frameworkBugs: readonly PlantedBug[] = [
   },
   {
     name: "services: a change is confirmed before it is stored, even by an instance that was replaced",
-    file: "src/frameworks/services/services.ts",
-    find: "if (!(await this.#flush())) throw unavailable();",
-    replace: "void this.#flush();",
+    file: "src/frameworks/common/machine-runner.ts",
+    find: "if (!(await stored)) throw this.#unavailable();",
+    replace: "",
     breaks: ["I38"],
     run: run("freeze-services,kill-services,freeze-etcd-quorum"),
   },

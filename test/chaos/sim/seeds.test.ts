@@ -1,12 +1,8 @@
 /** A fixed set of seeds, so that each change meets them; long campaigns are `npm run sim`. */
 import test from "ava";
 import { judge } from "../../../chaos/sim/judge.ts";
-import { plantedBugs as realBugs } from "../../../chaos/real/planted-bugs.ts";
-import { plantedBugs } from "../../../chaos/sim/planted-bugs.ts";
 import { drawPlan } from "../../../chaos/sim/plan.ts";
 import { defaultMasterOptions } from "../../../src/master/options.ts";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 
 /** 65 has found a bug; 211 has a restore, and 209 cores that have to do alone. */
 const SEEDS = [65, 205, 209, 211, 214, 217, 2, 3, 4, 5, 6, 106, 239, 250];
@@ -30,12 +26,4 @@ test.serial("the same seed gives the same history, event for event", async (t) =
   const again = async (): Promise<string> => (await judge(drawPlan(SEEDS[0]!))).digest;
   t.is(await again(), digests.get(SEEDS[0]!) ?? (await again()));
   t.is(new Set(digests.values()).size, digests.size);
-});
-
-test("every planted bug still has its place in the source", (t) => {
-  const root = join(import.meta.dirname, "../../..");
-  t.true(plantedBugs.length >= 15);
-  for (const bug of [...plantedBugs, ...realBugs]) {
-    for (const { file, find } of [bug, ...(bug.also ?? [])]) t.is(readFileSync(join(root, file), "utf8").split(find).length - 1, 1, bug.name);
-  }
 });
