@@ -110,7 +110,7 @@ export const layers: readonly Layer[] = [
 
   {
     path: "sdk",
-    imports: [...PURE, "core/deadlines", "core/validation", "util/async", "util/files", "wire/protobuf", "wire", "security"],
+    imports: [...PURE, "core/deadlines", "core/validation", "util/async", "util/files", "util/net", "wire/protobuf", "wire", "security"],
     types: ["core/interfaces"],
   },
   // The bundled frameworks import only the SDK's public entry point (see layer-rules.ts): what they lack there, users lack too.

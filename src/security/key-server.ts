@@ -1,6 +1,7 @@
 /** Fetches the JWKS of an external issuer, with limits on time and size. Redirects are not followed. */
 import { errorChain, MesarchError } from "../util/base/errors.ts";
 import { sendRequest } from "../util/net/send-request.ts";
+import { readBody } from "../util/net/read-body.ts";
 
 const TIMEOUT_MS = 5_000;
 const MAX_BYTES = 1024 * 1024;
@@ -23,15 +24,10 @@ export async function fetchKeys(url: string, { bearerToken, timeoutMs = TIMEOUT_
     if (response.statusCode === 401 || response.statusCode === 403)
       throw failed(`the server responded with status ${response.statusCode}: it needs a valid bearer token in --jwt-keys-token-file`);
     if (response.statusCode !== 200) throw failed(`the server responded with status ${response.statusCode}`);
-    const parts: Uint8Array[] = [];
-    let size = 0;
-    for await (const part of response as AsyncIterable<Buffer>) {
-      size += part.length;
-      if (size > MAX_BYTES) throw failed("the response is larger than 1 MiB");
-      parts.push(part);
-    }
+    const { bytes, isTruncated } = await readBody(response, MAX_BYTES);
+    if (isTruncated) throw failed("the response is larger than 1 MiB");
     timeout.throwIfAborted();
-    return Buffer.concat(parts).toString();
+    return bytes.toString();
   } catch (error) {
     if (error instanceof MesarchError) throw error;
     throw failed(timeout.aborted ? `no answer within ${timeoutMs / 1000} s` : errorChain(error)[0]!, error);

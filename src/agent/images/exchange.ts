@@ -7,6 +7,7 @@ import { certificateError, describeConnectionError } from "../../util/base/conne
 import { errorChain, MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { type IncomingResponse, type OutgoingRequest, ProxyError, sendRequest } from "../../util/net/send-request.ts";
+import { readBody } from "../../util/net/read-body.ts";
 import { isTemporaryStatus, TemporaryError } from "../util/retries.ts";
 
 export interface Timeouts {
@@ -71,16 +72,9 @@ export class Exchange implements Disposable {
     }
   }
 
-  /** Returns the body. A body longer than `maxBytes` is cut off shortly after that size. */
+  /** Returns the body. A body longer than `maxBytes` is cut off one byte after that size. */
   async readBody(maxBytes: number): Promise<Uint8Array> {
-    const pieces: Uint8Array[] = [];
-    let length = 0;
-    for await (const piece of this.chunks()) {
-      pieces.push(piece);
-      length += piece.length;
-      if (length > maxBytes) break;
-    }
-    return Buffer.concat(pieces);
+    return (await readBody(this.chunks(), maxBytes + 1)).bytes;
   }
 
   /** Closes the connection. */

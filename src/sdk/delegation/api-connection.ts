@@ -3,6 +3,7 @@ import { type IncomingMessage, type OutgoingHttpHeaders, request as plainRequest
 import { request as secureRequest } from "node:https";
 import type { PeerCertificate } from "node:tls";
 import { MesarchError } from "../../util/base/errors.ts";
+import { readBody } from "../../util/net/read-body.ts";
 import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
 import { grantOf } from "../../security/certificate-grants.ts";
 
@@ -64,12 +65,7 @@ export function isFramework(certificate: PeerCertificate, principal: string): bo
 
 /** Rejects with "exhausted" as soon as the message is longer than `maxBytes`. */
 export async function readMessage(message: IncomingMessage, maxBytes: number): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of message.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > maxBytes) throw new MesarchError("exhausted", `the body is larger than ${maxBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
+  const { bytes, isTruncated } = await readBody(message.iterator({ destroyOnReturn: false }), maxBytes);
+  if (isTruncated) throw new MesarchError("exhausted", `the body is larger than ${maxBytes} bytes`);
+  return bytes;
 }

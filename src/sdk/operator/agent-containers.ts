@@ -2,6 +2,7 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { drained } from "../../util/async/drained.ts";
 import { MesarchError, type ErrorCode } from "../../util/base/errors.ts";
+import { readBody } from "../../util/net/read-body.ts";
 import { encodeRecord, RecordDecoder } from "../../wire/recordio.ts";
 import {
   Call,
@@ -27,6 +28,8 @@ const PATH = "/api/v1";
 const PROTOBUF = "application/x-protobuf";
 const RECORDS = "application/recordio";
 const MAX_RECORD_BYTES = 16 * 1024 * 1024;
+/** The longest response lists the containers, with about 1 KiB for each. */
+const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 /** Agents send a heartbeat every 30 s. */
 const IDLE_TIMEOUT_MS = 100_000;
 const HEARTBEAT_MS = 30_000;
@@ -140,9 +143,9 @@ export class AgentContainers implements Disposable {
       silenceMs: 0,
       ...(signal && { signal }),
     });
-    const chunks: Buffer[] = [];
-    for await (const chunk of (await this.#awaitResponse(request)) as AsyncIterable<Buffer>) chunks.push(chunk);
-    return Response.decode(Buffer.concat(chunks));
+    const { bytes, isTruncated } = await readBody(await this.#awaitResponse(request), MAX_RESPONSE_BYTES);
+    if (isTruncated) throw new MesarchError("exhausted", `the response of the agent at ${this.#address} is larger than ${MAX_RESPONSE_BYTES} bytes`);
+    return Response.decode(bytes);
   }
 
   async #output(call: Call, signal: AbortSignal): Promise<AsyncGenerator<OutputPart, void>> {

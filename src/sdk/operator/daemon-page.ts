@@ -3,6 +3,7 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { MesarchError } from "../../util/base/errors.ts";
+import { readBody } from "../../util/net/read-body.ts";
 import { describeHttpError, HttpClient } from "../transport/http-client.ts";
 import { agentHttp, type OwnCredentials } from "../transport/own-credentials.ts";
 
@@ -29,12 +30,8 @@ export async function readDaemonPage(own: OwnCredentials, server: "master" | "ag
     const skewMs = provenSkew(sentAt, Date.now(), Date.parse(response.headers.date ?? ""));
     const peer = options.server && (response.socket as TLSSocket).getPeerX509Certificate();
     const certificate = peer && { from: peer.validFromDate.getTime(), to: peer.validToDate.getTime() };
-    let text = "";
-    for await (const chunk of response.setEncoding("utf8")) {
-      text += chunk;
-      if (text.length > MAX_BYTES) break;
-    }
-    return { status: response.statusCode ?? 0, text, skewMs, certificate };
+    const { bytes } = await readBody(response, MAX_BYTES);
+    return { status: response.statusCode ?? 0, text: bytes.toString(), skewMs, certificate };
   } catch (error) {
     throw new MesarchError("unavailable", `the ${server} at ${address} ${describeHttpError(error as Error)}`, { cause: error });
   }

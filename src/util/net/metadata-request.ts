@@ -1,6 +1,7 @@
 /** One request to a metadata service. It uses no proxy and follows no redirect, so a token reaches no other host. */
 import { once } from "node:events";
 import { type IncomingHttpHeaders, type IncomingMessage, request } from "node:http";
+import { readBody } from "./read-body.ts";
 
 /** The service is on the host's own hypervisor, and normally responds within milliseconds. */
 const TIMEOUT_MS = 2_000;
@@ -37,7 +38,9 @@ export async function requestMetadata({ url, method = "GET", headers, waitMs = 0
   const outgoing = request(url, { method, headers, agent: false, signal: AbortSignal.any([signal, timeout]) }).on("error", () => {});
   try {
     const [response] = (await once(outgoing.end(), "response")) as [IncomingMessage];
-    return { url, status: response.statusCode ?? 0, headers: response.headers, text: await readBody(url, response) };
+    const { bytes, isTruncated } = await readBody(response, MAX_BYTES);
+    if (isTruncated) throw new MetadataError(url, `responded with more than ${MAX_BYTES} bytes`);
+    return { url, status: response.statusCode ?? 0, headers: response.headers, text: bytes.toString("latin1").trim() };
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof MetadataError) throw error;
@@ -46,15 +49,6 @@ export async function requestMetadata({ url, method = "GET", headers, waitMs = 0
   } finally {
     outgoing.destroy();
   }
-}
-
-async function readBody(url: URL, response: IncomingMessage): Promise<string> {
-  let text = "";
-  for await (const chunk of response.setEncoding("latin1")) {
-    text += chunk;
-    if (text.length > MAX_BYTES) throw new MetadataError(url, `responded with more than ${MAX_BYTES} bytes`);
-  }
-  return text.trim();
 }
 
 /** Returns the body of a successful response, or the first group of `pattern` in it. Both providers ask for a retry after 429 and 5xx. */
