@@ -6,14 +6,13 @@ cd "$(dirname "$0")/../.."
 target=$PWD/.tools/chromium
 if [ -x /usr/bin/chromium ] || [ -x "$target/chromium" ]; then exit 0; fi
 echo "setup: unpacking Debian packages: chromium and its libraries" >&2
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+. scripts/install/apt-download.sh
 download() {
-  packages=$(apt-get install --simulate --no-install-recommends chromium fonts-liberation fontconfig-config | awk '$1 == "Inst" { print $2 }')
+  packages=$(apt_get install --simulate --no-install-recommends chromium fonts-liberation fontconfig-config | awk '$1 == "Inst" { print $2 }')
   # shellcheck disable=SC2086
-  [ -n "$packages" ] && (cd "$work" && apt-get download $packages) >/dev/null 2>&1
+  [ -n "$packages" ] && apt_get download $packages >/dev/null
 }
-download 2>/dev/null || { apt-get update >/dev/null 2>&1 || true; download; }
+download || { update_lists; download; }
 mkdir -p "$target"
 for file in "$work"/*.deb; do dpkg-deb -x "$file" "$target"; done
 
@@ -21,7 +20,7 @@ cat >"$target/fonts.conf" <<'END'
 <fontconfig>
   <dir prefix="relative">usr/share/fonts</dir>
   <dir>/usr/share/fonts</dir>
-  <cachedir prefix="relative">font-cache</cachedir>
+  <cachedir prefix="xdg">font-cache</cachedir>
 </fontconfig>
 END
 cat >"$work/chromium" <<'END'
@@ -29,7 +28,7 @@ cat >"$work/chromium" <<'END'
 here=$(dirname "$0")
 libraries=$here/usr/lib/chromium
 for folder in "$here"/usr/lib/*-linux-gnu* "$here"/lib/*-linux-gnu* "$here"/usr/lib/*-linux-gnu*/pulseaudio; do libraries=$libraries:$folder; done
-LD_LIBRARY_PATH=$libraries FONTCONFIG_FILE=$here/fonts.conf exec "$here/usr/lib/chromium/chromium" "$@"
+XDG_CACHE_HOME=$here LD_LIBRARY_PATH=$libraries FONTCONFIG_FILE=$here/fonts.conf exec "$here/usr/lib/chromium/chromium" "$@"
 END
 # Last, because its presence means that everything is there.
 install -m 755 "$work/chromium" "$target/chromium"

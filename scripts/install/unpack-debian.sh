@@ -9,14 +9,13 @@ missing=
 for package; do [ -e ".tools/usr/share/doc/$package" ] || missing="$missing $package"; done
 [ -n "$missing" ] || exit 0
 printf 'setup: unpacking Debian packages:%s\n' "$missing" >&2
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-download() { (cd "$work" && apt-get download "$@") >/dev/null 2>&1; }
+. scripts/install/apt-download.sh
+download() { apt_get download "$@" >/dev/null; }
 status=0
 # Download all packages in one call, because apt takes longer to read its lists than to download. On failure, try them one by one.
 # shellcheck disable=SC2086
 if ! download $missing; then
-  apt-get update >/dev/null 2>&1 || true
+  update_lists
   download $missing || for package in $missing; do download "$package" || status=1; done
 fi
 mkdir -p .tools

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 
 const tools = join(import.meta.dirname, "../../.tools");
-const folders = ["/usr/sbin", "/sbin", ...["usr/bin", "usr/sbin", "sbin"].map((folder) => join(tools, folder))];
+const folders = ["/usr/sbin", "/sbin", ...["usr/bin", "usr/sbin", "bin", "sbin"].map((folder) => join(tools, folder))];
 process.env["PATH"] = [process.env["PATH"], ...folders].join(":");
 
 export function hasProgram(name: string): boolean {
