@@ -171,8 +171,8 @@ test("codecs of generated code are told from its types and enums", (t) => {
 test("switched-off tests are found", (t) => {
   const text = 'test.only("a", f);\ntest.serial.skip("b", f); test("test.skip()", f); other.only();\nconst off = test.skip;';
   t.deepEqual(disabledTests("a.ts", text), ["1: test.only", "2: test.skip", "3: test.skip"]);
-  const conditions = 'test.runIf(false)("a", f); test.serial.runIf(Disk.possible)("b", f); test.runIf(!Disk.possible)("c", f); test.skipIf(x)("d", f);';
-  t.deepEqual(disabledTests("a.ts", conditions), ["1: test.runIf", "1: test.runIf", "1: test.skipIf"]);
+  const conditions = 'test.skipIf(true)("a", f); test.serial.skipIf(Disk.missing)("b", f); test.skipIf(!Disk.missing)("c", f); test.runIf(Disk.x)("d", f);';
+  t.deepEqual(disabledTests("a.ts", conditions), ["1: test.skipIf", "1: test.skipIf", "1: test.runIf"]);
 });
 
 test("property tests without a seed are found", (t) => {
@@ -188,7 +188,7 @@ test("rules and what cites them are told from other numbers", (t) => {
   t.deepEqual(rulesIn('<a id="1.1"></a>**One (1.1).**\n\nAs in **Two (1.2).**\n<a id="10.12"></a>**Three (10.12).** Four.'), ["1.1", "10.12"]);
   t.deepEqual(citedIn("3.4: sent again (9.1, 12.2)"), ["3.4", "9.1", "12.2"]);
   t.deepEqual(citedIn("Mesos 4.2 and 6.1: 127.0.0.1, cpus:0.5, Node 22.15, 1.5 MiB, 2.5-3"), []);
-  t.deepEqual(testTitles("a.ts", 'test("6.1: a", f); test.serial(`${x} is 7.4`, f); t.is("8.1", y); test.runIf(D.x)("2.1", f);'), ["6.1: a", "… is 7.4", "2.1"]);
+  t.deepEqual(testTitles("a.ts", 'test("6.1: a", f); test.serial(`${x} is 7.4`, f); t.is("8.1", y); test.skipIf(D.x)("2.1", f);'), ["6.1: a", "… is 7.4", "2.1"]);
 });
 
 test("a rule is shown whole, and an invariant", (t) => {

@@ -90,8 +90,8 @@ export function enumsIn(file: string, text: string): Set<string> {
 }
 
 /**
- * Tests that are switched off, or that switch off all others. `runIf` may ask for something that is looked up on the
- * host, by its name (`SmallDisk.possible`): where it is not there, the test is reported as skipped.
+ * Tests that are switched off, or that switch off all others. `skipIf` may ask for something that is looked up on the
+ * host, by its name (`SmallDisk.missing`): where it is not there, the test is reported as skipped.
  */
 export function disabledTests(file: string, text: string): Finding[] {
   // Most files need not be parsed.
@@ -103,7 +103,7 @@ export function disabledTests(file: string, text: string): Finding[] {
     const word = node.name.text;
     if (!SWITCHES.includes(word)) return;
     const condition = ts.isCallExpression(node.parent) ? node.parent.arguments[0] : undefined;
-    if (word === "runIf" && condition !== undefined && /^[A-Z]\w+\.\w+$/.test(condition.getText(source))) return;
+    if (word === "skipIf" && condition !== undefined && /^[A-Z]\w+\.missing\w*$/.test(condition.getText(source))) return;
     found.push(`${lineOf(source, node)}: test.${word}`);
   });
   return found;
@@ -139,7 +139,7 @@ function setsSeed(parameters: ts.Expression | undefined): boolean {
 export function testTitles(file: string, text: string): string[] {
   const titles: string[] = [];
   walk(parse(file, text), (node) => {
-    if (!ts.isCallExpression(node) || !/^test(\.serial)?(\.runIf\([\w.]+\))?$/.test(node.expression.getText())) return;
+    if (!ts.isCallExpression(node) || !/^test(\.serial)?(\.skipIf\([\w.]+\))?$/.test(node.expression.getText())) return;
     const [title] = node.arguments;
     if (title === undefined) return;
     if (ts.isStringLiteralLike(title)) titles.push(title.text);

@@ -5,16 +5,8 @@ set -eu
 cd "$(dirname "$0")/../.."
 target=$PWD/.tools/chromium
 if [ -x /usr/bin/chromium ] || [ -x "$target/chromium" ]; then exit 0; fi
-echo "setup: unpacking Debian packages: chromium and its libraries" >&2
 . scripts/install/apt-download.sh
-download() {
-  packages=$(apt_get install --simulate --no-install-recommends chromium fonts-liberation fontconfig-config | awk '$1 == "Inst" { print $2 }')
-  # shellcheck disable=SC2086
-  [ -n "$packages" ] && apt_get download $packages >/dev/null
-}
-download || { update_lists; download; }
-mkdir -p "$target"
-for file in "$work"/*.deb; do dpkg-deb -x "$file" "$target"; done
+unpack_with_dependencies chromium fonts-liberation fontconfig-config
 
 cat >"$target/fonts.conf" <<'END'
 <fontconfig>

@@ -1,18 +1,30 @@
 #!/bin/sh
 # Installs the programs that some tests need into .tools, on a best-effort basis. Tests whose programs are missing are skipped.
+#   scripts/install/test-tools.sh [programs] [browser] [clients]
+# The default is all three sets. scripts/runner/tiers.ts lists the tests that need each.
 set -u
-cd "$(dirname "$0")/../.."
-scripts/install/unpack-debian.sh busybox-static btrfs-progs etcd-client containerd runc docker-registry prometheus
-# The completion scripts are tested in these shells.
-scripts/install/unpack-debian.sh zsh zsh-common fish fish-common libpcre2-32-0
-if ! command -v iptables || ! [ -d /usr/lib/cni ]; then
-  libraries="libip4tc2 libip6tc2 libxtables12 libmnl0 libnetfilter-conntrack3 libnfnetlink0 libnftnl11"
+cd "$(dirname "$0")/../.." || exit
+
+install_programs() {
+  containers="busybox-static btrfs-progs containerd runc docker-registry"
+  networks="containernetworking-plugins iptables libip4tc2 libip6tc2 libxtables12 libmnl0 libnetfilter-conntrack3 libnfnetlink0 libnftnl11"
+  shells="zsh zsh-common fish fish-common libpcre2-32-0"
   # shellcheck disable=SC2086
-  scripts/install/unpack-debian.sh containernetworking-plugins iptables $libraries
-fi >/dev/null
-scripts/install/chromium.sh
-scripts/install/packages.sh tools/clients
-if command -v javac >/dev/null; then scripts/install/mesos-jars.sh --with-old; fi
-# With an empty cache, Go first compiles its standard library, which takes minutes while tests are running.
-if command -v go >/dev/null; then go build -o /dev/null examples/hello-framework.go; fi
+  scripts/install/unpack-debian.sh etcd-client prometheus $containers $networks $shells
+  scripts/install/common-programs.sh iproute2:bin/ip curl:usr/bin/curl jq:usr/bin/jq
+}
+
+install_browser() {
+  scripts/install/chromium.sh
+}
+
+install_clients() {
+  scripts/install/packages.sh tools/clients
+  if command -v javac >/dev/null; then scripts/install/mesos-jars.sh --with-old; fi
+  # With an empty cache, Go first compiles its standard library, which takes minutes while tests are running.
+  if command -v go >/dev/null; then go build -o /dev/null examples/hello-framework.go; fi
+}
+
+[ $# -gt 0 ] || set -- programs browser clients
+for tools; do "install_$tools"; done
 exit 0

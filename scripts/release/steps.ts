@@ -45,6 +45,7 @@ export function parseReleaseCheck(
     { name: "etcd-3.5", command: ["scripts/test", "--etcd", "3.5"] },
     { name: "etcd-3.6", command: ["scripts/test", "--etcd", "3.6"] },
     { name: "packages", command: npm("package", "deb", "npm") },
+    { name: "minimal", command: ["scripts/minimal-root"] },
     { name: "guest", command: ["scripts/guest"] },
   ];
   const names = all.map(({ name }) => name);

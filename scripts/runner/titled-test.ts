@@ -45,11 +45,11 @@ function titled<T extends object>(chain: T): T {
       if (key === "after") return Object.assign(hook(loading.after), { always: hook(loading.after) });
       if (/Each$/.test(String(key)))
         throw new Error(
-          `${loading.name}: beforeEach and afterEach would also run for the tests of other files; add the file to ISOLATED in scripts/runner/main.ts`,
+          `${loading.name}: beforeEach and afterEach would also run for the tests of other files; add the file to ISOLATED in scripts/runner/plan.ts`,
         );
       const value = Reflect.get(target, key) as unknown;
       if (typeof value !== "function" || key === "macro") return value;
-      return /^(run|skip)If$/.test(String(key)) ? (condition: boolean) => titled(value(condition) as object) : titled(value);
+      return /^(run|skip)If$/.test(String(key)) ? (condition: unknown) => titled(value(condition) as object) : titled(value);
     },
   });
 }

@@ -1,6 +1,6 @@
 /**
  * Runs many test files serially in one process, because starting a process and loading the same modules takes longer than most
- * files do. `main.ts` passes one list of files per process.
+ * files do. `plan.ts` passes one list of files per process.
  */
 import { flushCompileCache, registerHooks } from "node:module";
 import { basename, join } from "node:path";

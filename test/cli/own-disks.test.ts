@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { TaskStatus_Reason as Reason } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { SmallDisk } from "../support/small-disk.ts";
 
-test.runIf(SmallDisk.canBeExt4)(
+test.skipIf(SmallDisk.missingExt4)(
   "a task with its own file system can fill it, survives an agent restart, and is killed when full if the limit is enforced",
   async (t) => {
     const { stdout } = await promisify(execFile)("unshare", ["-m", process.execPath, join(import.meta.dirname, "own-disks-main.ts")]);

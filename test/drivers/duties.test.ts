@@ -24,7 +24,7 @@ for (const [duty, scenario] of Object.entries(scenarios)) {
       return client;
     }));
 
-  test.serial.runIf(JavaPrograms.possible)(`the Java driver ${duty}`, (t) =>
+  test.serial.skipIf(JavaPrograms.missing)(`the Java driver ${duty}`, (t) =>
     run(t, scenario, (master) => programs().start(t, "DutiesClient", [master])),
   );
 }

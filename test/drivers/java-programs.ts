@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import test, { type ExecutionContext } from "ava";
 import { Collector } from "../support/collector.ts";
 import { LineClient } from "./duties/client.ts";
+import { missingUnless } from "../support/prerequisites.ts";
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, "../..");
@@ -48,7 +49,12 @@ export class JavaProgram extends LineClient {
 
 export class JavaPrograms implements AsyncDisposable {
   /** scripts/test fetches the jars where it can. */
-  static readonly possible = FETCHED.every((jar) => existsSync(jar)) && spawnSync("javac", ["--release", "8", "-version"]).status === 0;
+  static readonly missing =
+    missingUnless(spawnSync("javac", ["--release", "8", "-version"]).status === 0, "a JDK") ??
+    missingUnless(
+      FETCHED.every((jar) => existsSync(jar)),
+      "the Mesos jars, which Maven fetches",
+    );
 
   /** Holds the jars and classes. Tasks of any user can read it. */
   readonly directory: string;
@@ -96,7 +102,7 @@ export class JavaPrograms implements AsyncDisposable {
 export function usePrograms(): () => JavaPrograms {
   let programs: JavaPrograms | undefined;
   test.before(async () => {
-    if (JavaPrograms.possible) programs = await JavaPrograms.build();
+    if (!JavaPrograms.missing) programs = await JavaPrograms.build();
   });
   test.after.always(() => programs?.[Symbol.asyncDispose]());
   return () => programs!;

@@ -21,12 +21,13 @@ import { ScriptedCluster } from "./duties/scripted-cluster.ts";
 import { type JavaOptions, type JavaProgram, JavaPrograms, usePrograms } from "./java-programs.ts";
 import { ScriptedAgent } from "./scripted-agent.ts";
 import { securedCluster } from "./secured-cluster.ts";
+import { missingUnless } from "../support/prerequisites.ts";
 
-const StatePrograms = { possible: JavaPrograms.possible && ZooKeeperServer.isInstalled };
+const StatePrograms = { missing: JavaPrograms.missing ?? missingUnless(ZooKeeperServer.isInstalled, "ZooKeeper") };
 
 const programs = usePrograms();
 
-test.serial.runIf(JavaPrograms.possible)("the jar has Java 8 byte code and names no protobuf class", (t) => {
+test.serial.skipIf(JavaPrograms.missing)("the jar has Java 8 byte code and names no protobuf class", (t) => {
   const folder = join(programs().directory, "unpacked");
   mkdirSync(folder);
   execFileSync("jar", ["xf", programs().driverJar], { cwd: folder });
@@ -39,7 +40,7 @@ test.serial.runIf(JavaPrograms.possible)("the jar has Java 8 byte code and names
   }
 });
 
-test.serial.runIf(JavaPrograms.possible)("the replacement classes have every public member of the originals", (t) => {
+test.serial.skipIf(JavaPrograms.missing)("the replacement classes have every public member of the originals", (t) => {
   const names = ["MesosSchedulerDriver", "MesosExecutorDriver", "MesosNativeLibrary", "MesosNativeLibrary$Version", "state.ZooKeeperState"];
   const membersIn = (jar: string): string[] =>
     execFileSync("javap", ["-J-XX:TieredStopAtLevel=1", "-public", "-cp", jar, ...names.map((name) => `org.apache.mesos.${name}`)], {
@@ -57,12 +58,12 @@ test.serial.runIf(JavaPrograms.possible)("the replacement classes have every pub
   }
 });
 
-test.serial.runIf(JavaPrograms.possible)("the driver's classes pass their unit checks", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("the driver's classes pass their unit checks", async (t) => {
   const checks = programs().start(t, "UnitChecks", [programs().directory]);
   t.is(await checks.printed("failed:"), "[]");
 });
 
-test.serial.runIf(JavaPrograms.possible)("a framework given one address keeps its executor through failures of leaders and its agent", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("a framework given one address keeps its executor through failures of leaders and its agent", async (t) => {
   const [agentHttp, ...httpPorts] = await freePorts(4);
   const cluster = await ownCluster(t, { agents: 1, etcd: { members: 1 }, httpPorts, agentFlags: [`--http-port=${agentHttp}`] });
   const leaderPort = async (): Promise<string> => String(httpPorts[cluster.masters.indexOf(await cluster.leader())]);
@@ -116,7 +117,7 @@ test.serial.runIf(JavaPrograms.possible)("a framework given one address keeps it
   );
 });
 
-test.serial.runIf(JavaPrograms.possible)("a framework on the Mesos 1.0 jar finds masters in ZooKeeper and acknowledges explicitly", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("a framework on the Mesos 1.0 jar finds masters in ZooKeeper and acknowledges explicitly", async (t) => {
   const zookeeper = await FakeZooKeeper.start();
   t.teardown(() => zookeeper[Symbol.asyncDispose]());
   const url = `zk://${zookeeper.address}/mesos`;
@@ -138,7 +139,7 @@ test.serial.runIf(JavaPrograms.possible)("a framework on the Mesos 1.0 jar finds
   t.is(await framework.printed("exit"), "DRIVER_ABORTED");
 });
 
-test.serial.runIf(JavaPrograms.possible)("a framework and its executor run on the Mesos 0.22 jar", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("a framework and its executor run on the Mesos 0.22 jar", async (t) => {
   const [agentHttp, ...httpPorts] = await freePorts(2);
   await ownCluster(t, { masters: 1, agents: 1, etcd: { members: 1 }, httpPorts, agentFlags: [`--http-port=${agentHttp}`] });
   const framework = programs().start(t, "ExampleScheduler", [`127.0.0.1:${httpPorts[0]}`], { mesos: "oldest" });
@@ -148,7 +149,7 @@ test.serial.runIf(JavaPrograms.possible)("a framework and its executor run on th
   t.is(await framework.printed("update last TASK_KILLED"), executor);
 });
 
-test.serial.runIf(JavaPrograms.possible)("a framework survives a rejected launch, and keeps its settings and tasks across failovers", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("a framework survives a rejected launch, and keeps its settings and tasks across failovers", async (t) => {
   const [agentHttp, ...httpPorts] = await freePorts(3);
   const cluster = await ownCluster(t, { masters: 2, agents: 1, etcd: { members: 1 }, httpPorts, agentFlags: [`--http-port=${agentHttp}`] });
   const masters = httpPorts.map((port) => `127.0.0.1:${port}`).join(",");
@@ -178,7 +179,7 @@ test.serial.runIf(JavaPrograms.possible)("a framework survives a rejected launch
   t.regex(await second.printed("error"), /failed over/);
 });
 
-test.serial.runIf(JavaPrograms.possible)("acceptOffers reserves a disk and creates a volume, and the operations are acknowledged", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("acceptOffers reserves a disk and creates a volume, and the operations are acknowledged", async (t) => {
   const httpPorts = await freePorts(1);
   const cluster = await ownCluster(t, { masters: 1, agents: 1, etcd: { members: 1 }, httpPorts });
   const client = programs().start(t, "DutiesClient", [`127.0.0.1:${httpPorts[0]}`]);
@@ -200,7 +201,7 @@ test.serial.runIf(JavaPrograms.possible)("acceptOffers reserves a disk and creat
   await eventually("no operation is left", async () => (await cluster.operator.operations()).length === 0);
 });
 
-test.serial.runIf(JavaPrograms.possible)("a secured cluster accepts an identity, a token or a password, and errors name the cause", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("a secured cluster accepts an identity, a token or a password, and errors name the cause", async (t) => {
   const { httpPorts, agentHttpPort, operator, file, frameworkToken, frameworkIdentity } = await securedCluster(t);
   await writeFile(file("token"), await frameworkToken("web"));
   const start = (env: NonNullable<JavaOptions["env"]>, ...credential: string[]): JavaProgram =>
@@ -229,7 +230,7 @@ test.serial.runIf(JavaPrograms.possible)("a secured cluster accepts an identity,
   t.regex(await toAgent.printed("error"), /of kind agent, not master/);
 });
 
-test.serial.runIf(JavaPrograms.possible)("the driver renews a certificate that is due, and the masters accept the new one", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("the driver renews a certificate that is due, and the masters accept the new one", async (t) => {
   const clock = join(programs().directory, "clock");
   const preload = new URL("../support/wall-clock-shift.ts", import.meta.url).href;
   const env = { NODE_OPTIONS: `--import=${preload}`, WALL_CLOCK_SHIFT: clock };
@@ -260,7 +261,7 @@ test.serial.runIf(JavaPrograms.possible)("the driver renews a certificate that i
   t.is((await operator.frameworks()).find((each) => each.id === id)?.record?.principal, "ads");
 });
 
-test.serial.runIf(JavaPrograms.possible)("the scheduler driver aborts when 64 MiB of calls wait for a master", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("the scheduler driver aborts when 64 MiB of calls wait for a master", async (t) => {
   const client = programs().start(t, "DutiesClient", [`127.0.0.1:${(await freePorts(1))[0]}`]);
   client.send("flood");
   t.is(await client.printed("queued"), "64");
@@ -268,7 +269,7 @@ test.serial.runIf(JavaPrograms.possible)("the scheduler driver aborts when 64 Mi
   t.is(await client.printed("closed"), "DRIVER_ABORTED");
 });
 
-test.serial.runIf(JavaPrograms.possible)("the driver acknowledges operation updates, but not a task update whose callback threw", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("the driver acknowledges operation updates, but not a task update whose callback threw", async (t) => {
   using cluster = await ScriptedCluster.start();
   const client = programs().start(t, "DutiesClient", [cluster.first.address]);
   await client.printed("subscribed");
@@ -282,7 +283,7 @@ test.serial.runIf(JavaPrograms.possible)("the driver acknowledges operation upda
   t.deepEqual(cluster.received("ACKNOWLEDGE", "TEARDOWN"), []);
 });
 
-test.serial.runIf(JavaPrograms.possible)("an executor that ignores a shutdown is ended after the grace period", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("an executor that ignores a shutdown is ended after the grace period", async (t) => {
   using agent = await ScriptedAgent.start();
   const env = { ...agent.env, MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD: "2secs" };
   const executor = programs().start(t, "ExampleExecutor", [], { env, jvmFlags: ["-DignoreShutdown=true"] });
@@ -293,7 +294,7 @@ test.serial.runIf(JavaPrograms.possible)("an executor that ignores a shutdown is
   t.regex(executor.log.last!, /grace period has ended/);
 });
 
-test.serial.runIf(JavaPrograms.possible)("an executor is shut down when its agent stays away for the recovery timeout", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("an executor is shut down when its agent stays away for the recovery timeout", async (t) => {
   using agent = await ScriptedAgent.start();
   const env = { ...agent.env, MESOS_RECOVERY_TIMEOUT: "500ms", MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD: "1mins" };
   const executor = programs().start(t, "ExampleExecutor", [], { env });
@@ -303,7 +304,7 @@ test.serial.runIf(JavaPrograms.possible)("an executor is shut down when its agen
   t.deepEqual(executor.lines.items, ["registered", "shutdown"]);
 });
 
-test.serial.runIf(JavaPrograms.possible)("the executor driver aborts when 64 MiB of updates are unacknowledged", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("the executor driver aborts when 64 MiB of updates are unacknowledged", async (t) => {
   using agent = await ScriptedAgent.start();
   const executor = programs().start(t, "ExampleExecutor", [], { env: agent.env });
   await executor.printed("registered");
@@ -312,7 +313,7 @@ test.serial.runIf(JavaPrograms.possible)("the executor driver aborts when 64 MiB
   t.regex(await executor.printed("error"), /More than 64 MiB of updates/);
 });
 
-test.serial.runIf(JavaPrograms.possible)("an invalid or unknown address is an error, and an unreachable one is logged and retried", async (t) => {
+test.serial.skipIf(JavaPrograms.missing)("an invalid or unknown address is an error, and an unreachable one is logged and retried", async (t) => {
   const invalid = programs().start(t, "ExampleScheduler", ["host:port"]);
   t.regex(await invalid.printed("error"), /'host:port' is not a valid host:port/);
   t.is(await invalid.printed("exit"), "DRIVER_ABORTED");
@@ -328,7 +329,7 @@ test.serial.runIf(JavaPrograms.possible)("an invalid or unknown address is an er
   t.is(await unreachable.printed("exit"), "DRIVER_STOPPED");
 });
 
-test.serial.runIf(StatePrograms.possible)("ZooKeeperState compares and swaps across a ZooKeeper restart", async (t) => {
+test.serial.skipIf(StatePrograms.missing)("ZooKeeperState compares and swaps across a ZooKeeper restart", async (t) => {
   await using zookeeper = await ZooKeeperServer.start();
   const program = programs().start(t, "ExampleState", [zookeeper.address]);
   t.is(await program.printed("missing"), "0 false");

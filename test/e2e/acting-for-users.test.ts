@@ -9,9 +9,9 @@ import { eventually } from "../support/eventually.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
 import { TestScheduler } from "../support/test-scheduler.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { Root } from "../support/prerequisites.ts";
 
-const Host = { switchesUsers: process.getuid!() === 0 };
-const onHost = test.serial.runIf(Host.switchesUsers);
+const onHost = test.serial.skipIf(Root.missing);
 const PAT = { principal: "pat", secret: "password", users: ["daemon"], roles: ["*"] };
 let secured, scheduler, server, standby, users;
 let tasks = 0;

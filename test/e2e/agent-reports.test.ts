@@ -8,8 +8,8 @@ import { commandTask, connectScheduler, PUBLISHED_PORTS_LABEL, TaskState, TaskSt
 import { startTestCluster } from "../../src/testing/test-cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
+import { Linux } from "../support/prerequisites.ts";
 
-const Host = { isLinux: process.platform === "linux" };
 const PLUGIN = `#!/bin/sh\necho '{"ips": [{"address": "10.55.0.7/32"}]}'`;
 const CHECK_TIMES = { delayMs: 0, intervalMs: 100, graceMs: 600_000 };
 
@@ -34,7 +34,7 @@ async function start(t) {
   return { cluster, session, offer, firstStatus };
 }
 
-test.serial.runIf(Host.isLinux)("7.7 the first healthy status has the loopback label, and a new leader repeats it", async (t) => {
+test.serial.skipIf(Linux.missing)("7.7 the first healthy status has the loopback label, and a new leader repeats it", async (t) => {
   const { cluster, session, offer, firstStatus } = await start(t);
   const firstPort = Number(offer.resources.find(({ name }) => name === "ports").ranges.range[0].begin);
   const lab = { type: 2, networkInfos: [{ name: "lab" }] };
@@ -43,7 +43,7 @@ test.serial.runIf(Host.isLinux)("7.7 the first healthy status has the loopback l
     { id: "other", host: "127.0.0.99", expected: true },
     { id: "lab-any", host: "0.0.0.0", container: lab, expected: false },
     { id: "lab-loopback", host: "127.0.0.1", container: lab, expected: true },
-  ].filter(({ container }) => container === undefined || Runc.possible);
+  ].filter(({ container }) => container === undefined || !Runc.missing);
   const tasks = cases.map(({ id, host, container }, index) => {
     const port = firstPort + index;
     const command = `exec ${process.execPath} -e 'net.createServer().listen(${port}, "${host}", () => fs.writeFileSync("up", ""))'`;

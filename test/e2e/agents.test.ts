@@ -15,7 +15,7 @@ import { sharedCluster } from "./shared-cluster.ts";
 import { flaws, jobs, newIds, services } from "./traffic.ts";
 
 /** The second agent's disk, which tests fill up. */
-const disk = SmallDisk.possible ? await SmallDisk.mount(6) : undefined;
+const disk = SmallDisk.missing ? undefined : await SmallDisk.mount(6);
 const workDirectory = await mkdtemp(join(tmpdir(), "mesarch-agents-"));
 if (disk !== undefined) await symlink(disk.directory, join(workDirectory, "agent-2"));
 const shared = sharedCluster({ masters: 1, etcd: { members: 1 }, masterFlags: ["--launch-resend=1s"], workDirectory });
@@ -165,7 +165,7 @@ test.serial("a corrupt journal stops the agent with an explanation; its tasks ke
   t.deepEqual(await cluster.witnesses.disturbed(running.slice(1)), []);
 });
 
-test.serial.runIf(SmallDisk.possible)(
+test.serial.skipIf(SmallDisk.missing)(
   "on a full disk, tasks keep running and report exit codes, and launches are rejected with a reason until space is freed (6.1, 8.3, I9)",
   async (t) => {
     const cluster = shared();
@@ -201,7 +201,7 @@ test.serial.runIf(SmallDisk.possible)(
   },
 );
 
-test.serial.runIf(SmallDisk.possible)(
+test.serial.skipIf(SmallDisk.missing)(
   "an agent that starts on a full disk follows the leader, keeps its tasks, and resumes when space is freed (8.1, 8.3, I2, I9)",
   async (t) => {
     const cluster = shared();

@@ -20,8 +20,8 @@ import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import type { TestScheduler } from "../support/test-scheduler.ts";
 
-const Host = { runsImages: Runc.possible && missingPrerequisite === undefined && IsolatedHost.possible };
-const onHost = test.serial.runIf(Host.runsImages);
+const Host = { missing: Runc.missing ?? missingPrerequisite ?? IsolatedHost.missing };
+const onHost = test.serial.skipIf(Host.missing);
 
 /** As in many images, resolv.conf is a symbolic link without a target. */
 const ROOT = `chmod 755 .; mkdir bin etc; cp $BUSYBOX bin/busybox
@@ -36,7 +36,7 @@ let directory: string, cluster: ProcessCluster, scheduler: TestScheduler, regist
 let tasks = 0;
 
 test.before(async () => {
-  if (!Host.runsImages) return;
+  if (Host.missing) return;
   directory = mkdtempSync(join(tmpdir(), "mesarch-names-"));
   const cni = join(directory, "cni");
   mkdirSync(cni);

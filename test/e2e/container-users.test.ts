@@ -12,8 +12,8 @@ import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { unmountBelow } from "../../src/cli/dev/unmount-below.ts";
 
-const Host = { runsImages: Runc.possible && missingPrerequisite === undefined };
-const onHost = test.serial.runIf(Host.runsImages);
+const Host = { missing: Runc.missing ?? missingPrerequisite };
+const onHost = test.serial.skipIf(Host.missing);
 const ROOT = `chmod 755 .; mkdir bin etc; cp $BUSYBOX bin/busybox
   for name in sh id cat touch sleep stat ls df awk hostname readlink; do ln -s busybox bin/$name; done
   printf 'root:x:0:0::/root:/bin/sh\\napp:x:4242:4243::/home/app:/bin/sh\\nweb:x:4244:4244::/:/bin/sh\\n' > etc/passwd`;
@@ -22,7 +22,7 @@ let directory, cluster, scheduler, registry, layer;
 let tasks = 0;
 
 test.before(async () => {
-  if (!Host.runsImages) return;
+  if (Host.missing) return;
   directory = mkdtempSync(join(tmpdir(), "mesarch-users-"));
   chmodSync(directory, 0o755);
   mkdirSync(join(directory, "files/app"), { recursive: true });

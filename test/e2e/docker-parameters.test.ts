@@ -12,8 +12,8 @@ import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 
-const Host = { runsImages: Runc.possible && missingPrerequisite === undefined };
-const onHost = test.serial.runIf(Host.runsImages);
+const Host = { missing: Runc.missing ?? missingPrerequisite };
+const onHost = test.serial.skipIf(Host.missing);
 const isUnified = existsSync("/sys/fs/cgroup/cgroup.controllers");
 const NO_NETWORK = { network: 3 };
 
@@ -30,7 +30,7 @@ const path = (...names) => join(directory, ...names);
 const read = (file) => (existsSync(file) ? readFileSync(file, "utf8").trim() : "");
 
 test.before(async () => {
-  if (!Host.runsImages) return;
+  if (Host.missing) return;
   directory = mkdtempSync(join(tmpdir(), "mesarch-parameters-"));
   chmodSync(directory, 0o755);
   mkdirSync(path("public"));

@@ -6,9 +6,9 @@ import { missingPrerequisite } from "../agent/images/image-world.ts";
 import { env, IsolatedHost, PLUGINS } from "../agent/networks/isolated-host.ts";
 import { Runc } from "../support/host-programs.ts";
 
-const Containers = { possible: IsolatedHost.possible && missingPrerequisite === undefined && Runc.possible };
+const Containers = { missing: IsolatedHost.missing ?? missingPrerequisite ?? Runc.missing };
 
-test.runIf(Containers.possible)("the documented commands run a service from an image, with a port, a volume and a limit", (t) => {
+test.skipIf(Containers.missing)("the documented commands run a service from an image, with a port, a volume and a limit", (t) => {
   const program = [process.execPath, join(import.meta.dirname, "containers-page.ts"), PLUGINS];
   const { status, stdout, stderr } = spawnSync("unshare", ["--net", "sh", "-c", 'ip link set lo up; exec "$@"', "sh", ...program], {
     encoding: "utf8",

@@ -7,11 +7,11 @@ import { eventually } from "../support/eventually.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 import { startServices } from "../support/web-service.ts";
+import { Root } from "../support/prerequisites.ts";
 
-const Host = { switchesUsers: process.getuid!() === 0 };
 const SMALL = { cpus: 0.1, mem: 32 };
 
-test.runIf(Host.switchesUsers)("13.16 a snapshot contains no definition, run argument or failure message of services and cron", async (t) => {
+test.skipIf(Root.missing)("13.16 a snapshot contains no definition, run argument or failure message of services and cron", async (t) => {
   await using secured = await tenantCluster();
   const { cluster, file } = secured;
   for (const [name, start] of Object.entries({ services: startServices, cron: startCron })) {

@@ -10,7 +10,7 @@ import test, { type ExecutionContext } from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { JavaPrograms } from "../drivers/java-programs.ts";
 import { Collector } from "../support/collector.ts";
-import { hasProgram } from "../support/host-programs.ts";
+import { missingProgram } from "../support/host-programs.ts";
 import { processEnv } from "../support/mesarch-process.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 
@@ -19,21 +19,21 @@ const TASKS = 5;
 
 const typescript = {
   name: "TypeScript",
-  possible: true,
+  missing: undefined,
   command: [process.execPath, "--import=./test/support/use-sources.ts", "examples/hello-framework.ts"],
 };
 const JARS = ["drivers/java/target/mesarch-mesos-driver.jar", ".tools/mesos-jars/mesos-1.11.0.jar", ".tools/mesos-jars/protobuf-java-3.5.0.jar"];
 const java = {
   name: "Java",
-  possible: JavaPrograms.possible,
+  missing: JavaPrograms.missing,
   command: ["java", "-XX:TieredStopAtLevel=1", "-cp", JARS.join(":"), "examples/HelloFramework.java"],
 };
-if (java.possible) execFileSync(join(root, "scripts/build/java-driver.sh"), { stdio: "pipe" });
+if (!java.missing) execFileSync(join(root, "scripts/build/java-driver.sh"), { stdio: "pipe" });
 const withoutSdk = [
-  { name: "Python", possible: hasProgram("python3"), command: ["python3", "examples/hello-framework.py"] },
-  { name: "Go", possible: hasProgram("go"), command: ["go", "run", "examples/hello-framework.go"] },
-  { name: "Ruby", possible: hasProgram("ruby"), command: ["ruby", "examples/hello-framework.rb"] },
-  { name: "curl", possible: ["bash", "curl", "jq"].every(hasProgram), command: ["bash", "examples/hello-framework.sh"] },
+  { name: "Python", missing: missingProgram("python3"), command: ["python3", "examples/hello-framework.py"] },
+  { name: "Go", missing: missingProgram("go"), command: ["go", "run", "examples/hello-framework.go"] },
+  { name: "Ruby", missing: missingProgram("ruby"), command: ["ruby", "examples/hello-framework.rb"] },
+  { name: "curl", missing: missingProgram("bash", "curl", "jq"), command: ["bash", "examples/hello-framework.sh"] },
 ];
 
 const httpPorts = await freePorts(3);
@@ -117,7 +117,7 @@ async function startLossyProxy(t: ExecutionContext): Promise<number> {
 }
 
 for (const Language of [typescript, java, ...withoutSdk]) {
-  test.serial.runIf(Language.possible)(`the ${Language.name} example follows a redirect and survives a leader crash`, async (t) => {
+  test.serial.skipIf(Language.missing)(`the ${Language.name} example follows a redirect and survives a leader crash`, async (t) => {
     const leader = await leaderPort();
     const standbys = httpPorts.filter((port) => port !== leader);
     const example = await startExample(t, Language.command, standbys);
@@ -127,7 +127,7 @@ for (const Language of [typescript, java, ...withoutSdk]) {
 }
 
 for (const Language of withoutSdk) {
-  test.serial.runIf(Language.possible)(`the ${Language.name} example relaunches after a lost ACCEPT, but not after a lost reply`, async (t) => {
+  test.serial.skipIf(Language.missing)(`the ${Language.name} example relaunches after a lost ACCEPT, but not after a lost reply`, async (t) => {
     const example = await startExample(t, Language.command, [await startLossyProxy(t)]);
     await example.finish();
     t.is(example.tasksIn("TASK_UNKNOWN"), TASKS);

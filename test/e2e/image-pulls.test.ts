@@ -9,10 +9,10 @@ import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { TestAuthority } from "../support/test-authority.ts";
 
-const Containers = { possible: missingPrerequisite === undefined && Runc.possible };
+const Containers = { missing: missingPrerequisite ?? Runc.missing };
 const version = async (name: string) => buildImage([await shellLayer(), await makeLayer(`echo ${name} > version`)]);
 
-test.runIf(Containers.possible)("a private image comes from a mirror with its own CA, by credentials among the task's URIs", async (t) => {
+test.skipIf(Containers.missing)("a private image comes from a mirror with its own CA, by credentials among the task's URIs", async (t) => {
   await using ca = await TestAuthority.create();
   await using mirror = await SmallRegistry.serve(await version("old"), await ca.issue("localhost"));
   await using registry = await SmallRegistry.serve(await version("unused"));

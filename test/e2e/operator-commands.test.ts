@@ -12,12 +12,13 @@ import { runCli } from "../../src/cli/program.ts";
 import { HealthCheckResponse_ServingStatus as Serving, HealthClient } from "../../src/wire/gen/grpc/health/v1/health.ts";
 import { startCron } from "../support/cron-process.ts";
 import { eventually } from "../support/eventually.ts";
-import { hasProgram, Runc } from "../support/host-programs.ts";
+import { missingProgram, Runc } from "../support/host-programs.ts";
 import { memoryIo } from "../support/memory-io.ts";
 import { processEnv } from "../support/mesarch-process.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
+import { Root } from "../support/prerequisites.ts";
 
-const Host = { switchesUsers: process.getuid!() === 0, hasPython: hasProgram("python3"), hasTerminals: hasProgram("script") };
+const Host = { missingPython: missingProgram("python3"), missingTerminals: missingProgram("script") };
 let secured: Awaited<ReturnType<typeof tenantCluster>>;
 let httpPorts: number[];
 let ca: string;
@@ -77,7 +78,7 @@ function watch(t, address: string, service: string): number[] {
   return statuses;
 }
 
-test.serial.runIf(Host.hasPython)("the examples of docs/commands.md work as written", async (t) => {
+test.serial.skipIf(Host.missingPython)("the examples of docs/commands.md work as written", async (t) => {
   const page = readFileSync(join(import.meta.dirname, "../../docs/commands.md"), "utf8");
   const lines = [...page.matchAll(/^```sh\n([^]*?)^```/gm)].flatMap(([, block]) => block!.split("\n")).filter((line) => line.startsWith("mesarch "));
   const HOME = secured.file("home");
@@ -152,14 +153,14 @@ test.serial("a task that fails its health check is killed, and run reports why",
 });
 
 const kinds = [
-  ["a plain task", true, []],
-  ["a task with a terminal", Host.hasTerminals, ["--tty"]],
-  ["a container", Runc.possible, ["--volume=own:/srv"]],
-  ["a container with a terminal", Runc.possible && Host.hasTerminals, ["--volume=own:/srv", "--tty"]],
+  ["a plain task", undefined, []],
+  ["a task with a terminal", Host.missingTerminals, ["--tty"]],
+  ["a container", Runc.missing, ["--volume=own:/srv"]],
+  ["a container with a terminal", Runc.missing ?? Host.missingTerminals, ["--volume=own:/srv", "--tty"]],
 ] as const;
-for (const [index, [kind, isPossible, flags]] of kinds.entries()) {
-  const TaskKind = { possible: isPossible };
-  test.serial.runIf(TaskKind.possible)(`a signal reaches only the command of ${kind}, or with --group its children too`, async (t) => {
+for (const [index, [kind, missing, flags]] of kinds.entries()) {
+  const TaskKind = { missing };
+  test.serial.skipIf(TaskKind.missing)(`a signal reaches only the command of ${kind}, or with --group its children too`, async (t) => {
     const name = `signalled${index}`;
     const loop = (who: string) => `trap "echo ${who} USR1" USR1; trap "echo ${who} USR2" USR2; echo ${who} up; while :; do sleep 0.1 & wait $!; done`;
     await admin("run", "-d", `--name=${name}`, ...flags, `sh -c '${loop("child")}' & trap "exit 7" TERM; ${loop("main")}`);
@@ -177,7 +178,7 @@ for (const [index, [kind, isPossible, flags]] of kinds.entries()) {
   });
 }
 
-test.serial.runIf(Host.switchesUsers)("the agent lets the owner signal a task and read its files, but not a viewer", async (t) => {
+test.serial.skipIf(Root.missing)("the agent lets the owner signal a task and read its files, but not a viewer", async (t) => {
   await Promise.all([secured.login("framework", "bob", "--user=daemon"), secured.login("viewer", "val")]);
   t.like(await as("bob", "run", "-d", "--name=bobs", "--user=daemon", "exec sleep 600"), { code: 0 });
   await admin("wait", "task", "bobs");

@@ -10,8 +10,8 @@ import { ProcessCluster } from "../support/process-cluster.ts";
 import { SmallDisk } from "../support/small-disk.ts";
 import type { TestScheduler } from "../support/test-scheduler.ts";
 
-const FullBtrfs: OtherHost = { possible: SmallDisk.canBeBtrfs, command: [] };
-const hosts = [Container, BusyBox, ServiceUser, FullBtrfs, Posix].filter(({ possible }) => possible);
+const FullBtrfs: OtherHost = { missing: SmallDisk.missingBtrfs, command: [] };
+const hosts = [Container, BusyBox, ServiceUser, FullBtrfs, Posix].filter(({ missing }) => !missing);
 const nameOf = (host: OtherHost): string => `agent-${hosts.indexOf(host) + 1}`;
 
 const resources = new AsyncDisposableStack();
@@ -23,12 +23,12 @@ async function start(): Promise<void> {
   const workDirectory = await mkdtemp(join(tmpdir(), "mesarch-hosts-"));
   resources.defer(() => rm(workDirectory, { recursive: true, force: true }));
   await chmod(workDirectory, 0o755);
-  if (ServiceUser.possible) {
+  if (!ServiceUser.missing) {
     const own = join(workDirectory, nameOf(ServiceUser));
     await mkdir(own);
     await chown(own, ServiceUser.id, ServiceUser.id);
   }
-  disk = FullBtrfs.possible ? resources.use(await SmallDisk.mount(128, "btrfs")) : undefined;
+  disk = FullBtrfs.missing ? undefined : resources.use(await SmallDisk.mount(128, "btrfs"));
   if (disk !== undefined) await symlink(disk.directory, join(workDirectory, nameOf(FullBtrfs)));
 
   // Each master also runs on a different kind of host.
@@ -84,24 +84,24 @@ async function runsOnAndEnds(t: ExecutionContext, host: OtherHost, shortcoming: 
   t.deepEqual([witnesses.starts(id).length, witnesses.signals(id), scheduler.disorder()], [1, 0, []]);
 }
 
-test.serial.runIf(Container.possible)("in a container as its first process (needs root)", async (t) => {
+test.serial.skipIf(Container.missing)("in a container as its first process (needs root)", async (t) => {
   t.is(cluster.masters[0]!.log[0]?.["pid"], 1);
   await runsOnAndEnds(t, Container, /control groups are not available/);
 });
 
-test.serial.runIf(BusyBox.possible)("with the tools of BusyBox (needs root and busybox)", async (t) => {
+test.serial.skipIf(BusyBox.missing)("with the tools of BusyBox (needs root and busybox)", async (t) => {
   await runsOnAndEnds(t, BusyBox, /env has no option --default-signal/);
 });
 
-test.serial.runIf(ServiceUser.possible)("as a service user with umask 077 (needs root, and a checkout that others can read)", async (t) => {
+test.serial.skipIf(ServiceUser.missing)("as a service user with umask 077 (needs root, and a checkout that others can read)", async (t) => {
   await runsOnAndEnds(t, ServiceUser, /tasks can only run as nobody/);
 });
 
-test.serial.runIf(FullBtrfs.possible)("on a btrfs that is full during the failover (needs root, loop devices and mkfs.btrfs)", async (t) => {
+test.serial.skipIf(FullBtrfs.missing)("on a btrfs that is full during the failover (needs root, loop devices and mkfs.btrfs)", async (t) => {
   await runsOnAndEnds(t, FullBtrfs, /^$/);
 });
 
-test.serial.runIf(Posix.possible)("without /proc, and with the tools of POSIX; its agent is killed and restarted (needs root)", async (t) => {
+test.serial.skipIf(Posix.missing)("without /proc, and with the tools of POSIX; its agent is killed and restarted (needs root)", async (t) => {
   const agent = cluster.agents[hosts.indexOf(Posix)]!;
   const [ended, killed] = ["ended-meanwhile", "killed-meanwhile"];
   await scheduler.launch(

@@ -15,6 +15,7 @@ import type { TestScheduler } from "../support/test-scheduler.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 import { flaws, jobs, newIds, services } from "./traffic.ts";
 import "../support/host-programs.ts";
+import { missingUnless } from "../support/prerequisites.ts";
 
 const shared = sharedCluster({ masters: 2, etcd: { members: 1 } });
 
@@ -218,7 +219,7 @@ const root = join(import.meta.dirname, "../..");
 const can = (command: string): boolean => spawnSync("sh", ["-c", `${command} --help`]).status === 0;
 /** Which of them restores depends on the version. */
 const restorer = can("etcdutl snapshot restore") ? "etcdutl" : "etcdctl";
-const Tools = { possible: can("etcdctl snapshot save") && can(`${restorer} snapshot restore`) };
+const Tools = { missing: missingUnless(can("etcdctl snapshot save") && can(`${restorer} snapshot restore`), "etcdctl") };
 
 /** Runs the block of the manual that holds `words`, for the paths and addresses of this host. */
 function runBlock(words: string, replacements: readonly (readonly [string | RegExp, string])[]): void {
@@ -228,7 +229,7 @@ function runBlock(words: string, replacements: readonly (readonly [string | RegE
   execFileSync("sh", ["-euc", script], { stdio: "pipe" });
 }
 
-test.serial.runIf(Tools.possible)("a snapshot of etcd is restored by the commands of the manual, and what was launched since runs on (13.2, I9; needs etcdctl)", async (t) => {
+test.serial.skipIf(Tools.missing)("a snapshot of etcd is restored by the commands of the manual, and what was launched since runs on (13.2, I9; needs etcdctl)", async (t) => {
   const cluster = shared();
   const { etcd, masters } = cluster;
   const [{ name, endpoint, pid }] = etcd.members as [(typeof etcd.members)[0]];

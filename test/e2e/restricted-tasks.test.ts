@@ -25,8 +25,8 @@ import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 
-const Host = { runsImages: Runc.possible && missingPrerequisite === undefined };
-const onHost = test.serial.runIf(Host.runsImages);
+const Host = { missing: Runc.missing ?? missingPrerequisite };
+const onHost = test.serial.skipIf(Host.missing);
 const NOBODY = Number(execFileSync("id", ["-u", "nobody"]));
 const [RW, RO] = [1, 2];
 
@@ -42,7 +42,7 @@ const path = (...names) => join(directory, ...names);
 const grant = (entry) => writeFileSync(path("privileges.json"), JSON.stringify({ grants: [{ principals: ["ads"], ...entry }] }));
 
 test.before(async () => {
-  if (!Host.runsImages) return;
+  if (Host.missing) return;
   directory = mkdtempSync(join(tmpdir(), "mesarch-restricted-"));
   chmodSync(directory, 0o755);
   for (const name of ["shared", "public", "shared/closed", "shared/closed/open"]) mkdirSync(path(name), name.endsWith("closed") ? 0o700 : 0o755);

@@ -10,13 +10,13 @@ import { eventually } from "../support/eventually.ts";
 import { Runc } from "../support/host-programs.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 
-const Host = { runsImages: Runc.possible && missingPrerequisite === undefined };
+const Host = { missing: Runc.missing ?? missingPrerequisite };
 const ROOT = `chmod 755 .; mkdir bin; cp $BUSYBOX bin/busybox; for name in sh cat httpd; do ln -s busybox bin/$name; done; echo up > index.html`;
 const PLUGIN = `#!/bin/sh
   [ "$CNI_COMMAND" = ADD ] || exit 0
   nsenter --net="$CNI_NETNS" ip address add 10.55.0.7/32 dev lo && echo '{"ips": [{"address": "10.55.0.7/32"}]}'`;
 
-test.runIf(Host.runsImages)("an image of either container type has its network, checks, secret and persistent volume", async (t) => {
+test.skipIf(Host.missing)("an image of either container type has its network, checks, secret and persistent volume", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "mesarch-services-"));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
   const [cni, reports] = [join(directory, "cni"), join(directory, "reports")];

@@ -8,7 +8,7 @@ let h1: IsolatedHost, h2: IsolatedHost, h3: IsolatedHost;
 let end: (() => Promise<void>) | undefined;
 let task: string;
 
-const step = (title: string, body: (t) => Promise<void>) => test.serial.runIf(Isolation.possible)(`${title} (needs root and namespaces)`, body);
+const step = (title: string, body: (t) => Promise<void>) => test.serial.skipIf(Isolation.missing)(`${title} (needs root and namespaces)`, body);
 const as = (name: string, command: string): string => `MESARCH_IDENTITY=/root/${name}.pem mesarch ${command}`;
 const logIn = (kind: string, name: string) => h1.run(`mesarch token create ${kind} ${name} | ${as(name, "login")}`);
 const optionsOf = (host: IsolatedHost) => host.sh("grep -h -e separate-users -e operator-exec /etc/mesarch/*.yaml || true");
@@ -21,7 +21,7 @@ async function join(host: IsolatedHost, kind: string): Promise<string> {
 }
 
 test.before(async () => {
-  if (!Isolation.possible) return;
+  if (Isolation.missing) return;
   const site = await isolatedHosts(3);
   [h1, h2, h3] = site.hosts;
   end = site.end;

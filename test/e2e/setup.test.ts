@@ -82,7 +82,7 @@ async function applyService(host: IsolatedHost, id: string, on: IsolatedHost): P
 }
 
 function step(title: string, body: (t) => Promise<void>): void {
-  test.serial.runIf(Isolation.possible)(`${title} (needs root and namespaces)`, async (t) => {
+  test.serial.skipIf(Isolation.missing)(`${title} (needs root and namespaces)`, async (t) => {
     await body(t);
   });
 }
@@ -95,7 +95,7 @@ function preconfigure(host: IsolatedHost): void {
 }
 
 test.before(async () => {
-  if (!Isolation.possible) return;
+  if (Isolation.missing) return;
   const site = await isolatedHosts(4);
   [h1, h2, h3, h4] = site.hosts;
   end = site.end;

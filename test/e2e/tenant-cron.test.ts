@@ -3,10 +3,9 @@ import { writeFileSync } from "node:fs";
 import test from "ava";
 import { startCron } from "../support/cron-process.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
+import { Root } from "../support/prerequisites.ts";
 
-const Host = { switchesUsers: process.getuid!() === 0 };
-
-test.runIf(Host.switchesUsers)("a tenant's job runs as its user, and other tenants can neither see nor use it", async (t) => {
+test.skipIf(Root.missing)("a tenant's job runs as its user, and other tenants can neither see nor use it", async (t) => {
   await using secured = await tenantCluster();
   writeFileSync(secured.file("token"), await secured.admin("token", "create", "framework", "cron", "--role=%"));
   await startCron(secured.cluster, `--token=${secured.file("token")}`, `--identity=${secured.file("cron")}`);

@@ -6,10 +6,9 @@ import { eventually } from "../support/eventually.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 import { startServices } from "../support/web-service.ts";
+import { Root } from "../support/prerequisites.ts";
 
-const Host = { switchesUsers: process.getuid!() === 0 };
-
-test.runIf(Host.switchesUsers)("a tenant keeps its Mesos-DNS name, and a later service with that name gets a warning", async (t) => {
+test.skipIf(Root.missing)("a tenant keeps its Mesos-DNS name, and a later service with that name gets a warning", async (t) => {
   await using secured = await tenantCluster();
   const { cluster, file } = secured;
   writeFileSync(file("token"), await secured.admin("token", "create", "framework", "services", "--role=%"));

@@ -6,13 +6,13 @@ import { eventually } from "../support/eventually.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 import { startServices } from "../support/web-service.ts";
+import { Root } from "../support/prerequisites.ts";
 
-const Host = { switchesUsers: process.getuid!() === 0 };
-const onHost = test.serial.runIf(Host.switchesUsers);
+const onHost = test.serial.skipIf(Root.missing);
 let secured;
 
 test.before(async () => {
-  if (!Host.switchesUsers) return;
+  if (Root.missing) return;
   secured = await tenantCluster();
   writeFileSync(secured.file("token"), await secured.admin("token", "create", "framework", "services", "--role=%"));
   await startServices(

@@ -27,9 +27,9 @@ import { type Agent, ProcessCluster } from "../support/process-cluster.ts";
 import { unmountBelow } from "../../src/cli/dev/unmount-below.ts";
 import { VolumeFramework } from "../support/volume-framework.ts";
 
-const Host = { runsImages: Runc.possible && missingPrerequisite === undefined };
-const Unprivileged = { possible: Host.runsImages && ServiceUser.possible };
-const onHost = test.serial.runIf(Host.runsImages);
+const Host = { missing: Runc.missing ?? missingPrerequisite };
+const Unprivileged = { missing: Host.missing ?? ServiceUser.missing };
+const onHost = test.serial.skipIf(Host.missing);
 const ROOT = `chmod 755 .; mkdir bin etc; cp $BUSYBOX bin/busybox
   for name in sh id cat touch sleep stat ls echo; do ln -s busybox bin/$name; done
   printf 'root:x:0:0::/root:/bin/sh\\napp:x:4242:4243::/home/app:/bin/sh\\n' > etc/passwd`;
@@ -40,7 +40,7 @@ let directory: string, image: string, cluster: ProcessCluster, framework: Volume
 let tasks = 0;
 
 test.before(async () => {
-  if (!Host.runsImages) return;
+  if (Host.missing) return;
   directory = mkdtempSync(join(tmpdir(), "mesarch-volumes-"));
   resources.defer(() => {
     unmountBelow(directory);
@@ -281,7 +281,7 @@ onHost("a running task keeps its volume through an agent restart, and the remova
   t.is(readFileSync(dataOf("kept", "rows"), "utf8"), "1\n");
 });
 
-test.serial.runIf(Unprivileged.possible)(
+test.serial.skipIf(Unprivileged.missing)(
   "an agent that is not root keeps volumes for its own user, and refuses to promise read-only access",
   async (t) => {
     const own = cluster.agent("unprivileged", (await freePorts(1))[0]!);

@@ -11,9 +11,9 @@ import { Runc } from "../support/host-programs.ts";
 import { tenantCluster } from "../support/tenant-cluster.ts";
 import { VolumeFramework } from "../support/volume-framework.ts";
 
-const Host = { runsImages: Runc.possible && missingPrerequisite === undefined };
+const Host = { missing: Runc.missing ?? missingPrerequisite };
 
-test.runIf(Host.runsImages)("a tenant's volume is closed to the tasks, commands and file requests of another tenant", async (t) => {
+test.skipIf(Host.missing)("a tenant's volume is closed to the tasks, commands and file requests of another tenant", async (t) => {
   await using world = await tenantCluster();
   const { cluster, agent } = world;
   chmodSync(cluster.directory, 0o755);

@@ -20,7 +20,7 @@ test("an example whose toolchain is missing is reported as skipped, with the rem
   const { status, stdout, stderr } = spawnSync(process.execPath, ["scripts/runner/main.ts", "--config", config], options);
   t.is(status, 0, stdout + stderr);
   t.regex(stdout, /^0 passed, 0 failed, 2 skipped$/m);
-  t.regex(stdout + stderr, /Absent is skipped; to include it: install no-such-program; examples\/deploy --fetch-only absent/);
+  t.regex(stdout + stderr, /2 skipped: needs Absent; to include it: install no-such-program; examples\/deploy --fetch-only absent/);
   t.deepEqual(spawnSync(process.execPath, ["scripts/runner/interop-table.ts", results], options).stdout.split("\n"), [
     "system  version  what ran  without faults  with faults",
     "Absent  1.0      nothing   skipped         skipped",

@@ -16,6 +16,7 @@ import { serveMetrics } from "../../src/telemetry/metrics/prometheus-server.ts";
 import { LogRecorder } from "../../src/telemetry/recorder.ts";
 import { observeRuntime } from "../../src/telemetry/metrics/runtime.ts";
 import { eventually } from "../support/eventually.ts";
+import { missingUnless } from "../support/prerequisites.ts";
 
 const root = join(import.meta.dirname, "../..");
 const folder = join(root, "examples/monitoring");
@@ -33,12 +34,10 @@ const rules = (parse(read("rules.yml")) as { groups: { rules: Rule[] }[] }).grou
 /** Debian's Prometheus, which scripts/test installs. */
 class Prometheus {
   static readonly programs = [join(root, ".tools/usr/bin"), "/usr/bin"].find((folder) => existsSync(join(folder, "promtool"))) ?? "";
-  static readonly isHere = Prometheus.programs !== "";
+  static readonly missing = missingUnless(Prometheus.programs !== "", "Prometheus");
   static readonly server = join(Prometheus.programs, "prometheus");
   static readonly tool = join(Prometheus.programs, "promtool");
 }
-
-if (!Prometheus.isHere) console.error("Prometheus is skipped; to include it: run scripts/test on a host that can download Debian packages");
 
 function metrics(): Metrics {
   const all = new Metrics(Object.values(declarations));
@@ -73,7 +72,7 @@ test("each alert links to a section of the manual", (t) => {
   }
 });
 
-test.runIf(Prometheus.isHere)("the rules are valid, and each alert fires exactly when it should", async (t) => {
+test.skipIf(Prometheus.missing)("the rules are valid, and each alert fires exactly when it should", async (t) => {
   await run(Prometheus.tool, ["check", "config", "prometheus.yml"], { cwd: folder });
   const { stdout } = await run(Prometheus.tool, ["test", "rules", "rules.test.yml"], { cwd: folder });
   t.regex(stdout, /SUCCESS/);
@@ -84,14 +83,14 @@ test.runIf(Prometheus.isHere)("the rules are valid, and each alert fires exactly
   );
 });
 
-test.runIf(Prometheus.isHere)("the metrics page passes promtool's checks", async (t) => {
+test.skipIf(Prometheus.missing)("the metrics page passes promtool's checks", async (t) => {
   const child = run(Prometheus.tool, ["check", "metrics"]);
   child.child.stdin!.end(await prometheusPage(metrics().all, { "service.name": "mesarch-master" }));
   const { stdout, stderr } = await child;
   t.is(stdout + stderr, "");
 });
 
-test.runIf(Prometheus.isHere)("Prometheus scrapes the page and evaluates the rules", async (t) => {
+test.skipIf(Prometheus.missing)("Prometheus scrapes the page and evaluates the rules", async (t) => {
   const [page] = (await freePorts(1)) as [number];
   const { all } = metrics();
   serveMetrics({ host: "127.0.0.1", port: page }, () => prometheusPage(all, {}), new LogRecorder());

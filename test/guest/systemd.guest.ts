@@ -6,9 +6,10 @@ import test from "ava";
 import { Guest } from "./guest.ts";
 import { addAgent, IMAGE, installEarlier, restartAgent, startCluster } from "./production.ts";
 import { Scheduler, type Task } from "./scheduler.ts";
+import { missingUnless } from "../support/prerequisites.ts";
 
 const { GUEST_IMAGE: image, GUEST_DIRECTORY: keptDirectory, GUEST_EARLIER: earlierCheckout } = process.env;
-const Earlier = { possible: earlierCheckout !== undefined };
+const Earlier = { missing: missingUnless(earlierCheckout !== undefined, "an earlier release in GUEST_EARLIER") };
 const MIB = 2 ** 20;
 const GREEDY = "dd if=/dev/zero of=/dev/null bs=100M count=1";
 const OUT_OF_MEMORY = { state: "TASK_FAILED", reason: "REASON_CONTAINER_LIMITATION_MEMORY" };
@@ -193,7 +194,7 @@ test("an agent that is not root restarts while its tasks run, and limits them fr
   awaitingReboot.push("modest");
 });
 
-test.runIf(Earlier.possible)("the tasks of an earlier release are adopted, limited and cleaned up in their old groups", async (t) => {
+test.skipIf(Earlier.missing)("the tasks of an earlier release are adopted, limited and cleaned up in their old groups", async (t) => {
   await installEarlier(guest, earlierCheckout);
   const flags = otherAgent("upgraded", 2);
   await addAgent(guest, "upgraded-agent", { program: "/opt/earlier/bin/mesarch", flags, settings: "Type=exec" });

@@ -8,11 +8,13 @@ import test from "ava";
 import { startCron } from "../support/cron-process.ts";
 import { eventually } from "../support/eventually.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
-import { hasPrerequisites } from "./host.ts";
+import { missingPrerequisites } from "./host.ts";
 
 const folder = join(import.meta.dirname, "../../.tools/chronos-clients");
 const Clients = {
-  published: hasPrerequisites("Chronos' clients", { "run scripts/interop chronos where pip is installed": existsSync(join(folder, ".complete")) }),
+  missingPublished: missingPrerequisites("Chronos' clients", {
+    "run scripts/interop chronos where pip is installed": existsSync(join(folder, ".complete")),
+  }),
 };
 let cluster, port;
 
@@ -25,23 +27,29 @@ test.beforeEach((t) => t.timeout(240_000));
 test.after.always(() => cluster?.[Symbol.asyncDispose]());
 
 for (const version of ["v1", "legacy"]) {
-  test.serial.runIf(Clients.published)(`chronos-python adds, changes, runs and deletes dependent jobs through the ${version} API`, async (t) => {
-    const args = [join(import.meta.dirname, "chronos-client.py"), `127.0.0.1:${port}`, version];
-    const { stdout } = await promisify(execFile)("python3", args, { env: { ...process.env, PYTHONPATH: join(folder, "python") }, timeout: 200_000 });
-    t.deepEqual(JSON.parse(stdout), {
-      jobs: [
-        ["py first", "changed", 1],
-        ["py-second", "", 1],
-      ],
-      graph: ["node,py first,success,idle", "node,py-second,success,idle", "link,py first,py-second"],
-      runs: 1,
-      medians: ["py first", "py-second"],
-      left: [],
-    });
-  });
+  test.serial.skipIf(Clients.missingPublished)(
+    `chronos-python adds, changes, runs and deletes dependent jobs through the ${version} API`,
+    async (t) => {
+      const args = [join(import.meta.dirname, "chronos-client.py"), `127.0.0.1:${port}`, version];
+      const { stdout } = await promisify(execFile)("python3", args, {
+        env: { ...process.env, PYTHONPATH: join(folder, "python") },
+        timeout: 200_000,
+      });
+      t.deepEqual(JSON.parse(stdout), {
+        jobs: [
+          ["py first", "changed", 1],
+          ["py-second", "", 1],
+        ],
+        graph: ["node,py first,success,idle", "node,py-second,success,idle", "link,py first,py-second"],
+        runs: 1,
+        medians: ["py first", "py-second"],
+        left: [],
+      });
+    },
+  );
 }
 
-test.serial.runIf(Clients.published)("the npm package mesos creates, starts, finds and destroys a job", async (t) => {
+test.serial.skipIf(Clients.missingPublished)("the npm package mesos creates, starts, finds and destroys a job", async (t) => {
   const chronos = createRequire(join(folder, "package.json"))("mesos").Chronos({ host: "127.0.0.1", port });
   const call = (part: string, method: string, options: object): Promise<any> => promisify(chronos[part][method]).call(chronos[part], options);
   const name = "npm-job";

@@ -6,11 +6,11 @@ import test from "ava";
 import { createLogger } from "../../src/telemetry/logs/logger.ts";
 import { startTelemetry } from "../../src/telemetry/start.ts";
 import { eventually } from "../support/eventually.ts";
-import { hasPrerequisites, OtelCollector } from "./host.ts";
+import { missingPrerequisites, OtelCollector } from "./host.ts";
 import { startCollector } from "./otel-collector.ts";
 
 class Host {
-  static readonly isReady = hasPrerequisites("OpenTelemetry's collector", {
+  static readonly missing = missingPrerequisites("OpenTelemetry's collector", {
     "run scripts/install/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
   });
 }
@@ -22,12 +22,12 @@ function typesIn(page: string): Map<string, string> {
   return new Map([...page.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name, type]) => [name!, type!]));
 }
 
-test.serial.runIf(Host.isReady)("the collector configuration in the manual is valid", async (t) => {
+test.serial.skipIf(Host.missing)("the collector configuration in the manual is valid", async (t) => {
   await t.notThrowsAsync(promisify(execFile)(OtelCollector.program, ["validate", `--config=${example}`]));
 });
 
 for (const protocol of ["grpc", "http/protobuf"] as const) {
-  test.serial.runIf(Host.isReady)(`exported metrics match our Prometheus page, and logs and spans share a trace, over ${protocol}`, async (t) => {
+  test.serial.skipIf(Host.missing)(`exported metrics match our Prometheus page, and logs and spans share a trace, over ${protocol}`, async (t) => {
     const collector = await startCollector(t);
     Object.assign(process.env, {
       OTEL_EXPORTER_OTLP_ENDPOINT: collector.endpoints[protocol],

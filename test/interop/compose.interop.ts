@@ -7,15 +7,17 @@ import { promisify } from "node:util";
 import test from "ava";
 import { eventually } from "../support/eventually.ts";
 import { ComposeProject, RUNC } from "./compose-project.ts";
+import { missingUnless, Root } from "../support/prerequisites.ts";
+import { missingProgram } from "../support/host-programs.ts";
 
 const root = join(import.meta.dirname, "../..");
 const run = promisify(execFile);
 const WAIT_MS = 300_000;
 const Tools = {
-  possible: process.getuid() === 0 && existsSync(RUNC) && ["mmdebstrap", "umoci", "ip"].every((name) => spawnSync("which", [name]).status === 0),
+  missing: Root.missing ?? missingUnless(existsSync(RUNC), "runc in .tools") ?? missingProgram("mmdebstrap", "umoci", "ip"),
 };
 
-test.runIf(Tools.possible)("the compose file starts a secured cluster that survives its leader (needs root, mmdebstrap, umoci and ip)", async (t) => {
+test.skipIf(Tools.missing)("the compose file starts a secured cluster that survives its leader (needs root, mmdebstrap, umoci and ip)", async (t) => {
   t.timeout(1_800_000);
   const directory = mkdtempSync(join(tmpdir(), "mesarch-compose-"));
   t.teardown(() => rmSync(directory, { recursive: true }));

@@ -24,7 +24,7 @@ testWebApplication(
     programs: [],
     needs: {
       [`provide ${missingPrerequisite}`]: missingPrerequisite === undefined,
-      "install runc": Runc.possible,
+      "install runc": !Runc.missing,
       "install python3": existsSync(PYTHON),
     },
     cleanUp: () => registry?.[Symbol.asyncDispose](),

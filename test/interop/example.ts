@@ -3,7 +3,7 @@ import { appendFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { DEFAULT_PATH } from "../../src/agent/containers/monitor/launch-script.ts";
-import { hasPrerequisites } from "./host.ts";
+import { missingPrerequisites } from "./host.ts";
 import { root, Site, type SiteOptions, STEP_TIMEOUT_MS } from "./site.ts";
 
 export { type Endpoint, root, run, Site, STEP_TIMEOUT_MS, until } from "./site.ts";
@@ -43,7 +43,7 @@ function isOnTaskPath(program: string): boolean {
 export function testExample(example: Example): void {
   const { name, system, version, ran, programs, needs } = example;
   const Host = {
-    runsExample: hasPrerequisites(system, {
+    missing: missingPrerequisites(system, {
       ...Object.fromEntries(programs.map((program) => [`install ${program}`, isOnTaskPath(program)])),
       [`examples/deploy --fetch-only ${name}`]: hasPackages(name),
       ...needs,
@@ -54,14 +54,14 @@ export function testExample(example: Example): void {
     if (file !== undefined) appendFileSync(file, `${JSON.stringify({ system, version, ran, ...results })}\n`);
   };
   // A result stays "failed" if this process dies.
-  const initial = Host.runsExample ? "failed" : "skipped";
+  const initial = Host.missing ? "skipped" : "failed";
   report({ withoutFaults: initial, withFaults: initial });
 
   let site: Site | undefined;
   let worksWithoutFaults = false;
   for (const kind of ["withoutFaults", "withFaults"] as const) {
     const [title, scenario] = example[kind];
-    test.serial.runIf(Host.runsExample)(`${system}: ${title}`, async (t) => {
+    test.serial.skipIf(Host.missing)(`${system}: ${title}`, async (t) => {
       t.timeout(3 * STEP_TIMEOUT_MS);
       if (kind === "withFaults" && !worksWithoutFaults) throw new Error("the system did not work without faults");
       t.teardown(() => (t.passed ? report({ [kind]: "passed" }) : console.error(site?.taskOutput())));
@@ -70,5 +70,5 @@ export function testExample(example: Example): void {
       worksWithoutFaults = true;
     });
   }
-  if (Host.runsExample) test.after.always(() => Promise.all([site?.[Symbol.asyncDispose](), example.cleanUp?.()]));
+  if (!Host.missing) test.after.always(() => Promise.all([site?.[Symbol.asyncDispose](), example.cleanUp?.()]));
 }

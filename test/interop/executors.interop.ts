@@ -8,16 +8,16 @@ import { ownCluster } from "../e2e/own-cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { nextEvent } from "../support/fake-session.ts";
 import type { ProcessCluster } from "../support/process-cluster.ts";
-import { Go, hasPrerequisites, Python } from "./host.ts";
+import { Go, missingPrerequisites, Python } from "./host.ts";
 
 class Executors {
-  static readonly pymesos = hasPrerequisites("an executor of pymesos", {
+  static readonly missingPymesos = missingPrerequisites("an executor of pymesos", {
     "run scripts/interop where pip and Debian's packages can be had": Python.has("pymesos"),
   });
-  static readonly cook = hasPrerequisites("Cook's executor", {
+  static readonly missingCook = missingPrerequisites("Cook's executor", {
     "run scripts/interop where pip and Debian's packages can be had": Python.has("cook.executor"),
   });
-  static readonly go = hasPrerequisites("an executor in Go", { "run scripts/interop where Go is installed": Go.isBuilt });
+  static readonly missingGo = missingPrerequisites("an executor in Go", { "run scripts/interop where Go is installed": Go.isBuilt });
 }
 
 const ALL_BYTES = Uint8Array.from({ length: 256 }, (_, i) => i);
@@ -100,15 +100,15 @@ async function servesManyTasks(t: ExecutionContext, command: string): Promise<vo
   await session.teardown();
 }
 
-test.serial.runIf(Executors.pymesos)("pymesos: an executor of many tasks", (t) => servesManyTasks(t, Python.executor));
+test.serial.skipIf(Executors.missingPymesos)("pymesos: an executor of many tasks", (t) => servesManyTasks(t, Python.executor));
 
 for (const mediaType of ["json", "x-protobuf"]) {
-  test.serial.runIf(Executors.go)(`Go's standard library, ${mediaType}: an executor of many tasks`, (t) =>
+  test.serial.skipIf(Executors.missingGo)(`Go's standard library, ${mediaType}: an executor of many tasks`, (t) =>
     servesManyTasks(t, `exec ${Go.framework} ${mediaType}`),
   );
 }
 
-test.serial.runIf(Executors.cook)("Cook's executor: its job survives an agent restart, and the exit code is reported", async (t) => {
+test.serial.skipIf(Executors.missingCook)("Cook's executor: its job survives an agent restart, and the exit code is reported", async (t) => {
   const [http] = await freePorts(1);
   const cluster = await ownCluster(t, { masters: 1, agents: 1, agentFlags: [`--http-port=${http}`] });
   await using session = await connectScheduler({ masters: cluster.addresses, framework: { name: "cook" } });

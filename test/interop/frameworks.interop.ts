@@ -6,18 +6,18 @@ import { ownCluster } from "../e2e/own-cluster.ts";
 import { leadershipEndings } from "../support/leadership-endings.ts";
 import type { Member, ProcessCluster } from "../support/process-cluster.ts";
 import { ClientProgram } from "./client-program.ts";
-import { Go, hasPrerequisites, Java, Python } from "./host.ts";
+import { Go, missingPrerequisites, Java, Python } from "./host.ts";
 import { ZooKeeperServer } from "./zookeeper-server.ts";
 
 const sourceOf = (file: string): string => join(import.meta.dirname, "frameworks", file);
 
 class Clients {
-  static readonly pymesos = hasPrerequisites("pymesos", {
+  static readonly missingPymesos = missingPrerequisites("pymesos", {
     "install ZooKeeper (apt-get install zookeeper)": ZooKeeperServer.isInstalled && Java.isInstalled,
     "run scripts/interop where pip and Debian's packages can be had": Python.has("pymesos"),
   });
-  static readonly go = hasPrerequisites("a framework in Go", { "run scripts/interop where Go is installed": Go.isBuilt });
-  static readonly rxjava = hasPrerequisites("mesos-rxjava", {
+  static readonly missingGo = missingPrerequisites("a framework in Go", { "run scripts/interop where Go is installed": Go.isBuilt });
+  static readonly missingRxjava = missingPrerequisites("mesos-rxjava", {
     "install Java": Java.isInstalled,
     "run scripts/interop where Maven is installed": Java.hasClients,
   });
@@ -110,23 +110,26 @@ async function outlivesLeaderAndAgent(
   t.deepEqual(started, [1, 1, 1]);
 }
 
-test.serial.runIf(Clients.pymesos)("pymesos: a scheduler finds leaders in ZooKeeper, and an operator subscribes through a standby", async (t) => {
-  await using zooKeeper = await ZooKeeperServer.start();
-  const url = `zk://${zooKeeper.address}/mesos`;
-  const { cluster, masters, standby, agent } = await start(t, [`--zk=${url}`, "--http-relay"]);
-  const operator = new ClientProgram(t, [Python.program, sourceOf("operator-client.py"), masters[1], agent], Python.env);
-  await operator.waitForLine("SUBSCRIBED");
-  const framework = new ClientProgram(t, [Python.program, sourceOf("framework.py"), url, "", ...tasksOf(cluster)], Python.env);
-  await operator.waitForLine("TASK_ADDED a");
-  await operator.waitForLine("TASK_RUNNING");
-  t.regex(await operator.waitForLine("master State"), /"pymesos"/);
-  t.regex(await operator.waitForLine("agent Containers"), /"container_id"/);
-  await outlivesLeaderAndAgent(t, cluster, framework, { known: standby });
-  await operator.waitForLine("TASK_FAILED b");
-  await operator.waitForLine("FRAMEWORK_REMOVED pymesos");
-});
+test.serial.skipIf(Clients.missingPymesos)(
+  "pymesos: a scheduler finds leaders in ZooKeeper, and an operator subscribes through a standby",
+  async (t) => {
+    await using zooKeeper = await ZooKeeperServer.start();
+    const url = `zk://${zooKeeper.address}/mesos`;
+    const { cluster, masters, standby, agent } = await start(t, [`--zk=${url}`, "--http-relay"]);
+    const operator = new ClientProgram(t, [Python.program, sourceOf("operator-client.py"), masters[1], agent], Python.env);
+    await operator.waitForLine("SUBSCRIBED");
+    const framework = new ClientProgram(t, [Python.program, sourceOf("framework.py"), url, "", ...tasksOf(cluster)], Python.env);
+    await operator.waitForLine("TASK_ADDED a");
+    await operator.waitForLine("TASK_RUNNING");
+    t.regex(await operator.waitForLine("master State"), /"pymesos"/);
+    t.regex(await operator.waitForLine("agent Containers"), /"container_id"/);
+    await outlivesLeaderAndAgent(t, cluster, framework, { known: standby });
+    await operator.waitForLine("TASK_FAILED b");
+    await operator.waitForLine("FRAMEWORK_REMOVED pymesos");
+  },
+);
 
-test.serial.runIf(Clients.pymesos)("pymesos: a scheduler and its executor", async (t) => {
+test.serial.skipIf(Clients.missingPymesos)("pymesos: a scheduler and its executor", async (t) => {
   await using zooKeeper = await ZooKeeperServer.start();
   const url = `zk://${zooKeeper.address}/mesos`;
   const { cluster } = await start(t, [`--zk=${url}`]);
@@ -136,14 +139,14 @@ test.serial.runIf(Clients.pymesos)("pymesos: a scheduler and its executor", asyn
 });
 
 for (const mediaType of ["json", "x-protobuf"]) {
-  test.serial.runIf(Clients.go)(`Go's standard library, ${mediaType}: a framework that knows all masters`, async (t) => {
+  test.serial.skipIf(Clients.missingGo)(`Go's standard library, ${mediaType}: a framework that knows all masters`, async (t) => {
     const { cluster, masters } = await start(t);
     // List the standby first, to exercise the redirect.
     await outlivesLeaderAndAgent(t, cluster, new ClientProgram(t, [Go.framework, mediaType, masters.toReversed().join(","), ...tasksOf(cluster)]));
   });
 }
 
-test.serial.runIf(Clients.rxjava)("mesos-rxjava: a framework that finds the leader through a standby", async (t) => {
+test.serial.skipIf(Clients.missingRxjava)("mesos-rxjava: a framework that finds the leader through a standby", async (t) => {
   const { cluster, masters, standby } = await start(t);
   const framework = new ClientProgram(t, [...Java.command, sourceOf("Framework.java"), masters[1], ...tasksOf(cluster)]);
   await outlivesLeaderAndAgent(t, cluster, framework, { known: standby });

@@ -2,6 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { missingUnless } from "../support/prerequisites.ts";
 
 /** scripts/interop installs the clients here. */
 const tools = join(import.meta.dirname, "../../.tools");
@@ -11,11 +12,10 @@ function succeeds(program: string, ...args: readonly string[]): boolean {
   return spawnSync(program, args, { stdio: "ignore", env: { ...process.env, ...Python.env } }).status === 0;
 }
 
-/** Returns whether all prerequisites are met, and prints the missing ones. Each key of `needs` is the remedy for one prerequisite. */
-export function hasPrerequisites(client: string, needs: Readonly<Record<string, boolean>>): boolean {
+/** Returns the reason for a skip, if there is one. Each key of `needs` is the remedy for one prerequisite. */
+export function missingPrerequisites(client: string, needs: Readonly<Record<string, boolean>>): string | undefined {
   const missing = Object.keys(needs).filter((need) => needs[need] === false);
-  if (missing.length > 0) console.error(`${client} is skipped; to include it: ${missing.join("; ")}`);
-  return missing.length === 0;
+  return missingUnless(missing.length === 0, `${client}; to include it: ${missing.join("; ")}`);
 }
 
 /** Debian's Python, with its own packages and those in .tools. */

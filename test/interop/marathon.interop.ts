@@ -10,14 +10,16 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { eventually } from "../support/eventually.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { startServices, webService } from "../support/web-service.ts";
-import { hasPrerequisites } from "./host.ts";
+import { missingPrerequisites } from "./host.ts";
 
 const tools = join(import.meta.dirname, "../../.tools");
 const folder = join(tools, "marathon-clients");
 const prometheus = join(tools, "usr/bin/prometheus");
 const Clients = {
-  published: hasPrerequisites("Marathon's clients", { "run scripts/interop marathon where pip is installed": existsSync(join(folder, ".complete")) }),
-  prometheus: hasPrerequisites("Prometheus", { "run scripts/interop marathon on Debian": existsSync(prometheus) }),
+  missingPublished: missingPrerequisites("Marathon's clients", {
+    "run scripts/interop marathon where pip is installed": existsSync(join(folder, ".complete")),
+  }),
+  missingPrometheus: missingPrerequisites("Prometheus", { "run scripts/interop marathon on Debian": existsSync(prometheus) }),
 };
 const requireClient = createRequire(join(folder, "package.json"));
 /** The package marathon uses `collections.Iterable`, which Python 3.10 removed. */
@@ -39,7 +41,7 @@ test.after.always(() => cluster?.[Symbol.asyncDispose]());
 
 const webApp = async () => ((await (await fetch(`${url}/v2/apps/web`)).json()) as any).app;
 
-test.serial.runIf(Clients.published)(
+test.serial.skipIf(Clients.missingPublished)(
   "the Python package marathon creates, scales, rolls back and removes an app, and parses every event",
   async (t) => {
     t.deepEqual(JSON.parse(await python(join(import.meta.dirname, "marathon-client.py"), url)), {
@@ -65,7 +67,7 @@ test.serial.runIf(Clients.published)(
   },
 );
 
-test.serial.runIf(Clients.published)("marathon-deploy updates an app and waits for its deployment", async (t) => {
+test.serial.skipIf(Clients.missingPublished)("marathon-deploy updates an app and waits for its deployment", async (t) => {
   const file = join(cluster.directory, "next.json");
   writeFileSync(file, JSON.stringify(webService("/web", { env: { TEXT: "two" } })));
   await python(join(folder, "python/bin/marathon-deploy"), "--marathon", url, "--put", file);
@@ -73,7 +75,7 @@ test.serial.runIf(Clients.published)("marathon-deploy updates an app and waits f
   t.is(await (await fetch(`http://127.0.0.1:${tasks.at(-1).ports[0]}`)).text(), "two");
 });
 
-test.serial.runIf(Clients.published)(
+test.serial.skipIf(Clients.missingPublished)(
   "the npm packages mesos, marathon-node and marathon-event-bus-client list, scale and observe an app",
   async (t) => {
     const { hostname: host, port } = new URL(url);
@@ -96,7 +98,7 @@ test.serial.runIf(Clients.published)(
   },
 );
 
-test.serial.runIf(Clients.prometheus)("Prometheus discovers the instances of a service", async (t) => {
+test.serial.skipIf(Clients.missingPrometheus)("Prometheus discovers the instances of a service", async (t) => {
   const [port] = await freePorts(1);
   const config = join(cluster.directory, "prometheus.json");
   const job = { job_name: "services", scrape_interval: "1h", marathon_sd_configs: [{ servers: [url], refresh_interval: "1s" }] };

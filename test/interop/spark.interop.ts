@@ -10,7 +10,7 @@ import { eventually } from "../support/eventually.ts";
 import { hasProgram } from "../support/host-programs.ts";
 import type { Member, ProcessCluster } from "../support/process-cluster.ts";
 import { ClientProgram } from "./client-program.ts";
-import { hasPrerequisites, Java } from "./host.ts";
+import { missingPrerequisites, Java } from "./host.ts";
 
 const root = join(import.meta.dirname, "../..");
 const DRIVER = join(root, "drivers/java/target/mesarch-mesos-driver.jar");
@@ -41,7 +41,7 @@ const SETTINGS = {
 const FINE_GRAINED = { "spark.mesos.coarse": false, "spark.executor.extraClassPath": DRIVER, "spark.mesos.mesosExecutor.cores": 4 - SLOTS };
 
 class Spark {
-  static readonly possible = hasPrerequisites("Spark", {
+  static readonly missing = missingPrerequisites("Spark", {
     "install Java 8, 11 or 17, and Python 3": Java.isInstalled && hasProgram("python3"),
     "run scripts/interop where a JDK, Maven and pip are installed": existsSync(DRIVER) && existsSync(join(SPARK_HOME, "../.complete")),
   });
@@ -152,21 +152,21 @@ async function runInClientMode(t: ExecutionContext, site: Site, submission: Omit
   t.deepEqual(await frameworkStates(site), ["removedAt"], "Spark kept one framework id, and tore the framework down");
 }
 
-test.serial.runIf(Spark.possible)("Spark in client mode counts words and sums exactly through a crash, a hang and a step-down", async (t) => {
+test.serial.skipIf(Spark.missing)("Spark in client mode counts words and sums exactly through a crash, a hang and a step-down", async (t) => {
   await runInClientMode(t, await plainCluster(t), { jobs: ALL_JOBS });
 });
 
-test.serial.runIf(Spark.possible)("Spark in fine-grained mode counts words and sums exactly through a crash, a hang and a step-down", async (t) => {
+test.serial.skipIf(Spark.missing)("Spark in fine-grained mode counts words and sums exactly through a crash, a hang and a step-down", async (t) => {
   await runInClientMode(t, await plainCluster(t), { jobs: ALL_JOBS, settings: FINE_GRAINED });
 });
 
-test.serial.runIf(Spark.possible)("Spark in fine-grained mode runs on a secured cluster, through a crash", async (t) => {
+test.serial.skipIf(Spark.missing)("Spark in fine-grained mode runs on a secured cluster, through a crash", async (t) => {
   const site = await securedCluster(t, { masters: 2 });
   t.timeout(TEST_TIMEOUT_MS);
   await runInClientMode(t, site, { jobs: ["sum-crash"], settings: FINE_GRAINED, env: { MESARCH_IDENTITY: await site.frameworkIdentity("spark") } });
 });
 
-test.serial.runIf(Spark.possible)("Spark's dispatcher runs a job in cluster mode, through a crash, a hang and a step-down", async (t) => {
+test.serial.skipIf(Spark.missing)("Spark's dispatcher runs a job in cluster mode, through a crash, a hang and a step-down", async (t) => {
   const site = await plainCluster(t);
   const [port, uiPort] = await freePorts(2);
   const masters = site.httpPorts.map((each) => `127.0.0.1:${each}`).join(",");
@@ -193,7 +193,7 @@ test.serial.runIf(Spark.possible)("Spark's dispatcher runs a job in cluster mode
   t.is((await frameworkStates(site)).length, 2, "the dispatcher and the job each kept one framework id");
 });
 
-test.serial.runIf(Spark.possible)("the spark-submit command in docs/frameworks.md computes pi", async (t) => {
+test.serial.skipIf(Spark.missing)("the spark-submit command in docs/frameworks.md computes pi", async (t) => {
   const site = await plainCluster(t);
   const [documented] = /^\$SPARK_HOME\/bin\/spark-submit [^`]+/m.exec(readFileSync(join(root, "docs/frameworks.md"), "utf8"))!;
   const command = documented.replace("mesos://127.0.0.1:5050", await leaderUrl(site)).replace("$(npx mesarch classpath)", DRIVER);

@@ -6,11 +6,11 @@ import { ownCluster } from "../e2e/own-cluster.ts";
 import { newIds } from "../e2e/traffic.ts";
 import { eventually } from "../support/eventually.ts";
 import { gaps } from "../telemetry/gaps.ts";
-import { hasPrerequisites, Jaeger, OtelCollector } from "./host.ts";
+import { missingPrerequisites, Jaeger, OtelCollector } from "./host.ts";
 import { startCollector, startJaeger } from "./otel-collector.ts";
 
 class Host {
-  static readonly isReady = hasPrerequisites("Jaeger behind OpenTelemetry's collector", {
+  static readonly missing = missingPrerequisites("Jaeger behind OpenTelemetry's collector", {
     "run scripts/install/collector-from-source.sh .tools/otelcol": OtelCollector.isBuilt,
     "run scripts/install/jaeger-from-source.sh .tools/jaeger": Jaeger.isBuilt,
   });
@@ -47,7 +47,7 @@ function spansIn(file: string): ExportedSpan[] {
     .flatMap(({ scopeSpans }) => scopeSpans.flatMap(({ spans }) => spans));
 }
 
-test.serial.runIf(Host.isReady)(
+test.serial.skipIf(Host.missing)(
   "each of 100 launches is one complete trace despite leader crashes, and Jaeger shows the service graph",
   async (t) => {
     const jaeger = await startJaeger(t);

@@ -7,11 +7,11 @@ import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import { Collector } from "../support/collector.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Member, ProcessCluster } from "../support/process-cluster.ts";
-import { hasPrerequisites, Java, Python } from "./host.ts";
+import { missingPrerequisites, Java, Python } from "./host.ts";
 import { ZooKeeperServer } from "./zookeeper-server.ts";
 
 class Host {
-  static readonly isReady = hasPrerequisites("ZooKeeper", {
+  static readonly missing = missingPrerequisites("ZooKeeper", {
     "install ZooKeeper (apt-get install zookeeper)": ZooKeeperServer.isInstalled && Java.isInstalled,
     "run scripts/interop where Debian's packages can be had": Python.has("kazoo"),
   });
@@ -38,7 +38,7 @@ class Client implements Disposable {
   }
 }
 
-test.serial.runIf(Host.isReady)("clients find each leader and never a non-leader, through failures of leaders and of ZooKeeper", async (t) => {
+test.serial.skipIf(Host.missing)("clients find each leader and never a non-leader, through failures of leaders and of ZooKeeper", async (t) => {
   await using zooKeeper = await ZooKeeperServer.start();
   const httpPorts = await freePorts(3);
   await using cluster = await ProcessCluster.start({ agents: 0, httpPorts, masterFlags: [`--zk=zk://user:secret@${zooKeeper.address}${PATH}`] });

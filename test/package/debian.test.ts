@@ -7,6 +7,7 @@ import { promisify } from "node:util";
 import test, { type ExecutionContext } from "ava";
 import { addIntegration, debianVersion, pack } from "../../scripts/package/debian.ts";
 import { Tree } from "../../scripts/package/tree.ts";
+import { missingUnless } from "../support/prerequisites.ts";
 
 /** Every change goes to a tmpfs, and every process ends with the namespace. The overlay's /run is empty, so the scripts find no systemd. */
 const ENTER = `mount -t tmpfs none "$0/scratch"; cd "$0/scratch"; mkdir upper work root
@@ -23,11 +24,16 @@ const PROGRAM = '[ "$1" != daemon ] || { echo > /run/started; read _ < /run/ask;
 
 const directory = mkdtempSync(join(tmpdir(), "mesarch-dpkg-"));
 for (const name of ["scratch", "packages"]) mkdirSync(join(directory, name));
-const Overlay = { possible: spawnSync("unshare", [...UNSHARE, directory, "dpkg-deb --version"], { stdio: "ignore" }).status === 0 };
-const Dpkg = { possible: spawnSync("dpkg", ["--version"]).status === 0 };
+const Overlay = {
+  missing: missingUnless(
+    spawnSync("unshare", [...UNSHARE, directory, "dpkg-deb --version"], { stdio: "ignore" }).status === 0,
+    "dpkg-deb on an overlay file system",
+  ),
+};
+const Dpkg = { missing: missingUnless(spawnSync("dpkg", ["--version"]).status === 0, "dpkg") };
 
 test.before(() => {
-  for (const number of Overlay.possible ? [1, 2, 3, 4] : []) {
+  for (const number of Overlay.missing ? [] : [1, 2, 3, 4]) {
     const [tree, build] = [new Tree(join(directory, `tree${number}`)), { version: `0.2.${number}`, time: number }];
     tree.copyFile(realpathSync("/bin/sh"), "usr/lib/mesarch/files/node");
     tree.write("usr/lib/mesarch/files/dist/src/cli/main.js", PROGRAM);
@@ -43,7 +49,7 @@ async function expectOutput(t: ExecutionContext, script: string, lines: readonly
   t.deepEqual(stdout.trim().split("\n"), lines);
 }
 
-test.runIf(Overlay.possible)("a running daemon keeps its files through upgrades, and they are removed after it has exited", (t) =>
+test.skipIf(Overlay.missing)("a running daemon keeps its files through upgrades, and they are removed after it has exited", (t) =>
   expectOutput(
     t,
     `dpkg -i /mnt/1.deb; mkfifo started ask; mesarch daemon & read _ < started
@@ -56,11 +62,11 @@ test.runIf(Overlay.possible)("a running daemon keeps its files through upgrades,
   ),
 );
 
-test.runIf(Overlay.possible)("a daemon's user can run the command, whatever the umask of the installation was", (t) =>
+test.skipIf(Overlay.missing)("a daemon's user can run the command, whatever the umask of the installation was", (t) =>
   expectOutput(t, "umask 077; dpkg -i /mnt/1.deb; chroot --userspec=mesarch-master / mesarch", ["0.2.1"]),
 );
 
-test.runIf(Overlay.possible)("purging removes the program, and keeps keys and data", (t) =>
+test.skipIf(Overlay.missing)("purging removes the program, and keeps keys and data", (t) =>
   expectOutput(
     t,
     `dpkg -i /mnt/1.deb; dpkg -i /mnt/2.deb; touch /etc/mesarch/authority.key /var/lib/mesarch/data
@@ -69,7 +75,7 @@ test.runIf(Overlay.possible)("purging removes the program, and keeps keys and da
   ),
 );
 
-test.runIf(Dpkg.possible)("dpkg orders builds by release and then by the time of the commit", (t) => {
+test.skipIf(Dpkg.missing)("dpkg orders builds by release and then by the time of the commit", (t) => {
   const versions = [
     { version: "0.2.0-rc.1+ffffffff", time: 2_000_000_000 },
     { version: "0.2.0+ffffffff", time: 1_800_000_000 },

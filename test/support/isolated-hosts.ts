@@ -10,20 +10,24 @@ import { Belongings } from "../../chaos/real/belongings.ts";
 import { makeNamespaces, namespaces } from "../../chaos/real/cluster/namespaces.ts";
 import type { Network } from "../../chaos/real/cluster/network.ts";
 import { findEtcd } from "../../src/cli/dev/etcd-binary.ts";
-import { hasProgram } from "./host-programs.ts";
+import { missingProgram } from "./host-programs.ts";
 import { mesarch } from "./mesarch-process.ts";
+import { missingUnless, Root } from "./prerequisites.ts";
 
 const checkout = join(import.meta.dirname, "../..");
 const NAMESPACES = ["--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const ENVIRONMENT = { PATH: "/run/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", HOME: "/root" };
 
-/** For `test.runIf`. */
+/** For `test.skipIf`. */
 export const Isolation = {
-  possible:
-    process.getuid?.() === 0 &&
-    ["ip", "nsenter", "useradd"].every(hasProgram) &&
-    spawnSync("unshare", ["--net", ...NAMESPACES, "sh", "-ec", "ip link add br0 type bridge; ip link add name v0 type veth peer name v1"]).status ===
-      0,
+  missing:
+    Root.missing ??
+    missingProgram("ip", "nsenter", "useradd") ??
+    missingUnless(
+      spawnSync("unshare", ["--net", ...NAMESPACES, "sh", "-ec", "ip link add br0 type bridge; ip link add name v0 type veth peer name v1"])
+        .status === 0,
+      "network namespaces",
+    ),
 };
 
 /** The programs are mounted below /run, where the daemons' users can read them. The host ends when its standard input closes. */

@@ -1,9 +1,10 @@
 /** Emulates other kinds of host on this one. Each is a wrapper command that takes the process's command line as its last arguments. */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
+import { missingUnless, Root } from "./prerequisites.ts";
 
 export interface OtherHost {
-  readonly possible: boolean;
+  readonly missing: string | undefined;
   readonly command: readonly string[];
 }
 
@@ -13,17 +14,19 @@ const tools = join(import.meta.dirname, "../../.tools");
 
 /** Returns the environment that runs masters and agents on these hosts, by name. Hosts that cannot be emulated are skipped. */
 export function hostEnvironment(hosts: Readonly<Record<string, OtherHost>>): Record<string, string> {
-  const commands = Object.entries(hosts).flatMap(([name, { possible, command }]) => (possible ? [[name, command]] : []));
+  const commands = Object.entries(hosts).flatMap(([name, { missing, command }]) => (missing ? [] : [[name, command]]));
   return { NODE_OPTIONS: `--import=${preload}`, HOSTS: JSON.stringify(Object.fromEntries(commands)) };
 }
 
-function host(...command: readonly string[]): OtherHost {
+function host(prerequisite: string, ...command: readonly string[]): OtherHost {
   const readCheckout = [process.execPath, "--eval", "fs.accessSync(process.argv[1])", import.meta.filename];
-  return { possible: spawnSync("env", [...command, ...readCheckout]).status === 0, command };
+  const works = spawnSync("env", [...command, ...readCheckout]).status === 0;
+  return { missing: Root.missing ?? missingUnless(works, prerequisite), command };
 }
 
 /** The process runs as PID 1, as under `docker run`, and cgroups are unavailable. */
 export const Container = host(
+  "PID namespaces",
   ...["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--ipc", "--uts"],
   ...["sh", "-ec", 'mount -t tmpfs -o ro tmpfs /sys; exec "$@"', "sh"],
 );
@@ -38,7 +41,7 @@ const HIDE_TOOLS = `
   exec "$@"`;
 
 /** The standard program directories contain only BusyBox and Node. */
-export const BusyBox = host("unshare", "--mount", "sh", "-ec", HIDE_TOOLS, tools);
+export const BusyBox = host("busybox and mount namespaces", "unshare", "--mount", "sh", "-ec", HIDE_TOOLS, tools);
 
 /** The POSIX utilities. ps(1) and mount(8) are added separately, and are the only programs that can see /proc. */
 const POSIX_TOOLS =
@@ -62,11 +65,21 @@ END
   exec "$@"`;
 
 /** A host without Linux features: no /proc, no cgroups, and no tools such as setsid(1). */
-export const Posix = host("unshare", "--mount", "sh", "-ec", HIDE_LINUX, "sh");
+export const Posix = host("ps, kill and mount namespaces", "unshare", "--mount", "sh", "-ec", HIDE_LINUX, "sh");
 
 /** The service runs as `nobody`, with umask 077. */
 export const ServiceUser = {
   name: "nobody",
   id: 65534,
-  ...host("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "sh", "-c", 'umask 077; exec "$@"', "sh"),
+  ...host(
+    "a checkout that other users can read",
+    "setpriv",
+    "--reuid=65534",
+    "--regid=65534",
+    "--clear-groups",
+    "sh",
+    "-c",
+    'umask 077; exec "$@"',
+    "sh",
+  ),
 };

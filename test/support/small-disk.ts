@@ -5,6 +5,7 @@ import { mkdtemp, open, rm, rmdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import "./host-programs.ts";
+import { missingUnless } from "./prerequisites.ts";
 
 const BALLAST = "ballast";
 const CHUNK = Buffer.alloc(4096, 1);
@@ -32,8 +33,8 @@ const canMount = (type: Type, mebibytes: number): boolean =>
 
 /** Seen by others through /proc, while the process lives in whose namespace it is mounted. */
 export class SmallDisk implements AsyncDisposable {
-  /** Whether this host lets us mount one: it takes root, or namespaces for everybody. */
-  static readonly possible = canMount("tmpfs", 1);
+  /** Mounting one takes root, or namespaces for everybody. */
+  static readonly missing = missingUnless(canMount("tmpfs", 1), "mount namespaces");
 
   readonly directory: string;
   readonly #holder: ChildProcess;
@@ -45,19 +46,16 @@ export class SmallDisk implements AsyncDisposable {
     this.#mountPoint = mountPoint;
   }
 
-  /** Whether it can be one that copies on write: that takes root, loop devices and mkfs.btrfs. */
-  static get canBeBtrfs(): boolean {
-    return canMount("btrfs", 128);
+  static get missingBtrfs(): string | undefined {
+    return missingUnless(canMount("btrfs", 128), "root, loop devices and btrfs");
   }
 
-  /** Whether it can be one in a file: that takes root and loop devices. */
-  static get canBeExt4(): boolean {
-    return canMount("ext4", 16);
+  static get missingExt4(): string | undefined {
+    return missingUnless(canMount("ext4", 16), "root, loop devices and ext4");
   }
 
-  /** Whether it can be one with project quotas: that takes root, loop devices, setquota and a kernel that knows them. */
-  static get canHaveQuotas(): boolean {
-    return canMount("quotas", 16);
+  static get missingQuotas(): string | undefined {
+    return missingUnless(canMount("quotas", 16), "root, setquota and a kernel with project quotas");
   }
 
   static async mount(mebibytes: number, type: Type = "tmpfs"): Promise<SmallDisk> {

@@ -9,9 +9,10 @@ import { startTestCluster, type TestCluster } from "../../src/testing/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { thriftyMaster } from "../support/mesarch-process.ts";
 import { SCHEDULER_TIMEOUTS, WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { missingUnless } from "../support/prerequisites.ts";
 
 const ON_BUSY_MACHINE = { timeoutMs: WAIT_TIMEOUT_MS, masterFlags: thriftyMaster };
-const Procfs = { possible: existsSync("/proc/self") };
+const Procfs = { missing: missingUnless(existsSync("/proc/self"), "/proc") };
 
 /** The command lines of the processes that mention the directory. */
 function processesOf(directory: string): string[] {
@@ -81,7 +82,7 @@ test.serial("a tracked framework launches a task after every kind of fault, and 
   await cluster.stop();
   t.false(existsSync(cluster.directory));
   // The log copiers of a killed task exit by themselves, a moment later.
-  if (Procfs.possible) await eventually("the end of all processes", () => processesOf(cluster.directory).length === 0);
+  if (!Procfs.missing) await eventually("the end of all processes", () => processesOf(cluster.directory).length === 0);
   await t.throwsAsync(cluster.heal(), { code: "cancelled" });
 });
 
@@ -113,7 +114,7 @@ test.serial("invalid options are rejected, and a daemon that does not start is r
   await t.throwsAsync(startTestCluster({ masters: 1, agents: 0, masterFlags: ["--no-such-flag"] }), { message: /m0 has exited:[^]*such-flag/ });
 });
 
-test.serial.runIf(Procfs.possible)("a cluster and its tasks are removed after the test process is killed", async (t) => {
+test.serial.skipIf(Procfs.missing)("a cluster and its tasks are removed after the test process is killed", async (t) => {
   const program = `
     import { commandTask, connectScheduler, TaskTracker, TrackerDriver } from "./src/sdk/index.ts";
     import { startTestCluster } from "./src/testing/index.ts";

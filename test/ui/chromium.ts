@@ -5,13 +5,14 @@ import type { ExecutionContext } from "ava";
 import axe from "axe-core";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
+import { missingUnless } from "../support/prerequisites.ts";
 
 const tools = join(import.meta.dirname, "../../.tools");
 /** The host's own, or the one that scripts/install/chromium.sh has unpacked. */
 const executablePath = ["/usr/bin/chromium", join(tools, "chromium/chromium")].find((path) => existsSync(path));
 
-/** For `test.runIf`. */
-export const Chromium = { installed: executablePath !== undefined };
+/** For `test.skipIf`. */
+export const Chromium = { missing: missingUnless(executablePath !== undefined, "Chromium") };
 
 export function launchChromium(...args: readonly string[]): Promise<Browser> {
   return chromium.launch({

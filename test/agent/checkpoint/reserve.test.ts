@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Reserve } from "../../../src/agent/checkpoint/reserve.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
 
-test.runIf(SmallDisk.possible)("8.1: a write that finds no room has that of the reserve, which is kept again from what is left", async (t) => {
+test.skipIf(SmallDisk.missing)("8.1: a write that finds no room has that of the reserve, which is kept again from what is left", async (t) => {
   await using disk = await SmallDisk.mount(4);
   const path = join(disk.directory, "reserve");
   const reserve = new Reserve(path);

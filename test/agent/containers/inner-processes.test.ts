@@ -8,6 +8,7 @@ import { identify } from "../../../src/agent/containers/host/process-identity.ts
 import type { InnerCommand, RunSpec } from "../../../src/core/interfaces/containers.ts";
 import { eventually, ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";
+import { skip } from "../../support/prerequisites.ts";
 
 const PARENT = `mesarch-inner-${process.pid}`;
 
@@ -93,7 +94,7 @@ test("an auxiliary command ends with its run", async (t) => {
 
 test("with cgroups: a command left by a killed agent is killed by the next command of that name, or with the run", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
-  if (!controlGroups) return t.pass("no control groups for us");
+  if (!controlGroups) return skip(t, "writable control groups");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const { runs, spec } = await started(host, containers);
@@ -125,7 +126,7 @@ test("with cgroups: a command left by a killed agent is killed by the next comma
 test.serial("6.10: an auxiliary command of a restricted run has no_new_privs even if it runs as the agent's own user", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
-  if (!containers.tools.noNewPrivileges) return t.pass("this host has no setpriv");
+  if (!containers.tools.noNewPrivileges) return skip(t, "setpriv");
   const { spec } = await started(host, containers);
   // A restricted run is refused as the user of an agent that is root.
   const { getuid } = process;

@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import { isRunning, identify } from "../../../src/agent/containers/host/process-identity.ts";
 import { eventually, ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";
+import { skip } from "../../support/prerequisites.ts";
 
 /** Ready when "ready" was written to standard output. */
 async function ready(host: ProcessHost, runId: string, words = "ready"): Promise<void> {
@@ -67,7 +68,7 @@ test("another kill only brings the end forward", async (t) => {
 
 for (const shell of ["/bin/sh", "/bin/bash"]) {
   test(`a kill at any moment of a start ends the run, with ${shell}`, async (t) => {
-    if (!existsSync(shell)) return t.pass("not here");
+    if (!existsSync(shell)) return skip(t, shell);
     await using host = await ProcessHost.make({ shell });
     await using containers = await host.open();
     const runs = new ObservedRuns(containers);

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { containersContract } from "./contract.ts";
 import { ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";
+import { Root } from "../../support/prerequisites.ts";
 
 containersContract(test, "processes", () => ProcessHost.make());
 
@@ -112,8 +113,7 @@ test("a task leads its own session, handles signals by default and holds nothing
   t.true(secret.fd > 2);
 });
 
-test("where only root may: a task runs as the user it names", async (t) => {
-  if (process.getuid?.() !== 0) return t.pass("not root");
+test.skipIf(Root.missing)("where only root may: a task runs as the user it names", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";
+import { skip } from "../../support/prerequisites.ts";
 
 const run = promisify(execFile);
 
@@ -97,7 +98,7 @@ test("a full disk refuses starts but takes kills and ends", async (t) => {
   await using host = await ProcessHost.make();
   await mkdir(host.runs);
   const mounted = await run("mount", ["-t", "tmpfs", "-o", "size=256k", "tmpfs", host.runs]).then(() => true, () => false);
-  if (!mounted) return t.pass("needs a mount");
+  if (!mounted) return skip(t, "permission to mount");
   try {
     await using containers = await host.open();
     const runs = new ObservedRuns(containers);

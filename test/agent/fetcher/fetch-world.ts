@@ -22,9 +22,6 @@ interface FetchOptions {
 
 /** A test fixture with a fetcher, its sandboxes, the files to fetch and an HTTP server for them, all in one directory. */
 export class FetchWorld implements AsyncDisposable {
-  /** Whether tasks can run as other users. */
-  static readonly hasUsers = process.getuid?.() === 0;
-
   readonly directory: string;
   readonly fetcher: SandboxFetcher;
   readonly server: BareServer;

@@ -7,6 +7,7 @@ import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
 import type { MesarchError } from "../../../src/util/base/errors.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
 import { contentOf, endOf, FetchWorld } from "./fetch-world.ts";
+import { Root } from "../../support/prerequisites.ts";
 
 const never = new AbortController().signal;
 /** `ZIP` contains the executable deep/run, and `ZIP_OUTSIDE` contains ../outside. */
@@ -45,7 +46,7 @@ test("other URI schemes are read by the Hadoop client, as the task's user", asyn
   await writeFile(join(home, "bin/hadoop"), client, { mode: 0o755 });
   await chmod(home, 0o755);
   await using w = await FetchWorld.make({ hadoopHome: home });
-  const user = FetchWorld.hasUsers ? "nobody" : userInfo().username;
+  const user = Root.missing ? userInfo().username : "nobody";
   const uris = [{ value: "hdfs://name/a/b c" }, { value: "s3a://bucket/d", cache: true, outputFile: "e" }];
   const found = { "b c": `fs -cat hdfs://name/a/b c by ${user}\n`, e: `fs -cat s3a://bucket/d by ${user}\n` };
   t.deepEqual(await w.fetch(uris, user), found);
@@ -141,7 +142,7 @@ test("a fetch fails if it makes a log file a symbolic link", async (t) => {
   t.is(await readFile(victim, "utf8"), "unharmed");
 });
 
-test.runIf(FetchWorld.hasUsers)("a fetch runs with the permissions of the task's user, who owns the files", async (t) => {
+test.skipIf(Root.missing)("a fetch runs with the permissions of the task's user, who owns the files", async (t) => {
   await using w = await FetchWorld.make();
   const order = w.order(
     [{ value: await w.pack("some.tar", "echo > file") }, { value: w.server.url("some.tar"), outputFile: "x/y", cache: true }],
@@ -190,7 +191,7 @@ test("a fetch that makes no progress times out even if its tool reports no error
   await closed;
 });
 
-test.runIf(SmallDisk.possible)("a download is aborted before it fills the disk", async (t) => {
+test.skipIf(SmallDisk.missing)("a download is aborted before it fills the disk", async (t) => {
   await using disk = await SmallDisk.mount(8);
   await using w = await FetchWorld.make({}, disk.directory);
   const fetching = w.fetch([{ value: w.server.url("slow") }]);

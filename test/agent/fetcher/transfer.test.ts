@@ -9,6 +9,7 @@ import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
 import { isTemporary, parseTransfer } from "../../../src/agent/fetcher/transfer.ts";
 import { Arrivals } from "../../support/arrivals.ts";
 import { contentOf, FetchWorld } from "./fetch-world.ts";
+import { Root } from "../../support/prerequisites.ts";
 
 type Handler = (response: ServerResponse, request: IncomingMessage) => void;
 
@@ -46,7 +47,7 @@ async function setUp({ pausesEnd = true } = {}) {
   const value = `http://127.0.0.1:${(server.address() as AddressInfo).port}/file`;
   const fetch = async (cache: boolean, ...responses: Handler[]): Promise<string | undefined> => {
     script.push(...responses);
-    return (await world.fetch([{ value, cache }], FetchWorld.hasUsers ? "nobody" : undefined))["file"];
+    return (await world.fetch([{ value, cache }], Root.missing ? undefined : "nobody"))["file"];
   };
   const dispose = async (): Promise<void> => {
     server.close();

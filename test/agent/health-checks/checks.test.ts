@@ -12,6 +12,7 @@ import { HostChecks } from "../../../src/agent/health-checks/checks.ts";
 import type { ProbeResult } from "../../../src/core/interfaces/checks.ts";
 import type { InnerCommand, InnerEnd } from "../../../src/core/interfaces/containers.ts";
 import { selfSigned } from "../../support/self-signed.ts";
+import { Linux } from "../../support/prerequisites.ts";
 
 const neverAborted = new AbortController().signal;
 const command = { kind: "command", command: { name: "check" } as InnerCommand } as const;
@@ -139,7 +140,6 @@ test("7.7 concurrent check starts are bounded, and hanging checks delay others o
 });
 
 /** Only Linux has more than one IPv4 loopback address by default. */
-const Host = { hasLoopbackRange: process.platform === "linux" };
 const AGENT_IP = "127.0.0.2";
 
 const advertising = (...agentHosts: string[]): HostChecks => new HostChecks({ clock: systemClock, agentHosts, namespaceOf: () => "/nonexistent" });
@@ -152,55 +152,46 @@ async function closedPort(t: ExecutionContext): Promise<number> {
   return socket.localPort!;
 }
 
-test.runIf(Host.hasLoopbackRange)(
-  "Mesos 8.6: HTTP and TCP checks reach a server that listens only on the agent's address, from that address",
-  async (t) => {
-    const requests: unknown[] = [];
-    const server = createServer(({ url, headers, socket }, response) => {
-      requests.push([url, headers.host, socket.remoteAddress]);
-      response.writeHead(url === "/" ? 302 : 204, { location: "/next" }).end();
-    });
-    const port = await listening(t, server, AGENT_IP, await closedPort(t));
-    const host = advertising("localhost", "::1", AGENT_IP);
-    t.deepEqual(await host.run({ kind: "tcp", host: "127.0.0.1", port }, Infinity, neverAborted), { kind: "connected" });
-    t.deepEqual(await host.run({ kind: "http", url: `http://127.0.0.1:${port}/` }, Infinity, neverAborted), { kind: "answered", code: 204 });
-    t.deepEqual(requests, [
-      ["/", `${AGENT_IP}:${port}`, AGENT_IP],
-      ["/next", `${AGENT_IP}:${port}`, AGENT_IP],
-    ]);
-  },
-);
+test.skipIf(Linux.missing)("Mesos 8.6: HTTP and TCP checks reach a server that listens only on the agent's address, from that address", async (t) => {
+  const requests: unknown[] = [];
+  const server = createServer(({ url, headers, socket }, response) => {
+    requests.push([url, headers.host, socket.remoteAddress]);
+    response.writeHead(url === "/" ? 302 : 204, { location: "/next" }).end();
+  });
+  const port = await listening(t, server, AGENT_IP, await closedPort(t));
+  const host = advertising("localhost", "::1", AGENT_IP);
+  t.deepEqual(await host.run({ kind: "tcp", host: "127.0.0.1", port }, Infinity, neverAborted), { kind: "connected" });
+  t.deepEqual(await host.run({ kind: "http", url: `http://127.0.0.1:${port}/` }, Infinity, neverAborted), { kind: "answered", code: 204 });
+  t.deepEqual(requests, [
+    ["/", `${AGENT_IP}:${port}`, AGENT_IP],
+    ["/next", `${AGENT_IP}:${port}`, AGENT_IP],
+  ]);
+});
 
-test.runIf(Host.hasLoopbackRange)(
-  "Mesos 8.6: the response of a server on loopback is final, even if one on the agent's address is healthy",
-  async (t) => {
-    const port = await serving(t, (_, response) => response.writeHead(503).end());
-    await listening(
-      t,
-      createServer((_, response) => response.end()),
-      AGENT_IP,
-      port,
-    );
-    t.deepEqual(await advertising(AGENT_IP).run({ kind: "http", url: `http://127.0.0.1:${port}/` }, Infinity, neverAborted), {
-      kind: "answered",
-      code: 503,
-    });
-  },
-);
+test.skipIf(Linux.missing)("Mesos 8.6: the response of a server on loopback is final, even if one on the agent's address is healthy", async (t) => {
+  const port = await serving(t, (_, response) => response.writeHead(503).end());
+  await listening(
+    t,
+    createServer((_, response) => response.end()),
+    AGENT_IP,
+    port,
+  );
+  t.deepEqual(await advertising(AGENT_IP).run({ kind: "http", url: `http://127.0.0.1:${port}/` }, Infinity, neverAborted), {
+    kind: "answered",
+    code: 503,
+  });
+});
 
-test.runIf(Host.hasLoopbackRange)("Mesos 8.6: the check of a task with its own network does not fall back to the agent's address", async (t) => {
+test.skipIf(Linux.missing)("Mesos 8.6: the check of a task with its own network does not fall back to the agent's address", async (t) => {
   const port = await listening(t, createTcpServer(), AGENT_IP, await closedPort(t));
   const network = { runId: "run", addresses: [] };
   t.like(await advertising(AGENT_IP).run({ kind: "tcp", host: "127.0.0.1", port, network }, Infinity, neverAborted), { kind: "undone" });
 });
 
-test.runIf(Host.hasLoopbackRange)(
-  "Mesos 8.6: a check that finds no server on either address reports the error of the loopback address",
-  async (t) => {
-    const port = await closedPort(t);
-    t.deepEqual(await advertising(AGENT_IP).run({ kind: "tcp", host: "127.0.0.1", port }, Infinity, neverAborted), {
-      kind: "refused",
-      reason: `no connection to port ${port}: connect ECONNREFUSED 127.0.0.1:${port}`,
-    });
-  },
-);
+test.skipIf(Linux.missing)("Mesos 8.6: a check that finds no server on either address reports the error of the loopback address", async (t) => {
+  const port = await closedPort(t);
+  t.deepEqual(await advertising(AGENT_IP).run({ kind: "tcp", host: "127.0.0.1", port }, Infinity, neverAborted), {
+    kind: "refused",
+    reason: `no connection to port ${port}: connect ECONNREFUSED 127.0.0.1:${port}`,
+  });
+});

@@ -14,10 +14,17 @@ import { probeTcp } from "../../../src/agent/health-checks/tcp.ts";
 import { env } from "../networks/isolated-host.ts";
 import { eventually } from "../../support/eventually.ts";
 import { selfSigned } from "../../support/self-signed.ts";
+import { missingUnless, Root } from "../../support/prerequisites.ts";
+import { missingProgram } from "../../support/host-programs.ts";
 
 const SETUP = 'ip link set lo up && ip address add 10.55.0.7/32 dev lo && ip address add fd55::7/128 dev lo nodad && exec "$@"';
-const Namespaces = { possible: spawnSync("unshare", ["--net", "sh", "-c", SETUP, "sh", "true"], { env }).status === 0 };
-const inNamespace = test.serial.runIf(Namespaces.possible);
+const Namespaces = {
+  missing:
+    Root.missing ??
+    missingProgram("ip") ??
+    missingUnless(spawnSync("unshare", ["--net", "sh", "-c", SETUP, "sh", "true"], { env }).status === 0, "network namespaces"),
+};
+const inNamespace = test.serial.skipIf(Namespaces.missing);
 const forEver = new AbortController().signal;
 
 /** The status of /host is 200 if the Host header names the address that was reached. */
@@ -39,7 +46,7 @@ let directory: string;
 let holder: ChildProcess;
 
 test.before(async () => {
-  if (!Namespaces.possible) return;
+  if (Namespaces.missing) return;
   directory = await mkdtemp(join(tmpdir(), "mesarch-relay-"));
   await selfSigned(directory);
   holder = spawn("unshare", ["--net", "sh", "-c", SETUP, "sh", process.execPath, "-e", SERVERS], {
@@ -51,7 +58,7 @@ test.before(async () => {
 });
 
 test.after.always(async () => {
-  if (!Namespaces.possible) return;
+  if (Namespaces.missing) return;
   holder.stdin!.end();
   await once(holder, "exit");
   await rm(directory, { recursive: true });

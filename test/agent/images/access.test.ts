@@ -6,7 +6,7 @@ import { digestOf } from "../../../src/agent/images/manifest.ts";
 import { buildImage, ImageWorld, missingPrerequisite, makeLayer, run, shellLayer } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
 
-const Images = { possible: missingPrerequisite === undefined };
+const Images = { missing: missingPrerequisite };
 const user = { uid: 4242, gid: 4242, groups: [4242] };
 
 /** Serves the image only to the user `ann`. */
@@ -21,7 +21,7 @@ async function privateRegistry(image) {
   return Object.assign(registry, { login });
 }
 
-test.runIf(Images.possible)("6.10: a cached private image needs credentials that the registry accepts", async (t) => {
+test.skipIf(Images.missing)("6.10: a cached private image needs credentials that the registry accepts", async (t) => {
   await using world = await ImageWorld.make();
   await using registry = await privateRegistry(buildImage([await shellLayer()], { Cmd: ["private"] }));
   const reference = `${registry.address}/app`;
@@ -37,7 +37,7 @@ test.runIf(Images.possible)("6.10: a cached private image needs credentials that
   t.is(registry.asked.length, requests, "both come from the cache");
 });
 
-test.runIf(Images.possible)("6.10: a cached public image needs no registry", async (t) => {
+test.skipIf(Images.missing)("6.10: a cached public image needs no registry", async (t) => {
   await using world = await ImageWorld.make();
   const registry = await SmallRegistry.serve(buildImage([await shellLayer()], { Cmd: ["public"] }));
   await world.rootFor("first", `${registry.address}/app`);
@@ -45,7 +45,7 @@ test.runIf(Images.possible)("6.10: a cached public image needs no registry", asy
   t.deepEqual((await world.rootFor("second", `${registry.address}/app`, { user, credentials: "{}" })).config.command, ["public"]);
 });
 
-test.runIf(Images.possible)("6.10: an image cannot obtain the layers of a private one by naming their digests", async (t) => {
+test.skipIf(Images.missing)("6.10: an image cannot obtain the layers of a private one by naming their digests", async (t) => {
   await using world = await ImageWorld.make();
   const layer = await makeLayer("echo confidential > file");
   await using registry = await privateRegistry(buildImage([layer]));
@@ -55,7 +55,7 @@ test.runIf(Images.possible)("6.10: an image cannot obtain the layers of a privat
   await t.throwsAsync(world.rootFor("other", `${other.address}/app`, { user }), { code: "not_found" });
 });
 
-test.runIf(Images.possible)("6.10: an archive must be readable by the task's user, also when it is cached", async (t) => {
+test.skipIf(Images.missing)("6.10: an archive must be readable by the task's user, also when it is cached", async (t) => {
   await using world = await ImageWorld.make();
   const { manifest, blobs } = buildImage([await shellLayer()], { Cmd: ["archived"] });
   const [layout, archive] = [join(world.directory, "layout"), join(world.directory, "app.tar")];

@@ -7,7 +7,7 @@ import { buildImage, ImageWorld, missingPrerequisite, makeLayer, run, randomRunI
 import { dockerConfig, requiringLogin, respond } from "./registry-fixtures.ts";
 import { SmallRegistry } from "./small-registry.ts";
 
-const Images = { possible: missingPrerequisite === undefined };
+const Images = { missing: missingPrerequisite };
 const user = { uid: 4242, gid: 4242, groups: [4242] };
 const version = async (name: string) => buildImage([await makeLayer(`echo ${name} > version`)], { Cmd: [name] });
 
@@ -26,7 +26,7 @@ async function commandOf(world: ImageWorld, reference: string, wanted = {}): Pro
   return (await world.rootFor(randomRunId(), reference, wanted)).config.command[0];
 }
 
-test.runIf(Images.possible)("an archive that was saved again is read again, by path and in the registry directory", async (t) => {
+test.skipIf(Images.missing)("an archive that was saved again is read again, by path and in the registry directory", async (t) => {
   await using world = await ImageWorld.make();
   Object.assign(world.options, { registry: world.directory });
   await world.reopen();
@@ -46,7 +46,7 @@ test.runIf(Images.possible)("an archive that was saved again is read again, by p
   }
 });
 
-test.runIf(Images.possible)("a forced pull of an unchanged tag costs one HEAD request, also if the tag names an index", async (t) => {
+test.skipIf(Images.missing)("a forced pull of an unchanged tag costs one HEAD request, also if the tag names an index", async (t) => {
   await using world = await ImageWorld.make();
   const image = await version("one");
   await using registry = await SmallRegistry.serve(image);
@@ -62,7 +62,7 @@ test.runIf(Images.possible)("a forced pull of an unchanged tag costs one HEAD re
   }
 });
 
-test.runIf(Images.possible)("a forced pull fetches the manifest if the registry does not support HEAD", async (t) => {
+test.skipIf(Images.missing)("a forced pull fetches the manifest if the registry does not support HEAD", async (t) => {
   await using world = await ImageWorld.make();
   await using registry = await SmallRegistry.serve(await version("old"));
   await commandOf(world, `${registry.address}/app`);
@@ -73,7 +73,7 @@ test.runIf(Images.possible)("a forced pull fetches the manifest if the registry 
   }
 });
 
-test.runIf(Images.possible)("a blob that a mirror has corrupted is taken from the registry, and never cached", async (t) => {
+test.skipIf(Images.missing)("a blob that a mirror has corrupted is taken from the registry, and never cached", async (t) => {
   await using world = await ImageWorld.make();
   await using registry = await SmallRegistry.serve(await version("unused"));
   await using mirror = await SmallRegistry.serve(await version("unused"));
@@ -92,7 +92,7 @@ test.runIf(Images.possible)("a blob that a mirror has corrupted is taken from th
   }
 });
 
-test.runIf(Images.possible)("6.10: credentials in the sandbox pull a private image, which other restricted runs cannot then use", async (t) => {
+test.skipIf(Images.missing)("6.10: credentials in the sandbox pull a private image, which other restricted runs cannot then use", async (t) => {
   await using world = await ImageWorld.make();
   await using registry = await SmallRegistry.serve(await version("private"));
   const authenticate = requiringLogin("ann:secret");

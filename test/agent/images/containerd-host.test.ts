@@ -6,11 +6,12 @@ import test from "ava";
 import { rejectsOverlay } from "../../../src/agent/images/overlay-probe.ts";
 import { buildImage, ImageWorld, missingPrerequisite, run, shellLayer, randomRunId } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
+import { missingUnless } from "../../support/prerequisites.ts";
 
-const Images = { possible: missingPrerequisite === undefined };
-const Overlay = { possible: Images.possible && !(await rejectsOverlay(tmpdir(), ImageWorld.never)) };
+const Images = { missing: missingPrerequisite };
+const Overlay = { missing: Images.missing ?? missingUnless(!(await rejectsOverlay(tmpdir(), ImageWorld.never)), "an overlay file system") };
 
-test.serial.runIf(Images.possible)("with umask 027, every user can enter the layers of an image", async (t) => {
+test.serial.skipIf(Images.missing)("with umask 027, every user can enter the layers of an image", async (t) => {
   await using registry = await SmallRegistry.serve(buildImage([await shellLayer()]));
   const before = process.umask(0o027);
   t.teardown(() => process.umask(before));
@@ -19,7 +20,7 @@ test.serial.runIf(Images.possible)("with umask 027, every user can enter the lay
   for (const layer of layers) t.is((await stat(layer)).mode & 0o777, 0o755);
 });
 
-test.serial.runIf(Overlay.possible)("an image can be mounted when the work directory is itself on an overlay", async (t) => {
+test.serial.skipIf(Overlay.missing)("an image can be mounted when the work directory is itself on an overlay", async (t) => {
   await using registry = await SmallRegistry.serve(buildImage([await shellLayer()]));
   const directory = await mkdtemp(join(tmpdir(), "mesarch-ovl-"));
   t.teardown(() => rm(directory, { recursive: true }));
@@ -36,7 +37,7 @@ test.serial.runIf(Overlay.possible)("an image can be mounted when the work direc
   t.is(stdout.trim(), "written");
 });
 
-test.serial.runIf(Overlay.possible)("the overlay probe leaves nothing behind, and other failures do not count as a rejection", async (t) => {
+test.serial.skipIf(Overlay.missing)("the overlay probe leaves nothing behind, and other failures do not count as a rejection", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-ovl-"));
   t.teardown(() => rm(directory, { recursive: true }));
   t.false(await rejectsOverlay(directory, ImageWorld.never));

@@ -13,7 +13,8 @@ import { digestOf } from "../../../src/agent/images/manifest.ts";
 import { type ImagesOptions, openImages } from "../../../src/agent/images/images.ts";
 import type { Images, RootFileSystem, ImageRequest } from "../../../src/core/interfaces/images.ts";
 import { eventually } from "../../support/eventually.ts";
-import { hasProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/host-programs.ts";
+import { missingUnless, Root } from "../../support/prerequisites.ts";
 
 export const run = promisify(execFile);
 /** scripts/test installs the tools that the host lacks here. */
@@ -21,10 +22,7 @@ const tools = join(import.meta.dirname, "../../../.tools");
 const busybox = ["/bin/busybox", `${tools}/bin/busybox`].find((path) => existsSync(path));
 
 /** The prerequisite of the image tests that this host lacks, if any. */
-export const missingPrerequisite =
-  process.getuid?.() !== 0
-    ? "root access"
-    : (["containerd", "docker-registry"].find((program) => !hasProgram(program)) ?? (busybox === undefined ? "busybox" : undefined));
+export const missingPrerequisite = Root.missing ?? missingProgram("containerd", "docker-registry") ?? missingUnless(busybox !== undefined, "busybox");
 
 /** Each blob is hashed once, however many images and registries have it. */
 export const digestOfBlob = memoized((bytes: Buffer) => digestOf(bytes));

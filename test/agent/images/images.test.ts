@@ -12,12 +12,9 @@ import { eventually } from "../../support/eventually.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
 import { buildImage, ImageWorld, missingPrerequisite, type Layer, makeLayer, run, shellLayer, randomRunId, TestRegistry } from "./image-world.ts";
 import { SmallRegistry } from "./small-registry.ts";
+import { skip } from "../../support/prerequisites.ts";
 
-/** If a prerequisite is missing, the tests are skipped and their titles name it. */
-const test =
-  missingPrerequisite === undefined
-    ? anyTest
-    : (title: string, _: unknown): void => anyTest.skip(`${title}: this host has no ${missingPrerequisite}`, () => {});
+const test = anyTest.skipIf(missingPrerequisite);
 
 test("an image is pulled once, and each run gets its own root, which survives an agent restart", async (t) => {
   await using registry = await TestRegistry.start();
@@ -180,14 +177,14 @@ test("a snapshot directory left by a killed containerd does not block the next r
   await w.killContainerd();
   const roots = join(w.options.directory, "data/io.containerd.snapshotter.v1.overlayfs/snapshots");
   const numbers = (await readdir(roots).catch(() => [])).map(Number);
-  if (numbers.length === 0) return t.pass("this host has no overlay file system");
+  if (numbers.length === 0) return skip(t, "an overlay file system");
   // The directory was created, but not yet recorded in containerd's metadata.
   await mkdir(join(roots, String(Math.max(...numbers) + 1), "fs"), { recursive: true });
   t.truthy(await w.rootFor(randomRunId(), `${registry.address}/app`));
 });
 
 test("the host's containerd is chosen permanently if it is running when the first image is needed", async (t) => {
-  if (!SmallDisk.possible) return t.pass("this host cannot mount a small disk");
+  if (SmallDisk.missing) return skip(t, SmallDisk.missing);
   await using disk = await SmallDisk.mount(24);
   await using registry = await SmallRegistry.serve(buildImage([await makeLayer("echo small > text")]));
   await using w = await ImageWorld.make({ hostSocket: join(disk.directory, "socket") });
@@ -210,7 +207,7 @@ test("the host's containerd is chosen permanently if it is running when the firs
 });
 
 test("a full disk is reported, and images can be used again after pruning", async (t) => {
-  if (!SmallDisk.possible) return t.pass("this host cannot mount a small disk");
+  if (SmallDisk.missing) return skip(t, SmallDisk.missing);
   await using disk = await SmallDisk.mount(24);
   await using host = await SmallDiskContainerd.start(disk);
   const small = buildImage([await makeLayer("echo small > text")]);

@@ -15,7 +15,7 @@ const RELOADS = {
 };
 
 for (const [name, reload] of Object.entries(RELOADS)) {
-  test.serial.runIf(IsolatedHost.possible)(`published ports and masquerading are restored by a later agent process after ${name}`, async (t) => {
+  test.serial.skipIf(IsolatedHost.missing)(`published ports and masquerading are restored by a later agent process after ${name}`, async (t) => {
     await using host = await IsolatedHost.make();
     const other = await host.neighbour("10.9.0.1", "10.9.0.2");
     // Without this route the neighbour can answer only masqueraded connections.
@@ -45,7 +45,7 @@ for (const [name, reload] of Object.entries(RELOADS)) {
   });
 }
 
-test.serial.runIf(IsolatedHost.possible)("a plugin that keeps its rules elsewhere is run again with a backoff", async (t) => {
+test.serial.skipIf(IsolatedHost.missing)("a plugin that keeps its rules elsewhere is run again with a backoff", async (t) => {
   await using host = await IsolatedHost.make();
   await host.plugin("firewall", `[ "$CNI_COMMAND" = ADD ] || exit 0; echo >> added; echo '{"ips": [{"address": "10.1.1.1/24"}]}'`);
   await host.configure("elsewhere.conf", { name: "elsewhere", type: "firewall" });

@@ -13,21 +13,25 @@ import type { HostNetworks, NetworksOptions } from "../../../src/agent/networks/
 import type { JoinedNetworks, Networks, NetworkRequest } from "../../../src/core/interfaces/networks.ts";
 import { eventually } from "../../support/eventually.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
+import { missingUnless, Root } from "../../support/prerequisites.ts";
+import { missingProgram } from "../../support/host-programs.ts";
 
 /** `scripts/test` installs the plugins and tools if the host lacks them. */
 export const PLUGINS =
   ["/usr/lib/cni", join(import.meta.dirname, "../../../.tools/usr/lib/cni")].find((path) => existsSync(join(path, "bridge"))) ?? "";
-export const env = { ...process.env, PATH: `${process.env["PATH"]}:/usr/sbin:/sbin:${join(import.meta.dirname, "bin")}` };
+export const env = { ...process.env, PATH: `${process.env["PATH"]}:${join(import.meta.dirname, "bin")}` };
 /** Keeps the network and mount namespaces alive, with private directories for the state of plugins. */
 const HOLD = "mount -t tmpfs tmpfs /var/lib && mount -t tmpfs tmpfs /run && ip link set lo up && echo there && exec cat";
 const HOLDER = ["--net", "--mount", "sh", "-c", HOLD];
 
 export class IsolatedHost implements AsyncDisposable {
   /** Requires root, kernel support, and the Debian packages containernetworking-plugins, iproute2 and iptables. */
-  static readonly possible =
-    PLUGINS !== "" &&
-    spawnSync("unshare", HOLDER, { input: "", env }).status === 0 &&
-    spawnSync("unshare", ["--net", "iptables", "-t", "nat", "-L"], { env }).status === 0;
+  static readonly missing =
+    Root.missing ??
+    missingProgram("ip") ??
+    missingUnless(PLUGINS !== "", "CNI plugins") ??
+    missingUnless(spawnSync("unshare", HOLDER, { input: "", env }).status === 0, "network namespaces") ??
+    missingUnless(spawnSync("unshare", ["--net", "iptables", "-t", "nat", "-L"], { env }).status === 0, "iptables with NAT");
 
   readonly directory: string;
   readonly #holder: ChildProcess;

@@ -5,7 +5,7 @@ const A = "a".repeat(32);
 const B = "b".repeat(32);
 const bridge = { name: "bridge", ports: [] };
 
-test.runIf(IsolatedHost.possible)("runs on the default bridge reach each other and mapped ports, and leave nothing behind", async (t) => {
+test.skipIf(IsolatedHost.missing)("runs on the default bridge reach each other and mapped ports, and leave nothing behind", async (t) => {
   await using host = await IsolatedHost.make();
   const agent = host.agent();
   const [a, b] = await Promise.all([
@@ -28,7 +28,7 @@ test.runIf(IsolatedHost.possible)("runs on the default bridge reach each other a
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(IsolatedHost.possible)("a mapped port is reachable from other hosts even if the FORWARD policy is DROP", async (t) => {
+test.skipIf(IsolatedHost.missing)("a mapped port is reachable from other hosts even if the FORWARD policy is DROP", async (t) => {
   await using host = await IsolatedHost.make();
   const other = await host.neighbour("10.9.0.1", "10.9.0.2");
   await host.output("iptables", "-P", "FORWARD", "DROP");
@@ -42,7 +42,7 @@ test.runIf(IsolatedHost.possible)("a mapped port is reachable from other hosts e
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(IsolatedHost.possible)("a restarted agent finds the networks of a run and can release them", async (t) => {
+test.skipIf(IsolatedHost.missing)("a restarted agent finds the networks of a run and can release them", async (t) => {
   await using host = await IsolatedHost.make();
   const first = host.agent();
   const joined = await first.join(A, [bridge]);
@@ -56,7 +56,7 @@ test.runIf(IsolatedHost.possible)("a restarted agent finds the networks of a run
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(IsolatedHost.possible)("after a reboot a run joins again, and its old resources are released", async (t) => {
+test.skipIf(IsolatedHost.missing)("after a reboot a run joins again, and its old resources are released", async (t) => {
   await using host = await IsolatedHost.make();
   const first = host.agent();
   const { namespace } = await first.join(A, [{ ...bridge, ports: [{ host: 31000, container: 80, protocol: "tcp" }] }]);
@@ -71,7 +71,7 @@ test.runIf(IsolatedHost.possible)("after a reboot a run joins again, and its old
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(IsolatedHost.possible)("a restarted agent waits for the plugin that its predecessor started, and undoes its work", async (t) => {
+test.skipIf(IsolatedHost.missing)("a restarted agent waits for the plugin that its predecessor started, and undoes its work", async (t) => {
   await using host = await IsolatedHost.make();
   await host.configure("slow.conf", { name: "slow", type: "slow" });
   // The plugin has a single address, so a second ADD succeeds only after a DEL.
@@ -96,7 +96,7 @@ test.runIf(IsolatedHost.possible)("a restarted agent waits for the plugin that i
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(IsolatedHost.possible)("a plugin that fails, hangs or returns an invalid result is reported, and its network is released", async (t) => {
+test.skipIf(IsolatedHost.missing)("a plugin that fails, hangs or returns an invalid result is reported, and its network is released", async (t) => {
   await using host = await IsolatedHost.make();
   const script = (add: string): string => `[ "$CNI_COMMAND" = ADD ] || exec rm begun; echo > begun; ${add}`;
   const plugins = {
@@ -119,7 +119,7 @@ test.runIf(IsolatedHost.possible)("a plugin that fails, hangs or returns an inva
   }
 });
 
-test.runIf(IsolatedHost.possible)("a network that cannot be released stays recorded for a later attempt", async (t) => {
+test.skipIf(IsolatedHost.missing)("a network that cannot be released stays recorded for a later attempt", async (t) => {
   await using host = await IsolatedHost.make();
   await host.plugin("stubborn", `[ "$CNI_COMMAND" = ADD ] && echo '{}' && exit; [ -e mended ] || { echo not now >&2; exit 1; }`);
   await host.configure("1.conf", { name: "stubborn", type: "stubborn" });
@@ -135,7 +135,7 @@ test.runIf(IsolatedHost.possible)("a network that cannot be released stays recor
   t.deepEqual(await agent.list(), []);
 });
 
-test.runIf(IsolatedHost.possible)("each join uses the current content of the configuration directory", async (t) => {
+test.skipIf(IsolatedHost.missing)("each join uses the current content of the configuration directory", async (t) => {
   await using host = await IsolatedHost.make();
   const agent = host.agent();
   await host.configure("10.conf", "{");
@@ -173,7 +173,7 @@ test.runIf(IsolatedHost.possible)("each join uses the current content of the con
   await t.throwsAsync(agent.join(A, [bridge, bridge]), { code: "invalid", message: 'a task cannot join the network "bridge" twice' });
 });
 
-test.runIf(IsolatedHost.possible)("a run without networks has a loopback interface, on which any user can bind to any port", async (t) => {
+test.skipIf(IsolatedHost.missing)("a run without networks has a loopback interface, on which any user can bind to any port", async (t) => {
   await using host = await IsolatedHost.make();
   const agent = host.agent({ plugins: "/nowhere" });
   const none = await agent.join(A, []);
@@ -185,7 +185,7 @@ test.runIf(IsolatedHost.possible)("a run without networks has a loopback interfa
   t.deepEqual(await agent.list(), [A]);
 });
 
-test.runIf(IsolatedHost.possible)("a plugin that loses the race for a shared iptables chain is retried a limited number of times", async (t) => {
+test.skipIf(IsolatedHost.missing)("a plugin that loses the race for a shared iptables chain is retried a limited number of times", async (t) => {
   await using host = await IsolatedHost.make();
   const lost = `echo '{"msg": "iptables: CHAIN_USER_ADD failed (File exists): chain CNI-ADMIN"}'; exit 1`;
   await host.plugin("firewall", `[ "$CNI_COMMAND" = ADD ] || exit 0; [ -e made ] && echo '{}' && exit; echo > made; ${lost}`);
@@ -197,14 +197,14 @@ test.runIf(IsolatedHost.possible)("a plugin that loses the race for a shared ipt
   t.deepEqual(await agent.list(), [A]);
 });
 
-test.runIf(IsolatedHost.possible)("a configuration that its plugin rejects for ADD and DEL leaves nothing behind", async (t) => {
+test.skipIf(IsolatedHost.missing)("a configuration that its plugin rejects for ADD and DEL leaves nothing behind", async (t) => {
   await using host = await IsolatedHost.make();
   await host.configure("bad.conf", { cniVersion: "0.4.0", name: "bad", type: "bridge", mtu: "large" });
   await t.throwsAsync(host.agent().join(A, [{ name: "bad", ports: [] }]), { code: "unavailable", message: /mtu/ });
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(IsolatedHost.possible)("a run gets its requested addresses, and a port can be published on one address of the host", async (t) => {
+test.skipIf(IsolatedHost.missing)("a run gets its requested addresses, and a port can be published on one address of the host", async (t) => {
   await using host = await IsolatedHost.make();
   await host.configure("fixed.conf", {
     cniVersion: "0.4.0",

@@ -33,7 +33,7 @@ async function installOldPlugins(host: IsolatedHost): Promise<void> {
   }
 }
 
-test.runIf(IsolatedHost.possible)("the network bridge works with plugins that end at version 0.4.0, and each is queried once", async (t) => {
+test.skipIf(IsolatedHost.missing)("the network bridge works with plugins that end at version 0.4.0, and each is queried once", async (t) => {
   await using host = await IsolatedHost.make();
   await installOldPlugins(host);
   const agent = host.agent();
@@ -47,7 +47,7 @@ test.runIf(IsolatedHost.possible)("the network bridge works with plugins that en
   t.deepEqual(await host.leftovers(), []);
 });
 
-test.runIf(IsolatedHost.possible)("what an earlier release could neither join nor leave with such plugins is removed", async (t) => {
+test.skipIf(IsolatedHost.missing)("what an earlier release could neither join nor leave with such plugins is removed", async (t) => {
   await using host = await IsolatedHost.make();
   await installOldPlugins(host);
   const network = { name: "bridge", cniVersion: "1.0.0", plugins: [{ type: "firewall" }] };

@@ -204,7 +204,7 @@ test("a task that needs room at once gets that of the oldest sandboxes that nobo
   t.deepEqual(gone, [3, 4], "a request that cannot fit removes nothing");
 });
 
-test.runIf(SmallDisk.possible)("sandboxes are removed only for a disk request that then fits", async (t) => {
+test.skipIf(SmallDisk.missing)("sandboxes are removed only for a disk request that then fits", async (t) => {
   const MEBIBYTE = 1024 ** 2;
   await using disk = await SmallDisk.mount(8);
   const { directory } = disk;
@@ -228,7 +228,7 @@ test.runIf(SmallDisk.possible)("sandboxes are removed only for a disk request th
   t.deepEqual(await left(), [launchId(3), "other"]);
 });
 
-test.runIf(SmallDisk.possible)("13.10 a sandbox with a mount is kept whole and reported once, and goes when that is unmounted", async (t) => {
+test.skipIf(SmallDisk.missing)("13.10 a sandbox with a mount is kept whole and reported once, and goes when that is unmounted", async (t) => {
   const namespace = process.getuid?.() === 0 ? "-m" : "-Urm";
   const main = join(import.meta.dirname, "mounts-main.ts");
   const { stdout } = await promisify(execFile)("unshare", [namespace, process.execPath, main]);

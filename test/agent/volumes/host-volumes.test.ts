@@ -7,11 +7,10 @@ import type { AccessRequest } from "../../../src/agent/volumes/access.ts";
 import { MEBIBYTE, volumeSpec } from "../../contracts/volumes-contract.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
 import { VolumeHost } from "./volume-host.ts";
+import { Root } from "../../support/prerequisites.ts";
 
-const isRoot = process.getuid?.() === 0;
-const Root = { possible: isRoot && process.platform === "linux" };
-const Mounts = { possible: isRoot && SmallDisk.possible };
-const Loops = { possible: isRoot && SmallDisk.canBeExt4 };
+const Mounts = { missing: Root.missing ?? SmallDisk.missing };
+const Loops = { missing: Root.missing ?? SmallDisk.missingExt4 };
 
 const user = (uid: number, holder: string, isReadOnly = false): AccessRequest => ({ uid, gid: uid, holder, isReadOnly });
 
@@ -69,7 +68,7 @@ for (const type of ["ROOT", "MOUNT"] as const) {
     t.is(await successor.use(volume, user(0, "run")), host.pathOf(volume));
   });
 
-  test.runIf(Mounts.possible)(`${type}: a destroy waits until nothing is mounted inside the volume`, async (t) => {
+  test.skipIf(Mounts.missing)(`${type}: a destroy waits until nothing is mounted inside the volume`, async (t) => {
     const host = await VolumeHost.make(t);
     const [volumes, volume] = [await host.open(), volumeSpec({ disk: host.disks[type] })];
     await volumes.create(volume);
@@ -85,7 +84,7 @@ for (const type of ["ROOT", "MOUNT"] as const) {
 }
 
 for (const type of ["PATH", "MOUNT"] as const) {
-  test.runIf(Mounts.possible)(`${type}: a disk that is not mounted after a reboot does not pass for an empty volume`, async (t) => {
+  test.skipIf(Mounts.missing)(`${type}: a disk that is not mounted after a reboot does not pass for an empty volume`, async (t) => {
     const host = await VolumeHost.make(t);
     const [{ root }, device] = [host.disks[type], join(host.directory, "device")];
     const volume = volumeSpec({ disk: host.disks[type] });
@@ -152,7 +151,7 @@ test("the named Docker volumes of an earlier release keep their data and stay pr
   );
 });
 
-test.runIf(Root.possible)("a volume passes to the user of the next task with that user's files, and no other user can enter it", async (t) => {
+test.skipIf(Root.missing)("a volume passes to the user of the next task with that user's files, and no other user can enter it", async (t) => {
   const host = await VolumeHost.make(t);
   const [volumes, volume] = [await host.open(), volumeSpec()];
   const outside = join(host.directory, "outside");
@@ -169,7 +168,7 @@ test.runIf(Root.possible)("a volume passes to the user of the next task with tha
   t.deepEqual([statSync(outside).uid, statSync(join(directory, "third")).uid], [1001, 1003]);
 });
 
-test.runIf(Root.possible)("a task of the same user finds the owners and modes that the previous one left", async (t) => {
+test.skipIf(Root.missing)("a task of the same user finds the owners and modes that the previous one left", async (t) => {
   const host = await VolumeHost.make(t);
   const [volumes, volume] = [await host.open(), volumeSpec()];
   const directory = await volumes.use(volume, user(0, "first"));
@@ -179,7 +178,7 @@ test.runIf(Root.possible)("a task of the same user finds the owners and modes th
   t.like(statSync(directory), { uid: 999, mode: 0o40750 });
 });
 
-test.runIf(Root.possible)("each user of a shared volume gets the access that its task asks for, until the volume is destroyed", async (t) => {
+test.skipIf(Root.missing)("each user of a shared volume gets the access that its task asks for, until the volume is destroyed", async (t) => {
   const host = await VolumeHost.make(t);
   const [volumes, volume] = [await host.open(), volumeSpec({ isShared: true, disk: host.disks.MOUNT })];
   const directory = await volumes.use(volume, user(1001, "shared"));
@@ -199,7 +198,7 @@ test.runIf(Root.possible)("each user of a shared volume gets the access that its
   t.deepEqual(may("ls"), [1001, 1004]);
 });
 
-test.runIf(Loops.possible)("with a file system of its own, a volume has a hard limit that follows its size and survives a reboot", async (t) => {
+test.skipIf(Loops.missing)("with a file system of its own, a volume has a hard limit that follows its size and survives a reboot", async (t) => {
   const host = await VolumeHost.make(t);
   const sized = (mebibytes: number): ReturnType<typeof volumeSpec> => volumeSpec({ bytes: mebibytes * MEBIBYTE });
   let volumes = await host.open({ limits: "loop" });

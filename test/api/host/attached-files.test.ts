@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { AttachedFiles } from "../../../src/api/host/attached-files.ts";
+import { Root } from "../../support/prerequisites.ts";
 
 const root = mkdtempSync(join(tmpdir(), "mesarch-files-"));
 test.after.always(() => rmSync(root, { recursive: true, force: true }));
@@ -61,9 +62,8 @@ test("13.10 a device is never opened, and a listing does not reveal the target o
   t.like(byName.get("/sandbox/leak"), { size: BigInt("/etc/passwd".length) });
 });
 
-test("13.10 a task's user cannot read a protected file through a hard link", async (t) => {
+test.skipIf(Root.missing)("13.10 a task's user cannot read a protected file through a hard link", async (t) => {
   // Only root can read files on behalf of other users.
-  if (process.getuid?.() !== 0) return t.pass();
   mkdirSync(join(root, "his"));
   writeFileSync(join(root, "secret"), "x", { mode: 0o600 });
   writeFileSync(join(root, "public"), "x", { mode: 0o644 });

@@ -6,9 +6,17 @@ import { endianness, tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "ava";
 import { peerName, deadPeers } from "../../../src/api/http/dead-peers.ts";
+import { missingUnless, Root } from "../../support/prerequisites.ts";
+import { missingProgram } from "../../support/host-programs.ts";
 
 class Network {
-  static readonly possible = spawnSync("unshare", ["--net", "sh", "-c", "ip link set lo up && nsenter --version"], { stdio: "ignore" }).status === 0;
+  static readonly missing =
+    Root.missing ??
+    missingProgram("ip") ??
+    missingUnless(
+      spawnSync("unshare", ["--net", "sh", "-c", "ip link set lo up && nsenter --version"], { stdio: "ignore" }).status === 0,
+      "network namespaces",
+    );
   /** Connects two network namespaces with a veth pair. The program runs in one, and receives the pid of a process in the other. */
   static readonly script = `
     unshare --net sleep 100 & other=$!
@@ -22,7 +30,7 @@ class Network {
     "$0" "$1" $other "$2"`;
 }
 
-test.runIf(Network.possible)("a stream ends soon after the host of its client lost power (needs root and iproute2)", async (t) => {
+test.skipIf(Network.missing)("a stream ends soon after the host of its client lost power (needs root and iproute2)", async (t) => {
   const program = join(import.meta.dirname, "lost-host.ts");
   const ends = ["10.0.0.1", "fd00::1"].map(async (address) => {
     const host = spawn("unshare", ["--net", "--fork", "--kill-child", "sh", "-ec", Network.script, process.execPath, program, address], {
@@ -35,10 +43,10 @@ test.runIf(Network.possible)("a stream ends soon after the host of its client lo
 });
 
 class LittleEndian {
-  static readonly isIt = endianness() === "LE";
+  static readonly missing = missingUnless(endianness() === "LE", "a little-endian processor");
 }
 
-test.runIf(LittleEndian.isIt)("dead peers of a port are found by their retransmission counts", async (t) => {
+test.skipIf(LittleEndian.missing)("dead peers of a port are found by their retransmission counts", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "mesarch-peers-"));
   t.teardown(() => rm(directory, { recursive: true }));
   const table = join(directory, "tcp");

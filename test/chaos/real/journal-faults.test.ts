@@ -10,7 +10,7 @@ import { SmallDisk } from "../../support/small-disk.ts";
 const CONTENT = Buffer.alloc(20_000, 7);
 
 for (const name of ["damage-journal", "truncate-journal"]) {
-  test.runIf(SmallDisk.possible)(`${name} works on a full disk, and only once at a time on an agent`, async (t) => {
+  test.skipIf(SmallDisk.missing)(`${name} works on a full disk, and only once at a time on an agent`, async (t) => {
     await using disk = await SmallDisk.mount(1);
     const journal = join(disk.directory, "journal");
     writeFileSync(journal, CONTENT);

@@ -9,7 +9,8 @@ import { scripts } from "../../../src/cli/completion/scripts.ts";
 import { Tasks } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { eventually } from "../../support/eventually.ts";
 import { FakeMaster } from "../../support/fake-master.ts";
-import { hasProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/host-programs.ts";
+import { Linux } from "../../support/prerequisites.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const tools = join(root, ".tools");
@@ -31,8 +32,8 @@ const shells = {
 };
 
 for (const [shell, { start, rc }] of Object.entries(shells)) {
-  const Host = { hasShell: process.platform === "linux" && hasProgram("script") && (hasProgram(shell) || existsSync(join(tools, "bin", shell))) };
-  test.serial.runIf(Host.hasShell)(`${shell} completes commands, files and ids, and never executes an id`, async (t) => {
+  const Host = { missing: Linux.missing ?? missingProgram("script", shell) };
+  test.serial.skipIf(Host.missing)(`${shell} completes commands, files and ids, and never executes an id`, async (t) => {
     await using master = await FakeMaster.start("m1");
     master.lead(5);
     const tasks = [ODD_ID, "--masters=other", "db\n1"].map((value) => ({ record: { info: { taskId: { value } } }, shownState: 1 }));

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import test from "ava";
 import { hostPaths } from "../../../src/cli/host/layout.ts";
 import { lockHost } from "../../../src/cli/host/preflight.ts";
-import { hasProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/host-programs.ts";
 
-const Flock = { possible: hasProgram("flock") };
+const Flock = { missing: missingProgram("flock") };
 
-test.runIf(Flock.possible)("one command at a time changes a host, and other users cannot take its lock (needs flock)", async (t) => {
+test.skipIf(Flock.missing)("one command at a time changes a host, and other users cannot take its lock (needs flock)", async (t) => {
   const root = mkdtempSync(join(tmpdir(), "mesarch-host-lock-"));
   t.teardown(() => rmSync(root, { recursive: true }));
   const paths = hostPaths(root);

@@ -6,21 +6,21 @@ import { eventually } from "../../support/eventually.ts";
 import { Runc } from "../../support/host-programs.ts";
 import { shared } from "./cluster.ts";
 
-const Images = { possible: Runc.possible && missingPrerequisite === undefined };
+const Images = { missing: Runc.missing ?? missingPrerequisite };
 
 async function run(...args) {
   const { code, out } = await shared().command("run", "--quiet", ...args);
   return [code, out];
 }
 
-test.serial.runIf(Runc.possible)("`mesarch run` mounts the requested volumes with the requested access", async (t) => {
+test.serial.skipIf(Runc.missing)("`mesarch run` mounts the requested volumes with the requested access", async (t) => {
   t.deepEqual(await run("--volume", "/usr/share/doc:/mnt:ro", "--", "[ -d /mnt/coreutils ] && ! touch /mnt/x && echo $PPID && exit 3"), [3, "1\n"]);
   const [code, text] = await run("--volume", "own:/srv", "--", "echo kept > /srv/file; cat own/file; id -u");
   t.is(code, 0, text);
   t.is(text, "kept\n0\n");
 });
 
-test.serial.runIf(Images.possible)("`mesarch run` runs a container image, and its container outlives the agent", async (t) => {
+test.serial.skipIf(Images.missing)("`mesarch run` runs a container image, and its container outlives the agent", async (t) => {
   await using registry = await TestRegistry.start();
   const config = {
     Entrypoint: ["/bin/sh", "-c"],
@@ -55,7 +55,7 @@ test.serial.runIf(Images.possible)("`mesarch run` runs a container image, and it
   t.is(exitStatus(await scheduler.until("lasting", "TASK_FAILED")), 3);
 });
 
-test.serial.runIf(Images.possible)("a Docker task is stopped with the signal that its image names", async (t) => {
+test.serial.skipIf(Images.missing)("a Docker task is stopped with the signal that its image names", async (t) => {
   await using registry = await TestRegistry.start();
   const image = await registry.push("stopping", buildImage([await shellLayer()], { StopSignal: "SIGRTMIN+3" }));
   const cluster = shared();

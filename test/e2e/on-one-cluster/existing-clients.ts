@@ -12,7 +12,7 @@ import { shared } from "./cluster.ts";
 
 const nextEmitted = (emitter, event) => new Promise((resolve) => emitter.once(event, resolve));
 
-test.serial.runIf(Clients.possible)("mesos-framework runs each task once while two leaders die, and @dcos/mesos-client sees it", async (t) => {
+test.serial.skipIf(Clients.missing)("mesos-framework runs each task once while two leaders die, and @dcos/mesos-client sees it", async (t) => {
   const cluster = shared();
   const [grpcPort, port] = await freePorts(2);
   // Masters become leader in the order in which they joined, so the relay is the last to lead.
@@ -57,7 +57,7 @@ test.serial.runIf(Clients.possible)("mesos-framework runs each task once while t
 
 // `mesos-framework` gives up when there is no leader for 2 s.
 for (const [name, end] of Object.entries(leadershipEndings).filter(([each]) => each !== "loss of etcd")) {
-  test.serial.runIf(Clients.possible)(`mesos-framework and @dcos/mesos-client subscribe again through a relay after ${name}`, async (t) => {
+  test.serial.skipIf(Clients.missing)(`mesos-framework and @dcos/mesos-client subscribe again through a relay after ${name}`, async (t) => {
     const cluster = shared();
     const [grpcPort, port] = await freePorts(2);
     const relay = cluster.member("relay", grpcPort, [`--http-port=${port}`, "--http-relay"]).start();

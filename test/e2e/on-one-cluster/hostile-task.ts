@@ -6,8 +6,7 @@ import { commandTask } from "../../../src/sdk/index.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Runc } from "../../support/host-programs.ts";
 import { shared } from "./cluster.ts";
-
-const Root = { possible: process.getuid?.() === 0 };
+import { Root } from "../../support/prerequisites.ts";
 
 /** Returns shell commands by description. Each of them must fail. */
 function attempts(
@@ -56,8 +55,8 @@ async function tryAll(t, how: object) {
   await scheduler.session.teardown();
 }
 
-test.serial.runIf(Root.possible)("a plain task of another user cannot access other tasks or the agent", (t) => tryAll(t, { user: "nobody" }));
+test.serial.skipIf(Root.missing)("a plain task of another user cannot access other tasks or the agent", (t) => tryAll(t, { user: "nobody" }));
 
-test.serial.runIf(Runc.possible)("a container cannot access other tasks or the agent, even as root", (t) =>
+test.serial.skipIf(Runc.missing)("a container cannot access other tasks or the agent, even as root", (t) =>
   tryAll(t, { user: "root", container: { hostname: "thief" } }),
 );

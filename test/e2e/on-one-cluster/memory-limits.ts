@@ -7,7 +7,7 @@ import { shared } from "./cluster.ts";
 
 const GREEDY = "dd if=/dev/zero of=/dev/null bs=100M count=1";
 
-test.serial.runIf(Runc.possible)("a task or container fails for memory when its child is killed for it", async (t) => {
+test.serial.skipIf(Runc.missing)("a task or container fails for memory when its child is killed for it", async (t) => {
   await using scheduler = await shared().scheduler();
   const greedy = { command: `${GREEDY}; sleep 1000`, mem: 32, user: "root" };
   await scheduler.launch([commandTask({ id: "plain", ...greedy }), commandTask({ id: "contained", ...greedy, container: { hostname: "greedy" } })]);
@@ -15,7 +15,7 @@ test.serial.runIf(Runc.possible)("a task or container fails for memory when its 
   await scheduler.session.teardown();
 });
 
-test.serial.runIf(Runc.possible)("Mesos 11.5: the tasks of a group share the sum of their limits, unless share_cgroups is false", async (t) => {
+test.serial.skipIf(Runc.missing)("Mesos 11.5: the tasks of a group share the sum of their limits, unless share_cgroups is false", async (t) => {
   await using scheduler = await shared().scheduler();
   const small = (id: string, more = {}) => commandTask({ id, command: GREEDY, mem: 32, user: "root", ...more });
   const large = (id: string) => commandTask({ id, command: "sleep 1000", mem: 256 });

@@ -13,7 +13,7 @@ import { openEtcd } from "../../../src/master/etcd/endpoint.ts";
 import { connectForRestore } from "../../../src/master/etcd/restore.ts";
 import { HeadRecord, MetaRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { runCliInProcess } from "../../support/cli-in-process.ts";
-import { hasProgram } from "../../support/host-programs.ts";
+import { missingProgram } from "../../support/host-programs.ts";
 import { MesarchProcess, thriftyMaster } from "../../support/mesarch-process.ts";
 
 let cluster: EtcdCluster;
@@ -215,9 +215,9 @@ test.serial("rows are batched within etcd's limits on operations and bytes", (t)
   t.deepEqual(sizes(2, 1_200_000), [1, 1]);
 });
 
-const Etcdctl = { possible: hasProgram("etcdctl") };
+const Etcdctl = { missing: missingProgram("etcdctl") };
 
-test.serial.runIf(Etcdctl.possible)("a file of etcdctl snapshot save can be read (needs etcdctl)", async (t) => {
+test.serial.skipIf(Etcdctl.missing)("a file of etcdctl snapshot save can be read (needs etcdctl)", async (t) => {
   await saved("etcdctl");
   t.is(spawnSync("etcdctl", [`--endpoints=${cluster.endpoints[0]}`, "snapshot", "save", file("theirs")]).status, 0);
   t.regex((await inspect("etcdctl", file("theirs"))).out, /Cluster: +cluster-etcdctl/);

@@ -5,8 +5,8 @@ import test from "ava";
 import { ApiClient, serveApi } from "../../../src/sdk/index.ts";
 import { errorChain } from "../../../src/util/base/errors.ts";
 import { eventually } from "../../support/eventually.ts";
+import { Linux } from "../../support/prerequisites.ts";
 
-const Host = { hasManyLoopbackAddresses: process.platform === "linux" };
 const users = { authenticate: async (): Promise<any> => ({ principal: "" }) };
 const serve = (body: string) => serveApi({ ip: "127.0.0.1", port: 0, users, handle: async () => ({ status: 200, body }) });
 
@@ -20,7 +20,7 @@ test("a client moves to the new active instance although the replaced one still 
   await eventually("the new instance", async () => (await client.call({ path: "/" })).body === "new");
 });
 
-test.runIf(Host.hasManyLoopbackAddresses)("13.17 the idle connections of one address leave room for other clients", async (t) => {
+test.skipIf(Linux.missing)("13.17 the idle connections of one address leave room for other clients", async (t) => {
   await using server = await serve("served");
   const port = Number(new URL(server.url).port);
   const sockets: any[] = [];

@@ -11,7 +11,7 @@ import { connectionOf, navigate, rowsOf, UiCluster } from "../ui-cluster.ts";
 let ui: UiCluster;
 
 test.before(async () => {
-  if (Chromium.installed) ui = await UiCluster.start({ masters: 3, agents: 1, masterFlags: ["--allow-drills"] });
+  if (!Chromium.missing) ui = await UiCluster.start({ masters: 3, agents: 1, masterFlags: ["--allow-drills"] });
 });
 test.serial.beforeEach(() => ui?.heal());
 test.after.always(() => ui?.[Symbol.asyncDispose]());
@@ -33,7 +33,7 @@ async function movedFrom(tab: Tab, master: Member): Promise<void> {
 
 const sleeper = (id: string) => commandTask({ id, name: id, command: "sleep 3600" });
 
-test.serial.runIf(Chromium.installed)("a page continues from another master when the leader that served it is killed", async (t) => {
+test.serial.skipIf(Chromium.missing)("a page continues from another master when the leader that served it is killed", async (t) => {
   const { leader } = await roles();
   const scheduler = await ui.cluster.scheduler();
   await scheduler.launch([sleeper("before")]);
@@ -65,7 +65,7 @@ test.serial.runIf(Chromium.installed)("a page continues from another master when
   t.true(await isSameDocument());
 });
 
-test.serial.runIf(Chromium.installed)("a page leaves a master that hangs", async (t) => {
+test.serial.skipIf(Chromium.missing)("a page leaves a master that hangs", async (t) => {
   const { standby } = await roles();
   const tab = await ui.open(t, "/frameworks", { master: standby });
   standby.kill("SIGSTOP");
@@ -76,7 +76,7 @@ test.serial.runIf(Chromium.installed)("a page leaves a master that hangs", async
   t.pass();
 });
 
-test.serial.runIf(Chromium.installed)("data is marked while there is no leader or no master, and recovers without a reload", async (t) => {
+test.serial.skipIf(Chromium.missing)("data is marked while there is no leader or no master, and recovers without a reload", async (t) => {
   const { cluster } = ui;
   const { leader, standby } = await roles();
   const tab = await ui.open(t, "/", { master: standby });
@@ -101,7 +101,7 @@ test.serial.runIf(Chromium.installed)("data is marked while there is no leader o
   t.true(await isSameDocument());
 });
 
-test.serial.runIf(Chromium.installed)("the leader steps down after a confirmation, and the timeline selects a failover", async (t) => {
+test.serial.skipIf(Chromium.missing)("the leader steps down after a confirmation, and the timeline selects a failover", async (t) => {
   const { leader } = await roles();
   const tab = await ui.open(t, "/leadership", { master: leader });
   await tab.confirm("Step down");
@@ -122,7 +122,7 @@ test.serial.runIf(Chromium.installed)("the leader steps down after a confirmatio
   t.deepEqual(await tab.accessibilityViolations(), []);
 });
 
-test.serial.runIf(Chromium.installed)("a crash drill that is started on the leader's own page runs to its report", async (t) => {
+test.serial.skipIf(Chromium.missing)("a crash drill that is started on the leader's own page runs to its report", async (t) => {
   const { leader } = await roles();
   const tab = await ui.open(t, "/drills", { master: leader });
   await tab.confirm("Run crash drill");
@@ -144,7 +144,7 @@ test.serial.runIf(Chromium.installed)("a crash drill that is started on the lead
   t.deepEqual(await tab.accessibilityViolations(), []);
 });
 
-test.serial.runIf(Chromium.installed)("a master runs one drill at a time, never as the leader, and stops it when the client leaves", async (t) => {
+test.serial.skipIf(Chromium.missing)("a master runs one drill at a time, never as the leader, and stops it when the client leaves", async (t) => {
   const { leader, standby } = await roles();
   const abort = new AbortController();
   const post = (master: Member, body: string, type = "application/json") =>

@@ -9,14 +9,14 @@ import { startServices } from "../../support/web-service.ts";
 import { Chromium } from "../chromium.ts";
 import { browserTenants, follow, HOSTILE, statusOf } from "../tenants.ts";
 
-const inBrowser = test.serial.runIf(Chromium.installed);
+const inBrowser = test.serial.skipIf(Chromium.missing);
 const WEB = { id: "/shop/web", cmd: `sleep 600 # ${HOSTILE}`, cpus: 0.1, mem: 32, labels: { note: HOSTILE }, env: { KEY: "first-secret" } };
 let site;
 let services;
 let cron;
 
 test.before(async () => {
-  if (!Chromium.installed) return;
+  if (Chromium.missing) return;
   site = await browserTenants(2);
 });
 test.after.always(() => site?.[Symbol.asyncDispose]());

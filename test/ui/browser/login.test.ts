@@ -6,7 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { tenantCluster } from "../../support/tenant-cluster.ts";
 import { Chromium, launchChromium, Tab } from "../chromium.ts";
 
-const inBrowser = test.serial.runIf(Chromium.installed);
+const inBrowser = test.serial.skipIf(Chromium.missing);
 const PASSWORD = "sésame: öffne dich";
 
 let secured: Awaited<ReturnType<typeof tenantCluster>>;
@@ -14,7 +14,7 @@ let browser: Browser;
 let origins: string[];
 
 test.before(async () => {
-  if (!Chromium.installed) return;
+  if (Chromium.missing) return;
   const httpPorts = await freePorts(2);
   origins = httpPorts.map((port) => `https://127.0.0.1:${port}`);
   const passwords = [{ principal: "pat", secret: PASSWORD, kind: "operator" }];

@@ -15,7 +15,7 @@ let ui: UiCluster;
 let filled: Promise<Awaited<ReturnType<typeof fill>>> | undefined;
 
 test.before(async () => {
-  if (Chromium.installed) ui = await UiCluster.start({ masters: 1, agents: 0 });
+  if (!Chromium.missing) ui = await UiCluster.start({ masters: 1, agents: 0 });
 });
 test.after.always(() => ui?.[Symbol.asyncDispose]());
 
@@ -62,7 +62,7 @@ async function fill() {
 
 const filledCluster = () => (filled ??= fill());
 
-test.serial.runIf(Chromium.installed)("the first load is at most 100 KiB, all of it from the master", async (t) => {
+test.serial.skipIf(Chromium.missing)("the first load is at most 100 KiB, all of it from the master", async (t) => {
   const { page } = await Tab.forTest(t, ui.browser);
   await page.goto(ui.originOf());
   await page.getByRole("group", { name: "Leader" }).getByText("m1").waitFor();
@@ -76,7 +76,7 @@ test.serial.runIf(Chromium.installed)("the first load is at most 100 KiB, all of
   t.true(bytes > 10 * 1024 && bytes <= 100 * 1024, `${bytes} bytes`);
 });
 
-test.serial.runIf(Chromium.installed)("each page of an empty cluster explains how to fill it", async (t) => {
+test.serial.skipIf(Chromium.missing)("each page of an empty cluster explains how to fill it", async (t) => {
   const tab = await ui.open(t, "/");
   for (const [title, text] of [
     ["Overview", "No agents"],
@@ -95,7 +95,7 @@ test.serial.runIf(Chromium.installed)("each page of an empty cluster explains ho
   t.deepEqual(await tab.accessibilityViolations(), []);
 });
 
-test.serial.runIf(Chromium.installed)("an address that leads nowhere shows a message", async (t) => {
+test.serial.skipIf(Chromium.missing)("an address that leads nowhere shows a message", async (t) => {
   const tab = await ui.open(t, "/nowhere");
   await tab.shows("There is no page at this address");
   await tab.page.goto("/ui/agents/unknown");
@@ -105,7 +105,7 @@ test.serial.runIf(Chromium.installed)("an address that leads nowhere shows a mes
   t.pass();
 });
 
-test.serial.runIf(Chromium.installed)("the overview follows the cluster without a reload", async (t) => {
+test.serial.skipIf(Chromium.missing)("the overview follows the cluster without a reload", async (t) => {
   const tab = await ui.open(t, "/");
   await filledCluster();
   const figure = (name: string, value: string) =>
@@ -119,7 +119,7 @@ test.serial.runIf(Chromium.installed)("the overview follows the cluster without 
   t.deepEqual(await tab.accessibilityViolations(), []);
 });
 
-test.serial.runIf(Chromium.installed)("a list keeps its search, filter and order in the URL", async (t) => {
+test.serial.skipIf(Chromium.missing)("a list keeps its search, filter and order in the URL", async (t) => {
   await filledCluster();
   const tab = await ui.open(t, "/tasks");
   const { page } = tab;
@@ -140,7 +140,7 @@ test.serial.runIf(Chromium.installed)("a list keeps its search, filter and order
   await shows("broken");
 });
 
-test.serial.runIf(Chromium.installed)("a long list has pages, and Back returns to the previous one", async (t) => {
+test.serial.skipIf(Chromium.missing)("a long list has pages, and Back returns to the previous one", async (t) => {
   const { operator } = ui.cluster;
   const machines = Array.from({ length: 60 }, (_, index) => ({ hostname: `rack-${index + 1}` }));
   await operator.maintenance.add({ start: new Date("2100-02-01"), machines });
@@ -154,7 +154,7 @@ test.serial.runIf(Chromium.installed)("a long list has pages, and Back returns t
   await tab.shows("1–50 of 60");
 });
 
-test.serial.runIf(Chromium.installed)("each page shows its objects and hostile text as text, meets WCAG AA, and fits a narrow window", async (t) => {
+test.serial.skipIf(Chromium.missing)("each page shows its objects and hostile text as text, meets WCAG AA, and fits a narrow window", async (t) => {
   const { shop, attacker, plainId, hostileId } = await filledCluster();
   const tab = await ui.open(t, "/");
   const { page } = tab;
@@ -198,7 +198,7 @@ test.serial.runIf(Chromium.installed)("each page shows its objects and hostile t
   t.is(await rowsOf(tab).count(), 1);
 });
 
-test.serial.runIf(Chromium.installed)("a framework's page explains why it gets no offers", async (t) => {
+test.serial.skipIf(Chromium.missing)("a framework's page explains why it gets no offers", async (t) => {
   const { shop } = await filledCluster();
   const tab = await ui.open(t, `/frameworks/${shop.id}`);
   await shop.session.suppress();
@@ -209,7 +209,7 @@ test.serial.runIf(Chromium.installed)("a framework's page explains why it gets n
   await t.notThrowsAsync(tab.page.locator(".reasons").getByRole("link", { name: "plain" }).waitFor());
 });
 
-test.serial.runIf(Chromium.installed)("the keyboard alone opens a page and kills a task, and Escape cancels", async (t) => {
+test.serial.skipIf(Chromium.missing)("the keyboard alone opens a page and kills a task, and Escape cancels", async (t) => {
   const { shop } = await filledCluster();
   const tab = await ui.open(t, "/");
   const { page } = tab;
@@ -230,7 +230,7 @@ test.serial.runIf(Chromium.installed)("the keyboard alone opens a page and kills
   await rowsOf(tab, "web-2").waitFor({ state: "detached" });
 });
 
-test.serial.runIf(Chromium.installed)("a confirmation outlasts its row, and shows why an action or a page is refused", async (t) => {
+test.serial.skipIf(Chromium.missing)("a confirmation outlasts its row, and shows why an action or a page is refused", async (t) => {
   const { shop } = await filledCluster();
   const tab = await ui.open(t, "/tasks");
   const { page } = tab;
@@ -251,7 +251,7 @@ test.serial.runIf(Chromium.installed)("a confirmation outlasts its row, and show
   await tab.shows("You do not have permission to see this");
 });
 
-test.serial.runIf(Chromium.installed)("an agent is drained, and the drain is undone", async (t) => {
+test.serial.skipIf(Chromium.missing)("an agent is drained, and the drain is undone", async (t) => {
   const { shop, plainId } = await filledCluster();
   const tab = await ui.open(t, `/agents/${plainId}`);
   const { page } = tab;
@@ -280,7 +280,7 @@ test.serial.runIf(Chromium.installed)("an agent is drained, and the drain is und
   t.like(await agent(), { drainState: undefined, record: { deactivated: false } });
 });
 
-test.serial.runIf(Chromium.installed)("the chosen theme overrides the system's, and is remembered", async (t) => {
+test.serial.skipIf(Chromium.missing)("the chosen theme overrides the system's, and is remembered", async (t) => {
   const { page } = await ui.open(t, "/", { colorScheme: "light" });
   const background = () => page.evaluate("getComputedStyle(document.body).backgroundColor");
   const light = await background();

@@ -17,7 +17,7 @@ let httpPorts: number[];
 let shop: TestScheduler;
 
 test.before(async () => {
-  if (!Chromium.installed) return;
+  if (Chromium.missing) return;
   httpPorts = await freePorts(2);
   secured = await tenantCluster({ masters: 2, masterFlags: [...PATIENT_MASTER, "--allow-drills"], clusterOptions: { httpPorts } });
   const identity = await secured.login("framework", "shop", `--user=${TASK_USER}`);
@@ -50,7 +50,7 @@ async function openAs(t: ExecutionContext, kind: string, name: string): Promise<
 
 const actionsOf = ({ page }: Tab): Promise<string[]> => page.locator("main [aria-haspopup=dialog]").allInnerTexts();
 
-test.serial.runIf(Chromium.installed)("a viewer sees the cluster, is offered no action, and cannot start a drill", async (t) => {
+test.serial.skipIf(Chromium.missing)("a viewer sees the cluster, is offered no action, and cannot start a drill", async (t) => {
   const tab = await openAs(t, "viewer", "vera");
   await navigate(tab, "Tasks");
   await rowsOf(tab, "web-1", "Running").waitFor();
@@ -73,7 +73,7 @@ test.serial.runIf(Chromium.installed)("a viewer sees the cluster, is offered no 
   }
 });
 
-test.serial.runIf(Chromium.installed)("a framework's user does not see the tasks of another framework", async (t) => {
+test.serial.skipIf(Chromium.missing)("a framework's user does not see the tasks of another framework", async (t) => {
   const tab = await openAs(t, "framework", "blog");
   await navigate(tab, "Tasks");
   await tab.shows("No active tasks");
@@ -82,7 +82,7 @@ test.serial.runIf(Chromium.installed)("a framework's user does not see the tasks
   t.pass();
 });
 
-test.serial.runIf(Chromium.installed)("an admin runs a drill with the rights of the session", async (t) => {
+test.serial.skipIf(Chromium.missing)("an admin runs a drill with the rights of the session", async (t) => {
   const tab = await openAs(t, "admin", "alice");
   await navigate(tab, "Drills");
   await tab.confirm("Run handover drill");
@@ -92,7 +92,7 @@ test.serial.runIf(Chromium.installed)("an admin runs a drill with the rights of 
   t.is(drill?.record?.principal, "alice");
 });
 
-test.serial.runIf(Chromium.installed)("an operator stays logged in and kills a task after the master that served the page is killed", async (t) => {
+test.serial.skipIf(Chromium.missing)("an operator stays logged in and kills a task after the master that served the page is killed", async (t) => {
   const tab = await openAs(t, "operator", "otto");
   await navigate(tab, "Leadership");
   t.deepEqual(await actionsOf(tab), []);

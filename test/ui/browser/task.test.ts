@@ -9,7 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 import { Chromium } from "../chromium.ts";
 import { browserTenants, follow, HOSTILE, statusOf, TASK_USER } from "../tenants.ts";
 
-const inBrowser = test.serial.runIf(Chromium.installed);
+const inBrowser = test.serial.skipIf(Chromium.missing);
 /** The task copies this file to its stdout, so a test decides what it prints and when. */
 const ECHO = "touch text; exec tail -c +1 -f text";
 let site;
@@ -29,7 +29,7 @@ async function launch(id: string, command: string, more = {}) {
 }
 
 test.before(async () => {
-  if (!Chromium.installed) return;
+  if (Chromium.missing) return;
   site = await browserTenants(2);
   scheduler = await site.cluster.scheduler({ identity: site.file("bob"), name: HOSTILE, user: TASK_USER });
   web = await launch("web", `${ECHO} # ${HOSTILE}`, { name: HOSTILE, labels: { [HOSTILE]: HOSTILE }, env: { GREETING: "from-the-task" } });

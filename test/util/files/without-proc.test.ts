@@ -8,6 +8,7 @@ import test from "ava";
 import { LaunchedSandboxLinks } from "../../../src/agent/sandboxes/launched-sandboxes.ts";
 import { AttachedFiles } from "../../../src/api/host/attached-files.ts";
 import { removeTree } from "../../../src/util/files/remove-tree.ts";
+import { skip } from "../../support/prerequisites.ts";
 
 const root = mkdtempSync(join(tmpdir(), "mesarch-files-"));
 test.after.always(() => rmSync(root, { recursive: true, force: true }));
@@ -40,7 +41,7 @@ test("without /proc, a launched container's sandbox is linked into its task's sa
 test("without /proc, a directory tree that contains a mount is not removed", async (t) => {
   const point = join(root, "mounted (1)/on it");
   mkdirSync(point, { recursive: true });
-  if (spawnSync("mount", ["-t", "tmpfs", "tmpfs", point]).status !== 0) return t.pass("needs a mount");
+  if (spawnSync("mount", ["-t", "tmpfs", "tmpfs", point]).status !== 0) return skip(t, "permission to mount");
   try {
     await t.throwsAsync(removeTree(join(root, "mounted (1)")), { code: "conflict", message: /on it is mounted/ });
   } finally {

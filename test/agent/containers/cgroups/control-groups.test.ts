@@ -8,6 +8,7 @@ import { groupPath, openBelowOwnGroup, hierarchyStrategies } from "../../../../s
 import { identify } from "../../../../src/agent/containers/host/process-identity.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
+import { skip } from "../../../support/prerequisites.ts";
 
 const PARENT = `mesarch-test-${process.pid}`;
 
@@ -17,7 +18,7 @@ test.after.always(async () => {
 
 test("with cgroups: a task runs in its group, and a process that leaves the session is killed with it", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
-  if (!controlGroups) return t.pass("no control groups for us");
+  if (!controlGroups) return skip(t, "writable control groups");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -34,7 +35,7 @@ test("with cgroups: a task runs in its group, and a process that leaves the sess
 
 test("8.16 with cgroups: a nested run counts towards its parent's limits and ends with it", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
-  if (!controlGroups) return t.pass("no control groups for us");
+  if (!controlGroups) return skip(t, "writable control groups");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -53,7 +54,7 @@ test("8.16 with cgroups: a nested run counts towards its parent's limits and end
 
 test("with cgroups: a task is throttled at its CPU limit", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
-  if (!controlGroups) return t.pass("no control groups for us");
+  if (!controlGroups) return skip(t, "writable control groups");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -69,7 +70,7 @@ test("with cgroups: a task is throttled at its CPU limit", async (t) => {
 
 test("with cgroups: a task's usage includes processes that have left its session", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
-  if (!controlGroups) return t.pass("no control groups for us");
+  if (!controlGroups) return skip(t, "writable control groups");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -95,7 +96,7 @@ test("without cgroups, a CPU limit is refused", async (t) => {
 
 test("with cgroups: TERM reaches each process once, including those outside the task's process group", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
-  if (!controlGroups) return t.pass("no control groups for us");
+  if (!controlGroups) return skip(t, "writable control groups");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -114,7 +115,7 @@ test("with cgroups: TERM reaches each process once, including those outside the 
 
 test("with cgroups: TERM reaches the container runtime in its child group", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
-  if (!controlGroups) return t.pass("no control groups for us");
+  if (!controlGroups) return skip(t, "writable control groups");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -131,7 +132,7 @@ test("with cgroups: TERM reaches the container runtime in its child group", asyn
 
 test("with cgroups: an OOM kill of a task or its child is reported, and the monitor survives", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
-  if (!controlGroups) return t.pass("no control groups for us");
+  if (!controlGroups) return skip(t, "writable control groups");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -148,7 +149,7 @@ test("with cgroups: an OOM kill of a task or its child is reported, and the moni
 
 test("with cgroups: a task that keeps forking cannot exceed its process limit", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, { processes: 12, swaps: false });
-  if (controlGroups?.enforces.includes("processes") !== true) return t.pass("no control groups that count processes");
+  if (controlGroups?.enforces.includes("processes") !== true) return skip(t, "control groups that count processes");
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -169,7 +170,7 @@ test("with cgroups: a task that keeps forking cannot exceed its process limit", 
 test("a run started by an older agent may lack a group in some hierarchies", async (t) => {
   t.false((await ControlGroups.open(PARENT))?.enforces.includes("processes") ?? false);
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, { processes: 1000 });
-  if (controlGroups?.enforces.includes("processes") !== true) return t.pass("no control groups that count processes");
+  if (controlGroups?.enforces.includes("processes") !== true) return skip(t, "control groups that count processes");
   const runId = "f".repeat(32);
   const directories = await controlGroups.create(runId, {});
   if (directories.length > 1) await rmdir(directories.pop()!);
@@ -180,7 +181,7 @@ test("a run started by an older agent may lack a group in some hierarchies", asy
 
 test("removing a run's group removes its child groups, including those left by an interrupted removal", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
-  if (!controlGroups) return t.pass("no control groups for us");
+  if (!controlGroups) return skip(t, "writable control groups");
   const runId = "e".repeat(32);
   const [directory] = await controlGroups.create(runId, {});
   await mkdir(join(directory!, "container", "of a container"), { recursive: true });
@@ -281,7 +282,7 @@ test("version 1: the I/O weight is written to whichever weight file the host has
 test("version 1: a task's memory request becomes its soft limit, which is reported as enforced only if the kernel supports it", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, {}, { keptMemoryBytes: 2 ** 30 });
   const soft = join("/sys/fs/cgroup/memory", PARENT, "memory.soft_limit_in_bytes");
-  if (!controlGroups || !existsSync(soft)) return t.pass("no control groups of version 1 for us");
+  if (!controlGroups || !existsSync(soft)) return skip(t, "control groups of version 1");
   const runId = "d".repeat(32);
   const [, directory] = await controlGroups.create(runId, { memoryBytes: 2 ** 27, keptMemoryBytes: 2 ** 26 });
   const files = [soft, join(directory!, "memory.soft_limit_in_bytes"), join(directory!, "memory.limit_in_bytes")];

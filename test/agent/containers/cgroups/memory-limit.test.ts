@@ -6,12 +6,13 @@ import { ControlGroups } from "../../../../src/agent/containers/cgroups/control-
 import { monitorScriptPath } from "../../../../src/agent/containers/monitor/monitor-script.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
+import { missingUnless } from "../../../support/prerequisites.ts";
 
 const PARENT = `mesarch-test-memory-${process.pid}`;
 const controlGroups = await ControlGroups.open(PARENT);
-const Groups = { possible: controlGroups !== undefined };
+const Groups = { missing: missingUnless(controlGroups !== undefined, "writable control groups") };
 /** In version 2 the kernel ends the whole group. */
-const VersionOne = { possible: Groups.possible && !existsSync("/sys/fs/cgroup/cgroup.controllers") };
+const VersionOne = { missing: Groups.missing ?? missingUnless(!existsSync("/sys/fs/cgroup/cgroup.controllers"), "control groups of version 1") };
 const memoryLimit = 32 * 1024 * 1024;
 const limits = { memoryBytes: memoryLimit };
 const GREEDY = "dd if=/dev/zero of=/dev/null bs=100M count=1";
@@ -21,7 +22,7 @@ test.after.always(async () => {
   for (const hierarchy of ["", "cpu", "memory", "pids", "devices", "blkio"]) await rmdir(join("/sys/fs/cgroup", hierarchy, PARENT)).catch(() => {});
 });
 
-test.runIf(Groups.possible)("a run ends when its child is killed for memory, and other runs continue", async (t) => {
+test.skipIf(Groups.missing)("a run ends when its child is killed for memory, and other runs continue", async (t) => {
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -33,7 +34,7 @@ test.runIf(Groups.possible)("a run ends when its child is killed for memory, and
   for (const { runId } of [greedy, modest]) await containers.remove(runId);
 });
 
-test.runIf(Groups.possible)("an OOM kill while the agent is down ends the run when the agent returns, at the latest", async (t) => {
+test.skipIf(Groups.missing)("an OOM kill while the agent is down ends the run when the agent returns, at the latest", async (t) => {
   await using host = await ProcessHost.make({ controlGroups });
   const spec = host.shell(`${GREEDY}; sleep 1000`, { limits });
   {
@@ -46,7 +47,7 @@ test.runIf(Groups.possible)("an OOM kill while the agent is down ends the run wh
   await containers.remove(spec.runId);
 });
 
-test.runIf(VersionOne.possible)("a run of an earlier release is ended only by OOM kills after the upgrade", async (t) => {
+test.skipIf(VersionOne.missing)("a run of an earlier release is ended only by OOM kills after the upgrade", async (t) => {
   await using host = await ProcessHost.make({ controlGroups });
   const survivor = host.shell(`${GREEDY}; ${AWAIT_FINISH}`, { limits });
   const repeater = host.shell(`${GREEDY}; until [ -e again ]; do sleep 0.05; done; ${GREEDY}; sleep 1000`, { limits });

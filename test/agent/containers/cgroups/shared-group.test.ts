@@ -6,10 +6,11 @@ import { ControlGroups, numbersIn } from "../../../../src/agent/containers/cgrou
 import { ProcessContainers } from "../../../../src/agent/containers/process-containers.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
+import { missingUnless } from "../../../support/prerequisites.ts";
 
 const PARENT = `mesarch-test-shared-${process.pid}`;
 const controlGroups = await ControlGroups.open(PARENT);
-const Groups = { possible: controlGroups !== undefined };
+const Groups = { missing: missingUnless(controlGroups !== undefined, "writable control groups") };
 const MIB = 1024 * 1024;
 
 test.after.always(async () => {
@@ -22,7 +23,7 @@ function limitOf(groups: ControlGroups, runId: string, ...files: string[]): numb
   return numbersIn(paths.find((path) => existsSync(path))).get("");
 }
 
-test.runIf(Groups.possible)("runs in a shared group may each use the sum, but not more together", async (t) => {
+test.skipIf(Groups.missing)("runs in a shared group may each use the sum, but not more together", async (t) => {
   await using host = await ProcessHost.make({ controlGroups });
   await using containers = await host.open();
   containers.shareLimits(() => ({ memoryBytes: 128 * MIB }));
@@ -44,7 +45,7 @@ test.runIf(Groups.possible)("runs in a shared group may each use the sum, but no
   t.false(existsSync(shared));
 });
 
-test.runIf(Groups.possible)("the next agent finds a shared group, whose memory limit only grows while its CPU limit follows its runs", async (t) => {
+test.skipIf(Groups.missing)("the next agent finds a shared group, whose memory limit only grows while its CPU limit follows its runs", async (t) => {
   await using host = await ProcessHost.make({ controlGroups });
   const member = { sharedGroup: "b".repeat(32) };
   const [first, second] = [host.spec(member), host.spec(member)];

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { SmallDisk } from "../../../support/small-disk.ts";
 
-test.runIf(SmallDisk.canBeExt4)(
+test.skipIf(SmallDisk.missingExt4)(
   "a sandbox's own file system enforces its size, survives restarts and reboots, and is removed without touching other mounts",
   async (t) => {
     const { stdout } = await promisify(execFile)("unshare", ["-m", process.execPath, join(import.meta.dirname, "own-disks-main.ts")]);

@@ -113,7 +113,7 @@ test("a sandbox keeps its mechanism, or lack of one, when the configuration chan
   t.deepEqual(await readdir(join(w.root, "sandboxes")), []);
 });
 
-test.runIf(SmallDisk.canHaveQuotas)("a task cannot write beyond its quota", async (t) => {
+test.skipIf(SmallDisk.missingQuotas)("a task cannot write beyond its quota", async (t) => {
   const { stdout } = await promisify(execFile)("unshare", ["-m", process.execPath, join(import.meta.dirname, "quotas-main.ts")]);
   t.deepEqual(JSON.parse(stdout), { written: MEBIBYTE, removed: true });
 });

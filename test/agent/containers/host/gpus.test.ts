@@ -12,6 +12,7 @@ import { ProcessContainers } from "../../../../src/agent/containers/process-cont
 import "../../../support/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
+import { skip } from "../../../support/prerequisites.ts";
 
 const PARENT = `mesarch-gpus-${process.pid}`;
 const [A, B, C] = ["a", "b", "c"].map((digit) => digit.repeat(32));
@@ -75,7 +76,7 @@ test("the summary of limits describes how GPUs are enforced", (t) => {
 
 test("with device isolation: a task can open only its own GPUs, which are released when it ends", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, {}, { givesDevices: true });
-  if (controlGroups?.enforces.includes("gpus") !== true) return t.pass("no control groups for devices");
+  if (controlGroups?.enforces.includes("gpus") !== true) return skip(t, "control groups for devices");
   const found = await standIns(t);
   await using host = await ProcessHost.make({ controlGroups, gpus: new Gpus(found) });
   await using containers = await host.open();
@@ -106,7 +107,7 @@ test("with device isolation: a task can open only its own GPUs, which are releas
 
 test("with device isolation: resizing a run grants and revokes GPUs while it runs", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, {}, { givesDevices: true });
-  if (controlGroups?.enforces.includes("gpus") !== true) return t.pass("no control groups for devices");
+  if (controlGroups?.enforces.includes("gpus") !== true) return skip(t, "control groups for devices");
   await using host = await ProcessHost.make({ controlGroups, gpus: new Gpus(await standIns(t)) });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -125,7 +126,7 @@ test("with device isolation: resizing a run grants and revokes GPUs while it run
 test("a container has only its own GPU devices", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT, undefined, undefined, {}, { givesDevices: true });
   const runtime = await ContainerRuntime.open({ runs: [], hidden: [] });
-  if (controlGroups === undefined || runtime === undefined) return t.pass("no containers here");
+  if (controlGroups === undefined || runtime === undefined) return skip(t, "runc and writable control groups");
   await using host = await ProcessHost.make({ controlGroups, runtime, gpus: new Gpus(await standIns(t)) });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);

@@ -15,9 +15,9 @@ import type { RunSpec } from "../../../../src/core/interfaces/containers.ts";
 import { SmallDisk } from "../../../support/small-disk.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
+import { Root } from "../../../support/prerequisites.ts";
 
 const SHELLS = ["/bin/dash", "/bin/bash"].filter((shell) => existsSync(shell));
-const OtherUsers = { possible: process.getuid?.() === 0 };
 const never = new AbortController().signal;
 const FREQUENT_ROTATION = { bytes: 4_096, kept: 100, checkMs: 20 };
 
@@ -37,7 +37,7 @@ async function kill(...processes: ProcessIdentity[]): Promise<void> {
 }
 
 for (const shell of SHELLS) {
-  for (const user of OtherUsers.possible ? [undefined, "nobody"] : [undefined]) {
+  for (const user of Root.missing ? [undefined] : [undefined, "nobody"]) {
     test(`opening a stream by name adds to its log, as ${user ?? "the agent's user"}, under ${shell}`, async (t) => {
       await using host = await ProcessHost.make({ shell });
       await chmod(host.directory, 0o755);
@@ -89,7 +89,7 @@ for (const shell of SHELLS) {
   });
 }
 
-test.runIf(OtherUsers.possible)(
+test.skipIf(Root.missing)(
   "the log of another user is written without root's exemption from quotas, and the task cannot signal the copier",
   async (t) => {
     await using host = await ProcessHost.make();
@@ -109,7 +109,7 @@ test.runIf(OtherUsers.possible)(
   },
 );
 
-test.runIf(OtherUsers.possible)("the log of another user is written even if setpriv cannot change the effective uid", async (t) => {
+test.skipIf(Root.missing)("the log of another user is written even if setpriv cannot change the effective uid", async (t) => {
   const tools = await mkdtemp(join(tmpdir(), "mesarch-setpriv-"));
   t.teardown(() => rm(tools, { recursive: true }));
   const setpriv = '#!/bin/sh\ncase $1 in --euid*) exit 1 ;; esac\nPATH=${PATH#*:} exec setpriv "$@"\n';
@@ -145,7 +145,7 @@ test("the copier of a run that has exited, or is being removed, is not repaired"
   t.deepEqual(await readRecord(runDirectory, "stdout"), before);
 });
 
-test.runIf(OtherUsers.possible)("a task that changes its user can still open its streams", async (t) => {
+test.skipIf(Root.missing)("a task that changes its user can still open its streams", async (t) => {
   await using host = await ProcessHost.make();
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
@@ -214,7 +214,7 @@ test("a copier resumes when the agent dies during a rotation", async (t) => {
   await eventually(async () => (await host.output(spec.runId)) === "ready\nresumed\n", "the next line");
 });
 
-test.runIf(SmallDisk.possible)("on a full disk a task neither blocks nor fails, and it logs again when there is room", async (t) => {
+test.skipIf(SmallDisk.missing)("on a full disk a task neither blocks nor fails, and it logs again when there is room", async (t) => {
   await using disk = await SmallDisk.mount(1);
   await using host = await ProcessHost.make();
   await using containers = await host.open();
@@ -233,7 +233,7 @@ test.runIf(SmallDisk.possible)("on a full disk a task neither blocks nor fails, 
   t.true((await readFile(join(spec.sandbox, "stdout"), "utf8")).endsWith("last\n"));
 });
 
-test.runIf(SmallDisk.canBeExt4)("the output of another user's task does not take the blocks that are reserved for root", async (t) => {
+test.skipIf(SmallDisk.missingExt4)("the output of another user's task does not take the blocks that are reserved for root", async (t) => {
   await using disk = await SmallDisk.mount(16, "ext4");
   await using host = await ProcessHost.make();
   await using containers = await host.open();

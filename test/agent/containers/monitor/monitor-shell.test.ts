@@ -11,6 +11,7 @@ import { identify } from "../../../../src/agent/containers/host/process-identity
 import type { Containers } from "../../../../src/core/interfaces/containers.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
+import { Root, skip } from "../../../support/prerequisites.ts";
 
 const run = promisify(execFile);
 const SHELLS = ["/bin/dash", "/bin/bash"].filter((shell) => existsSync(shell));
@@ -43,8 +44,7 @@ async function startDeaf(host: ProcessHost, containers: Containers): Promise<str
 for (const shell of SHELLS) {
   // Two: monitor and task. Three: the timer as well, but not what it waits with.
   for (const processes of [2, 3]) {
-    test(`a kill for which no timer can be made is a KILL at once, and told: ${processes} processes, ${shell}`, async (t) => {
-      if (process.getuid?.() !== 0) return t.pass("needs a user of its own");
+    test.skipIf(Root.missing)(`a kill for which no timer can be made is a KILL at once, and told: ${processes} processes, ${shell}`, async (t) => {
       await using host = await ProcessHost.make({ shell: await shellWithFew(t, shell, processes) });
       await using containers = await host.open();
       const runs = new ObservedRuns(containers);
@@ -73,7 +73,7 @@ for (const shell of SHELLS) {
 
   test(`a timer that ended is not looked for under its old pid, with ${shell}`, async (t) => {
     const writable = await access(LAST_PID, constants.W_OK).then(() => true, () => false);
-    if (!writable || process.getuid?.() !== 0) return t.pass("pids cannot be chosen");
+    if (!writable || process.getuid?.() !== 0) return skip(t, "a writable ns_last_pid");
     await using host = await ProcessHost.make({ shell });
     await using containers = await host.open();
     const runs = new ObservedRuns(containers);
@@ -82,7 +82,7 @@ for (const shell of SHELLS) {
     const timer = await timerOf(await host.monitorPid(runId));
     process.kill(-timer, "SIGKILL");
     await eventually(() => !existsSync(`/proc/${timer}`) && !groupExists(timer), "end of the timer");
-    if (!(await startStranger(timer))) return t.pass("somebody else took the pid");
+    if (!(await startStranger(timer))) return skip(t, "a pid that no other process takes first");
     const stranger = identify(timer);
     await writeFile(join(host.sandbox(runId), "pipe"), "\n");
     t.like(await runs.until(runId, "exited"), { status: 0, killed: true });

@@ -12,8 +12,9 @@ import { Spawner } from "../../../../src/agent/containers/monitor/spawner.ts";
 import { probeTools } from "../../../../src/agent/containers/host/host-tools.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { eventually } from "../observed-runs.ts";
+import { missingUnless } from "../../../support/prerequisites.ts";
 
-const Procfs = { possible: hasProcfs };
+const Procfs = { missing: missingUnless(hasProcfs, "/proc") };
 
 async function setUp(t, clock?) {
   const cwd = await mkdtemp(join(tmpdir(), "mesarch-spawner-"));
@@ -34,7 +35,7 @@ async function setUp(t, clock?) {
   return { cwd, log, spawner, request, output, currentShell };
 }
 
-test.runIf(Procfs.possible)("a spawned process writes to the files that the agent opened, whatever their paths name now", async (t) => {
+test.skipIf(Procfs.missing)("a spawned process writes to the files that the agent opened, whatever their paths name now", async (t) => {
   const { cwd, spawner, request, output } = await setUp(t);
   await rename(join(cwd, "stdout"), join(cwd, "log"));
   await symlink("other", join(cwd, "stdout"));
@@ -48,13 +49,13 @@ test.runIf(Procfs.possible)("a spawned process writes to the files that the agen
   t.is(await readFile(join(cwd, "cgroup.procs"), "utf8"), "0\n", "the process has joined its group");
 });
 
-test.runIf(Procfs.possible)("a spawn in a missing directory fails", async (t) => {
+test.skipIf(Procfs.missing)("a spawn in a missing directory fails", async (t) => {
   const { cwd, spawner, request } = await setUp(t, new ManualClock());
   t.is(await spawner.spawn({ ...request("true"), cwd: join(cwd, "missing") }, () => t.fail()), "failed");
 });
 
 for (const fate of ["dies", "stalls"]) {
-  test.runIf(Procfs.possible)(`a shell that ${fate} leaves its request unknown, and is replaced`, async (t) => {
+  test.skipIf(Procfs.missing)(`a shell that ${fate} leaves its request unknown, and is replaced`, async (t) => {
     const clock = new ManualClock();
     const { spawner, request, currentShell } = await setUp(t, clock);
     const first = await currentShell();
@@ -70,7 +71,7 @@ for (const fate of ["dies", "stalls"]) {
   });
 }
 
-test.runIf(Procfs.possible)("if the spawner's result is unknown and the agent cannot fork, the start mark decides", async (t) => {
+test.skipIf(Procfs.missing)("if the spawner's result is unknown and the agent cannot fork, the start mark decides", async (t) => {
   const { cwd, log } = await setUp(t);
   const tools = await probeTools(DEFAULT_PATH);
   const start = async (entries, onExit) => {

@@ -10,14 +10,17 @@ import { ContainerRuntime } from "../../../../src/agent/containers/oci/runtime.t
 import type { ProcessContainers } from "../../../../src/agent/containers/process-containers.ts";
 import type { RunCommand, RunSpec, RunState } from "../../../../src/core/interfaces/containers.ts";
 import type { RunContainer } from "../../../../src/core/interfaces/run-container.ts";
-import { hasProgram, Runc } from "../../../support/host-programs.ts";
+import { missingProgram, Runc } from "../../../support/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
+import { missingUnless } from "../../../support/prerequisites.ts";
 
 const groupName = `mesarch-test-${randomBytes(4).toString("hex")}`;
 const controlGroups = await ControlGroups.open(groupName);
 
-export const Containers = { possible: Runc.possible && controlGroups !== undefined && hasProgram("busybox") };
+export const Containers = {
+  missing: Runc.missing ?? missingUnless(controlGroups !== undefined, "writable control groups") ?? missingProgram("busybox"),
+};
 
 /** No test waits this long, so a run that ends did not wait for the end of its grace period. */
 export const LONG_GRACE_MS = 3_600_000;

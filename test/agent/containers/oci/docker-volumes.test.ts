@@ -42,7 +42,7 @@ test("an anonymous volume is refused if its path on the host is too long to be c
   t.regex(stderr, /the path is too long/);
 });
 
-test.runIf(Runc.possible)("each anonymous volume adds one mount, also if links put it above the earlier ones", async (t) => {
+test.skipIf(Runc.missing)("each anonymous volume adds one mount, also if links put it above the earlier ones", async (t) => {
   const { bundle, root } = makeDirectories(t);
   const anonymousVolumes = Array.from({ length: 8 }, (_, at) => `/link-${at}`);
   for (const [at, link] of anonymousVolumes.entries()) symlinkSync("/d".repeat(anonymousVolumes.length - at), join(root, link));

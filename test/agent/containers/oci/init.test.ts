@@ -6,7 +6,7 @@ test.after.always(removeControlGroups);
 
 const init = "required";
 
-test.serial.runIf(Containers.possible)("orphans are reaped while the program reaps nothing", async (t) => {
+test.serial.skipIf(Containers.missing)("orphans are reaped while the program reaps nothing", async (t) => {
   const rig = await ContainerRig.open(t);
   for (const root of [{}, await rig.image(["sh", "sleep"])]) {
     const spec = await rig.start("echo ready; exec sleep 1000", { ...root, init });
@@ -17,7 +17,7 @@ test.serial.runIf(Containers.possible)("orphans are reaped while the program rea
   }
 });
 
-test.serial.runIf(Containers.possible)("an image needs no shell and no libraries, for any user", async (t) => {
+test.serial.skipIf(Containers.missing)("an image needs no shell and no libraries, for any user", async (t) => {
   const rig = await ContainerRig.open(t);
   const spec = await rig.start(
     program("grep", "PPid", "/proc/self/status"),
@@ -28,7 +28,7 @@ test.serial.runIf(Containers.possible)("an image needs no shell and no libraries
   t.is(await rig.host.output(spec.runId), "PPid:\t1\n");
 });
 
-test.serial.runIf(Containers.possible)("the program and its sessions get their environment unchanged", async (t) => {
+test.serial.skipIf(Containers.missing)("the program and its sessions get their environment unchanged", async (t) => {
   const rig = await ContainerRig.open(t);
   const image = await rig.image(["env", "sleep"]);
   const usual = { LD_PRELOAD: "/no/such.so", LC_ALL: "xx_XX", IFS: ":", program: "a 'b'\n$c", status: "", MESARCH_INIT_0: "x=y" };
@@ -46,7 +46,7 @@ test.serial.runIf(Containers.possible)("the program and its sessions get their e
   }
 });
 
-test.serial.runIf(Containers.possible)("init reports the status of the program, and adds nothing to its output", async (t) => {
+test.serial.skipIf(Containers.missing)("init reports the status of the program, and adds nothing to its output", async (t) => {
   const rig = await ContainerRig.open(t);
   const statuses = { "exit 7": 7, "sleep 1000 & exit 0": 0, "kill -KILL $$": 137, "kill -INT -$$; sleep 1000": 130, "kill 1; sleep 1000": 143 };
   for (const [line, status] of Object.entries(statuses)) {
@@ -57,7 +57,7 @@ test.serial.runIf(Containers.possible)("init reports the status of the program, 
   }
 });
 
-test.serial.runIf(Containers.possible)("init has the rights and the root of the task, and its files cannot be changed", async (t) => {
+test.serial.skipIf(Containers.missing)("init has the rights and the root of the task, and its files cannot be changed", async (t) => {
   const rig = await ContainerRig.open(t);
   const line = `rights() { grep -E '^(Uid|Gid|Cap|Seccomp|NoNewPrivs)' /proc/$1/status; }
     [ "$(rights 1)" = "$(rights $$)" ] && echo same rights
@@ -69,7 +69,7 @@ test.serial.runIf(Containers.possible)("init has the rights and the root of the 
   t.is(await rig.host.output(spec.runId), "same rights\nsame root\nread-only\nsame output\n");
 });
 
-test.serial.runIf(Containers.possible)("init goes on reaping during the grace period", async (t) => {
+test.serial.skipIf(Containers.missing)("init goes on reaping during the grace period", async (t) => {
   const rig = await ContainerRig.open(t);
   const server = `sh -c 'daemon=$(sleep 1000 > /dev/null & echo $!)
     trap "while [ -d /proc/$daemon ]; do sleep 0.02; done; echo stopped; exit" TERM; echo ready; while :; do sleep 0.05; done'`;
@@ -80,7 +80,7 @@ test.serial.runIf(Containers.possible)("init goes on reaping during the grace pe
   t.is(await rig.host.output(spec.runId), "ready\nstopped\n");
 });
 
-test.serial.runIf(Containers.possible)("the program reads its terminal, and gets Ctrl-C once", async (t) => {
+test.serial.skipIf(Containers.missing)("the program reads its terminal, and gets Ctrl-C once", async (t) => {
   const rig = await ContainerRig.open(t);
   const line = `read -r word; trap 'echo interrupted; sleep 0.2; exit 6' INT; echo "got $word"; while :; do sleep 0.05; done`;
   const spec = await rig.start(`echo ready; ${line}`, { init }, { terminal: { rows: 24, columns: 80 } });

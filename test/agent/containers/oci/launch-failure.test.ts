@@ -17,7 +17,7 @@ const PROGRAMS = [
 ] as const;
 
 for (const [kind, init] of Object.entries({ with: "required", without: undefined } as const)) {
-  test.serial.runIf(Containers.possible)(`a program that cannot be executed is reported with the cause, ${kind} init`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a program that cannot be executed is reported with the cause, ${kind} init`, async (t) => {
     const rig = await ContainerRig.open(t);
     const image = await rig.image(["sh"], FILES);
     for (const [name, status, cause] of PROGRAMS) {
@@ -27,7 +27,7 @@ for (const [kind, init] of Object.entries({ with: "required", without: undefined
     }
   });
 
-  test.serial.runIf(Containers.possible)(`a program that ran and failed is not a launch failure, ${kind} init`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a program that ran and failed is not a launch failure, ${kind} init`, async (t) => {
     const rig = await ContainerRig.open(t);
     const statuses = { "echo 'exec other: no such file or directory' >&2; exit 1": 1, "/no/such": 127, "/proc/version": 126 };
     for (const [line, status] of Object.entries(statuses))
@@ -35,7 +35,7 @@ for (const [kind, init] of Object.entries({ with: "required", without: undefined
   });
 }
 
-test.serial.runIf(Containers.possible)("a bad working directory or a failed mount is reported with the cause, also in stderr", async (t) => {
+test.serial.skipIf(Containers.missing)("a bad working directory or a failed mount is reported with the cause, also in stderr", async (t) => {
   const rig = await ContainerRig.open(t);
   const image = await rig.image(["sh"]);
   const causes = [
@@ -52,7 +52,7 @@ test.serial.runIf(Containers.possible)("a bad working directory or a failed moun
   }
 });
 
-test.serial.runIf(Containers.possible)("nested containers, sessions and checks that cannot start end with 127 or 126", async (t) => {
+test.serial.skipIf(Containers.missing)("nested containers, sessions and checks that cannot start end with 127 or 126", async (t) => {
   const rig = await ContainerRig.open(t);
   const parent = await rig.start("echo ready; exec sleep 1000", await rig.image(["sh", "sleep"], FILES));
   await rig.printed(parent, "ready");

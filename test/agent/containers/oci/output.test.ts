@@ -5,7 +5,7 @@ test.after.always(removeControlGroups);
 
 for (const init of [undefined, "optional"] as const) {
   for (const user of ["0", "1234"]) {
-    test.runIf(Containers.possible)(`opening a stream by name adds to a container's log (user ${user}, init ${init})`, async (t) => {
+    test.skipIf(Containers.missing)(`opening a stream by name adds to a container's log (user ${user}, init ${init})`, async (t) => {
       const rig = await ContainerRig.open(t);
       const command = "echo 1; echo 2 > /dev/stdout; echo 3 > /proc/1/fd/1; echo 4 >&2; echo 5 > /dev/stderr; echo 6 > /proc/1/fd/2";
       const spec = await rig.start(command, { ...(await rig.image(["sh"])), ...(init && { init }) }, { user });
@@ -16,7 +16,7 @@ for (const init of [undefined, "optional"] as const) {
 }
 
 for (const sharesProcesses of [false, true]) {
-  test.runIf(Containers.possible)(
+  test.skipIf(Containers.missing)(
     `a background process that holds the output does not delay the end (host's PIDs: ${sharesProcesses})`,
     async (t) => {
       const rig = await ContainerRig.open(t);

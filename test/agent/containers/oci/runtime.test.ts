@@ -8,16 +8,17 @@ import { mkdir, open, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ControlGroups } from "../../../../src/agent/containers/cgroups/control-groups.ts";
 import { ContainerRuntime, toRuntimeJson } from "../../../../src/agent/containers/oci/runtime.ts";
-import { hasProgram, Runc } from "../../../support/host-programs.ts";
+import { missingProgram, Runc } from "../../../support/host-programs.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
+import { missingUnless, skip } from "../../../support/prerequisites.ts";
 
 const groupName = `mesarch-test-${randomBytes(4).toString("hex")}`;
 const controlGroups = await ControlGroups.open(groupName);
 const runs = [];
 const usual = { runs, hidden: [], maxProcesses: 64 };
 const runtime = await ContainerRuntime.open(usual);
-const Runtime = { possible: Runc.possible && controlGroups !== undefined };
+const Runtime = { missing: Runc.missing ?? missingUnless(controlGroups !== undefined, "writable control groups") };
 
 test.after.always(async () => {
   for (const name of ["", ...readdirSync("/sys/fs/cgroup")]) await rmdir(join("/sys/fs/cgroup", name, groupName)).catch(() => {});
@@ -48,7 +49,7 @@ async function start(t, changes = {}, container = {}, options = {}) {
   return { host, containers, runs: observed, run };
 }
 
-test.runIf(Runtime.possible)("a container sees only its own processes, and has the status, output and environment of any run", async (t) => {
+test.skipIf(Runtime.missing)("a container sees only its own processes, and has the status, output and environment of any run", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run('echo "$$ $GREETING $(ls /proc | grep -c "^[0-9]")"; pwd; echo trouble >&2; exit 7', {
     environment: { GREETING: "hello there", "a.b": "c" },
@@ -67,7 +68,7 @@ test.runIf(Runtime.possible)("a container sees only its own processes, and has t
   t.false(readFileSync("/proc/self/mountinfo", "utf8").includes(host.directory));
 });
 
-test.runIf(Runtime.possible)("a kill signals the container's first process, and kills all processes after the grace period", async (t) => {
+test.skipIf(Runtime.missing)("a kill signals the container's first process, and kills all processes after the grace period", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const trapsTerm = run("trap 'echo asked' TERM; setsid sleep 600 & touch ready; while :; do wait; done");
   await containers.start(trapsTerm);
@@ -85,7 +86,7 @@ test.runIf(Runtime.possible)("a kill signals the container's first process, and 
   await containers.remove(trapsTerm.runId);
 });
 
-test.runIf(Runtime.possible)("memory and processes are bounded", async (t) => {
+test.skipIf(Runtime.missing)("memory and processes are bounded", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const greedy = run("head -c 200000000 /dev/zero | tail -c 150000000 | wc -c", { limits: { memoryBytes: 64 * 1024 * 1024 } });
   await containers.start(greedy);
@@ -98,7 +99,7 @@ test.runIf(Runtime.possible)("memory and processes are bounded", async (t) => {
   t.is(await host.output(many.runId), "");
 });
 
-test.runIf(Runtime.possible)("a container's memory limit can be raised while it is being created, with swap disabled", async (t) => {
+test.skipIf(Runtime.missing)("a container's memory limit can be raised while it is being created, with swap disabled", async (t) => {
   const { host, containers, runs, run } = await start(t, {}, {}, { swaps: false });
   const spec = run("until [ -e more ]; do sleep 0.05; done; head -c 100000000 /dev/zero | tail -c 80000000 | wc -c", {
     limits: { memoryBytes: 64 * 1024 * 1024 },
@@ -110,7 +111,7 @@ test.runIf(Runtime.possible)("a container's memory limit can be raised while it 
   t.is(await host.output(spec.runId), "80000000\n");
 });
 
-test.runIf(Runtime.possible)("a container with its own network reports its traffic", async (t) => {
+test.skipIf(Runtime.missing)("a container with its own network reports its traffic", async (t) => {
   const { containers, runs, run } = await start(t);
   const holder = spawn("unshare", ["--net", "sh", "-c", "echo ready; read -r end"], { stdio: ["pipe", "pipe", "inherit"] });
   t.teardown(() => holder.stdin.end());
@@ -123,7 +124,7 @@ test.runIf(Runtime.possible)("a container with its own network reports its traff
   t.like((await containers.usage([spec.runId])).get(spec.runId), { netRxBytes: 0n, netTxBytes: 0n });
 });
 
-test.runIf(Runtime.possible)("a secret is an in-memory file that only its user can read, and leaves no copy on disk", async (t) => {
+test.skipIf(Runtime.missing)("a secret is an in-memory file that only its user can read, and leaves no copy on disk", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const secrets = [{ target: "keys/token", data: Buffer.from("hunter2\n"), isReadOnly: true }];
   const value = "cat keys/token; stat -c '%a %u' keys/token; stat -f -c %T keys/token; ! echo more >> keys/token";
@@ -137,7 +138,7 @@ test.runIf(Runtime.possible)("a secret is an in-memory file that only its user c
   t.deepEqual(left.trim().split("\n"), [join(spec.sandbox, "stdout")]);
 });
 
-test.runIf(Runtime.possible)("by default a container cannot mount, create user namespaces, set the clock or change the kernel", async (t) => {
+test.skipIf(Runtime.missing)("by default a container cannot mount, create user namespaces, set the clock or change the kernel", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run(
     "mount -t tmpfs none /mnt || echo no mount; unshare --user true || echo no namespace; date -s @0 > clock || echo no clock; echo 1 > /proc/sys/vm/drop_caches || echo no kernel",
@@ -147,7 +148,7 @@ test.runIf(Runtime.possible)("by default a container cannot mount, create user n
   t.is(await host.output(spec.runId), "no mount\nno namespace\nno clock\nno kernel\n");
 });
 
-test.runIf(Runtime.possible)("an auxiliary command shares the container's environment and processes, and can be aborted", async (t) => {
+test.skipIf(Runtime.missing)("an auxiliary command shares the container's environment and processes, and can be aborted", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run("exec sleep 600", { environment: { GREETING: "hello" } });
   await containers.start(spec);
@@ -176,7 +177,7 @@ test.runIf(Runtime.possible)("an auxiliary command shares the container's enviro
   t.is((await containers.execute(isGone, none)).status, 0, "a command that exits leaves no processes");
 });
 
-test.runIf(Runtime.possible)("a container has a terminal of the requested size", async (t) => {
+test.skipIf(Runtime.missing)("a container has a terminal of the requested size", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run("tty; stty size; exit 5", { terminal: { rows: 30, columns: 90 } });
   await containers.start(spec);
@@ -184,7 +185,7 @@ test.runIf(Runtime.possible)("a container has a terminal of the requested size",
   t.regex(await host.output(spec.runId), /^\/dev\/pts\/0\r\n30 90\r\n$/);
 });
 
-test.runIf(Runtime.possible)("a command in a container runs as the container's user by default, and leaves no files", async (t) => {
+test.skipIf(Runtime.missing)("a command in a container runs as the container's user by default, and leaves no files", async (t) => {
   const { host, containers, runs, run } = await start(t);
   const spec = run("exec sleep 600", { user: "nobody" });
   await containers.start(spec);
@@ -206,7 +207,7 @@ test.runIf(Runtime.possible)("a command in a container runs as the container's u
   t.deepEqual(readdirSync(join(host.runs, runId, "container")).sort(), ["config.json", "root", "state", "users.json"]);
 });
 
-test.runIf(Runtime.possible)("preparing a container again does not disturb a runtime that is reading its configuration", async (t) => {
+test.skipIf(Runtime.missing)("preparing a container again does not disturb a runtime that is reading its configuration", async (t) => {
   const { host, run } = await start(t);
   const directory = join(host.directory, "prepared");
   const prepare = (value) =>
@@ -222,7 +223,7 @@ test.runIf(Runtime.possible)("preparing a container again does not disturb a run
   t.true(JSON.parse(await read.readFile("utf8")).process.env.includes("value=first"));
 });
 
-test.runIf(Runtime.possible)("a container's CPU share applies relative to other runs", async (t) => {
+test.skipIf(Runtime.missing)("a container's CPU share applies relative to other runs", async (t) => {
   const { containers, runs, run } = await start(t);
   const spec = run("exec sleep 600", { limits: { cpus: 2 } });
   await containers.start(spec);
@@ -235,7 +236,7 @@ test.runIf(Runtime.possible)("a container's CPU share applies relative to other 
   t.true([3072, 300].includes(share()[0]));
 });
 
-test.runIf(Runtime.possible)("32-bit programs run as on the host", async (t) => {
+test.skipIf(Runtime.missing)("32-bit programs run as on the host", async (t) => {
   const { containers, runs, run } = await start(t);
   // A minimal 32-bit ELF executable that calls exit(9).
   const program = Buffer.from(
@@ -246,7 +247,7 @@ test.runIf(Runtime.possible)("32-bit programs run as on the host", async (t) => 
   const host = run("true");
   await mkdir(host.sandbox, { recursive: true });
   await writeFile(join(host.sandbox, "small"), program, { mode: 0o755 });
-  if (spawnSync(join(host.sandbox, "small")).status !== 9) return t.pass("this host cannot run 32-bit programs");
+  if (spawnSync(join(host.sandbox, "small")).status !== 9) return skip(t, "a kernel that runs 32-bit programs");
   await containers.start(run(`exec ${join(host.sandbox, "small")}`, { runId: host.runId, sandbox: host.sandbox }));
   t.is((await runs.until(host.runId, "exited")).status, 9);
 });
@@ -263,7 +264,7 @@ for (const [kernel, options] of [
   ["this kernel", {}],
   ["a kernel without rro", { hasRecursiveReadOnly: false }],
 ]) {
-  test.runIf(Runtime.possible)(`a mount below a read-only volume is read-only on ${kernel}`, async (t) => {
+  test.skipIf(Runtime.missing)(`a mount below a read-only volume is read-only on ${kernel}`, async (t) => {
     const name = `mesarch-test-${randomBytes(4).toString("hex")}`;
     t.teardown(() => rmSync(join("/dev/shm", name), { force: true }));
     const volume = (target, isReadOnly) => ({ source: "/dev", target, isReadOnly });
@@ -273,9 +274,9 @@ for (const [kernel, options] of [
 }
 
 /** The numbers of system calls below are those of x86-64. */
-const Calls = { possible: Runtime.possible && process.arch === "x64" && hasProgram("perl") };
+const Calls = { missing: Runtime.missing ?? missingUnless(process.arch === "x64", "an x86-64 processor") ?? missingProgram("perl") };
 
-test.runIf(Calls.possible)("system calls and socket families are allowed by a list, which follows the capabilities", async (t) => {
+test.skipIf(Calls.missing)("system calls and socket families are allowed by a list, which follows the capabilities", async (t) => {
   const calls = {
     ioUring: "425, 1, 0",
     vsock: "41, 40, 1, 0",
@@ -294,12 +295,12 @@ test.runIf(Calls.possible)("system calls and socket families are allowed by a li
   t.is(await outputOf(t, `perl -e '${script.join(" ")}'`, { addedCapabilities: ["CAP_BPF"] }), `${common} bpf=22 unlisted=38`);
 });
 
-test.runIf(Runtime.possible)("a program with threads and child processes runs under the filter", async (t) => {
+test.skipIf(Runtime.missing)("a program with threads and child processes runs under the filter", async (t) => {
   const script = `new worker_threads.Worker("console.log(require(\\"child_process\\").execSync(\\"echo child\\").toString())", { eval: true })`;
   t.is(await outputOf(t, `${process.execPath} -e '${script}'`), "child");
 });
 
-test.runIf(Runtime.possible)("a CPU share that a parameter sets applies among the runs of the host", async (t) => {
+test.skipIf(Runtime.missing)("a CPU share that a parameter sets applies among the runs of the host", async (t) => {
   const { containers, runs, run } = await start(t, { limits: { cpus: 2 } }, { resources: { cpuShares: 512 } });
   const spec = run("exec sleep 600");
   await containers.start(spec);

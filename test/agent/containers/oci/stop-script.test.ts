@@ -24,7 +24,7 @@ function server(signal = "TERM"): string {
 }
 
 for (const [kind, container] of Object.entries(KINDS)) {
-  test.serial.runIf(Containers.possible)(`a server behind a shell gets SIGTERM and its grace period in ${kind}`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a server behind a shell gets SIGTERM and its grace period in ${kind}`, async (t) => {
     const rig = await ContainerRig.open(t);
     for (const line of [`${server()}; echo continued`, `${server()} | cat`]) {
       const spec = await rig.start(line, container);
@@ -35,7 +35,7 @@ for (const [kind, container] of Object.entries(KINDS)) {
     }
   });
 
-  test.serial.runIf(Containers.possible)(`a program without a handler ends without waiting for the grace period in ${kind}`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a program without a handler ends without waiting for the grace period in ${kind}`, async (t) => {
     const rig = await ContainerRig.open(t);
     const spec = await rig.start("echo ready; exec sleep 1000", container);
     await rig.printed(spec, "ready");
@@ -43,7 +43,7 @@ for (const [kind, container] of Object.entries(KINDS)) {
     t.like(await rig.exited(spec), { status: 143, killed: true });
   });
 
-  test.serial.runIf(Containers.possible)(`a shorter grace period ends a server that ignores SIGTERM behind a shell in ${kind}`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a shorter grace period ends a server that ignores SIGTERM behind a shell in ${kind}`, async (t) => {
     const rig = await ContainerRig.open(t);
     const spec = await rig.start(`sh -c 'trap "echo asked" TERM; echo ready; while :; do sleep 0.05; done'; true`, container);
     await rig.printed(spec, "ready");
@@ -54,7 +54,7 @@ for (const [kind, container] of Object.entries(KINDS)) {
     t.true((await rig.exited(spec)).killed);
   });
 
-  test.serial.runIf(Containers.possible)(`a server with a line break in its process name keeps its grace period in ${kind}`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a server with a line break in its process name keeps its grace period in ${kind}`, async (t) => {
     const rig = await ContainerRig.open(t);
     const renamed = server().replace("echo ready", 'printf "a) *\\\\nb" > /proc/self/comm; echo ready');
     const spec = await rig.start(`${renamed}; echo continued`, container);
@@ -66,7 +66,7 @@ for (const [kind, container] of Object.entries(KINDS)) {
 
   if (container === undefined) continue;
 
-  test.serial.runIf(Containers.possible)(`a new agent stops the server gracefully after the monitor has died in ${kind}`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a new agent stops the server gracefully after the monitor has died in ${kind}`, async (t) => {
     const rig = await ContainerRig.open(t);
     const spec = await rig.start(`${server()}; echo continued`, container);
     await rig.printed(spec, "ready");
@@ -79,7 +79,7 @@ for (const [kind, container] of Object.entries(KINDS)) {
     t.is(await rig.host.output(spec.runId), "ready\ndrained\n");
   });
 
-  test.serial.runIf(Containers.possible)(`a kill during the start does not wait for the grace period in ${kind}`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a kill during the start does not wait for the grace period in ${kind}`, async (t) => {
     const rig = await ContainerRig.open(t);
     for (let round = 0; round < 4; round += 1) {
       const spec = await rig.start(program("sleep", "1000"), container);
@@ -91,7 +91,7 @@ for (const [kind, container] of Object.entries(KINDS)) {
   });
 }
 
-test.serial.runIf(Containers.possible)("a Docker program is PID 1, and alone gets a stop signal that it handles", async (t) => {
+test.serial.skipIf(Containers.missing)("a Docker program is PID 1, and alone gets a stop signal that it handles", async (t) => {
   const rig = await ContainerRig.open(t);
   const worker = `sh -c 'trap "echo worker" 37; echo ready; until [ -e done ]; do sleep 0.05; done'`;
   const spec = await rig.start(`trap 'echo main $$; touch done' 37; ${worker} & wait; wait; exit 3`, { ...DOCKER, stopSignal: 37 });
@@ -102,7 +102,7 @@ test.serial.runIf(Containers.possible)("a Docker program is PID 1, and alone get
 });
 
 for (const [name, stopSignal] of Object.entries({ INT: 2, QUIT: 3, USR1: 10 })) {
-  test.serial.runIf(Containers.possible)(`the stop signal ${name} reaches a server behind the shell of an image or a host`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`the stop signal ${name} reaches a server behind the shell of an image or a host`, async (t) => {
     const rig = await ContainerRig.open(t);
     const image = await rig.image(["sh", "sleep"]);
     for (const container of [{}, image, { init: "required" } as const]) {
@@ -115,7 +115,7 @@ for (const [name, stopSignal] of Object.entries({ INT: 2, QUIT: 3, USR1: 10 })) 
   });
 }
 
-test.serial.runIf(Containers.possible)("a program with a terminal gets its stop signal once, and its output is kept", async (t) => {
+test.serial.skipIf(Containers.missing)("a program with a terminal gets its stop signal once, and its output is kept", async (t) => {
   const rig = await ContainerRig.open(t);
   for (const container of [MESOS, DOCKER]) {
     const line = "trap 'sleep 0.2; echo drained; exit 4' TERM; echo ready; while :; do sleep 1 & wait; done";
@@ -127,7 +127,7 @@ test.serial.runIf(Containers.possible)("a program with a terminal gets its stop 
   }
 });
 
-test.serial.runIf(Containers.possible)("a server behind a shell in a nested container gets SIGTERM and its grace period", async (t) => {
+test.serial.skipIf(Containers.missing)("a server behind a shell in a nested container gets SIGTERM and its grace period", async (t) => {
   const rig = await ContainerRig.open(t);
   const image = await rig.image(["sh", "sleep"]);
   const parent = await rig.start("echo ready; exec sleep 1000", { ...image, ...MESOS });
@@ -140,7 +140,7 @@ test.serial.runIf(Containers.possible)("a server behind a shell in a nested cont
   t.is((await rig.containers.inspect(parent.runId)).kind, "running");
 });
 
-test.serial.runIf(Containers.possible)("a host shutdown stops a server gracefully when neither agent nor monitor runs", async (t) => {
+test.serial.skipIf(Containers.missing)("a host shutdown stops a server gracefully when neither agent nor monitor runs", async (t) => {
   const rig = await ContainerRig.open(t);
   const spec = await rig.start(`${server()}; echo continued`, DOCKER);
   await rig.printed(spec, "ready");

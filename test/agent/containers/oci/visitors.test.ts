@@ -27,7 +27,7 @@ async function runsIn(rig: ContainerRig, parent: RunSpec, argument: number): Pro
   return (await rig.exec(parent, `cat /proc/[0-9]*/cmdline 2> /dev/null | tr '\\0' '\\n' | grep -qx ${argument}[.]5`)).status === 0;
 }
 
-test.serial.runIf(Containers.possible)("a terminal ends with its command although background processes never stop writing to it", async (t) => {
+test.serial.skipIf(Containers.missing)("a terminal ends with its command although background processes never stop writing to it", async (t) => {
   const rig = await ContainerRig.open(t);
   const parent = await startParent(rig, false);
   const flood = "for i in 1 2 3 4; do setsid sh -c 'echo >> started; exec yes' & done; until [ $(wc -l < started) = 4 ]; do :; done";
@@ -37,7 +37,7 @@ test.serial.runIf(Containers.possible)("a terminal ends with its command althoug
 
 for (const [kind, isContainer] of Object.entries({ "a plain run": false, "a container": true })) {
   for (const [mode, changes] of Object.entries({ without: {}, with: { terminal: { rows: 24, columns: 80 } } })) {
-    test.serial.runIf(Containers.possible)(`a session ${mode} a terminal in ${kind} ends with its command, and loses no output`, async (t) => {
+    test.serial.skipIf(Containers.missing)(`a session ${mode} a terminal in ${kind} ends with its command, and loses no output`, async (t) => {
       const rig = await ContainerRig.open(t);
       const parent = await startParent(rig, isContainer);
       for (const background of BACKGROUND) {
@@ -47,7 +47,7 @@ for (const [kind, isContainer] of Object.entries({ "a plain run": false, "a cont
     });
   }
 
-  test.serial.runIf(Containers.possible)(`a check in ${kind} ends with its command`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a check in ${kind} ends with its command`, async (t) => {
     const rig = await ContainerRig.open(t);
     const { runId, sandbox } = await startParent(rig, isContainer);
     for (const background of BACKGROUND.slice(0, 2)) {
@@ -56,7 +56,7 @@ for (const [kind, isContainer] of Object.entries({ "a plain run": false, "a cont
     }
   });
 
-  test.serial.runIf(Containers.possible)(`a check in ${kind} whose program has ended is cancelled, and does not fail`, async (t) => {
+  test.serial.skipIf(Containers.missing)(`a check in ${kind} whose program has ended is cancelled, and does not fail`, async (t) => {
     const rig = await ContainerRig.open(t);
     const spec = await rig.start("echo ready; until [ -e finish ]; do sleep 0.05; done", isContainer ? { init: "optional" } : undefined);
     const { runId, sandbox } = spec;
@@ -74,7 +74,7 @@ for (const [kind, isContainer] of Object.entries({ "a plain run": false, "a cont
   });
 }
 
-test.serial.runIf(Containers.possible)("a daemon that a session started with its output redirected goes on", async (t) => {
+test.serial.skipIf(Containers.missing)("a daemon that a session started with its output redirected goes on", async (t) => {
   const rig = await ContainerRig.open(t);
   const parent = await startParent(rig, true);
   t.is((await rig.exec(parent, "sleep 1001.5 > /dev/null 2>&1 & sleep 1002.5 & sleep 0.1")).status, 0);
@@ -82,7 +82,7 @@ test.serial.runIf(Containers.possible)("a daemon that a session started with its
   t.false(await runsIn(rig, parent, 1002));
 });
 
-test.serial.runIf(Containers.possible)("a nested container ends with its command, also under a new agent", async (t) => {
+test.serial.skipIf(Containers.missing)("a nested container ends with its command, also under a new agent", async (t) => {
   const rig = await ContainerRig.open(t);
   const parent = await rig.start("echo ready; exec sleep 1000", await rig.image(["sh", "sleep"]));
   await rig.printed(parent, "ready");
@@ -93,7 +93,7 @@ test.serial.runIf(Containers.possible)("a nested container ends with its command
   t.is((await rig.exited(nested)).status, 3);
 });
 
-test.serial.runIf(Containers.possible)("a killed session leaves no process in its container", async (t) => {
+test.serial.skipIf(Containers.missing)("a killed session leaves no process in its container", async (t) => {
   const rig = await ContainerRig.open(t);
   const parent = await startParent(rig, true);
   const kills = [(runId: string) => rig.containers.kill(runId, 0), (runId: string) => rig.containers.streams.signal(runId, 9)];
@@ -107,7 +107,7 @@ test.serial.runIf(Containers.possible)("a killed session leaves no process in it
   }
 });
 
-test.serial.runIf(Containers.possible)("a signal for a container reaches a server behind a shell", async (t) => {
+test.serial.skipIf(Containers.missing)("a signal for a container reaches a server behind a shell", async (t) => {
   const rig = await ContainerRig.open(t);
   const parent = await rig.start("echo ready; exec sleep 1000", await rig.image(["sh", "sleep"]));
   await rig.printed(parent, "ready");

@@ -2,6 +2,7 @@ import test from "ava";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { parseTraffic, trafficOf } from "../../../../src/agent/containers/statistics/traffic.ts";
+import { skip } from "../../../support/prerequisites.ts";
 
 test("traffic is summed over all interfaces except loopback", (t) => {
   const text = `Inter-|   Receive                                                |  Transmit
@@ -26,7 +27,7 @@ test("a process on the host's network reports no traffic", async (t) => {
   t.deepEqual(trafficOf(process.pid), {});
   const child = spawn("unshare", ["--net", "sh", "-c", "echo ready; read -r end"], { stdio: ["pipe", "pipe", "ignore"] });
   const [output] = await Promise.race([once(child.stdout, "data"), once(child, "exit").then(() => []), once(child, "error").then(() => [])]);
-  if (output === undefined) return t.pass("no network namespaces for us");
+  if (output === undefined) return skip(t, "network namespaces");
   t.like(trafficOf(child.pid!), { netRxBytes: 0n, netTxPackets: 0n });
   child.stdin.end();
   await once(child, "exit");

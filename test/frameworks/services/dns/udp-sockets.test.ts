@@ -4,10 +4,9 @@ import test from "ava";
 import { freePorts } from "../../../../src/cli/dev/free-ports.ts";
 import { addressesOf, serveUdp } from "../../../../src/frameworks/services/dns/udp-sockets.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { Linux } from "../../../support/prerequisites.ts";
 
-const Host = { hasManyLoopbackAddresses: process.platform === "linux" };
-
-test.runIf(Host.hasManyLoopbackAddresses)("a response comes from the address that was asked, also from one that appears later", async (t) => {
+test.skipIf(Linux.missing)("a response comes from the address that was asked, also from one that appears later", async (t) => {
   const [port] = await freePorts(1);
   const addresses = ["127.0.0.1", "127.0.0.2"];
   using _server = await serveUdp(
