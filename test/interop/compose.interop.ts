@@ -1,5 +1,5 @@
 /** The image and examples/compose.yaml, without Docker. MESARCH_TEST_IMAGE names an archive to use instead of building one. */
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

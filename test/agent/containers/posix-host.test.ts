@@ -1,12 +1,15 @@
 /** Tests processes on a host without /proc, with only POSIX tools and ps(1). */
 import "../../support/without-proc.ts";
-import test from "ava";
+import anyTest from "ava";
 import { existsSync } from "node:fs";
 import { type HostTools, describeLimitEnforcement, shortcomingsOf } from "../../../src/agent/containers/host/host-tools.ts";
 import { bootId, childrenOf, identify, signalRemains, startedAt } from "../../../src/agent/containers/host/process-identity.ts";
 import { containersContract } from "./contract.ts";
 import { eventually, ObservedRuns } from "./observed-runs.ts";
 import { ProcessHost } from "./process-host.ts";
+import { missingProgram } from "../../support/host-programs.ts";
+
+const test = anyTest.skipIf(missingProgram("ps"));
 
 const tools: HostTools = {
   ...{ emptyEnvironment: true, envExpands: false, ownNiceness: true, diskUse: true, startTimes: true },

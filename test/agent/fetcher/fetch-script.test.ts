@@ -6,12 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Writable } from "node:stream";
 import test from "ava";
+import { missingProgram } from "../../support/host-programs.ts";
 
-const SHELLS = ["/bin/dash", "/bin/bash", "/bin/busybox"].filter((shell) => existsSync(shell));
+const SHELLS = ["/bin/dash", "/bin/bash", "busybox"];
 const script = await readFile(new URL("../../../src/agent/fetcher/fetch.sh", import.meta.url), "utf8");
 
 for (const shell of SHELLS) {
-  test(`${shell} runs the fetch script, and kills it when standard input closes`, async (t) => {
+  const Shell = { missing: missingProgram(shell) };
+  test.skipIf(Shell.missing)(`${shell} runs the fetch script, and kills it when standard input closes`, async (t) => {
     const cwd = await mkdtemp(join(tmpdir(), "mesarch-fetch-"));
     t.teardown(() => rm(cwd, { recursive: true }));
     const start = (name: string) => {

@@ -8,6 +8,7 @@ import type { MesarchError } from "../../../src/util/base/errors.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
 import { contentOf, endOf, FetchWorld } from "./fetch-world.ts";
 import { Root } from "../../support/prerequisites.ts";
+import { missingProgram } from "../../support/host-programs.ts";
 
 const never = new AbortController().signal;
 /** `ZIP` contains the executable deep/run, and `ZIP_OUTSIDE` contains ../outside. */
@@ -62,7 +63,9 @@ test("the error for a missing Hadoop client names the program and the option", a
   t.regex(error!.remedy!, /--hadoop-home/);
 });
 
-test("archives are unpacked and kept, unless extract is false", async (t) => {
+const Archives = { missing: missingProgram("unzip", "bzip2", "xz", "zstd"), missingZip: missingProgram("unzip") };
+
+test.skipIf(Archives.missing)("archives are unpacked and kept, unless extract is false", async (t) => {
   await using w = await FetchWorld.make();
   for (const form of ["tar", "tar.gz", "tgz", "tar.bz2", "tar.xz", "tar.zst"]) {
     const path = await w.pack(`some.${form}`, "mkdir bin; echo run > bin/run; chmod 755 bin/run; chmod 555 bin; ln -s bin/run link");
@@ -104,7 +107,7 @@ test("the link with the plain name does not replace the file of another URI", as
   for (const order of [uris, uris.toReversed()]) t.deepEqual(await w.fetch(order), { tool: "local", "tool?v=2": "remote" });
 });
 
-test("a fetch cannot escape the sandbox through '..', absolute paths, or links from the same or another URI", async (t) => {
+test.skipIf(Archives.missingZip)("a fetch cannot escape the sandbox through '..', absolute paths, or links from the same or another URI", async (t) => {
   await using w = await FetchWorld.make();
   const outside = join(w.directory, "outside");
   await mkdir(outside);

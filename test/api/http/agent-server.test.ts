@@ -17,6 +17,7 @@ import { TelemetryRecorder } from "../../../src/telemetry/recorder.ts";
 import { Call, Call_Type as CallType, Response } from "../../../src/wire/gen/mesos/v1/agent/agent.ts";
 import { ExecutorInfo_Type as ExecutorType, Image_Type as ImageType } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentWorld, launchId, RUNNING, exited } from "../../core/agent/agent-world.ts";
+import { missingProgram } from "../../support/host-programs.ts";
 
 interface Framework {
   readonly id: string;
@@ -291,7 +292,9 @@ test("/metrics serves the Prometheus text format, and unknown subpaths return 40
   t.is((await get("/metrics/snap")).status, 404);
 });
 
-test("the examples in the manual work as written", async (t) => {
+const Curl = { missing: missingProgram("curl") };
+
+test.skipIf(Curl.missing)("the examples in the manual work as written", async (t) => {
   const { port } = await serve(t);
   const examples = readFileSync("docs/mesos.md", "utf8").match(/^curl .*localhost:5051.*$/gm)!;
   t.true(examples.length > 5);

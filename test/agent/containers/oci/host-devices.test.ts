@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import test from "ava";
 import { findDeviceNodes } from "../../../../src/agent/containers/oci/host-devices.ts";
 import { Linux } from "../../../support/prerequisites.ts";
