@@ -68,8 +68,8 @@ export const agentBugs: readonly PlantedBug[] = [
   },
   {
     name: "masters do not name one another to agents",
-    file: "src/master/master.ts",
-    find: "this.agents.mastersAre({ clusterId: this.views.view.clusterId, masters });",
+    file: "src/master/announcer.ts",
+    find: "agents.mastersAre({ clusterId: views.view.clusterId, masters });",
     replace: "",
     breaks: ["I29", "end"],
     seeds: 20,

@@ -116,8 +116,8 @@ export const leadershipBugs: readonly PlantedBug[] = [
   },
   {
     name: "an election that was over before its answer came begins a leadership",
-    file: "src/master/master.ts",
-    find: "if (this.#follower.headModRevision > won.revision) {",
+    file: "src/master/role-cycle.ts",
+    find: "if (follower.headModRevision > won.revision) {",
     replace: "if (Number.isNaN(won.revision)) {",
     breaks: ["I24"],
     seeds: 4,

@@ -80,7 +80,11 @@ export class Watchtower implements AsyncDisposable {
     this.#suspicion = new Suspicion(options.self.master, options.suspicion);
     this.#timer = new Timer(options.clock, () => this.#reconsider());
     this.#lastBeatAt = options.clock.now();
-    options.links.listen({
+  }
+
+  /** Begins to send and receive heartbeats. No callback of the options is called before this. */
+  start(): void {
+    this.#options.links.listen({
       heard: (beat, proved) => this.#heard(beat, proved),
       closed: (master, incarnation, proved) => this.#linkClosed(master, incarnation, proved),
       secretOf: (master, incarnation) => this.#queued(master, incarnation)?.record.secret,

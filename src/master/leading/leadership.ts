@@ -48,7 +48,7 @@ export interface Doors {
   readonly mesosOperator: MesosOperator;
   readonly views: LeaderViews;
   /** As the registry has them. */
-  metaIs(meta: MetaRecord): void;
+  metaIs(meta: MetaRecord | undefined): void;
 }
 
 export interface LeadershipDeps {

@@ -70,6 +70,7 @@ function watchtower(onChange = () => {}) {
     onUnreadable: () => {},
     onPeer: (beat) => void peers.push(beat),
   });
+  tower.start();
   tower.candidatesAre([candidate("m1", 5), candidate("m2", 6)]);
   /** Both masters run for this long. */
   const run = async (ms: number): Promise<void> => {
