@@ -12,6 +12,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { errorChain } from "../../src/util/base/errors.ts";
 import { allocation } from "./allocation.ts";
 import type { Benchmark, BenchmarkContext, Findings } from "./benchmark.ts";
 import { compiledTree, compiledTreeOf } from "./build.ts";
@@ -138,7 +139,7 @@ for (const name of names) {
     if (found.failure !== undefined) failures.push(`${name}: ${found.failure}`);
   } catch (error) {
     say(`${name} failed: ${error instanceof Error ? error.stack : String(error)}`);
-    failures.push(`${name}: ${error instanceof Error ? error.message : String(error)}`);
+    failures.push(`${name}: ${errorChain(error).join(": ")}`);
   }
 }
 

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { extname, join } from "node:path";
 import { LocalProcess } from "../cli/dev/local-process.ts";
 import { withoutSettings } from "../util/base/without-settings.ts";
+import type { ClusterDaemon } from "./launcher.ts";
 
 /** The command that runs a module of this package, from the sources or the build. `path` is relative to this folder. */
 export function nodeCommand(path: string): string[] {
@@ -14,25 +15,27 @@ export function childEnv(): NodeJS.ProcessEnv {
   return { ...withoutSettings(process.env, "MESARCH_", "OTEL_"), NODE_OPTIONS: "", XDG_CACHE_HOME: "/dev/null" };
 }
 
-export class Daemon {
+export class Daemon extends LocalProcess implements ClusterDaemon {
   readonly name: string;
-  /** The host and port of its gRPC server. */
   readonly address: string;
   /** `running` is the state that the test wants: the process may still have exited by itself. */
   state: "stopped" | "running" | "paused" = "stopped";
-  readonly #process: LocalProcess = new LocalProcess();
   readonly #args: readonly string[];
   readonly #logFile: string;
+  readonly #onChange: () => void;
 
-  constructor(name: string, address: string, args: readonly string[], directory: string) {
+  /** `onChange` is called when the process has started or exited. */
+  constructor(name: string, address: string, args: readonly string[], directory: string, onChange: () => void) {
+    super();
     this.name = name;
     this.address = address;
     this.#args = args;
     this.#logFile = join(directory, `${name}.log`);
+    this.#onChange = onChange;
   }
 
-  get pid(): number | undefined {
-    return this.#process.pid;
+  get hasFault(): boolean {
+    return this.state !== "running";
   }
 
   get log(): string {
@@ -43,25 +46,26 @@ export class Daemon {
     }
   }
 
-  /** Starts the process unless it is running, and continues it if it is paused. */
   start(): void {
     this.state = "running";
-    if (this.#process.running) this.#process.resume();
-    else this.#process.spawn({ command: [...nodeCommand("../cli/main"), ...this.#args], env: childEnv(), logFile: this.#logFile });
+    if (this.running) return;
+    this.spawn({ command: [...nodeCommand("../cli/main"), ...this.#args], env: childEnv(), logFile: this.#logFile });
+    this.#onChange();
+    void this.exited.then(this.#onChange);
   }
 
-  get exited(): Promise<unknown> {
-    return this.#process.exited;
+  override pause(): void {
+    if (this.running) this.state = "paused";
+    super.pause();
   }
 
-  pause(): void {
-    if (!this.#process.running) return;
-    this.state = "paused";
-    this.#process.pause();
+  override resume(): void {
+    if (this.state === "paused") this.state = "running";
+    super.resume();
   }
 
-  async kill(): Promise<void> {
+  async crash(): Promise<void> {
     this.state = "stopped";
-    await this.#process.end("SIGKILL");
+    await this.end("SIGKILL");
   }
 }

@@ -1,14 +1,11 @@
 /** A cluster of real processes on loopback. A process that a test kills stays down until the test starts it again. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { chmod, mkdtemp, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { agentHosts, LOOPBACK } from "../cli/dev/agent-hosts.ts";
 import { agentFlags, masterFlags } from "../cli/dev/daemon-flags.ts";
-import { EtcdCluster } from "../cli/dev/etcd-cluster.ts";
 import { LocalProcess } from "../cli/dev/local-process.ts";
 import type { Grant } from "../core/model/caller.ts";
 import { OperatorClient } from "../sdk/operator/operator.ts";
@@ -16,15 +13,13 @@ import { accountName } from "../util/files/account-name.ts";
 import { enrolByToken } from "../security/enrolment.ts";
 import { saveIdentity } from "../security/identity-file.ts";
 import { MesarchError } from "../util/base/errors.ts";
-import { cleanUp, type Footprint } from "./clean-up.ts";
 import { childEnv, Daemon, nodeCommand } from "./daemon.ts";
+import { Launcher } from "./launcher.ts";
 import { type Settings, settingsOf, type TestClusterOptions } from "./options.ts";
 import { acquirePorts, releasePorts } from "./port-pool.ts";
 
 const DEFAULT_RESOURCES = "cpus:4;mem:4096;disk:4096";
 const TASK_PORTS = 32;
-const POLL_MS = 50;
-const QUERY = { timeoutMs: 2_000 };
 const TOKEN_LIFE_MS = 24 * 3_600_000;
 const LOG_TAIL_LINES = 10;
 
@@ -66,25 +61,30 @@ export class TestCluster implements AsyncDisposable {
   /** Holds the data and logs, and may hold files of the test. It is removed with the cluster. */
   readonly directory: string;
   readonly #settings: Settings;
-  readonly #masters: Daemon[] = [];
+  readonly #launcher: Launcher<Daemon, Daemon>;
   readonly #agents: Agent[] = [];
   readonly #httpMasters: string[] = [];
   readonly #ports: number[] = [];
   readonly #reaper: LocalProcess = new LocalProcess();
-  #etcd: EtcdCluster | undefined;
-  #operator: OperatorClient | undefined;
   #adminIdentity: string | undefined;
   #identities: number = 0;
   #stopped: Promise<void> | undefined;
 
-  private constructor(settings: Settings, directory: string) {
+  private constructor(settings: Settings) {
     this.#settings = settings;
-    this.directory = directory;
+    this.#launcher = new Launcher({
+      name: "test",
+      timeoutMs: settings.timeoutMs,
+      remedy: "If the test has killed or hung too many processes, call heal() first. Otherwise see logs().",
+      checkDaemons: () => this.#checkDaemons(),
+      updateReaper: (footprint) => this.#reaper.send(footprint),
+    });
+    this.directory = this.#launcher.directory;
   }
 
   /** @internal */
   static async start(options: TestClusterOptions): Promise<TestCluster> {
-    const cluster = new TestCluster(settingsOf(options), await mkdtemp(join(tmpdir(), "mesarch-test-")));
+    const cluster = new TestCluster(settingsOf(options));
     try {
       await cluster.#start();
       return cluster;
@@ -96,7 +96,7 @@ export class TestCluster implements AsyncDisposable {
 
   /** The gRPC addresses of the masters, which are named `m0`, `m1` and so on. */
   get masters(): string[] {
-    return this.#masters.map(({ address }) => address);
+    return this.#launcher.addresses;
   }
 
   /** The URLs of the masters' Mesos HTTP API. */
@@ -111,8 +111,8 @@ export class TestCluster implements AsyncDisposable {
 
   /** A client with all permissions. The cluster closes it. */
   get operator(): OperatorClient {
-    this.#checkRunning();
-    return (this.#operator ??= new OperatorClient({ ...this.connection, timeoutMs: this.#settings.timeoutMs }));
+    this.#launcher.checkRunning();
+    return this.#launcher.operator;
   }
 
   get agents(): TestAgent[] {
@@ -129,19 +129,19 @@ export class TestCluster implements AsyncDisposable {
 
   /** Waits until a master that is neither killed nor hung leads, and returns its name. */
   async leader(): Promise<string> {
-    return (await this.#leader()).name;
+    return (await this.#launcher.leader()).name;
   }
 
   /** Sends SIGKILL to the leader, and returns its name. */
   async killLeader(): Promise<string> {
-    const leader = await this.#leader();
+    const leader = await this.#launcher.leader();
     await this.#kill([leader]);
     return leader.name;
   }
 
   /** Sends SIGSTOP to the leader, and returns its name. Its connections stay open. */
   async hangLeader(): Promise<string> {
-    const leader = await this.#leader();
+    const leader = await this.#launcher.leader();
     leader.pause();
     return leader.name;
   }
@@ -149,15 +149,15 @@ export class TestCluster implements AsyncDisposable {
   /** Makes the leader hand over to a standby, and returns the name of the new leader once the old one is a standby. */
   async stepDown(): Promise<string> {
     const { from } = await this.operator.stepDown();
-    await this.#waitFor(`${from.name} as a standby`, async () =>
-      (await this.operator.masters(QUERY)).find(({ name, role }) => name === from.name && role === "standby"),
+    await this.#launcher.waitFor(`${from.name} as a standby`, async () =>
+      (await this.operator.masters(this.#launcher.query)).find(({ name, role }) => name === from.name && role === "standby"),
     );
     return this.leader();
   }
 
   /** Sends SIGKILL to all masters at the same time. */
   async killMasters(): Promise<void> {
-    await this.#kill(this.#masters);
+    await this.#kill(this.#launcher.masters);
   }
 
   /**
@@ -178,32 +178,28 @@ export class TestCluster implements AsyncDisposable {
   async restartAgent(agent: number | string = 0): Promise<void> {
     const restarted = this.#agent(agent);
     await this.#kill([restarted.daemon]);
-    await this.#startAgents([restarted]);
+    await this.#launcher.restartAgents([restarted.daemon]);
+    await this.#untilRegistered([restarted]);
   }
 
   /** Sends SIGKILL to one etcd member, or to all of them. Their data is kept. */
   async killEtcd(member?: number): Promise<void> {
-    this.#checkRunning();
-    const etcd = this.#etcd!;
+    this.#launcher.checkRunning();
+    const { etcd } = this.#launcher;
     await Promise.all((member === undefined ? [...etcd.members.keys()] : [member]).map((index) => etcd.kill(index)));
-    this.#updateReaper();
+    this.#launcher.updateReaper();
   }
 
   /** Continues the hung processes, without waiting for them to catch up. */
   resume(): void {
-    this.#startDaemons(this.#daemons.filter(({ state }) => state === "paused"));
+    this.#launcher.checkRunning();
+    for (const daemon of this.#daemons) daemon.resume();
   }
 
   /** Undoes all faults. Resolves when a master leads, the others are standbys, and all agents have registered. */
   async heal(): Promise<void> {
-    this.#checkRunning();
-    const etcd = this.#etcd!;
-    const restarts = etcd.members.map((_, index) => etcd.restart(index));
-    this.#updateReaper();
-    await Promise.all(restarts);
-    this.#startDaemons(this.#masters);
-    await this.#startAgents(this.#agents);
-    await this.#waitFor("all masters to join", async () => (await this.operator.status(QUERY)).masters === this.#masters.length || undefined);
+    await this.#launcher.heal();
+    await this.#untilRegistered(this.#agents);
   }
 
   /** The log of each master and agent, by name. */
@@ -221,43 +217,36 @@ export class TestCluster implements AsyncDisposable {
   }
 
   get #daemons(): Daemon[] {
-    return [...this.#masters, ...this.#agents.map(({ daemon }) => daemon)];
-  }
-
-  get #footprint(): Footprint {
-    const pids = [...this.#daemons, ...(this.#etcd?.members ?? [])].flatMap(({ pid }) => pid ?? []);
-    return { directory: this.directory, workDirectories: this.#agents.map(({ workDirectory }) => workDirectory), pids };
+    return [...this.#launcher.masters, ...this.#launcher.agents];
   }
 
   async #start(): Promise<void> {
-    const { etcd: members, secured, timeoutMs: startTimeoutMs } = this.#settings;
     // Tasks of other users must be able to reach their sandboxes.
     await chmod(this.directory, 0o711);
     await this.#startReaper();
-    this.#etcd = await EtcdCluster.start({
-      members,
-      startTimeoutMs,
-      dataDir: join(this.directory, "etcd"),
-      onStart: (etcd) => this.#etcdStarted(etcd),
-    });
-    const endpoints = `--etcd-endpoints=${this.#etcd.endpoints.join(",")}`;
+    await this.#launcher.launch({ members: this.#settings.etcd, dataDir: join(this.directory, "etcd") }, () => this.#setUp());
+  }
+
+  async #setUp(): Promise<void> {
+    const { secured, timeoutMs } = this.#settings;
+    const launcher = this.#launcher;
+    const endpoints = `--etcd-endpoints=${launcher.etcd.endpoints.join(",")}`;
     const keyFile = join(this.directory, "authority.key");
     if (secured) await mesarch("authority", "key", keyFile);
     await this.#addMasters([endpoints, ...(secured ? [`--authority-key=${keyFile}`, "--require-security"] : [])]);
-    this.#startDaemons(this.#masters);
-    await this.#addAgents(secured ? await this.#setUpSecurity(keyFile, endpoints) : []);
-    await this.heal();
-  }
-
-  #etcdStarted(etcd: EtcdCluster): void {
-    this.#etcd = etcd;
-    this.#updateReaper();
+    await launcher.startDaemons(launcher.masters);
+    if (secured) await this.#logInAdmin(keyFile, endpoints);
+    launcher.operator = new OperatorClient({ ...this.connection, timeoutMs });
+    await this.#addAgents(secured ? await this.#joinFlags() : []);
+    await launcher.startDaemons(launcher.agents);
+    await launcher.untilJoined(launcher.masters.length);
+    await this.#untilRegistered(this.#agents);
   }
 
   async #startReaper(): Promise<void> {
     const logFile = join(this.directory, "reaper.log");
     const child = this.#reaper.spawn({ command: nodeCommand("reaper"), env: childEnv(), logFile, channel: true, outlivesUs: true });
-    this.#updateReaper();
+    this.#launcher.updateReaper();
     const isReady = await Promise.race([once(child, "message").then(() => true), this.#reaper.exited.then(() => false)]);
     if (!isReady) throw new MesarchError("internal", "the clean-up process of the test cluster did not start");
   }
@@ -267,7 +256,7 @@ export class TestCluster implements AsyncDisposable {
     for (let index = 0; index < masters; index++) {
       const [grpc, http] = (await this.#acquirePorts(2)) as [number, number];
       const args = [...masterFlags(`m${index}`, grpc, LOOPBACK, http), "--no-warm-up", "--allow-drills", ...flags, ...more];
-      this.#masters.push(new Daemon(`m${index}`, `${LOOPBACK}:${grpc}`, args, this.directory));
+      this.#launcher.masters.push(this.#newDaemon(`m${index}`, `${LOOPBACK}:${grpc}`, args));
       this.#httpMasters.push(`${secured ? "https" : "http"}://${LOOPBACK}:${http}`);
     }
   }
@@ -282,16 +271,28 @@ export class TestCluster implements AsyncDisposable {
       const workDirectory = join(this.directory, name);
       const args = [...agentFlags(hostname, grpc, this.masters, ip, http), `--work-dir=${workDirectory}`, `--resources=${resources}${ports}`];
       args.push("--allow-drills", ...(attributes === undefined ? [] : [`--attributes=${attributes}`]), ...flags, ...more);
-      this.#agents.push({ name, id: "", hostname, workDirectory, daemon: new Daemon(name, `${ip}:${grpc}`, args, this.directory) });
+      const daemon = this.#newDaemon(name, `${ip}:${grpc}`, args);
+      this.#agents.push({ name, id: "", hostname, workDirectory, daemon });
+      this.#launcher.agents.push(daemon);
+      this.#launcher.workDirectories.add(workDirectory);
     }
   }
 
-  /** Logs in the first admin, and returns the flags with which agents join. */
-  async #setUpSecurity(keyFile: string, endpoints: string): Promise<string[]> {
-    const token = await this.#waitFor("the masters to create a CA", () =>
+  #newDaemon(name: string, address: string, args: readonly string[]): Daemon {
+    const daemon = new Daemon(name, address, args, this.directory, () => this.#launcher.updateReaper());
+    this.#launcher.processes.add(daemon);
+    return daemon;
+  }
+
+  async #logInAdmin(keyFile: string, endpoints: string): Promise<void> {
+    const token = await this.#launcher.waitFor("the masters to create a CA", () =>
       mesarch("token", "create", "admin", "admin", `--authority-key=${keyFile}`, endpoints),
     );
-    this.#adminIdentity = await this.#waitFor("the admin's certificate", () => this.#logIn(token));
+    this.#adminIdentity = await this.#launcher.waitFor("the admin's certificate", () => this.#logIn(token));
+  }
+
+  /** Creates a join token, and returns the flags with which agents use it. */
+  async #joinFlags(): Promise<string[]> {
     const tokenFile = join(this.directory, "join.token");
     await writeFile(tokenFile, await this.operator.createToken({ kind: "agent", principal: "" }, TOKEN_LIFE_MS), { mode: 0o600 });
     return [`--join-token=${tokenFile}`, "--require-security"];
@@ -309,36 +310,17 @@ export class TestCluster implements AsyncDisposable {
     return ports;
   }
 
-  #startDaemons(daemons: readonly Daemon[]): void {
-    this.#checkRunning();
-    for (const daemon of daemons) {
-      daemon.start();
-      // The pid of a process that has exited may be reused, so the reaper must forget it.
-      void daemon.exited.then(() => this.#updateReaper());
-    }
-    this.#updateReaper();
-  }
-
-  async #startAgents(agents: readonly Agent[]): Promise<void> {
-    // Until the leader has noticed that a process died, it lists the agent as confirmed.
-    const dead = new Set(agents.filter(({ id, daemon }) => id !== "" && daemon.pid === undefined).map(({ id }) => id));
-    this.#startDaemons(agents.map(({ daemon }) => daemon).filter(({ pid }) => pid !== undefined));
-    if (dead.size > 0) {
-      await this.#waitFor("the leader to notice the killed agents", async () => {
-        return (await this.operator.agents(QUERY)).every(({ id, confirmed }) => !confirmed || !dead.has(id)) || undefined;
-      });
-    }
-    this.#startDaemons(agents.map(({ daemon }) => daemon));
-    await this.#waitFor("the agents to register", async () => {
-      const ids = new Map((await this.operator.agents(QUERY)).filter(({ confirmed }) => confirmed).map(({ id, record }) => [record?.address, id]));
+  async #untilRegistered(agents: readonly Agent[]): Promise<void> {
+    await this.#launcher.waitFor("the agents to register", async () => {
+      const ids = await this.#launcher.confirmedAgents();
       for (const agent of agents) agent.id = ids.get(agent.daemon.address) ?? agent.id;
-      return agents.every(({ daemon }) => ids.has(daemon.address)) || undefined;
+      return agents.every(({ daemon }) => ids.has(daemon.address));
     });
   }
 
   async #kill(daemons: readonly Daemon[]): Promise<void> {
-    this.#checkRunning();
-    await Promise.all(daemons.map((daemon) => daemon.kill()));
+    this.#launcher.checkRunning();
+    await Promise.all(daemons.map((daemon) => daemon.crash()));
   }
 
   #agent(which: number | string): Agent {
@@ -347,50 +329,18 @@ export class TestCluster implements AsyncDisposable {
     throw new MesarchError("not_found", `the test cluster has no agent ${which}`, { remedy: "Pass the index, name or id of one of its agents." });
   }
 
-  #leader(): Promise<Daemon> {
-    return this.#waitFor("a leader", async () => {
-      const { leader } = await this.operator.status(QUERY);
-      return this.#masters.find(({ name, state }) => name === leader && state === "running");
-    });
-  }
-
-  /** Polls until `check` resolves with a value. Fails early if a daemon has exited by itself. */
-  async #waitFor<T>(what: string, check: () => Promise<T | undefined>): Promise<T> {
-    const { timeoutMs } = this.#settings;
-    const deadline = performance.now() + timeoutMs;
-    let cause: unknown;
-    for (;;) {
-      this.#checkRunning();
-      const value = await check().catch((error: unknown) => void (cause = error));
-      if (value !== undefined) return value;
-      const exited = this.#daemons.find(({ state, pid }) => state === "running" && pid === undefined);
-      if (exited !== undefined) {
-        exited.state = "stopped";
-        const tail = exited.log.trimEnd().split("\n").slice(-LOG_TAIL_LINES).join("\n");
-        throw new MesarchError("unavailable", `${exited.name} has exited:\n${tail}`);
-      }
-      if (performance.now() > deadline) {
-        const remedy = "If the test has killed or hung too many processes, call heal() first. Otherwise see logs().";
-        throw new MesarchError("timed_out", `waited ${timeoutMs} ms for ${what}`, { remedy, cause });
-      }
-      await delay(POLL_MS);
-    }
-  }
-
-  #updateReaper(): void {
-    this.#reaper.send(this.#footprint);
-  }
-
-  #checkRunning(): void {
-    if (this.#stopped !== undefined) throw new MesarchError("cancelled", "the test cluster has been stopped");
+  /** Throws if a daemon has exited by itself. */
+  #checkDaemons(): void {
+    const exited = this.#daemons.find(({ state, running }) => state === "running" && !running);
+    if (exited === undefined) return;
+    exited.state = "stopped";
+    const tail = exited.log.trimEnd().split("\n").slice(-LOG_TAIL_LINES).join("\n");
+    throw new MesarchError("unavailable", `${exited.name} has exited:\n${tail}`);
   }
 
   async #stop(): Promise<void> {
-    this.#operator?.close();
-    await Promise.all([...this.#daemons.map((daemon) => daemon.kill()), ...(this.#etcd?.members ?? []).map((member) => member.end("SIGKILL"))]);
-    this.#updateReaper();
     try {
-      await cleanUp(this.#footprint);
+      await this.#launcher[Symbol.asyncDispose]();
       releasePorts(this.#ports);
     } finally {
       await this.#reaper.end("SIGKILL");

@@ -1,16 +1,11 @@
 /** A cluster of real processes for a test to break: etcd members, masters, agents, tasks. Nothing of it outlives the test. */
-import { rmSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { endAbandonedRuns, killAbandonedRuns } from "../../src/cli/abandoned-runs.ts";
 import { agentFlags, masterFlags } from "../../src/cli/dev/daemon-flags.ts";
 import { EtcdCluster, type EtcdClusterOptions } from "../../src/cli/dev/etcd-cluster.ts";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { unmountBelow } from "../../src/cli/dev/unmount-below.ts";
 import { OperatorClient } from "../../src/sdk/index.ts";
+import { Launcher } from "../../src/testing/launcher.ts";
 import { runCliInProcess, type CliResult } from "./cli-in-process.ts";
-import { eventually } from "./eventually.ts";
 import { MesarchProcess, thriftyMaster } from "./mesarch-process.ts";
 import { TestScheduler, type TestSchedulerOptions } from "./test-scheduler.ts";
 import { WAIT_TIMEOUT_MS } from "./timeouts.ts";
@@ -26,7 +21,7 @@ export interface ProcessClusterOptions {
   /** A cluster of its own is made from options; one that is given is left to who made it. */
   readonly etcd?: EtcdClusterOptions | EtcdCluster;
   readonly masterFlags?: readonly string[];
-  /** Masters keep their default heartbeat, timeouts and warm-up, which cost more processor time. */
+  /** Masters keep their default heartbeat, timeouts and warm-up, which cost more processor time. No daemon scales its timeouts. */
   readonly defaultTimings?: boolean;
   /** One for each master. Default: they serve no HTTP. */
   readonly httpPorts?: readonly number[];
@@ -59,9 +54,25 @@ export class Member extends MesarchProcess {
 export class Agent extends Member {
   readonly workDirectory: string;
 
-  constructor(name: string, port: number, workDirectory: string, masters: readonly string[], { agentFlags: more = [], resources = RESOURCES, env, agentIps }: ProcessClusterOptions) {
+  constructor(
+    name: string,
+    port: number,
+    workDirectory: string,
+    masters: readonly string[],
+    { agentFlags: more = [], resources = RESOURCES, env, agentIps }: ProcessClusterOptions,
+  ) {
     const ip = agentIps?.[name] ?? "127.0.0.1";
-    super(name, `${ip}:${port}`, [...agentFlags(name, port, masters, ip), `--work-dir=${workDirectory}`, `--resources=${typeof resources === "string" ? resources : resources[name]}`, ...more], env);
+    super(
+      name,
+      `${ip}:${port}`,
+      [
+        ...agentFlags(name, port, masters, ip),
+        `--work-dir=${workDirectory}`,
+        `--resources=${typeof resources === "string" ? resources : resources[name]}`,
+        ...more,
+      ],
+      env,
+    );
     this.workDirectory = workDirectory;
   }
 }
@@ -71,59 +82,35 @@ const RESOURCES = "cpus:4;mem:4096;disk:4096;ports:[31000-31999]";
 /** A member that is alone has nobody to send heartbeats to, and wakes for each all the same. */
 const thrifty = (etcd: EtcdClusterOptions = {}): EtcdClusterOptions => (etcd.members === 1 ? { heartbeatMs: 100, ...etcd } : etcd);
 
-export class ProcessCluster implements AsyncDisposable {
-  readonly directory: string;
-  readonly etcd: EtcdCluster;
-  readonly masters: readonly Member[];
-  readonly agents: readonly Agent[];
-  /** A secured cluster replaces it with the client of an admin. */
-  operator: OperatorClient;
-  readonly witnesses: Witnesses;
+export class ProcessCluster extends Launcher<Member, Agent> {
+  declare readonly processes: Set<MesarchProcess>;
+  readonly witnesses = new Witnesses(join(this.directory, "evidence"));
   readonly #options: ProcessClusterOptions;
-  readonly #processes = new Set<MesarchProcess>();
-  readonly #workDirectories = new Set<string>();
   readonly #schedulers = new Set<TestScheduler>();
-  /** For a test that is broken off. */
-  readonly #onExit = (): void => {
-    killAbandonedRuns([...this.#workDirectories]);
-    unmountBelow(this.directory);
-    for (const directory of [this.directory, this.etcd.directory]) rmSync(directory, { recursive: true, force: true });
-  };
 
-  private constructor(options: ProcessClusterOptions, directory: string, etcd: EtcdCluster, ports: readonly number[]) {
-    const { masters = 3, agents = 2 } = options;
-    this.#options = options;
-    this.directory = directory;
-    this.etcd = etcd;
-    this.masters = ports.slice(0, masters).map((port, i) => this.member(`m${i + 1}`, port, [`--http-port=${options.httpPorts?.[i] ?? 0}`]));
-    this.agents = ports.slice(masters, masters + agents).map((port, i) => this.agent(`agent-${i + 1}`, port));
-    this.operator = new OperatorClient({ masters: this.addresses, timeoutMs: WAIT_TIMEOUT_MS });
-    this.witnesses = new Witnesses(join(directory, "evidence"));
-    process.on("exit", this.#onExit);
+  private constructor(options: ProcessClusterOptions) {
+    super({ name: "e2e", timeoutMs: WAIT_TIMEOUT_MS });
+    this.#options = options.defaultTimings ? { ...options, env: { MESARCH_TEST_TIMEOUT_SCALE: "1", ...options.env } } : options;
   }
 
-  static async start(options: ProcessClusterOptions = {}): Promise<ProcessCluster> {
-    const { masters = 3, agents = 2, wait = true, startAgents = true } = options;
-    const directory = await mkdtemp(join(tmpdir(), "mesarch-e2e-"));
-    const etcd = options.etcd instanceof EtcdCluster ? options.etcd : await EtcdCluster.start({ startTimeoutMs: WAIT_TIMEOUT_MS, ...thrifty(options.etcd) }).catch(async (error: unknown) => {
-      await rm(directory, { recursive: true, force: true });
-      throw error;
-    });
-    const cluster = new ProcessCluster(options, directory, etcd, await freePorts(masters + agents));
+  static start(options: ProcessClusterOptions = {}): Promise<ProcessCluster> {
+    const cluster = new ProcessCluster(options);
+    return cluster.launch(options.etcd instanceof EtcdCluster ? options.etcd : thrifty(options.etcd), () => cluster.#setUp());
+  }
+
+  async #setUp(): Promise<void> {
+    const { masters = 3, agents = 2, httpPorts, wait = true, startAgents = true } = this.#options;
+    for (const [i, port] of (await freePorts(masters)).entries())
+      this.masters.push(this.member(`m${i + 1}`, port, [`--http-port=${httpPorts?.[i] ?? 0}`]));
+    for (const [i, port] of (await freePorts(agents)).entries()) this.agents.push(this.agent(`agent-${i + 1}`, port));
+    this.operator = new OperatorClient({ masters: this.addresses, timeoutMs: WAIT_TIMEOUT_MS });
+    await this.startDaemons([...this.masters, ...(startAgents ? this.agents : [])]);
     try {
-      for (const each of [...cluster.masters, ...(startAgents ? cluster.agents : [])]) each.start();
-      if (wait) await cluster.whole();
-      return cluster;
+      if (wait) await this.whole();
     } catch (error) {
-      console.error(await cluster.story());
-      await cluster[Symbol.asyncDispose]();
+      console.error(await this.story());
       throw error;
     }
-  }
-
-  /** Of the masters, as host:port. */
-  get addresses(): readonly string[] {
-    return this.masters.map(({ address }) => address);
   }
 
   /** One more master, not started yet. */
@@ -134,22 +121,22 @@ export class ProcessCluster implements AsyncDisposable {
     const isGiven = own.some((flag) => flag.startsWith("--etcd-endpoints="));
     const store = isGiven ? [] : [`--etcd-endpoints=${this.etcd.endpoints.join(",")}`];
     const member = new Member(name, `127.0.0.1:${port}`, [...own, ...store], env);
-    this.#processes.add(member);
+    this.processes.add(member);
     return member;
   }
 
   /** One more agent, not started yet. */
   agent(name: string, port: number, workDirectory = join(this.#options.workDirectory ?? this.directory, name)): Agent {
     const agent = new Agent(name, port, workDirectory, this.addresses, this.#options);
-    this.#workDirectories.add(workDirectory);
-    this.#processes.add(agent);
+    this.workDirectories.add(workDirectory);
+    this.processes.add(agent);
     return agent;
   }
 
   /** Starts a `mesarch` command against this cluster as a process of its own, to signal it or to read along. */
   cli(...args: string[]): MesarchProcess {
     const command = new MesarchProcess(args, { MESARCH_MASTERS: this.addresses.join(",") });
-    this.#processes.add(command);
+    this.processes.add(command);
     return command.start();
   }
 
@@ -164,35 +151,21 @@ export class ProcessCluster implements AsyncDisposable {
     return scheduler;
   }
 
-  /** The process that leads now, once there is one. */
-  async leader(): Promise<Member> {
-    return eventually("a leader", async () => {
-      const { leader } = await this.operator.status({ timeoutMs: 2_000 });
-      return this.masters.find(({ name, running }) => name === leader && running);
-    });
-  }
-
   /** Every running process plays its part: masters queue, agents are in and confirmed. */
   async whole(): Promise<void> {
     const masters = this.masters.filter(({ running }) => running).length;
     const agents = this.agents.filter(({ running }) => running).length;
-    await eventually(`${masters} masters and ${agents} agents in concert`, async () => {
-      const status = await this.operator.status({ timeoutMs: 2_000 });
-      return status.leader !== "" && status.masters === masters && status.agentsConfirmed === agents;
-    });
+    await this.untilJoined(masters, agents);
   }
 
   /** Makes it what it was at first, whatever a test did: all processes play their parts, and no framework or task is left. */
-  async heal(): Promise<void> {
-    const daemons = [...this.masters, ...this.agents];
-    for (const each of [...this.etcd.members, ...daemons]) each.resume();
-    await Promise.all(this.etcd.members.map((_, index) => this.etcd.restart(index)));
-    for (const each of daemons) each.start();
+  override async heal(): Promise<void> {
+    await super.heal();
     await this.whole();
     for (const { id, record } of await this.operator.frameworks()) {
       if (record?.standing?.$case !== "removedAt") await this.operator.teardownFramework(id);
     }
-    await eventually("the end of all tasks", async () => (await this.operator.tasks({ limit: 1 })).tasks.length === 0);
+    await this.tasksEnded();
   }
 
   /** SIGKILL to these at once. */
@@ -204,28 +177,41 @@ export class ProcessCluster implements AsyncDisposable {
   /** What the processes logged, in order of time, and what the leader believes: for the report of a failed test. */
   async story(): Promise<string> {
     const believed = await this.#believed().catch((error: unknown) => [String(error)]);
-    const lines = [...this.#processes].flatMap((each) => each.log.map((line) => ({ at: line.time, text: JSON.stringify(line) })));
-    const other = [...this.#processes].flatMap((each) => each.stderr.items.filter((line) => !line.startsWith("{")).map((line) => `${each.args[0]}: ${line}`));
-    return [...lines.sort((a, b) => (a.at < b.at ? -1 : 1)).map(({ text }) => text).slice(-120), ...other.slice(-40), ...believed].join("\n");
+    const lines = [...this.processes].flatMap((each) => each.log.map((line) => ({ at: line.time, text: JSON.stringify(line) })));
+    const other = [...this.processes].flatMap((each) =>
+      each.stderr.items.filter((line) => !line.startsWith("{")).map((line) => `${each.args[0]}: ${line}`),
+    );
+    return [
+      ...lines
+        .sort((a, b) => (a.at < b.at ? -1 : 1))
+        .map(({ text }) => text)
+        .slice(-120),
+      ...other.slice(-40),
+      ...believed,
+    ].join("\n");
   }
 
   async #believed(): Promise<string[]> {
     const options = { timeoutMs: 2_000 };
     const { tasks } = await this.operator.tasks({ finished: true, limit: 40 }, options);
-    const agents = (await this.operator.agents(options)).map(({ id, record, connected, confirmed }) => ({ id, at: record?.address, connected, confirmed }));
-    const rows = tasks.map(({ record, shownState, finished }) => ({ task: record?.info?.taskId?.value, agent: record?.agentId, launch: record?.launchId, shownState, finished }));
+    const agents = (await this.operator.agents(options)).map(({ id, record, connected, confirmed }) => ({
+      id,
+      at: record?.address,
+      connected,
+      confirmed,
+    }));
+    const rows = tasks.map(({ record, shownState, finished }) => ({
+      task: record?.info?.taskId?.value,
+      agent: record?.agentId,
+      launch: record?.launchId,
+      shownState,
+      finished,
+    }));
     return [...agents, ...rows].map((row) => JSON.stringify(row));
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  override async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#schedulers].map((scheduler) => scheduler.close()));
-    this.operator[Symbol.dispose]();
-    await Promise.all([...this.#processes].map((each) => each.end("SIGKILL")));
-    const { left } = await endAbandonedRuns([...this.#workDirectories], WAIT_TIMEOUT_MS);
-    if (left > 0) throw new Error(`${left} tasks could not be ended`);
-    if (this.etcd !== this.#options.etcd) await this.etcd[Symbol.asyncDispose]();
-    unmountBelow(this.directory);
-    await rm(this.directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
-    process.off("exit", this.#onExit);
+    await super[Symbol.asyncDispose]();
   }
 }
