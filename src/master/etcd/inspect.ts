@@ -1,13 +1,11 @@
 /** Reads the state and settings of one etcd member, for `mesarch doctor`. It changes nothing. */
-import { once } from "node:events";
-import { get, type IncomingMessage } from "node:http";
-import { get as secureGet } from "node:https";
-import { createInterface } from "node:readline";
+import { scaled } from "../../util/async/timeout.ts";
 import { limits } from "../../core/model/limits.ts";
 import { ANSWER_MAX_MS, Endpoint } from "./endpoint.ts";
 import { storeError } from "./faults.ts";
 import { HEAD, KeySpace } from "./keys.ts";
-import { compileEtcdOptions, type EtcdOptions, type EtcdTls } from "./options.ts";
+import { readMemberMetrics } from "./member-metrics.ts";
+import { compileEtcdOptions, type EtcdOptions } from "./options.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
 
 export interface MemberReport {
@@ -25,8 +23,6 @@ export interface MemberReport {
   readonly acceptsLargeBatches?: boolean | undefined;
 }
 
-const WANTED_METRICS = /^(etcd_(?:disk_wal_fsync_duration_seconds|server_quota_backend_bytes)\S*) (\S+)$/;
-
 export async function inspectMember(address: string, options: EtcdOptions): Promise<MemberReport> {
   const endpoint = new Endpoint(address, compileEtcdOptions(options), () => {});
   const { etcd } = endpoint;
@@ -36,7 +32,7 @@ export async function inspectMember(address: string, options: EtcdOptions): Prom
     const [members, alarms, metrics, acceptsLargeBatches] = await Promise.all([
       etcd.cluster.memberList({}, { deadline }).catch(() => undefined),
       etcd.maintenance.alarm({ action: "Get" }, { deadline }).catch(() => undefined),
-      readMetrics(address, options.tls).catch(() => new Map<string, number>()),
+      readMemberMetrics(address, options.tls, scaled(ANSWER_MAX_MS)).catch(() => new Map<string, number>()),
       probeOperationLimit(endpoint, new KeySpace(options.prefix), deadline),
     ]);
     const voters = members?.members.filter(({ isLearner }) => !isLearner).length;
@@ -60,17 +56,4 @@ async function probeOperationLimit({ etcd }: Endpoint, keys: KeySpace, deadline:
   } catch (error) {
     return String(error).includes("too many operations") ? false : undefined;
   }
-}
-
-async function readMetrics(address: string, tls: EtcdTls | undefined): Promise<Map<string, number>> {
-  const pem = (bytes: Uint8Array | undefined): Buffer | undefined => bytes && Buffer.from(bytes);
-  const options = { agent: false, signal: AbortSignal.timeout(ANSWER_MAX_MS), ca: pem(tls?.ca), cert: pem(tls?.certificate), key: pem(tls?.key) };
-  const request = (address.startsWith("https:") ? secureGet : get)(`${address}/metrics`, options).on("error", () => {});
-  const [response] = (await once(request, "response")) as [IncomingMessage];
-  const samples = new Map<string, number>();
-  for await (const line of createInterface({ input: response })) {
-    const [, name, value] = WANTED_METRICS.exec(line) ?? [];
-    if (name !== undefined) samples.set(name, Number(value));
-  }
-  return samples;
 }

@@ -1,9 +1,6 @@
-import { get as httpGet } from "node:http";
-import { get as httpsGet } from "node:https";
+import { QUOTA_METRIC, readMemberMetrics } from "./member-metrics.ts";
 import type { EtcdTls } from "./options.ts";
 
-const QUOTA_METRIC = /^etcd_server_quota_backend_bytes (\S+)$/m;
-const METRICS_BYTES_MAX = 4 * 1024 * 1024;
 const QUOTA_AGE_MAX_MS = 60_000;
 
 /** Room that any write may ask for: a request is no larger than this by far. */
@@ -38,35 +35,12 @@ export class QuotaReader {
   async read(address: string, timeoutMs: number): Promise<number> {
     if (performance.now() - this.#readAt < QUOTA_AGE_MAX_MS) return this.#quotaBytes;
     try {
-      const metrics = await this.#get(`${address}/metrics`, timeoutMs);
-      this.#quotaBytes = Math.max(0, Number(QUOTA_METRIC.exec(metrics)?.[1] ?? 0));
+      const metrics = await readMemberMetrics(address, this.#tls(), timeoutMs);
+      this.#quotaBytes = Math.max(0, metrics.get(QUOTA_METRIC) ?? 0);
       this.#readAt = performance.now();
     } catch {
       // Metrics may be closed off or slow; the size is worth having without the quota.
     }
     return this.#quotaBytes;
   }
-
-  #get(url: string, timeoutMs: number): Promise<string> {
-    const used = this.#tls();
-    const tls = used && { ca: Buffer.from(used.ca), cert: pem(used.certificate), key: pem(used.key) };
-    const options = { ...tls, agent: false as const, signal: AbortSignal.timeout(timeoutMs) };
-    return new Promise((resolve, reject) => {
-      const request = (url.startsWith("https:") ? httpsGet : httpGet)(url, options, (response) => {
-        let text = "";
-        response.setEncoding("utf8");
-        response.on("data", (chunk: string) => {
-          text += chunk;
-          if (text.length > METRICS_BYTES_MAX) response.destroy(new Error(`${url} is beyond ${METRICS_BYTES_MAX} bytes`));
-        });
-        response.on("end", () => resolve(text));
-        response.on("error", reject);
-      });
-      request.on("error", reject);
-    });
-  }
-}
-
-function pem(bytes: Uint8Array | undefined): Buffer | undefined {
-  return bytes && Buffer.from(bytes);
 }
