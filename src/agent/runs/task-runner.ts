@@ -5,6 +5,7 @@
 import { anySignal, delay } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { retryWithBackoff } from "../util/retry-with-backoff.ts";
+import { KeyedQueue } from "../../util/async/keyed-queue.ts";
 import { Semaphore } from "../../util/async/semaphore.ts";
 import { toMesarchError } from "../../util/base/errors.ts";
 import type { Random } from "../../util/base/random.ts";
@@ -36,8 +37,7 @@ export class TaskRunner {
   readonly #steps: readonly PreparationStep[];
   readonly #starts = new Semaphore(MAX_STARTS);
   readonly #trouble = new StartTrouble();
-  /** The last thing asked for each launch that has not come to an end. */
-  readonly #busy = new Map<string, Promise<void>>();
+  readonly #queue = new KeyedQueue();
   /** By run id, from the order to start until the process is spawned. */
   readonly #preparations = new Map<string, AbortController>();
 
@@ -168,19 +168,16 @@ export class TaskRunner {
   }
 
   /** Resolves when nothing is under way. */
-  async idle(): Promise<void> {
-    while (this.#busy.size > 0) await Promise.all(this.#busy.values());
+  idle(): Promise<void> {
+    return this.#queue.idle();
   }
 
   #enqueue(runId: string, work: () => Promise<void>): void {
-    const before = this.#busy.get(runId);
-    const now = (before === undefined ? work() : before.then(work))
-      // Only stopping ends up here.
-      .catch((error: unknown) => void (this.#options.signal.aborted || this.#options.onProblem(runId, "run", error)))
-      .then(() => {
-        if (this.#busy.get(runId) === now) this.#busy.delete(runId);
-      });
-    this.#busy.set(runId, now);
+    const { signal, onProblem } = this.#options;
+    this.#queue.run(runId, work).catch((error: unknown) => {
+      // Work is expected to reject only while the agent stops.
+      if (!signal.aborted) onProblem(runId, "run", error);
+    });
   }
 
   #insist<T>(runId: string, what: string, attempt: () => Promise<T>): Promise<T> {
