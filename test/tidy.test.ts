@@ -85,6 +85,7 @@ const badImports: readonly (readonly [file: string, text: string, rule: string])
   ["src/master/spans.ts", 'import { trace } from "@opentelemetry/api"; export const s = trace;', "only-in telemetry-sdk"],
   ["src/master/files.ts", 'import { readFile } from "node:fs/promises"; export const s = readFile;', "only-in files"],
   ["src/agent/spawn.ts", 'import { spawn } from "node:child_process"; export const s = spawn;', "only-in processes"],
+  ["src/agent/containers/tool.ts", 'import { spawn } from "node:child_process"; export const s = spawn;', "only-in processes"],
   ["src/core/agent/os.ts", 'import { hostname } from "node:os"; export const s = hostname;', "pure"],
   ["src/api/grpc/one.ts", 'import { two } from "./two.ts"; export const one = () => two;', "no-cycles"],
   ["src/api/grpc/none.ts", 'import "./nothing.ts";', "resolvable"],

@@ -16,7 +16,7 @@ const PURE = ["util/base", "wire/gen", "core/model"];
 /** Available to the shell around a state machine, which reaches the outside only through `core/interfaces`. */
 const SHELL = [...PURE, "core/interfaces", "util/async", "wire/protobuf", "wire", "telemetry"];
 /** Available to an adapter, which implements an interface and knows no state machine. */
-const ADAPTER = [...SHELL, "util/files", "util/net"];
+const ADAPTER = [...SHELL, "util/programs", "util/files", "util/net"];
 const AGENT_ADAPTER = [...ADAPTER, "agent/util"];
 const MACHINE = [...PURE, "core/pipeline", "core/deadlines", "core/validation"];
 
@@ -46,7 +46,8 @@ const SERVERS = ["security", "api", "api/host", "api/grpc", "api/http"];
 export const layers: readonly Layer[] = [
   { path: "util/base", imports: [] },
   { path: "util/async", imports: ["util/base"] },
-  { path: "util/files", imports: ["util/base"] },
+  { path: "util/programs", imports: ["util/base", "util/async"] },
+  { path: "util/files", imports: ["util/base", "util/programs"] },
   { path: "wire/protobuf", imports: [] },
   { path: "wire/gen", imports: ["wire/protobuf"] },
 
@@ -64,7 +65,7 @@ export const layers: readonly Layer[] = [
   { path: "core/master", imports: [...MASTER_MACHINE, ...MASTER_FOLDERS], types: ["core/interfaces"] },
   { path: "core/agent", imports: MACHINE, types: ["core/interfaces"] },
 
-  { path: "util/net", imports: ["util/base", "core/model"] },
+  { path: "util/net", imports: ["util/base", "util/async", "core/model"] },
   { path: "wire", imports: [...PURE, "wire/protobuf"] },
   { path: "telemetry", imports: ["util/base", "util/async", "util/net"] },
   { path: "security", imports: [...ADAPTER, "core/authorization"] },
@@ -118,7 +119,7 @@ export const layers: readonly Layer[] = [
   { path: "frameworks/services", imports: ["sdk", "frameworks/common"] },
   { path: "frameworks/cron", imports: ["sdk", "frameworks/common"] },
   { path: "cli/config", imports: ["util/base", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
-  { path: "cli/dev", imports: ["util/base", "util/async", "util/files", "core/model", "cli/config", "sdk", "master/etcd"] },
+  { path: "cli/dev", imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "master/etcd"] },
   {
     path: "cli",
     imports: [
@@ -133,7 +134,7 @@ export const layers: readonly Layer[] = [
     imports: ["util/base", "core/model"],
     types: ["util/async", "wire/gen", "core/authorization", "frameworks/common", "frameworks/services", "frameworks/cron"],
   },
-  { path: "testing", imports: ["util/base", "util/files", "security", "sdk", "cli/dev", "cli"], types: ["core/model"] },
+  { path: "testing", imports: ["util/base", "util/programs", "util/files", "security", "sdk", "cli/dev", "cli"], types: ["core/model"] },
 ];
 
 export interface ModuleRestriction {
@@ -178,19 +179,30 @@ export const restrictions: readonly ModuleRestriction[] = [
       "testing",
     ],
   },
+  // Use `runProgram`. The other files on this list start long-lived processes, and may import only `spawn` (see .oxlintrc.json).
   {
     name: "processes",
     modules: ["child_process"],
     paths: [
-      ...AGENT_ADAPTERS,
-      "agent/util",
-      "util/files",
-      "api/host",
-      "cli/dev",
+      "util/programs/run-program",
+      // Processes that must outlive their parent, or act while it is stopped.
+      "agent/containers/monitor/spawn-monitor",
+      "agent/containers/monitor/kill-enforcer",
+      "agent/containers/io/attended-run",
+      "agent/containers/io/log-copier",
+      "agent/containers/systemd",
+      "agent/images/containerd-host",
+      "api/host/own-process",
+      "cli/host/shell-supervisor",
       "cli/open-browser",
-      "cli/daemons/systemd-notify",
-      "cli/diagnostics/bundle",
-      "cli/host",
+      // Processes that their parent controls, or streams data from, while they run.
+      "agent/containers/monitor/spawner",
+      "agent/containers/inner-processes",
+      "agent/containers/disk/disk-use",
+      "agent/fetcher/user-shell",
+      "agent/health-checks/namespace-connector",
+      "api/host/drill-process",
+      "cli/dev/local-process",
       "testing",
     ],
   },

@@ -2,6 +2,8 @@
 import { errorChain, MesarchError } from "../util/base/errors.ts";
 import { sendRequest } from "../util/net/send-request.ts";
 import { readBody } from "../util/net/read-body.ts";
+import { timeoutSignal } from "../util/async/abort.ts";
+import { scaled } from "../util/async/timeout.ts";
 
 const TIMEOUT_MS = 5_000;
 const MAX_BYTES = 1024 * 1024;
@@ -14,10 +16,10 @@ export interface KeyRequest {
   readonly timeoutMs?: number;
 }
 
-export async function fetchKeys(url: string, { bearerToken, timeoutMs = TIMEOUT_MS }: KeyRequest = {}): Promise<string> {
+export async function fetchKeys(url: string, { bearerToken, timeoutMs = scaled(TIMEOUT_MS) }: KeyRequest = {}): Promise<string> {
   const headers = { accept: ACCEPT, ...(bearerToken !== undefined && { authorization: `Bearer ${bearerToken}` }) };
   const failed = (why: string, cause?: unknown): MesarchError => new MesarchError("unavailable", `${url}: ${why}`, { cause });
-  const timeout = AbortSignal.timeout(timeoutMs);
+  const timeout = timeoutSignal(timeoutMs);
   const finished = new AbortController();
   try {
     const response = await sendRequest({ url: new URL(url), headers }, AbortSignal.any([timeout, finished.signal]));

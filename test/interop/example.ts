@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { DEFAULT_PATH } from "../../src/agent/containers/monitor/launch-script.ts";
+import { SYSTEM_PATH } from "../../src/util/programs/environment.ts";
 import { missingPrerequisites } from "./host.ts";
 import { root, Site, type SiteOptions, STEP_TIMEOUT_MS } from "./site.ts";
 
@@ -37,7 +37,7 @@ export function hasPackages(name: string): boolean {
 
 /** Tasks do not inherit the PATH of this process. */
 function isOnTaskPath(program: string): boolean {
-  return DEFAULT_PATH.split(":").some((directory) => existsSync(join(directory, program)));
+  return SYSTEM_PATH.split(":").some((directory) => existsSync(join(directory, program)));
 }
 
 export function testExample(example: Example): void {

@@ -5,13 +5,14 @@ import { type FileHandle, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { anySignal, onAbort } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import { needsNoNewPrivileges } from "../../core/model/privileges.ts";
 import { loginEnvironment } from "../../core/model/run-user.ts";
 import type { InnerCommand, InnerEnd } from "../../core/interfaces/containers.ts";
 import { type Account, findRunAccount, ownLogin } from "./host/account.ts";
 import type { ControlGroups } from "./cgroups/control-groups.ts";
 import type { HostTools } from "./host/host-tools.ts";
-import { DEFAULT_PATH, joinGroupsPrefix, launcher, launchScript } from "./monitor/launch-script.ts";
+import { joinGroupsPrefix, launcher, launchScript } from "./monitor/launch-script.ts";
 import { openLogPipe } from "./io/log-copier.ts";
 import { withAgentMarker } from "./orphaned-commands.ts";
 import { readLedger } from "./monitor/ledger.ts";
@@ -105,7 +106,7 @@ export class InnerProcesses {
     const child = spawn(program!, args, {
       cwd: sandbox,
       detached: true,
-      env: { PATH: DEFAULT_PATH },
+      env: { PATH: SYSTEM_PATH },
       stdio: ["pipe", log, log],
     });
     await once(child, "spawn");

@@ -4,6 +4,7 @@ import { assert } from "../../util/base/assert.ts";
 import { MesarchError, type ErrorCode } from "../../util/base/errors.ts";
 import { systemClock, type Clock } from "../../util/async/clock.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
+import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import type {
   Containers,
   InnerCommand,
@@ -33,7 +34,6 @@ import { Visitors } from "./oci/visitors.ts";
 import { effectiveLimits } from "./oci/resource-overrides.ts";
 import { OpenProcessRuns } from "./io/open-process-runs.ts";
 import { append, ledgerPath, readLedger } from "./monitor/ledger.ts";
-import { DEFAULT_PATH } from "./monitor/launch-script.ts";
 import { killOrphanedCommands } from "./orphaned-commands.ts";
 import { Listeners } from "./statistics/listeners.ts";
 import { defaultLogBounds, LogRotation, type LogBounds } from "./io/log-rotation.ts";
@@ -132,7 +132,7 @@ export class ProcessContainers implements Containers, InnerCommands {
       for (const name of names.filter((each) => each.startsWith(REMOVED) || each.startsWith(SPARE_PREFIX))) await removeLeftover(options, name);
       for (const runId of names.filter(isLaunchId)) await recoverGpus(options, runId);
       for (const runId of names.filter(isLaunchId)) await adoptEarlierRun(options, runId);
-      return new ProcessContainers(options, options.tools ?? (await probeTools(DEFAULT_PATH)), names.filter(isLaunchId));
+      return new ProcessContainers(options, options.tools ?? (await probeTools(SYSTEM_PATH)), names.filter(isLaunchId));
     });
   }
 

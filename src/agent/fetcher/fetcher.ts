@@ -9,12 +9,12 @@ import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import { type Account, findRunAccount } from "../containers/host/account.ts";
 import { type HostTools, probeTools } from "../containers/host/host-tools.ts";
-import { DEFAULT_PATH } from "../containers/monitor/launch-script.ts";
 import { append, readLedger } from "../containers/monitor/ledger.ts";
 import { makeSandbox, openOutput, prepareLedger } from "../containers/monitor/prepare-run.ts";
 import { checkFreeSpace } from "../util/free-space.ts";
 import { removeTree } from "../../util/files/remove-tree.ts";
 import { uriWithoutSecrets } from "../../util/base/uri-secrets.ts";
+import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import type { DiskLimits } from "../../core/interfaces/disk-limits.ts";
 import type { FetchCounts, Fetcher, FetchRequest } from "../../core/interfaces/fetcher.ts";
 import { FetchCache, type Load } from "./cache.ts";
@@ -90,7 +90,7 @@ export class SandboxFetcher implements Fetcher {
   }
 
   async #fetchAll({ runId, sandbox, user, grant, uris, fallbackUser }: FetchRequest, signal: AbortSignal): Promise<void> {
-    const tools = this.#options.tools ?? (await (this.#tools ??= probeTools(DEFAULT_PATH)));
+    const tools = this.#options.tools ?? (await (this.#tools ??= probeTools(SYSTEM_PATH)));
     const account = await findRunAccount({ user, grant }, tools.changeUser).catch((error: unknown) => {
       if (fallbackUser === undefined || toMesarchError(error).code !== "invalid") throw error;
       return findRunAccount({ user: fallbackUser }, tools.changeUser);

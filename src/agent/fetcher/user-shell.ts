@@ -2,9 +2,12 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { Readable } from "node:stream";
 import { onAbort } from "../../util/async/abort.ts";
+import { backgroundClock } from "../../util/async/clock.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
+import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import type { Account } from "../containers/host/account.ts";
 import type { HostTools } from "../containers/host/host-tools.ts";
-import { DEFAULT_PATH, launcher, quote } from "../containers/monitor/launch-script.ts";
+import { launcher, quote } from "../containers/monitor/launch-script.ts";
 
 const SCRIPT = readFileSync(new URL("./fetch.sh", import.meta.url), "utf8");
 /** The variables that configure curl(1) and the Hadoop client. They are inherited from the agent, because they describe the host. */
@@ -51,7 +54,7 @@ export async function runScript(
   signal.throwIfAborted();
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED_VARIABLES.test(name));
   const lines = [
-    ...[["PATH", DEFAULT_PATH], ["LC_ALL", "C.UTF-8"], ...inherited].map(([name, value]) => `export ${name}=${quote(value!)}`),
+    ...[["PATH", SYSTEM_PATH], ["LC_ALL", "C.UTF-8"], ...inherited].map(([name, value]) => `export ${name}=${quote(value!)}`),
     ...Object.entries(variables).map(([name, value]) => `${name}=${quote(value)}`),
   ];
   const [program, ...args] = launcher(account, tools, true);
@@ -59,7 +62,7 @@ export async function runScript(
   const shell = spawn(program!, args, {
     cwd: io.directory,
     detached: true,
-    env: { PATH: DEFAULT_PATH },
+    env: { PATH: SYSTEM_PATH },
     stdio: ["pipe", io.output ?? "ignore", "pipe", io.input ?? "ignore", "ignore", "pipe"],
   });
   onStart(shell.pid);
@@ -74,7 +77,7 @@ export async function runScript(
   shell.stdin!.write(`${lines.join("\n")}\n${SCRIPT}`);
   const stopListening = onAbort(signal, () => {
     shell.stdin!.destroy();
-    setTimeout(() => reject(signal.reason), KILL_TIMEOUT_MS).unref();
+    startTimeout(KILL_TIMEOUT_MS, () => reject(signal.reason), backgroundClock);
   });
   try {
     const outcome = await promise;

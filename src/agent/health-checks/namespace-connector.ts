@@ -13,6 +13,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { abortable } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
+import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import { type Connection, type Connector, connectFromHost } from "./connection.ts";
 
 /** The exit status of a relay that found no listener. Any other failure is the host's. */
@@ -51,7 +52,7 @@ export const RELAYS = {
   node: [process.execPath, "-e", NODE_RELAY],
 } as const;
 
-const DIRECTORIES = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+const DIRECTORIES = SYSTEM_PATH.split(":");
 const DEFAULT_RELAY = DIRECTORIES.some((directory) => existsSync(`${directory}/bash`)) ? RELAYS.bash : RELAYS.node;
 const MAX_STDERR = 1_024;
 /** A relay that has not exited this long after its input ended is blocked on a write, and is killed. */

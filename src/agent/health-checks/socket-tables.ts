@@ -1,11 +1,12 @@
 /** Reads listening TCP sockets from the kernel's tables. Unlike a test connection, this is invisible to the server. */
-import { execFile } from "node:child_process";
 import { open } from "node:fs/promises";
 import { SocketAddress } from "node:net";
 import { endianness } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ListeningSocket } from "../../core/interfaces/checks.ts";
 import { KeyedQueue } from "../../util/async/keyed-queue.ts";
+import { scaled } from "../../util/async/timeout.ts";
+import { runProgram } from "../../util/programs/run-program.ts";
 import { toolEnvironment } from "./namespace-connector.ts";
 
 const TABLES = ["/proc/self/net/tcp", "/proc/self/net/tcp6"];
@@ -34,13 +35,9 @@ export class SocketTables {
   /** Returns no sockets if the namespace cannot be entered. */
   async inNamespace(path: string, signal: AbortSignal): Promise<ListeningSocket[]> {
     const args = [`--net=${path}`, "grep", "-hs", "-m", String(MAX_ROWS), " 0A ", ...TABLES];
-    const options = { env: toolEnvironment(), timeout: TIMEOUT_MS, maxBuffer: MAX_OUTPUT_BYTES, signal };
-    const read = (): Promise<string> =>
-      new Promise((resolve) => {
-        signal.throwIfAborted();
-        // The exit status is ignored, because grep also fails if only the IPv6 table is missing.
-        execFile("nsenter", args, options, (_, stdout) => resolve(stdout));
-      });
+    // The exit status is ignored, because grep also fails if only the IPv6 table is missing.
+    const options = { timeoutMs: scaled(TIMEOUT_MS), env: toolEnvironment(), maxOutputBytes: MAX_OUTPUT_BYTES, signal, acceptsAnyStatus: true };
+    const read = async (): Promise<string> => (await runProgram("nsenter", args, options)).stdout;
     const text = await this.#queue.run("namespace", read).catch(() => "");
     return text.split("\n").flatMap((row) => parseRow(row) ?? []);
   }

@@ -13,9 +13,9 @@ import { lstat, readFile, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { abortable, anySignal, type ScopedSignal, withDeadline } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
-import { withoutSettings } from "../../util/base/without-settings.ts";
 import { printable } from "../../util/base/printable.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
+import { userEnvironment } from "../../util/programs/environment.ts";
 import { Containerd, isContainerdDisconnect } from "./containerd.ts";
 
 export interface ContainerdHostOptions {
@@ -172,7 +172,7 @@ function spawnContainerd(directory: string): Attempt {
     detached: true,
     stdio: "ignore",
     cwd: "/",
-    env: withoutSettings(process.env, "MESARCH_", "OTEL_"),
+    env: userEnvironment(),
   });
   child.unref();
   const failed = new AbortController();

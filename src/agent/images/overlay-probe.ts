@@ -1,5 +1,7 @@
 /** containerd loads its overlay snapshotter without trying a mount, but the kernel refuses upper directories on some file systems. */
-import { execFile } from "node:child_process";
+import { scaled } from "../../util/async/timeout.ts";
+import { searchPath } from "../../util/programs/environment.ts";
+import { runProgram } from "../../util/programs/run-program.ts";
 
 /** `$1` is the directory to test. The mount exists only in the namespace of this script. */
 const PROBE = `
@@ -14,10 +16,9 @@ const UNSUPPORTED = /wrong fs type|unknown filesystem type|not supported|Invalid
  * timeout must not change the snapshotter, because the roots of running tasks belong to it.
  */
 export function rejectsOverlay(directory: string, signal: AbortSignal): Promise<boolean> {
-  const options = { cwd: "/", env: { PATH: `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin:/usr/bin:/bin`, LC_ALL: "C" }, signal, timeout: TIMEOUT_MS };
-  return new Promise((resolve) => {
-    execFile("/bin/sh", ["-c", PROBE, "sh", directory], options, (_error, _stdout, stderr) =>
-      resolve(stderr.startsWith("mount:") && UNSUPPORTED.test(stderr)),
-    );
-  });
+  const options = { timeoutMs: scaled(TIMEOUT_MS), cwd: "/", env: { PATH: searchPath(), LC_ALL: "C" }, signal, acceptsAnyStatus: true };
+  return runProgram("/bin/sh", ["-c", PROBE, "sh", directory], options).then(
+    ({ stderr }) => stderr.startsWith("mount:") && UNSUPPORTED.test(stderr),
+    () => false,
+  );
 }

@@ -2,15 +2,15 @@
  * The iptables rules that the standard CNI plugins add for an interface. A rule is identified by a key such as
  * `iptables nat POSTROUTING CNI-HOSTPORT-MASQ`: the program, the table, the chain, and the rule's target or source.
  */
-import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { promisify } from "node:util";
 import { MesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
+import { searchPath } from "../../util/programs/environment.ts";
+import { failureReason, runProgram } from "../../util/programs/run-program.ts";
 import { publishesOnBridge } from "./bridge.ts";
 import type { PluginConfiguration } from "./configurations.ts";
 import { type Attachment, interfaceInfoOf } from "./plugins.ts";
-import { PATH, runExclusively, type ExclusiveRunOptions } from "../util/run-exclusively.ts";
+import { runExclusively, type ExclusiveRunOptions } from "../util/run-exclusively.ts";
 
 const MAX_CHAIN_NAME = 28;
 const LIST_TIMEOUT_MS = 30_000;
@@ -53,12 +53,11 @@ export async function presentRules(keys: readonly string[]): Promise<Set<string>
 async function listRules(table: string): Promise<string> {
   // Other software may have many thousand rules, which the agent need not read.
   const script = 'rules=$("$0" -w -t "$1" -S) || exit; printf "%s\\n" "$rules" | grep "^-A.* CNI-" || :';
-  const options = { cwd: "/", env: { PATH }, timeout: LIST_TIMEOUT_MS, maxBuffer: MAX_LISTING_BYTES };
+  const options = { cwd: "/", env: { PATH: searchPath() }, timeoutMs: LIST_TIMEOUT_MS, maxOutputBytes: MAX_LISTING_BYTES };
   try {
-    return (await promisify(execFile)("sh", ["-c", script, ...table.split(" ")], options)).stdout;
+    return (await runProgram("sh", ["-c", script, ...table.split(" ")], options)).stdout;
   } catch (cause) {
-    const { stderr, message } = cause as Error & { readonly stderr?: string };
-    throw new MesarchError("unavailable", `cannot list the rules of ${table}: ${printable(stderr?.trim() || message)}`, { cause });
+    throw new MesarchError("unavailable", `cannot list the rules of ${table}: ${printable(failureReason(cause))}`, { cause });
   }
 }
 

@@ -1,6 +1,7 @@
 /** Chooses the version of the CNI specification that a network's plugins are called with. */
-import { execFile } from "node:child_process";
 import { stat } from "node:fs/promises";
+import { searchPath } from "../../util/programs/environment.ts";
+import { runProgram } from "../../util/programs/run-program.ts";
 import { ipamOf, isStringList, type NetworkConfiguration } from "./configurations.ts";
 import { findPlugin, type PluginsOptions } from "./plugins.ts";
 
@@ -52,11 +53,12 @@ export class PluginVersions {
 }
 
 function queryVersions(program: string, { path, limitMs }: PluginsOptions): Promise<string[] | undefined> {
-  const env = { PATH: process.env["PATH"], CNI_COMMAND: "VERSION", CNI_PATH: path };
-  return new Promise((resolve) => {
-    const child = execFile(program, { cwd: "/", env, timeout: limitMs, killSignal: "SIGKILL" }, (_, stdout) => resolve(parseVersions(stdout)));
-    child.stdin?.on("error", () => {}).end(JSON.stringify({ cniVersion: "1.0.0" }));
-  });
+  const env = { PATH: searchPath(), CNI_COMMAND: "VERSION", CNI_PATH: path };
+  const input = JSON.stringify({ cniVersion: "1.0.0" });
+  return runProgram(program, [], { timeoutMs: limitMs, cwd: "/", env, input, acceptsAnyStatus: true }).then(
+    ({ stdout }) => parseVersions(stdout),
+    () => undefined,
+  );
 }
 
 function parseVersions(output: string): string[] | undefined {

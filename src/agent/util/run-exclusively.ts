@@ -1,6 +1,6 @@
-import { spawn } from "node:child_process";
 import { MesarchError } from "../../util/base/errors.ts";
-import { withoutSettings } from "../../util/base/without-settings.ts";
+import { searchPath, userEnvironment } from "../../util/programs/environment.ts";
+import { ProgramError, type ProgramResult, runProgram } from "../../util/programs/run-program.ts";
 
 export interface ExclusiveRunOptions {
   /** The file that is locked while the program runs. Other users of the lock wait, including later processes of this daemon. */
@@ -11,16 +11,7 @@ export interface ExclusiveRunOptions {
   readonly input?: string;
 }
 
-export interface CommandResult {
-  readonly status: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-const MAX_STDOUT = 1024 * 1024;
 const MAX_STDERR = 4_096;
-/** Includes the sbin directories, regardless of the PATH that this process inherited. */
-export const PATH = `${process.env["PATH"] ?? ""}:/usr/local/sbin:/usr/sbin:/sbin:/usr/bin:/bin`;
 /** The exit status that a shell reports for the SIGKILL that timeout(1) sends. */
 const TIMEOUT_STATUS = 128 + 9;
 
@@ -31,39 +22,25 @@ const TIMEOUT_STATUS = 128 + 9;
 export async function runExclusively(
   { lock, limitMs, environment = {}, input = "" }: ExclusiveRunOptions,
   ...argv: readonly string[]
-): Promise<CommandResult> {
-  const { promise, resolve, reject } = Promise.withResolvers<CommandResult>();
+): Promise<ProgramResult> {
   const seconds = String(limitMs / 1000);
   const lockArgs = ["--close", `--timeout=${seconds}`, `--conflict-exit-code=${TIMEOUT_STATUS}`, lock];
-  const program = spawn("flock", [...lockArgs, "timeout", "--signal=KILL", seconds, ...argv], {
+  const result = await runProgram("flock", [...lockArgs, "timeout", "--signal=KILL", seconds, ...argv], {
+    // This expires only if timeout(1) cannot end the program. Killing flock(1) would then release the lock too early.
+    timeoutMs: 2 * limitMs + 1_000,
+    neverKills: true,
     cwd: "/",
-    env: { ...withoutSettings(process.env, "MESARCH_", "OTEL_"), PATH, ...environment },
-    stdio: "pipe",
-    // A signal from the terminal to this process must not reach flock(1), whose exit would release the lock.
-    detached: true,
+    env: { ...userEnvironment(), PATH: searchPath(), ...environment },
+    input,
+    acceptsAnyStatus: true,
+  }).catch((cause: Error) => {
+    if (!(cause instanceof ProgramError))
+      throw new MesarchError("refused", `this host cannot run flock: ${cause.message}`, { remedy: "Install util-linux.", cause });
+    if (cause.failure === "outputLimit") return { status: 1, stdout: "", stderr: "it printed more than 1 MiB" };
+    throw timeoutError(limitMs);
   });
-  const captured = { stdout: "", stderr: "" };
-  program.stdout.setEncoding("utf8").on("data", (text: string) => (captured.stdout = (captured.stdout + text).slice(0, MAX_STDOUT)));
-  program.stderr.setEncoding("utf8").on("data", (text: string) => (captured.stderr = (captured.stderr + text).slice(0, MAX_STDERR)));
-  program.once("error", (cause) =>
-    reject(new MesarchError("refused", `this host cannot run flock: ${cause.message}`, { remedy: "Install util-linux.", cause })),
-  );
-  program.once("close", (status) => resolve({ status: status ?? TIMEOUT_STATUS, stdout: captured.stdout, stderr: captured.stderr }));
-  // The program may exit without reading its input.
-  program.stdin.on("error", () => {});
-  program.stdin.end(input);
-  // A program that is blocked on a disk cannot be killed. It is abandoned, and keeps the lock.
-  const abandonTimer = setTimeout(() => reject(timeoutError(limitMs)), 2 * limitMs + 1_000);
-  try {
-    const outcome = await promise;
-    if (outcome.status === TIMEOUT_STATUS) throw timeoutError(limitMs);
-    return outcome;
-  } finally {
-    clearTimeout(abandonTimer);
-    program.stdout.destroy();
-    program.stderr.destroy();
-    program.unref();
-  }
+  if (result.status === TIMEOUT_STATUS) throw timeoutError(limitMs);
+  return { ...result, stderr: result.stderr.slice(0, MAX_STDERR) };
 }
 
 function timeoutError(limitMs: number): DOMException {

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import type { DrillLine, DrillOrder } from "../../core/model/drill-stream.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { accountName } from "../../util/files/account-name.ts";
-import { withoutSettings } from "../../util/base/without-settings.ts";
+import { userEnvironment } from "../../util/programs/environment.ts";
 
 export class DrillProcess {
   readonly user: string = accountName();
@@ -23,7 +23,7 @@ export class DrillProcess {
     signal.throwIfAborted();
     const [command = "", ...args] = this.#program;
     const child = spawn(command, [...args, "drill", "serve"], {
-      env: withoutSettings(process.env, "MESARCH_", "OTEL_"),
+      env: userEnvironment(),
       stdio: ["pipe", "pipe", "ignore"],
     });
     this.#isRunning = true;

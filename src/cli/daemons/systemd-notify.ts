@@ -1,5 +1,5 @@
 /** Reports readiness to systemd (sd_notify). Node has no Unix datagram sockets, so `systemd-notify` sends the message. */
-import { execFile } from "node:child_process";
+import { runProgram } from "../../util/programs/run-program.ts";
 import type { Logger } from "../../telemetry/logs/logger.ts";
 
 const TIMEOUT_MS = 30_000;
@@ -13,8 +13,7 @@ export function readinessNotifier(log: Pick<Logger, "warn">, env: NodeJS.Process
   delete env["NOTIFY_SOCKET"];
   if (socket === undefined || socket === "") return () => {};
   return () => {
-    execFile("systemd-notify", ["--ready"], { env: { PATH: env["PATH"], NOTIFY_SOCKET: socket }, timeout: TIMEOUT_MS }, (error) => {
-      if (error !== null) log.warn("cannot report readiness to systemd", { error });
-    });
+    const options = { timeoutMs: TIMEOUT_MS, env: { PATH: env["PATH"], NOTIFY_SOCKET: socket } };
+    runProgram("systemd-notify", ["--ready"], options).catch((error: unknown) => log.warn("cannot report readiness to systemd", { error }));
   };
 }

@@ -1,8 +1,9 @@
-import { execFile } from "node:child_process";
 import { access, constants } from "node:fs/promises";
 import { delimiter, join } from "node:path";
-import { promisify } from "node:util";
 import { cleanText } from "../../util/base/clean-text.ts";
+import { scaled } from "../../util/async/timeout.ts";
+import { userEnvironment } from "../../util/programs/environment.ts";
+import { runProgram } from "../../util/programs/run-program.ts";
 import { isTooOld, NEEDED_VERSIONS } from "../../master/etcd/versions.ts";
 
 export interface EtcdBinary {
@@ -40,7 +41,7 @@ export async function findEtcd(path?: string, env: NodeJS.ProcessEnv = process.e
 async function inspect(path: string): Promise<EtcdBinary> {
   let text: string;
   try {
-    text = (await promisify(execFile)(path, ["--version"], { timeout: 10_000 })).stdout;
+    text = (await runProgram(path, ["--version"], { timeoutMs: scaled(10_000), env: userEnvironment() })).stdout;
   } catch (cause) {
     throw new Error(`${path} --version failed; set MESARCH_ETCD to an etcd program`, { cause });
   }

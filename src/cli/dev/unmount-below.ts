@@ -1,5 +1,6 @@
-import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
+import { searchPath } from "../../util/programs/environment.ts";
+import { runProgramSync, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
 
 const MOUNTS = "/proc/self/mountinfo";
 
@@ -7,5 +8,11 @@ const MOUNTS = "/proc/self/mountinfo";
 export function unmountBelow(directory: string): void {
   if (!existsSync(MOUNTS)) return;
   const points = [...readFileSync(MOUNTS, "utf8").matchAll(/^(?:\S+ ){4}(\S+)/gm)].map(([, point]) => point!);
-  for (const point of points.reverse()) if (point.startsWith(`${directory}/`)) spawnSync("umount", ["--lazy", point]);
+  for (const point of points.filter((each) => each.startsWith(`${directory}/`)).reverse()) {
+    try {
+      runProgramSync("umount", ["--lazy", point], { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() } });
+    } catch {
+      // The mount may be gone already. If it is not, removing the directory reports it.
+    }
+  }
 }

@@ -2,10 +2,10 @@
  * Collects the files of a debug bundle. Records are copied field by field, so that a new field is never included by accident.
  * Commands, variables, labels, data and the output of tasks may contain secrets, and are left out.
  */
-import { execFile } from "node:child_process";
 import { open } from "node:fs/promises";
 import { arch, availableParallelism, loadavg, release, totalmem } from "node:os";
-import { promisify } from "node:util";
+import { userEnvironment } from "../../util/programs/environment.ts";
+import { runProgram } from "../../util/programs/run-program.ts";
 import { type AgentView, type FrameworkView, taskStateName, type TaskView } from "../../sdk/index.ts";
 import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import type { Resource } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -128,7 +128,7 @@ function logSources({ daemons: { master, agent } }: Examination): Sources {
 
 async function readJournal(): Promise<string> {
   const args = ["--no-pager", "--quiet", "--output=short-iso-precise", `--lines=${MAX_JOURNAL_LINES}`, ...UNITS.map((unit) => `--unit=${unit}`)];
-  return (await promisify(execFile)("journalctl", args, { maxBuffer: 4 * MAX_LOG_BYTES, timeout: 20_000 })).stdout;
+  return (await runProgram("journalctl", args, { timeoutMs: 20_000, env: userEnvironment(), maxOutputBytes: 4 * MAX_LOG_BYTES })).stdout;
 }
 
 /** The first line is dropped if it is cut, because the rest of a credential would not be recognized. */

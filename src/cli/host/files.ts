@@ -8,7 +8,7 @@ import { fileTrouble } from "../../util/base/file-errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { syncDirectory } from "../../util/files/replace-file.ts";
 import { type HostDaemon, USERS } from "./layout.ts";
-import { runProgram } from "./programs.ts";
+import { runHostCommand } from "./programs.ts";
 
 export interface Account {
   readonly uid: number;
@@ -36,10 +36,19 @@ export class HostFiles {
     const user = USERS[daemon];
     if (!this.#hasAccounts || user === "root") return undefined;
     if (!this.#accounts.has(daemon)) {
-      await runProgram("id", ["-u", user]).catch(() =>
-        runProgram("useradd", ["--system", "--user-group", "--no-create-home", "--home-dir", "/nonexistent", "--shell", "/usr/sbin/nologin", user]),
+      await runHostCommand("id", ["-u", user]).catch(() =>
+        runHostCommand("useradd", [
+          "--system",
+          "--user-group",
+          "--no-create-home",
+          "--home-dir",
+          "/nonexistent",
+          "--shell",
+          "/usr/sbin/nologin",
+          user,
+        ]),
       );
-      const [uid, gid] = await Promise.all(["-u", "-g"].map((flag) => runProgram("id", [flag, user])));
+      const [uid, gid] = await Promise.all(["-u", "-g"].map((flag) => runHostCommand("id", [flag, user])));
       this.#accounts.set(daemon, { uid: Number(uid), gid: Number(gid) });
     }
     return this.#accounts.get(daemon);

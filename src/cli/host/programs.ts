@@ -1,19 +1,19 @@
 /** Runs the host's programs, such as systemctl and useradd. */
-import { execFile } from "node:child_process";
 import { realpathSync } from "node:fs";
-import { promisify } from "node:util";
 import { MesarchError } from "../../util/base/errors.ts";
+import { searchPath, userEnvironment } from "../../util/programs/environment.ts";
+import { failureReason, runProgram } from "../../util/programs/run-program.ts";
 
-export const SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/** systemctl waits until a unit has started or stopped. The time limits of the unit and its dependencies should expire first. */
+const TIMEOUT_MS = 3_600_000;
 
 /** Returns the standard output. Rejects with the program's own message. */
-export async function runProgram(program: string, args: readonly string[]): Promise<string> {
+export async function runHostCommand(program: string, args: readonly string[]): Promise<string> {
   try {
-    const env = { ...process.env, PATH: `${process.env["PATH"] ?? "/usr/bin"}:${SYSTEM_PATH}` };
-    return (await promisify(execFile)(program, args, { env })).stdout;
+    const env = { ...userEnvironment(), PATH: searchPath() };
+    return (await runProgram(program, args, { timeoutMs: TIMEOUT_MS, env })).stdout;
   } catch (error) {
-    const { stderr = "", code, message } = error as { stderr?: string; code?: unknown; message: string };
-    const reason = code === "ENOENT" ? "the program is not installed" : stderr.trim() || message;
+    const reason = (error as NodeJS.ErrnoException).code === "ENOENT" ? "the program is not installed" : failureReason(error);
     throw new MesarchError("internal", `${[program, ...args].join(" ")} failed: ${reason}`);
   }
 }

@@ -6,10 +6,11 @@ import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseEnv } from "node:util";
 import { makeDirectory } from "../../util/files/make-directory.ts";
+import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import { STOP_MAX_MS } from "../io.ts";
 import { type HostFiles, readText } from "./files.ts";
 import type { HostDaemon, HostPaths } from "./layout.ts";
-import { ownProgram, SYSTEM_PATH } from "./programs.ts";
+import { ownProgram } from "./programs.ts";
 import type { Supervisor } from "./supervisor.ts";
 
 const COMMANDS = { master: ["master"], agent: ["agent"], services: ["service", "serve"], cron: ["cron", "serve"] } as const;

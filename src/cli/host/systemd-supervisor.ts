@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { unitFile } from "../daemons/systemd-units.ts";
 import { type HostFiles, readText } from "./files.ts";
 import { type HostDaemon, USERS } from "./layout.ts";
-import { ownProgram, runProgram } from "./programs.ts";
+import { ownProgram, runHostCommand } from "./programs.ts";
 import type { Supervisor } from "./supervisor.ts";
 
 const PACKAGED_UNITS = ["/usr/lib/systemd/system", "/lib/systemd/system"];
@@ -23,7 +23,7 @@ export function systemdSupervisor(files: HostFiles, etcd: string | undefined): S
   }
 
   const property = async (daemon: HostDaemon, name: string): Promise<string> =>
-    (await runProgram("systemctl", ["show", "--value", `--property=${name}`, unitOf(daemon)])).trim();
+    (await runHostCommand("systemctl", ["show", "--value", `--property=${name}`, unitOf(daemon)])).trim();
   const isStarted = async (daemon: HostDaemon): Promise<boolean> => !["inactive", "failed"].includes(await property(daemon, "ActiveState"));
 
   return {
@@ -31,14 +31,14 @@ export function systemdSupervisor(files: HostFiles, etcd: string | undefined): S
       await files.account(daemon);
       await install(daemon);
       // Enabling also reloads the unit files.
-      await runProgram("systemctl", ["enable", "--quiet", unitOf(daemon)]);
-      await runProgram("systemctl", ["start", unitOf(daemon)]);
+      await runHostCommand("systemctl", ["enable", "--quiet", unitOf(daemon)]);
+      await runHostCommand("systemctl", ["start", unitOf(daemon)]);
     },
     async stop(daemon) {
-      if (await isStarted(daemon)) await runProgram("systemctl", ["stop", unitOf(daemon)]);
+      if (await isStarted(daemon)) await runHostCommand("systemctl", ["stop", unitOf(daemon)]);
     },
     async disable(daemon) {
-      if ((await property(daemon, "UnitFileState")) === "enabled") await runProgram("systemctl", ["disable", "--quiet", unitOf(daemon)]);
+      if ((await property(daemon, "UnitFileState")) === "enabled") await runHostCommand("systemctl", ["disable", "--quiet", unitOf(daemon)]);
     },
     isStarted,
     async countRestarts(daemon) {
@@ -46,7 +46,7 @@ export function systemdSupervisor(files: HostFiles, etcd: string | undefined): S
       const before = await restarts();
       return async () => (await restarts()) - before;
     },
-    logTail: (daemon, lines) => runProgram("journalctl", ["--unit", unitOf(daemon), "--lines", String(lines), "--output=cat", "--no-pager"]),
+    logTail: (daemon, lines) => runHostCommand("journalctl", ["--unit", unitOf(daemon), "--lines", String(lines), "--output=cat", "--no-pager"]),
     logCommand: (daemon) => `journalctl -u ${unitOf(daemon)}`,
   };
 }

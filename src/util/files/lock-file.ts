@@ -1,7 +1,7 @@
 /** An exclusive lock on a file. The kernel releases it when the process ends, so it is never stale. */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { type FileHandle, open } from "node:fs/promises";
+import { runProgram, TOOL_TIMEOUT_MS } from "../programs/run-program.ts";
+import { searchPath } from "../programs/environment.ts";
 
 /** The exit code of flock(1) if the lock is held. */
 const TAKEN = 1;
@@ -15,10 +15,9 @@ export async function tryLockFile(path: string): Promise<AsyncDisposable | undef
 
 /** The lock belongs to the open file, so it outlasts flock(1). Returns its exit code, or undefined if it is not installed. */
 async function flock(file: FileHandle): Promise<number | undefined> {
-  const program = spawn("flock", ["--exclusive", "--nonblock", "3"], { stdio: ["ignore", "ignore", "ignore", file.fd] });
+  const options = { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() }, descriptor: file.fd, acceptsAnyStatus: true };
   try {
-    const [status] = await once(program, "exit");
-    return status as number;
+    return (await runProgram("flock", ["--exclusive", "--nonblock", "3"], options)).status;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw error;

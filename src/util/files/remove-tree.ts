@@ -1,11 +1,10 @@
-import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { readFile, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { promisify } from "node:util";
+import { BULK_TIMEOUT_MS, runProgram, TOOL_TIMEOUT_MS } from "../programs/run-program.ts";
+import { searchPath } from "../programs/environment.ts";
 import { MesarchError } from "../base/errors.ts";
 
-const run = promisify(execFile);
 const MOUNTS = "/proc/self/mountinfo";
 const isLinux = existsSync(MOUNTS);
 
@@ -22,7 +21,7 @@ export async function removeTree(path: string): Promise<void> {
   if (mount !== undefined) {
     throw new MesarchError("conflict", `${path} was not removed, because ${mount} is mounted`, { remedy: `Run: umount '${mount}'` });
   }
-  await run("rm", ["-rf", ...(isLinux ? ["--one-file-system"] : []), "--", path]);
+  await runProgram("rm", ["-rf", ...(isLinux ? ["--one-file-system"] : []), "--", path], { timeoutMs: BULK_TIMEOUT_MS, env: { PATH: searchPath() } });
 }
 
 /** A mount point at or below `path`, if there is any. Rejects where mounts cannot be seen. */
@@ -35,7 +34,10 @@ async function mountIn(path: string): Promise<string | undefined> {
 }
 
 export async function mountPoints(): Promise<string[]> {
-  if (!isLinux) return [...(await run("mount", [])).stdout.matchAll(/ on (\/.*?)(?: type \S+)? \([^()]*\)$/gm)].map(([, point]) => point!);
+  if (!isLinux) {
+    const { stdout } = await runProgram("mount", [], { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() } });
+    return [...stdout.matchAll(/ on (\/.*?)(?: type \S+)? \([^()]*\)$/gm)].map(([, point]) => point!);
+  }
   const escaped = [...(await readFile(MOUNTS, "utf8")).matchAll(/^(?:\S+ ){4}(\S+)/gm)].map(([, point]) => point!);
   return escaped.map((point) => point.replace(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(parseInt(code, 8))));
 }

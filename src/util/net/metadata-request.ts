@@ -1,6 +1,7 @@
 /** One request to a metadata service. It uses no proxy and follows no redirect, so a token reaches no other host. */
 import { once } from "node:events";
 import { type IncomingHttpHeaders, type IncomingMessage, request } from "node:http";
+import { timeoutSignal } from "../async/abort.ts";
 import { readBody } from "./read-body.ts";
 
 /** The service is on the host's own hypervisor, and normally responds within milliseconds. */
@@ -34,7 +35,7 @@ export class MetadataError extends Error {
 }
 
 export async function requestMetadata({ url, method = "GET", headers, waitMs = 0 }: MetadataRequest, signal: AbortSignal): Promise<MetadataResponse> {
-  const timeout = AbortSignal.timeout(waitMs + TIMEOUT_MS);
+  const timeout = timeoutSignal(waitMs + TIMEOUT_MS);
   const outgoing = request(url, { method, headers, agent: false, signal: AbortSignal.any([signal, timeout]) }).on("error", () => {});
   try {
     const [response] = (await once(outgoing.end(), "response")) as [IncomingMessage];

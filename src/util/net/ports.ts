@@ -3,6 +3,7 @@ import { createSocket } from "node:dgram";
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, createServer, type ListenOptions, type Server } from "node:net";
+import { timeoutSignal } from "../async/abort.ts";
 import { hostOf, type HostPort } from "../../core/model/host-port.ts";
 
 const CONNECT_TIMEOUT_MS = 2_000;
@@ -24,7 +25,7 @@ async function listen(options: ListenOptions): Promise<Server | undefined> {
 
 export async function acceptsConnections({ host, port }: HostPort): Promise<boolean> {
   const socket = connect({ host, port });
-  return once(socket, "connect", { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) })
+  return once(socket, "connect", { signal: timeoutSignal(CONNECT_TIMEOUT_MS) })
     .then(
       () => true,
       () => false,

@@ -1,10 +1,10 @@
-import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
 import { mkdir, readFile, rmdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
-import { isDeepStrictEqual, promisify } from "node:util";
+import { isDeepStrictEqual } from "node:util";
 import { delay } from "../../../util/async/abort.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 import type { RunLimits, RunUsage } from "../../../core/interfaces/containers.ts";
 import {
   type CommonLimits,
@@ -401,7 +401,7 @@ export class ControlGroups {
     this.anticipate();
     try {
       const directories = await this.create(name, { cpus: 1, memoryBytes: 2 ** 30, devices: { own: [], withheld: [NO_DEVICE] } });
-      await promisify(execFile)("/bin/sh", ["-c", JOIN, "sh", ...directories]);
+      await runProgram("/bin/sh", ["-c", JOIN, "sh", ...directories], { timeoutMs: TOOL_TIMEOUT_MS });
     } finally {
       await this.remove(name);
     }

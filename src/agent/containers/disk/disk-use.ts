@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { setPriority } from "node:os";
 import { createInterface } from "node:readline";
 import type { Clock } from "../../../util/async/clock.ts";
-import { DEFAULT_PATH } from "../monitor/launch-script.ts";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 
 export interface DiskBounds {
   /** The time between two scans of a sandbox. */
@@ -108,7 +108,7 @@ export class DiskUse implements Disposable {
     const child = spawn("/bin/sh", ["-c", scanScript(measured), "sh", ...runIds], {
       cwd: directory,
       detached: true,
-      env: { PATH: DEFAULT_PATH },
+      env: { PATH: SYSTEM_PATH },
       stdio: ["ignore", "pipe", "ignore"],
     });
     const scan: Scan = { process: child, runId: runIds[0]!, kibibytes: undefined, begunAt: clock.now() };

@@ -1,7 +1,8 @@
-import { execFile } from "node:child_process";
 import { userInfo } from "node:os";
-import { promisify } from "node:util";
 import { MesarchError } from "../../../util/base/errors.ts";
+import { scaled } from "../../../util/async/timeout.ts";
+import { userEnvironment } from "../../../util/programs/environment.ts";
+import { ProgramError, type ProgramResult, runProgram } from "../../../util/programs/run-program.ts";
 import type { Login, UserIds } from "../../../core/model/run-user.ts";
 import { isTenantUser } from "../../../core/model/tenant-user.ts";
 import type { RunGrant } from "../../../wire/gen/mesarch/v1/registry.ts";
@@ -17,7 +18,7 @@ export interface Account {
 }
 
 /** The user database may be on an unresponsive server, and a slow lookup delays other starts. */
-const LOOKUP_MS = 10_000;
+const LOOKUP_MS = scaled(10_000);
 /** LOGIN_NAME_MAX of Linux. */
 const MAX_NAME_LENGTH = 256;
 /** The exit status of getent(1) for an unknown key. */
@@ -88,14 +89,14 @@ export async function findHostUser(user: string): Promise<Account & UserIds> {
     if (!isId(user) || (error as MesarchError).code !== "invalid") throw error;
   });
   if (account === undefined) return { name: user, uid: Number(user), gid: NO_GROUP, groups: [NO_GROUP] };
-  const { stdout } = await promisify(execFile)("id", ["-G", "--", account.name], { timeout: LOOKUP_MS });
+  const { stdout } = await runLookup("id", ["-G", "--", account.name]);
   return { ...account, groups: stdout.trim().split(" ").map(Number) };
 }
 
 /** Rejects with `invalid` for a name that this host does not have. */
 export async function findGroupId(group: string): Promise<number> {
   if (isId(group)) return Number(group);
-  const { stdout } = await promisify(execFile)("getent", ["group", "--", group], { timeout: LOOKUP_MS }).catch((cause: unknown) => {
+  const { stdout } = await runLookup("getent", ["group", "--", group]).catch((cause: unknown) => {
     throw new MesarchError("invalid", `this host has no group ${JSON.stringify(group)}`, { cause });
   });
   return Number(stdout.split(":")[2]);
@@ -126,18 +127,21 @@ function lookUp(user: string, lookupMs: number): Promise<Account> {
 
 async function queryUserDatabase(user: string, lookupMs: number): Promise<Account> {
   if (user.includes("\0") || user.length > MAX_NAME_LENGTH) throw new MesarchError("invalid", "the name of the user is not valid");
-  const options = { timeout: lookupMs, killSignal: "SIGKILL" } as const;
   try {
-    const { stdout } = await promisify(execFile)("getent", ["passwd", "--", user], options);
+    const { stdout } = await runLookup("getent", ["passwd", "--", user], lookupMs);
     const [name = "", , uid, gid, , home] = stdout.split(":");
     return { name, uid: Number(uid), gid: Number(gid), home };
   } catch (cause) {
-    const { code, killed } = cause as { code?: unknown; killed?: boolean };
-    const quoted = JSON.stringify(user);
-    if (code === NOT_FOUND) throw new MesarchError("invalid", `this host has no user ${quoted}`, { cause });
     // getent could not be started.
-    if (typeof code === "string") throw cause;
-    const why = killed === true ? `no answer within ${lookupMs} ms` : `getent failed (${String(code)})`;
+    if (!(cause instanceof ProgramError)) throw cause;
+    const quoted = JSON.stringify(user);
+    if (cause.failure === NOT_FOUND) throw new MesarchError("invalid", `this host has no user ${quoted}`, { cause });
+    const why = cause.failure === "timeout" ? `no answer within ${lookupMs} ms` : `getent failed (${cause.failure})`;
     throw new MesarchError("unavailable", `user ${quoted} cannot be looked up: ${why}`, { cause });
   }
+}
+
+/** Some sources of the user database, such as nss_wrapper, are configured through the environment. */
+function runLookup(program: string, args: readonly string[], timeoutMs = LOOKUP_MS): Promise<ProgramResult> {
+  return runProgram(program, args, { timeoutMs, env: userEnvironment() });
 }

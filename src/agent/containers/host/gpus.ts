@@ -1,11 +1,11 @@
 /** Assigns whole GPUs exclusively to runs. The assignment is stored in the run's directory, so that it survives an agent restart. */
-import { execFile } from "node:child_process";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
+import { searchPath } from "../../../util/programs/environment.ts";
+import { runProgram } from "../../../util/programs/run-program.ts";
 
 /** A character device. */
 export interface Device {
@@ -50,12 +50,12 @@ export async function findGpus(directory = "/dev", driver = DRIVER): Promise<Hos
  * NVIDIA's device files are created on first use, so they are often missing after a boot. Listing the GPUs creates theirs, and
  * `nvidia-modprobe` those of unified memory, which CUDA needs. A host without these programs is left as it is.
  */
-export async function createGpuDevices(path = `${process.env["PATH"] ?? ""}:/usr/bin`): Promise<void> {
+export async function createGpuDevices(path = searchPath()): Promise<void> {
   for (const [program, ...args] of [
     ["nvidia-smi", "-L"],
     ["nvidia-modprobe", "-u", "-c", "0"],
   ] as const) {
-    await promisify(execFile)(program, args, { env: { PATH: path }, timeout: CREATE_MS, killSignal: "SIGKILL" }).catch(() => {});
+    await runProgram(program, args, { env: { PATH: path }, timeoutMs: CREATE_MS }).catch(() => {});
   }
 }
 

@@ -1,6 +1,6 @@
 /** Detects the features of this host's tools by running each once, because implementations of the same tool differ. */
-import { execFile } from "node:child_process";
 import { MesarchError } from "../../../util/base/errors.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 import { ownName } from "./account.ts";
 import type { DiskLimiter } from "../disk/host-disk-limits.ts";
 import type { DiskBounds } from "../disk/disk-use.ts";
@@ -96,12 +96,8 @@ export function describeGpuEnforcement(hasDevices: boolean, enforced: readonly s
   return runsContainers ? "enforced for containers, counted for other tasks" : "counted, not enforced";
 }
 
-function outputLines(script: string, path: string): Promise<string[]> {
-  return new Promise((resolve, reject) => {
-    execFile("/bin/sh", ["-c", script], { env: { PATH: path }, cwd: "/" }, (error, stdout) => {
-      // The shell exits with the status of the last probe. A string code means that the shell itself could not be started.
-      if (typeof error?.code === "string") reject(error);
-      else resolve(stdout.split("\n"));
-    });
-  });
+async function outputLines(script: string, path: string): Promise<string[]> {
+  // The shell exits with the status of the last probe.
+  const { stdout } = await runProgram("/bin/sh", ["-c", script], { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: path }, cwd: "/", acceptsAnyStatus: true });
+  return stdout.split("\n");
 }

@@ -1,6 +1,7 @@
 /** Reads the host's process table: on Linux from /proc, whose reads never block on a disk, and elsewhere with ps(1). */
-import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { userEnvironment } from "../../../util/programs/environment.ts";
+import { runProgramSync, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 
 /** The unparsed fields of a process. All are absent if the process does not exist. */
 export interface ProcessFields {
@@ -88,6 +89,8 @@ const BOOT = "sysctl -n kern.bootsessionuuid || sysctl -n kern.boot_id || ps -o 
 export const PS_ENVIRONMENT = { LC_ALL: "C", TZ: "UTC0" };
 /** How long a cached process list is valid. No system reuses a pid that quickly. */
 const FRESH_MS = 1_000;
+/** Enough for half a million processes. */
+const MAX_LISTING_BYTES = 64 * 1024 * 1024;
 
 /** Uses ps(1). A call takes milliseconds, so its result is cached briefly. */
 class ProcessList implements ProcessTable {
@@ -134,12 +137,8 @@ class ProcessList implements ProcessTable {
 
 /** Runs a program and splits each output line into fields. Throws if it fails, so that processes are not mistaken for gone. */
 function outputFields(program: string, ...options: string[]): string[][] {
-  const text = execFileSync(program, options, {
-    encoding: "latin1",
-    stdio: ["ignore", "pipe", "ignore"],
-    env: { ...process.env, ...PS_ENVIRONMENT },
-    maxBuffer: Infinity,
-  });
+  const env = { ...userEnvironment(), ...PS_ENVIRONMENT };
+  const text = runProgramSync(program, options, { timeoutMs: TOOL_TIMEOUT_MS, env, maxOutputBytes: MAX_LISTING_BYTES }).toString("latin1");
   return text.split("\n").flatMap((line) => (line.trim() === "" ? [] : [line.trim().split(/\s+/)]));
 }
 

@@ -1,10 +1,8 @@
 /** URIs are fetched as a host user, before the image determines the task's user. This module transfers the files to the task's user. */
-import { execFile } from "node:child_process";
 import { stat } from "node:fs/promises";
-import { promisify } from "node:util";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { printable } from "../../../util/base/printable.ts";
-import { DEFAULT_PATH } from "../monitor/launch-script.ts";
+import { BULK_TIMEOUT_MS, failureReason, runProgram } from "../../../util/programs/run-program.ts";
 import type { Account } from "./account.ts";
 
 /**
@@ -16,9 +14,9 @@ export async function transferSandbox(sandbox: string, owner: Account, isRestric
   const before = await stat(sandbox).catch(() => undefined);
   if (before === undefined || (before.uid === owner.uid && before.gid === owner.gid)) return;
   const args = ["-R", "-h", ...(isRestricted ? [`--from=+${before.uid}`] : []), "--", `${owner.uid}:${owner.gid}`, sandbox];
-  await promisify(execFile)("chown", args, { env: { PATH: DEFAULT_PATH }, signal }).catch((cause: Error & { stderr?: string }) => {
+  await runProgram("chown", args, { timeoutMs: BULK_TIMEOUT_MS, signal }).catch((cause: unknown) => {
     signal?.throwIfAborted();
-    const [why = ""] = (cause.stderr || cause.message).split("\n", 1);
+    const why = failureReason(cause).split("\n").at(-1)!;
     throw new MesarchError("unavailable", `the sandbox cannot be given to uid ${owner.uid}: ${printable(why)}`, { cause });
   });
 }

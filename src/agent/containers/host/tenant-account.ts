@@ -1,12 +1,12 @@
 /** Creates the accounts of the users that `--separate-users` assigns to principals. */
-import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { promisify } from "node:util";
 import { isTenantUser } from "../../../core/model/tenant-user.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { printable } from "../../../util/base/printable.ts";
-import { PATH } from "../../util/run-exclusively.ts";
+import { KeyedQueue } from "../../../util/async/keyed-queue.ts";
+import { searchPath } from "../../../util/programs/environment.ts";
+import { failureReason, type ProgramError, runProgram } from "../../../util/programs/run-program.ts";
 
 /** The limit of useradd(8). */
 const MAX_NAME_LENGTH = 32;
@@ -18,8 +18,8 @@ const TIMEOUT_MS = 30_000;
 const ID_IN_USE = 4;
 const NAME_IN_USE = 9;
 
-/** The tail of a serial queue, because concurrent changes would compete for that lock. */
-let last: Promise<unknown> = Promise.resolve();
+/** Concurrent changes would compete for that lock. */
+const changes = new KeyedQueue();
 
 /** Returns the name in the host's user database. It differs only for a tenant's user whose name is too long. */
 export function hostAccountName(user: string): string {
@@ -29,10 +29,9 @@ export function hostAccountName(user: string): string {
 /** Creates a locked account with a group of its own, unless it exists. Rejects with `refused`. */
 export async function createTenantAccount(user: string): Promise<void> {
   const name = hostAccountName(user);
-  const created = last.then(() => addAccount(name));
-  last = created.catch(() => {});
-  await created.catch((cause: Error & { readonly stderr?: string }) => {
-    throw new MesarchError("refused", `the account ${name} cannot be created: ${printable((cause.stderr || cause.message).trim())}`, {
+  const created = changes.run("accounts", () => addAccount(name));
+  await created.catch((cause: unknown) => {
+    throw new MesarchError("refused", `the account ${name} cannot be created: ${printable(failureReason(cause))}`, {
       remedy: "Install useradd (package passwd or shadow-utils) on this host, or create the account yourself.",
       cause,
     });
@@ -41,18 +40,18 @@ export async function createTenantAccount(user: string): Promise<void> {
 
 async function addAccount(name: string): Promise<void> {
   const run = (program: string, ...args: string[]): Promise<unknown> =>
-    promisify(execFile)(program, ["--system", ...args, "--", name], { env: { PATH }, timeout: TIMEOUT_MS });
+    runProgram(program, ["--system", ...args, "--", name], { env: { PATH: searchPath() }, timeoutMs: TIMEOUT_MS });
   const addUser = (...args: string[]): Promise<unknown> =>
     run("useradd", ...args, "--gid", name, "--no-log-init", "--no-create-home", "--home-dir", "/nonexistent", "--shell", "/usr/sbin/nologin").catch(
-      (error: { readonly code?: unknown }) => {
-        if (error.code !== NAME_IN_USE) throw error;
+      (error: Partial<ProgramError>) => {
+        if (error.failure !== NAME_IN_USE) throw error;
       },
     );
   const id = await preferredId(name);
   // With --force, an existing group is kept, and an id that is in use is replaced by a free one.
   await run("groupadd", "--force", ...(id === undefined ? [] : ["--gid", id]));
-  await addUser(...(id === undefined ? [] : ["--uid", id])).catch((error: { readonly code?: unknown }) => {
-    if (error.code !== ID_IN_USE) throw error;
+  await addUser(...(id === undefined ? [] : ["--uid", id])).catch((error: Partial<ProgramError>) => {
+    if (error.failure !== ID_IN_USE) throw error;
     return addUser();
   });
 }

@@ -2,8 +2,8 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, readSync } from "node:fs";
 import { Socket } from "node:net";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import type { RunOutput } from "../../../core/interfaces/interactive-runs.ts";
-import { DEFAULT_PATH } from "../monitor/launch-script.ts";
 
 /**
  * A watchdog that briefly outlives the agent. At the end of its input, it records a kill request as the agent would, and wakes the
@@ -56,7 +56,7 @@ export class AttendedRun implements Disposable {
     this.#guard = spawn("/bin/sh", ["-c", GUARD, "sh", runDirectory], {
       detached: true,
       stdio: ["pipe", "ignore", "ignore"],
-      env: { PATH: DEFAULT_PATH },
+      env: { PATH: SYSTEM_PATH },
       cwd: "/",
     });
     // If the watchdog fails to start, the next agent kills the run.

@@ -17,9 +17,9 @@ import { type FileHandle, open, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { MesarchError } from "../../../util/base/errors.ts";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import { isRunning, type ProcessIdentity, signalProcess } from "../host/process-identity.ts";
 import { processTable } from "../host/process-table.ts";
-import { DEFAULT_PATH } from "../monitor/launch-script.ts";
 import { readLedger } from "../monitor/ledger.ts";
 import { openOutput } from "../monitor/prepare-run.ts";
 
@@ -100,7 +100,7 @@ async function startSupervisor(runDirectory: string, stream: LogStream): Promise
   const supervisor = spawn("/bin/sh", ["-c", 'eval "$LOG_COPIER"; supervise "$@"', "log-copier", runDirectory, stream], {
     detached: true,
     stdio: ["ignore", log?.fd ?? "ignore", "ignore"],
-    env: { PATH: DEFAULT_PATH, ...LOG_COPIER_ENVIRONMENT },
+    env: { PATH: SYSTEM_PATH, ...LOG_COPIER_ENVIRONMENT },
     cwd: "/",
   });
   supervisor.unref();

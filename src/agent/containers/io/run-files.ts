@@ -1,9 +1,10 @@
 /** Opens the standard streams of a run: files in its sandbox, or pipes in its directory. */
-import { execFile } from "node:child_process";
 import { close, constants, open } from "node:fs";
 import { chmod, chown, lstat } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { searchPath } from "../../../util/programs/environment.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 import type { RunSpec } from "../../../core/interfaces/containers.ts";
 import type { Account } from "../host/account.ts";
 import { AttendedRun } from "./attended-run.ts";
@@ -80,7 +81,7 @@ async function makePipes(runDirectory: string, names: readonly string[], account
     ),
   );
   const missing = paths.filter((_, i) => !existing[i]);
-  if (missing.length > 0) await promisify(execFile)("mkfifo", ["--", ...missing]);
+  if (missing.length > 0) await runProgram("mkfifo", ["--", ...missing], { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() } });
   for (const path of missing) await chmod(path, 0o600);
   if (account !== undefined) for (const path of paths) await chown(path, account.uid, account.gid);
 }

@@ -1,8 +1,8 @@
 /** Terminals for runs. Node cannot allocate one, so `script` of util-linux holds it. That small process outlives the agent. */
-import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
-import { promisify } from "node:util";
+import { searchPath } from "../../../util/programs/environment.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 import type { WindowSize } from "../../../core/interfaces/containers.ts";
 import { childrenOf, identify, signalProcess, terminalOf } from "../host/process-identity.ts";
 
@@ -57,5 +57,5 @@ export async function resizeTerminal(pid: number, { rows, columns }: WindowSize)
   const number = (device & 0xff) | ((device >>> 12) & 0xfff00);
   if (((device >>> 8) & 0xfff) !== PTS_MAJOR) return;
   const args = ["-F", `/proc/${pid}/root/dev/pts/${number}`, "rows", String(rows), "columns", String(columns)];
-  await promisify(execFile)("stty", args).catch(() => {});
+  await runProgram("stty", args, { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() } }).catch(() => {});
 }

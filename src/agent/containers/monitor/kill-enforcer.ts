@@ -2,8 +2,8 @@ import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Clock } from "../../../util/async/clock.ts";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import type { Finding } from "./inspect-run.ts";
-import { DEFAULT_PATH } from "./launch-script.ts";
 import { isRunning, signalGroup, signalProcess, signalRemains, type ProcessIdentity } from "../host/process-identity.ts";
 
 interface Kill {
@@ -104,7 +104,7 @@ export class KillEnforcer {
   }
 
   #runStopScript(runId: string, script: string, leader: ProcessIdentity, graceSeconds: number): void {
-    const options = { detached: true, stdio: "ignore", env: { PATH: DEFAULT_PATH }, cwd: "/" } as const;
+    const options = { detached: true, stdio: "ignore", env: { PATH: SYSTEM_PATH }, cwd: "/" } as const;
     spawn("/bin/sh", [script, graceSeconds.toFixed(3), String(leader.pid)], options)
       .on("error", (problem) => this.#options.onProblem(runId, problem))
       // Only an agent that is root starts such runs, so it may signal them.

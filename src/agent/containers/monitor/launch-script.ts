@@ -1,11 +1,12 @@
 import { getPriority, totalmem } from "node:os";
 import { MesarchError } from "../../../util/base/errors.ts";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import type { RunCommand, RunLimits, RunSpec, WindowSize } from "../../../core/interfaces/containers.ts";
 import type { Account } from "../host/account.ts";
 import type { HostTools } from "../host/host-tools.ts";
 import { terminalHolder } from "../io/terminal.ts";
 
-export const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+export const DEFAULT_PATH = SYSTEM_PATH;
 
 /** The descriptor on which a run receives its input, if it has any. */
 export const INPUT = 4;
@@ -101,7 +102,7 @@ function execLine(args: readonly string[]): string {
 
 /** Adds the default variables, which the run's environment can override. */
 export function withDefaults({ environment, terminal }: Pick<RunSpec, "environment" | "terminal">): RunSpec["environment"] {
-  return { PATH: DEFAULT_PATH, ...(terminal && { TERM: "xterm" }), ...environment };
+  return { PATH: SYSTEM_PATH, ...(terminal && { TERM: "xterm" }), ...environment };
 }
 
 /** A script that joins the control groups listed in $0 and then execs its arguments. */

@@ -2,12 +2,10 @@
  * Run directories that are made in advance, with the pipes of their logs. Node cannot create a named pipe, and one `mkfifo` for a
  * whole batch costs little more than one for a single run.
  */
-import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { rename } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
-import { DEFAULT_PATH } from "./launch-script.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 
 /** The next agent removes directories with this prefix. */
 export const SPARE_PREFIX = "spare-";
@@ -52,7 +50,7 @@ export class SpareDirectories implements AsyncDisposable {
   async #makeBatch(): Promise<void> {
     const names = Array.from({ length: BATCH }, () => SPARE_PREFIX + randomUUID());
     try {
-      await promisify(execFile)("/bin/sh", ["-c", MAKE_BATCH, "sh", ...names], { cwd: this.#parent, env: { PATH: DEFAULT_PATH } });
+      await runProgram("/bin/sh", ["-c", MAKE_BATCH, "sh", ...names], { cwd: this.#parent, timeoutMs: TOOL_TIMEOUT_MS });
       this.#names.push(...names);
     } catch {
       // Monitors make their own pipes meanwhile, and a full disk is reported by the start that it fails.

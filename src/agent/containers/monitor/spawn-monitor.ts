@@ -1,8 +1,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import type { Account } from "../host/account.ts";
 import type { HostTools } from "../host/host-tools.ts";
-import { DEFAULT_PATH, joinGroupsPrefix, launcher } from "./launch-script.ts";
+import { joinGroupsPrefix, launcher } from "./launch-script.ts";
 import { bootId } from "../host/process-identity.ts";
 import { hasProcfs, PS_ENVIRONMENT } from "../host/process-table.ts";
 import { LOG_COPIER_ENVIRONMENT } from "../io/log-copier.ts";
@@ -11,7 +12,7 @@ import { append } from "./ledger.ts";
 import { monitorScriptPath } from "./monitor-script.ts";
 import type { Spawner } from "./spawner.ts";
 
-export const MONITOR_ENVIRONMENT: NodeJS.ProcessEnv = { PATH: DEFAULT_PATH, ...(hasProcfs ? LOG_COPIER_ENVIRONMENT : PS_ENVIRONMENT) };
+export const MONITOR_ENVIRONMENT: NodeJS.ProcessEnv = { PATH: SYSTEM_PATH, ...(hasProcfs ? LOG_COPIER_ENVIRONMENT : PS_ENVIRONMENT) };
 
 export interface MonitorSpec {
   /** Runs monitor.sh: dash, bash, or another POSIX shell. */

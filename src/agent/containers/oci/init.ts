@@ -4,10 +4,9 @@
  * It runs inside the container with the task's own user, capabilities and limits, so controlling it gains a task nothing. An image
  * needs no shell: the few programs that init uses are mounted read-only, with their libraries and their dynamic loader.
  */
-import { execFile } from "node:child_process";
 import { basename, join } from "node:path";
-import { promisify } from "node:util";
-import { DEFAULT_PATH, isExportable, quote } from "../monitor/launch-script.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
+import { isExportable, quote } from "../monitor/launch-script.ts";
 import type { Configuration, Mount } from "./configuration.ts";
 
 /** The name under which init writes error messages. */
@@ -72,7 +71,7 @@ async function findProgram(tool: Tool): Promise<HostProgram> {
 }
 
 async function shell(line: string): Promise<string> {
-  return (await promisify(execFile)("/bin/sh", ["-c", line], { env: { PATH: DEFAULT_PATH }, cwd: "/" })).stdout;
+  return (await runProgram("/bin/sh", ["-c", line], { timeoutMs: TOOL_TIMEOUT_MS, cwd: "/" })).stdout;
 }
 
 /** Makes the configured program a child of init. Returns false, and changes nothing, if this host's `env` cannot pass its variables on. */

@@ -6,10 +6,11 @@ import type { Stats } from "node:fs";
 import { realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
 import { walkPath } from "../../util/path-walk.ts";
 import { pathComponents } from "../../../core/model/privileges.ts";
 import type { RunVolume } from "../../../core/interfaces/run-container.ts";
-import { DEFAULT_PATH, quote } from "../monitor/launch-script.ts";
+import { quote } from "../monitor/launch-script.ts";
 import type { ContainerUser, Hook } from "./configuration.ts";
 import { orFail, rejectVolume } from "./volume-sources.ts";
 
@@ -48,7 +49,7 @@ export async function protectMountPoints(given: readonly RunVolume[], sandbox: s
   return {
     volumes,
     lines: [...directories.map(lock), ...inSandbox.map(isNoLink)],
-    ...(directories.length > 0 && { hook: { path: "/bin/sh", args, env: [`PATH=${DEFAULT_PATH}`] } }),
+    ...(directories.length > 0 && { hook: { path: "/bin/sh", args, env: [`PATH=${SYSTEM_PATH}`] } }),
   };
 }
 

@@ -2,14 +2,13 @@
  * Shows the sandboxes of nested containers inside the container that they run in. Each bundle has a directory that is a shared mount in
  * the runtime's mount namespace, and the container sees what is mounted below it later. Nothing is mounted in the host's namespace.
  */
-import { execFile } from "node:child_process";
 import { lstatSync } from "node:fs";
 import { mkdir, readFile, readlink, rmdir, symlink } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { promisify } from "node:util";
 import { MesarchError } from "../../../util/base/errors.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 import type { RunContainer, RunVolume } from "../../../core/interfaces/run-container.ts";
-import { DEFAULT_PATH, quote } from "../monitor/launch-script.ts";
+import { quote } from "../monitor/launch-script.ts";
 import type { Configuration } from "./configuration.ts";
 
 /** In a bundle. */
@@ -73,7 +72,7 @@ export async function mountNestedSandbox(bundle: string, initPid: number, sandbo
   await mkdir(mountPoint);
   await symlink(mountPoint, join(runDirectory, MOUNT_POINT));
   const runtimePid = await parentOf(initPid);
-  await promisify(execFile)("nsenter", ["--target", runtimePid, "--mount", "mount", "--bind", sandbox, mountPoint], { env: { PATH: DEFAULT_PATH } });
+  await runProgram("nsenter", ["--target", runtimePid, "--mount", "mount", "--bind", sandbox, mountPoint], { timeoutMs: TOOL_TIMEOUT_MS });
 }
 
 export function hasNestedSandbox(runDirectory: string): boolean {

@@ -2,23 +2,23 @@
  * Runs containers. The command of a container's run is `runc`, under the same monitor as any other command. The root is mounted just
  * before runc starts, in a separate mount namespace, so that no mounts remain however the run ends.
  */
-import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, readFile, rm, rmdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { promisify } from "node:util";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { makeDirectory } from "../../../util/files/make-directory.ts";
 import { replaceFile } from "../../../util/files/replace-file.ts";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../../../util/programs/run-program.ts";
 import type { RunCommand, RunSpec, WindowSize } from "../../../core/interfaces/containers.ts";
 import type { RunContainer } from "../../../core/interfaces/run-container.ts";
 import { CapabilityInfo_Capability as Capability } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { RuntimeGroups, ExecGroup } from "../cgroups/control-groups.ts";
 import type { Account } from "../host/account.ts";
 import type { RunDevices } from "../host/gpus.ts";
-import { DEFAULT_PATH, quote } from "../monitor/launch-script.ts";
+import { quote } from "../monitor/launch-script.ts";
 import { makeSandbox } from "../monitor/prepare-run.ts";
 import { findAddedGroups } from "./added-groups.ts";
 import { checkCapabilities } from "./capabilities.ts";
@@ -57,7 +57,6 @@ import type { SeccompProfile } from "./seccomp-profile.ts";
 import { recordProgram, type RuntimeFiles, runtimeFiles } from "./runtime-files.ts";
 import { prepareImageVolumes, prepareSecretVolumes, prepareVolumes, stageVolumes } from "./volumes.ts";
 
-const run = promisify(execFile);
 /** Node has `JSON.rawJSON`, but TypeScript's library does not declare it yet. */
 const raw = JSON as unknown as { rawJSON(text: string): unknown };
 
@@ -131,7 +130,7 @@ export class ContainerRuntime {
   /** Searches the system directories for runc, then the agent's PATH. If runc does not work, calls `onProblem` and returns undefined. */
   static async open(options: ContainerRuntimeOptions, onProblem: (problem: unknown) => void = () => {}): Promise<ContainerRuntime | undefined> {
     try {
-      const { stdout } = await run("/bin/sh", ["-c", PROBE, "sh", process.env["PATH"] ?? DEFAULT_PATH], { env: { PATH: DEFAULT_PATH } });
+      const { stdout } = await runProgram("/bin/sh", ["-c", PROBE, "sh", process.env["PATH"] ?? SYSTEM_PATH], { timeoutMs: TOOL_TIMEOUT_MS });
       return new ContainerRuntime(options, stdout);
     } catch (error) {
       onProblem(error);

@@ -1,8 +1,11 @@
 /** Stopping all runs when the host shuts down. */
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
-import { DEFAULT_PATH, quote } from "../monitor/launch-script.ts";
+import { scaled } from "../../../util/async/timeout.ts";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
+import { runProgram } from "../../../util/programs/run-program.ts";
+import { quote } from "../monitor/launch-script.ts";
 
 const STOP_RUNS = readFileSync(new URL("./stop-runs.sh", import.meta.url), "utf8");
 const QUERY_TIMEOUT_MS = 5_000;
@@ -23,10 +26,10 @@ export function hasSystemd(): boolean {
 /** Never rejects. */
 export async function isHostShuttingDown(): Promise<boolean> {
   if (!hasSystemd()) return false;
-  return new Promise((resolve) => {
-    const options = { env: { PATH: DEFAULT_PATH }, timeout: QUERY_TIMEOUT_MS };
-    execFile("systemctl", ["is-system-running"], options, (_, stdout) => resolve(stdout.trim() === "stopping"));
-  });
+  return runProgram("systemctl", ["is-system-running"], { timeoutMs: scaled(QUERY_TIMEOUT_MS), acceptsAnyStatus: true }).then(
+    ({ stdout }) => stdout.trim() === "stopping",
+    () => false,
+  );
 }
 
 /** Returns shell source that defines `stop_runs`. */
@@ -36,7 +39,7 @@ export function stopRunsSource({ runs, launched, defaultGraceMs }: ShutdownOptio
 
 /** Resolves when all runs have ended. The work continues if this process exits first. Rejects with a system error. */
 export async function stopRuns(options: ShutdownOptions): Promise<void> {
-  const shell = spawn("/bin/sh", [], { cwd: "/", detached: true, env: { PATH: DEFAULT_PATH }, stdio: ["pipe", "ignore", "ignore"] });
+  const shell = spawn("/bin/sh", [], { cwd: "/", detached: true, env: { PATH: SYSTEM_PATH }, stdio: ["pipe", "ignore", "ignore"] });
   shell.stdin.on("error", () => {}).end(`${stopRunsSource(options)}\nstop_runs\n`);
   await once(shell, "exit");
 }

@@ -10,20 +10,22 @@
  * The agent's own unit thus stays empty between restarts. Before version 254, systemd cannot even start a service whose group has
  * limited groups below it.
  */
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { promisify } from "node:util";
 import { delay } from "../../../util/async/abort.ts";
 import type { Clock } from "../../../util/async/clock.ts";
 import { MesarchError } from "../../../util/base/errors.ts";
+import { startTimeout } from "../../../util/async/timeout.ts";
+import { SYSTEM_PATH } from "../../../util/programs/environment.ts";
+import { runProgram } from "../../../util/programs/run-program.ts";
 import type { DelegatedUnit } from "../cgroups/control-groups.ts";
 import { groupPath, members, weightOf } from "../cgroups/hierarchies.ts";
-import { DEFAULT_PATH, quote } from "../monitor/launch-script.ts";
+import { quote } from "../monitor/launch-script.ts";
 import { hasSystemd, type ShutdownOptions, stopRunsSource } from "./shutdown.ts";
 
 const KEEPER = readFileSync(new URL("./keeper.sh", import.meta.url), "utf8");
@@ -33,7 +35,7 @@ const MOUNTS = ["", "systemd", "unified", "cpu", "cpuacct", "memory", "pids", "d
 /** At boot the scope waits for the units that it is ordered after, which have 90 s each by default. */
 const START_TIMEOUT_MS = 120_000;
 const CHECK_MS = 10_000;
-const ENVIRONMENT = { PATH: DEFAULT_PATH };
+const ENVIRONMENT = { PATH: SYSTEM_PATH };
 
 export interface TaskScopeOptions extends ShutdownOptions {
   readonly workDirectory: string;
@@ -128,8 +130,8 @@ export class TaskScope implements DelegatedUnit {
     await once(keeper, "spawn");
     keeper.unref();
     keeper.stdin.on("error", () => {}).end(`unit=${this.#unit} groups=${quote(groups)}\n${stopRunsSource(this.#options)}\n${KEEPER}`);
-    const timeout = setTimeout(() => keeper.kill("SIGKILL"), START_TIMEOUT_MS);
-    const [stdout, stderr] = await Promise.all([text(keeper.stdout), text(keeper.stderr)]).finally(() => clearTimeout(timeout));
+    const cancelTimeout = startTimeout(START_TIMEOUT_MS, () => keeper.kill("SIGKILL"));
+    const [stdout, stderr] = await Promise.all([text(keeper.stdout), text(keeper.stderr)]).finally(cancelTimeout);
     if (stdout === "ready\n") return;
     throw new MesarchError("unavailable", `systemd did not start ${this.#unit}: ${stderr.trim() || "timed out"}`, {
       remedy: `See journalctl --unit ${this.#unit}.`,
@@ -188,5 +190,5 @@ function isShell(pid: number): boolean {
 }
 
 function systemctl(...words: readonly string[]): Promise<unknown> {
-  return promisify(execFile)("systemctl", words, { env: ENVIRONMENT, timeout: START_TIMEOUT_MS });
+  return runProgram("systemctl", words, { timeoutMs: START_TIMEOUT_MS });
 }
