@@ -175,6 +175,8 @@ test("what cannot be provided is told apart from what cannot be fetched", async 
 test("a cancel ends the fetch and does not wait for it", async (t) => {
   const w = world();
   w.startWith(1, "http://slow/file");
+  await new Promise(setImmediate);
+  t.true(w.fetches.has(launchId(1)));
   w.runner.cancel(launchId(1));
   await w.runner.idle();
   t.deepEqual(w.heard, ["cancelled 1"]);
@@ -185,6 +187,7 @@ test("an agent that stops leaves what it was fetching to the next one", async (t
   const w = world();
   w.startWith(1, "http://slow/file");
   w.startWith(2, "http://slow/file");
+  await new Promise(setImmediate);
   w.fetches.get(launchId(2))!.resolve();
   w.stop.abort();
   await w.runner.idle();

@@ -132,8 +132,8 @@ export class ContainerRuntime {
     try {
       const { stdout } = await runProgram("/bin/sh", ["-c", PROBE, "sh", process.env["PATH"] ?? SYSTEM_PATH], { timeoutMs: TOOL_TIMEOUT_MS });
       return new ContainerRuntime(options, stdout);
-    } catch (error) {
-      onProblem(error);
+    } catch (cause) {
+      onProblem(new Error("runc 1.1 or later is not installed, or unshare cannot create a mount namespace", { cause }));
       return undefined;
     }
   }
