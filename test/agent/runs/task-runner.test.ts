@@ -120,6 +120,7 @@ test("a cancel during one preparation step skips the later steps", async (t) => 
   const limited = Promise.withResolvers<void>();
   const w = world({}, () => limited.promise);
   w.startWith(1, "http://slow/file");
+  await settled();
   w.runner.cancel(launchId(1));
   limited.resolve();
   await w.runner.idle();
@@ -175,7 +176,7 @@ test("what cannot be provided is told apart from what cannot be fetched", async 
 test("a cancel ends the fetch and does not wait for it", async (t) => {
   const w = world();
   w.startWith(1, "http://slow/file");
-  await new Promise(setImmediate);
+  await settled();
   t.true(w.fetches.has(launchId(1)));
   w.runner.cancel(launchId(1));
   await w.runner.idle();
@@ -187,7 +188,7 @@ test("an agent that stops leaves what it was fetching to the next one", async (t
   const w = world();
   w.startWith(1, "http://slow/file");
   w.startWith(2, "http://slow/file");
-  await new Promise(setImmediate);
+  await settled();
   w.fetches.get(launchId(2))!.resolve();
   w.stop.abort();
   await w.runner.idle();
