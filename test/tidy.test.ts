@@ -37,8 +37,8 @@ test("pages name files and headings that exist", (t) => {
 });
 
 test("CI ends with the test command that the README names", (t) => {
-  const command = /^(scripts\/\w+) .*runs every test$/m.exec(read("README.md"))?.[1];
-  t.is(read(".ci/run").trimEnd().split("\n").at(-1), `exec ${command}`);
+  const command = /^(scripts\/\w+ --all) .*runs every test$/m.exec(read("README.md"))?.[1];
+  t.is(read(".ci/run").trimEnd().split("\n").at(-1), `exec ${command} --allowed-skips .ci/allowed-skips "$@"`);
 });
 
 test("docs/protocol/README.md lists all rules", (t) => {

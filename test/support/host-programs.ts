@@ -1,7 +1,9 @@
 /** Programs that some hosts lack. `scripts/test` unpacks them into .tools, and importing this module appends them to PATH. */
 import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { Root } from "./prerequisites.ts";
+import { DEFAULT_PATH } from "../../src/agent/containers/monitor/launch-script.ts";
+import { missingUnless, Root } from "./prerequisites.ts";
 
 const tools = join(import.meta.dirname, "../../.tools");
 const folders = ["/usr/sbin", "/sbin", ...["common/wrappers", "usr/bin", "usr/sbin", "bin", "sbin"].map((folder) => join(tools, folder))];
@@ -15,6 +17,14 @@ export function hasProgram(name: string): boolean {
 export function missingProgram(...names: readonly string[]): string | undefined {
   return names.find((name) => !hasProgram(name));
 }
+
+/** Tasks and the fetcher do not search .tools. */
+export function isOnTaskPath(program: string): boolean {
+  return DEFAULT_PATH.split(":").some((directory) => existsSync(join(directory, program)));
+}
+
+/** For `test.skipIf`: what an agent needs to fetch URLs. */
+export const Downloads = { missing: missingUnless(isOnTaskPath("curl"), "a system-wide curl") };
 
 /** For `test.skipIf`: what tasks need to run as containers. */
 export const Runc = { missing: Root.missing ?? missingProgram("runc") };

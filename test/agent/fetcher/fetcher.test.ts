@@ -107,34 +107,37 @@ test("the link with the plain name does not replace the file of another URI", as
   for (const order of [uris, uris.toReversed()]) t.deepEqual(await w.fetch(order), { tool: "local", "tool?v=2": "remote" });
 });
 
-test.skipIf(Archives.missingZip)("a fetch cannot escape the sandbox through '..', absolute paths, or links from the same or another URI", async (t) => {
-  await using w = await FetchWorld.make();
-  const outside = join(w.directory, "outside");
-  await mkdir(outside);
-  const victim = join(outside, "victim");
-  await writeFile(victim, "unharmed");
-  const link = await w.pack("link.tar", `ln -s ${outside} link`);
-  const throughLink = await w.pack("through.tar", "mkdir link; echo harm > link/victim", "link/victim");
-  const both = await w.pack("both.tar", `ln -s ${outside} link; mkdir x; echo harm > x/victim`, "--transform=s/^x/link/", "link", "x/victim");
-  const linkToFile = await w.pack("file.tar", `ln -s ${victim} victim`);
-  const text = await w.put("text", "harm");
-  const dots = await w.pack("dots.tar", "echo harm > victim", "--transform=s,^,../../../outside/,", "victim");
+test.skipIf(Archives.missingZip)(
+  "a fetch cannot escape the sandbox through '..', absolute paths, or links from the same or another URI",
+  async (t) => {
+    await using w = await FetchWorld.make();
+    const outside = join(w.directory, "outside");
+    await mkdir(outside);
+    const victim = join(outside, "victim");
+    await writeFile(victim, "unharmed");
+    const link = await w.pack("link.tar", `ln -s ${outside} link`);
+    const throughLink = await w.pack("through.tar", "mkdir link; echo harm > link/victim", "link/victim");
+    const both = await w.pack("both.tar", `ln -s ${outside} link; mkdir x; echo harm > x/victim`, "--transform=s/^x/link/", "link", "x/victim");
+    const linkToFile = await w.pack("file.tar", `ln -s ${victim} victim`);
+    const text = await w.put("text", "harm");
+    const dots = await w.pack("dots.tar", "echo harm > victim", "--transform=s,^,../../../outside/,", "victim");
 
-  for (const [uris, message] of [
-    [[{ value: dots }], /contains '\.\.'/],
-    [[{ value: both }], /link\/victim: Cannot open/],
-    [[{ value: link }, { value: throughLink }], /through\.tar: cp: cannot overwrite/],
-    [[{ value: link }, { value: text, outputFile: "link/victim" }], /text: cp: cannot overwrite/],
-  ] as const) {
-    await t.throwsAsync(w.fetch([...uris]), { message });
-  }
-  // These paths are treated as relative, or the link is replaced.
-  const absolute = await w.pack("absolute.tar", "echo harm > victim", `--transform=s,^,${outside}/,`, "victim");
-  t.is((await w.fetch([{ value: absolute }]))[victim.slice(1)], "harm\n");
-  t.is((await w.fetch([{ value: await w.put("dots.zip", Buffer.from(ZIP_OUTSIDE, "base64")) }]))["outside"], "x");
-  t.is((await w.fetch([{ value: linkToFile }, { value: text, outputFile: "victim" }]))["victim"], "harm");
-  t.deepEqual(await contentOf(outside), { victim: "unharmed" });
-});
+    for (const [uris, message] of [
+      [[{ value: dots }], /contains '\.\.'/],
+      [[{ value: both }], /link\/victim: Cannot open/],
+      [[{ value: link }, { value: throughLink }], /through\.tar: cp: cannot overwrite/],
+      [[{ value: link }, { value: text, outputFile: "link/victim" }], /text: cp: cannot overwrite/],
+    ] as const) {
+      await t.throwsAsync(w.fetch([...uris]), { message });
+    }
+    // These paths are treated as relative, or the link is replaced.
+    const absolute = await w.pack("absolute.tar", "echo harm > victim", `--transform=s,^,${outside}/,`, "victim");
+    t.is((await w.fetch([{ value: absolute }]))[victim.slice(1)], "harm\n");
+    t.is((await w.fetch([{ value: await w.put("dots.zip", Buffer.from(ZIP_OUTSIDE, "base64")) }]))["outside"], "x");
+    t.is((await w.fetch([{ value: linkToFile }, { value: text, outputFile: "victim" }]))["victim"], "harm");
+    t.deepEqual(await contentOf(outside), { victim: "unharmed" });
+  },
+);
 
 test("a fetch fails if it makes a log file a symbolic link", async (t) => {
   await using w = await FetchWorld.make();

@@ -8,6 +8,7 @@ import { groupPath, openBelowOwnGroup, hierarchyStrategies } from "../../../../s
 import { identify } from "../../../../src/agent/containers/host/process-identity.ts";
 import { eventually, ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { skip } from "../../../support/prerequisites.ts";
 
 const PARENT = `mesarch-test-${process.pid}`;
@@ -133,7 +134,8 @@ test("with cgroups: TERM reaches the container runtime in its child group", asyn
 test("with cgroups: an OOM kill of a task or its child is reported, and the monitor survives", async (t) => {
   const controlGroups = await ControlGroups.open(PARENT);
   if (!controlGroups) return skip(t, "writable control groups");
-  await using host = await ProcessHost.make({ controlGroups });
+  // The clock stands still, so the agent cannot end the run before a slow shell has exited by itself.
+  await using host = await ProcessHost.make({ controlGroups, clock: new ManualClock() });
   await using containers = await host.open();
   const runs = new ObservedRuns(containers);
   const hungry = `${process.execPath} -e 'const kept = []; for (;;) kept.push(Buffer.alloc(1 << 20, 1))'`;

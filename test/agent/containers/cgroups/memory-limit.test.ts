@@ -16,6 +16,8 @@ const VersionOne = { missing: Groups.missing ?? missingUnless(!existsSync("/sys/
 const memoryLimit = 32 * 1024 * 1024;
 const limits = { memoryBytes: memoryLimit };
 const GREEDY = "dd if=/dev/zero of=/dev/null bs=100M count=1";
+/** Delays the OOM kill until the agent that started the run is closed, and cannot end the run for it. */
+const AWAIT_START = "until [ -e start ]; do sleep 0.05; done";
 const AWAIT_FINISH = "until [ -e finish ]; do sleep 0.05; done; read -r status < finish; exit $status";
 
 test.after.always(async () => {
@@ -36,11 +38,12 @@ test.skipIf(Groups.missing)("a run ends when its child is killed for memory, and
 
 test.skipIf(Groups.missing)("an OOM kill while the agent is down ends the run when the agent returns, at the latest", async (t) => {
   await using host = await ProcessHost.make({ controlGroups });
-  const spec = host.shell(`${GREEDY}; sleep 1000`, { limits });
+  const spec = host.shell(`${AWAIT_START}; ${GREEDY}; sleep 1000`, { limits });
   {
     await using first = await host.open();
     await first.start(spec);
   }
+  await writeFile(join(spec.sandbox, "start"), "");
   await eventually(() => controlGroups.oomKills(spec.runId) > 0, "the OOM kill");
   await using containers = await host.open();
   t.like(await new ObservedRuns(containers).until(spec.runId, "exited"), { memoryLimit });
@@ -49,11 +52,14 @@ test.skipIf(Groups.missing)("an OOM kill while the agent is down ends the run wh
 
 test.skipIf(VersionOne.missing)("a run of an earlier release is ended only by OOM kills after the upgrade", async (t) => {
   await using host = await ProcessHost.make({ controlGroups });
-  const survivor = host.shell(`${GREEDY}; ${AWAIT_FINISH}`, { limits });
-  const repeater = host.shell(`${GREEDY}; until [ -e again ]; do sleep 0.05; done; ${GREEDY}; sleep 1000`, { limits });
+  const survivor = host.shell(`${AWAIT_START}; ${GREEDY}; ${AWAIT_FINISH}`, { limits });
+  const repeater = host.shell(`${AWAIT_START}; ${GREEDY}; until [ -e again ]; do sleep 0.05; done; ${GREEDY}; sleep 1000`, { limits });
   for (const spec of [survivor, repeater]) {
-    await using earlier = await host.open();
-    await earlier.start(spec);
+    {
+      await using earlier = await host.open();
+      await earlier.start(spec);
+    }
+    await writeFile(join(spec.sandbox, "start"), "");
     await eventually(() => controlGroups.oomKills(spec.runId) > 0, "the OOM kill");
     await rm(monitorScriptPath(join(host.runs, spec.runId)));
   }

@@ -1,6 +1,5 @@
 /** Tests GPU assignment, with other character devices as stand-ins. */
 import test from "ava";
-import "../../../support/host-programs.ts";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rm, rmdir, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
