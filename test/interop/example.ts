@@ -2,9 +2,9 @@
 import { appendFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
-import { SYSTEM_PATH } from "../../src/util/programs/environment.ts";
 import { missingPrerequisites } from "./host.ts";
 import { root, Site, type SiteOptions, STEP_TIMEOUT_MS } from "./site.ts";
+import { isOnTaskPath } from "../support/host-programs.ts";
 
 export { type Endpoint, root, run, Site, STEP_TIMEOUT_MS, until } from "./site.ts";
 
@@ -33,11 +33,6 @@ export function packagesOf(name: string): string {
 
 export function hasPackages(name: string): boolean {
   return existsSync(join(packagesOf(name), ".complete"));
-}
-
-/** Tasks do not inherit the PATH of this process. */
-function isOnTaskPath(program: string): boolean {
-  return SYSTEM_PATH.split(":").some((directory) => existsSync(join(directory, program)));
 }
 
 export function testExample(example: Example): void {

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { DEFAULT_PATH } from "../../src/agent/containers/monitor/launch-script.ts";
+import { SYSTEM_PATH } from "../../src/util/programs/environment.ts";
 import { missingUnless, Root } from "./prerequisites.ts";
 
 const tools = join(import.meta.dirname, "../../.tools");
@@ -20,7 +20,7 @@ export function missingProgram(...names: readonly string[]): string | undefined 
 
 /** Tasks and the fetcher do not search .tools. */
 export function isOnTaskPath(program: string): boolean {
-  return DEFAULT_PATH.split(":").some((directory) => existsSync(join(directory, program)));
+  return SYSTEM_PATH.split(":").some((directory) => existsSync(join(directory, program)));
 }
 
 /** For `test.skipIf`: what an agent needs to fetch URLs. */

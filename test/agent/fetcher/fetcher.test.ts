@@ -8,7 +8,7 @@ import type { MesarchError } from "../../../src/util/base/errors.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
 import { contentOf, endOf, FetchWorld } from "./fetch-world.ts";
 import { Root } from "../../support/prerequisites.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { Downloads, missingProgram } from "../../support/host-programs.ts";
 
 const never = new AbortController().signal;
 /** `ZIP` contains the executable deep/run, and `ZIP_OUTSIDE` contains ../outside. */
@@ -17,7 +17,7 @@ const ZIP =
 const ZIP_OUTSIDE =
   "UEsDBBQAAAAAAEAilF2DFtyMAQAAAAEAAAAKAAAALi4vb3V0c2lkZXhQSwECFAMUAAAAAABAIpRdgxbcjAEAAAABAAAACgAAAAAAAAAAAAAAgAEAAAAALi4vb3V0c2lkZVBLBQYAAAAAAQABADgAAAApAAAAAAA=";
 
-test("local files and responses without Content-Length are fetched with the requested name and mode", async (t) => {
+test.skipIf(Downloads.missing)("local files and responses without Content-Length are fetched with the requested name and mode", async (t) => {
   await using w = await FetchWorld.make();
   const path = await w.put("my file", "text");
   await w.put("tool", "#!/bin/sh");
@@ -63,7 +63,8 @@ test("the error for a missing Hadoop client names the program and the option", a
   t.regex(error!.remedy!, /--hadoop-home/);
 });
 
-const Archives = { missing: missingProgram("unzip", "bzip2", "xz", "zstd"), missingZip: missingProgram("unzip") };
+const Host = { missingRoot: Root.missing ?? Downloads.missing, missingSmallDisk: SmallDisk.missing ?? Downloads.missing };
+const Archives = { missing: Downloads.missing ?? missingProgram("unzip", "bzip2", "xz", "zstd"), missingZip: missingProgram("unzip") };
 
 test.skipIf(Archives.missing)("archives are unpacked and kept, unless extract is false", async (t) => {
   await using w = await FetchWorld.make();
@@ -83,7 +84,7 @@ test.skipIf(Archives.missing)("archives are unpacked and kept, unless extract is
   t.deepEqual(await w.fetch([{ value: gz, outputFile: "text" }]), { text: "text" });
 });
 
-test("an archive is unpacked whatever its URI, cache setting and output name", async (t) => {
+test.skipIf(Downloads.missing)("an archive is unpacked whatever its URI, cache setting and output name", async (t) => {
   await using w = await FetchWorld.make();
   const path = await w.pack("my app.tar.gz", "mkdir app; echo text > app/file");
   await w.put("plain.tar.gz", await readFile(path));
@@ -100,7 +101,7 @@ test("an archive is unpacked whatever its URI, cache setting and output name", a
   }
 });
 
-test("the link with the plain name does not replace the file of another URI", async (t) => {
+test.skipIf(Downloads.missing)("the link with the plain name does not replace the file of another URI", async (t) => {
   await using w = await FetchWorld.make();
   await w.put("tool", "remote");
   const uris = [{ value: await w.put("local", "local"), outputFile: "tool" }, { value: w.server.url("tool?v=2") }];
@@ -148,7 +149,7 @@ test("a fetch fails if it makes a log file a symbolic link", async (t) => {
   t.is(await readFile(victim, "utf8"), "unharmed");
 });
 
-test.skipIf(Root.missing)("a fetch runs with the permissions of the task's user, who owns the files", async (t) => {
+test.skipIf(Host.missingRoot)("a fetch runs with the permissions of the task's user, who owns the files", async (t) => {
   await using w = await FetchWorld.make();
   const order = w.order(
     [{ value: await w.pack("some.tar", "echo > file") }, { value: w.server.url("some.tar"), outputFile: "x/y", cache: true }],
@@ -163,7 +164,7 @@ test.skipIf(Root.missing)("a fetch runs with the permissions of the task's user,
   t.regex(error!.remedy!, /task's user can read/);
 });
 
-test("a failure reports the redacted URI, the cause and a remedy, and leaves only the error in the sandbox", async (t) => {
+test.skipIf(Downloads.missing)("a failure reports the redacted URI, the cause and a remedy, and leaves only the error in the sandbox", async (t) => {
   await using w = await FetchWorld.make({ hadoopHome: "/nowhere" });
   const order = w.order([{ value: await w.put("good", "text") }, { value: w.server.url("none?key=secret").replace("//", "//me:secret@") }]);
   const error = await t.throwsAsync<MesarchError>(w.fetcher.fetch(order, never));
@@ -178,12 +179,12 @@ test("a failure reports the redacted URI, the cause and a remedy, and leaves onl
   t.regex(await failing(await w.put("bad.tar", "no archive")), /bad\.tar: tar: /);
 });
 
-test("a fetch from a server that stops sending times out", async (t) => {
+test.skipIf(Downloads.missing)("a fetch from a server that stops sending times out", async (t) => {
   await using w = await FetchWorld.make({ stallMs: 1_000 });
   await t.throwsAsync(w.fetch([{ value: w.server.url("slow") }]), { message: /curl: \(28\)/ });
 });
 
-test("a fetch that makes no progress times out even if its tool reports no error", async (t) => {
+test.skipIf(Downloads.missing)("a fetch that makes no progress times out even if its tool reports no error", async (t) => {
   let isWaiting = false;
   // Once the client waits for the server, the checks run so often that it is not scheduled between them.
   const clock: Clock = { ...systemClock, after: (ms, act) => systemClock.after(isWaiting ? 0 : ms, act) };
@@ -197,7 +198,7 @@ test("a fetch that makes no progress times out even if its tool reports no error
   await closed;
 });
 
-test.skipIf(SmallDisk.missing)("a download is aborted before it fills the disk", async (t) => {
+test.skipIf(Host.missingSmallDisk)("a download is aborted before it fills the disk", async (t) => {
   await using disk = await SmallDisk.mount(8);
   await using w = await FetchWorld.make({}, disk.directory);
   const fetching = w.fetch([{ value: w.server.url("slow") }]);
@@ -207,7 +208,7 @@ test.skipIf(SmallDisk.missing)("a download is aborted before it fills the disk",
   await t.throwsAsync(w.fetch([{ value: w.server.url("slow") }]), { message: /almost full/ });
 });
 
-test("aborting a fetch closes its connection and empties the sandbox", async (t) => {
+test.skipIf(Downloads.missing)("aborting a fetch closes its connection and empties the sandbox", async (t) => {
   await using w = await FetchWorld.make();
   const controller = new AbortController();
   const order = w.order([{ value: w.server.url("slow") }]);
@@ -220,7 +221,7 @@ test("aborting a fetch closes its connection and empties the sandbox", async (t)
   t.deepEqual(await contentOf(order.sandbox), {});
 });
 
-test("a killed agent's partial fetch is discarded, and a complete fetch is not repeated", async (t) => {
+test.skipIf(Downloads.missing)("a killed agent's partial fetch is discarded, and a complete fetch is not repeated", async (t) => {
   await using w = await FetchWorld.make();
   const order = w.order([{ value: w.server.url("file") }]);
   await w.put("file", "text");
@@ -235,7 +236,7 @@ test("a killed agent's partial fetch is discarded, and a complete fetch is not r
   t.deepEqual(w.server.requestLog, ["file"]);
 });
 
-test("a cached URI is downloaded once for concurrent fetches, and only the content of an archive is copied", async (t) => {
+test.skipIf(Downloads.missing)("a cached URI is downloaded once for concurrent fetches, and only the content of an archive is copied", async (t) => {
   await using w = await FetchWorld.make({ cacheBytes: 100_000 });
   await w.pack("some.tar", "echo text > file");
   const uris = [{ value: w.server.url("some.tar"), cache: true, outputFile: "other" }];
@@ -247,7 +248,7 @@ test("a cached URI is downloaded once for concurrent fetches, and only the conte
   t.deepEqual(w.server.requestLog, ["some.tar"]);
 });
 
-test("the cache evicts the least recently used file, and does not keep a file that exceeds its size", async (t) => {
+test.skipIf(Downloads.missing)("the cache evicts the least recently used file, and does not keep a file that exceeds its size", async (t) => {
   await using w = await FetchWorld.make({ cacheBytes: 1_000 });
   for (const [name, size] of Object.entries({ a: 400, b: 400, c: 400, large: 2_000 })) await w.put(name, name.slice(0, 1).repeat(size));
   const fetch = async (name: string): Promise<void> => {
@@ -259,7 +260,7 @@ test("the cache evicts the least recently used file, and does not keep a file th
   t.is((await readdir(join(w.directory, "fetched"))).length, 2);
 });
 
-test("a shared download continues after its first caller aborts, and a failed download is not cached", async (t) => {
+test.skipIf(Downloads.missing)("a shared download continues after its first caller aborts, and a failed download is not cached", async (t) => {
   await using w = await FetchWorld.make();
   const uris = [{ value: w.server.url("slow"), cache: true }];
   const [first, second] = [new AbortController(), new AbortController()];
@@ -277,7 +278,7 @@ test("a shared download continues after its first caller aborts, and a failed do
   t.deepEqual(await w.fetch([{ value: w.server.url("late"), cache: true }]), { late: "text" });
 });
 
-test("with the cache disabled, a cacheable URI is downloaded each time", async (t) => {
+test.skipIf(Downloads.missing)("with the cache disabled, a cacheable URI is downloaded each time", async (t) => {
   await using w = await FetchWorld.make({ cacheBytes: 0 });
   await w.put("file", "text");
   for (let i = 0; i < 2; i++) t.deepEqual(await w.fetch([{ value: w.server.url("file"), cache: true }]), { file: "text" });

@@ -10,6 +10,7 @@ import { isTemporary, parseTransfer } from "../../../src/agent/fetcher/transfer.
 import { Arrivals } from "../../support/arrivals.ts";
 import { contentOf, FetchWorld } from "./fetch-world.ts";
 import { Root } from "../../support/prerequisites.ts";
+import { Downloads } from "../../support/host-programs.ts";
 
 type Handler = (response: ServerResponse, request: IncomingMessage) => void;
 
@@ -57,13 +58,13 @@ async function setUp({ pausesEnd = true } = {}) {
 }
 
 for (const cache of [false, true]) {
-  test(`temporary failures are retried, and leave nothing in the file (cache: ${cache})`, async (t) => {
+  test.skipIf(Downloads.missing)(`temporary failures are retried, and leave nothing in the file (cache: ${cache})`, async (t) => {
     await using s = await setUp();
     t.is(await s.fetch(cache, reply(503, "busy"), cut, reset, reply(429, "", { "Retry-After": "17" }), reply(200, "text")), "text");
     t.is(s.pauses.all.at(-1), 17_000);
   });
 
-  test(`only status 200 is the file, and a permanent failure is not retried (cache: ${cache})`, async (t) => {
+  test.skipIf(Downloads.missing)(`only status 200 is the file, and a permanent failure is not retried (cache: ${cache})`, async (t) => {
     await using s = await setUp();
     for (const status of [202, 204, 206, 300, 304, 403, 404, 501]) {
       await t.throwsAsync(s.fetch(cache, reply(status, "page")), { message: new RegExp(`(?:status|error:) ${status}`) });
@@ -72,7 +73,7 @@ for (const cache of [false, true]) {
     t.is(await s.fetch(cache, reply(302, "moved", { location: "/blob.zip" }), reply(200, "text")), "text");
   });
 
-  test(`an abort ends the pause between attempts (cache: ${cache})`, async (t) => {
+  test.skipIf(Downloads.missing)(`an abort ends the pause between attempts (cache: ${cache})`, async (t) => {
     await using s = await setUp({ pausesEnd: false });
     s.script.push(cut);
     const controller = new AbortController();
@@ -86,7 +87,7 @@ for (const cache of [false, true]) {
   });
 }
 
-test("retries are limited in number, and by the stall timeout", async (t) => {
+test.skipIf(Downloads.missing)("retries are limited in number, and by the stall timeout", async (t) => {
   await using s = await setUp();
   await t.throwsAsync(s.fetch(false, reply(503, "", { "Retry-After": "3600" })), { message: /503/ });
   t.is(s.requests.length, 1);
@@ -103,7 +104,7 @@ for (const [validator, condition, first, second] of [
   ["ETag", "if-none-match", 'W/"a\\b"', '"c"'],
   ["Last-Modified", "if-modified-since", MONDAY, TUESDAY],
 ] as const) {
-  test(`a cached file is revalidated by its ${validator}`, async (t) => {
+  test.skipIf(Downloads.missing)(`a cached file is revalidated by its ${validator}`, async (t) => {
     await using s = await setUp();
     t.is(await s.fetch(true, reply(200, "old", { [validator]: first })), "old");
     t.is(await s.fetch(true, reply(304)), "old");
@@ -117,7 +118,7 @@ for (const [validator, condition, first, second] of [
   });
 }
 
-test("a cached file is used without a pause while its server fails, but not once it is known to be outdated", async (t) => {
+test.skipIf(Downloads.missing)("a cached file is used without a pause while its server fails, but not once it is known to be outdated", async (t) => {
   await using s = await setUp();
   await s.fetch(true, reply(200, "old", { ETag: '"1"' }));
   for (const failure of [reply(503), reply(403), reset]) t.is(await s.fetch(true, failure), "old");
@@ -128,7 +129,7 @@ test("a cached file is used without a pause while its server fails, but not once
   t.is(await s.fetch(true), "new");
 });
 
-test("a 304 is not trusted after a rollback, for another redirect target, or for a date that was too recent", async (t) => {
+test.skipIf(Downloads.missing)("a 304 is not trusted after a rollback, for another redirect target, or for a date that was too recent", async (t) => {
   await using s = await setUp();
   const dated = (status: number, body: string, date: string): Handler => reply(status, body, { "Last-Modified": date });
   const redirect = (location: string): Handler => reply(302, "", { location });

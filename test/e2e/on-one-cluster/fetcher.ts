@@ -8,6 +8,7 @@ import { shared } from "./cluster.ts";
 import { throughDeaths } from "./deaths.ts";
 import { ECHO_EXECUTOR } from "./echo-executor.ts";
 import { flaws, jobs, newIds } from "../traffic.ts";
+import { Downloads } from "../../support/host-programs.ts";
 
 let files: FetchWorld;
 test.before(async () => void (files = await FetchWorld.make()));
@@ -17,7 +18,7 @@ function withUris(task: TaskInfo, ...uris: CommandInfo_URI[]): TaskInfo {
   return { ...task, command: { ...task.command!, uris } };
 }
 
-test.serial("a task runs a program fetched from its URIs", async (t) => {
+test.serial.skipIf(Downloads.missing)("a task runs a program fetched from its URIs", async (t) => {
   const cluster = shared();
   await using scheduler = await cluster.scheduler();
   await files.pack("tool.tar.gz", "mkdir bin; echo '#!/bin/sh\nexit $(cat code)' > bin/tool; chmod 755 bin/tool");
@@ -34,14 +35,14 @@ test.serial("a task runs a program fetched from its URIs", async (t) => {
   await scheduler.session.teardown();
 });
 
-test.serial("`mesarch run --uri` fetches files for its task", async (t) => {
+test.serial.skipIf(Downloads.missing)("`mesarch run --uri` fetches files for its task", async (t) => {
   await files.pack("words.tar.gz", "echo from afar > words");
   const { code, out } = await shared().command("run", "--quiet", "--uri", files.server.url("words.tar.gz"), "--", "cat", "words");
   t.is(code, 0);
   t.is(out, "from afar\n");
 });
 
-test.serial("an executor is fetched from its framework's own server", async (t) => {
+test.serial.skipIf(Downloads.missing)("an executor is fetched from its framework's own server", async (t) => {
   const cluster = shared();
   await using scheduler = await cluster.scheduler();
   await files.put("my-executor", `#!/bin/sh\n${ECHO_EXECUTOR}\n`);
@@ -56,7 +57,7 @@ test.serial("an executor is fetched from its framework's own server", async (t) 
   await scheduler.session.teardown();
 });
 
-test.serial("slow downloads do not block other tasks, and their tasks can be killed", async (t) => {
+test.serial.skipIf(Downloads.missing)("slow downloads do not block other tasks, and their tasks can be killed", async (t) => {
   const cluster = shared();
   await using scheduler = await cluster.scheduler();
   const slow = newIds("slow", 40);
@@ -73,7 +74,7 @@ test.serial("slow downloads do not block other tasks, and their tasks can be kil
   await scheduler.session.teardown();
 });
 
-test.serial("a failed fetch fails the task and reports the reason", async (t) => {
+test.serial.skipIf(Downloads.missing)("a failed fetch fails the task and reports the reason", async (t) => {
   const cluster = shared();
   await using scheduler = await cluster.scheduler();
   const [id] = newIds("lacking", 1) as [string];
@@ -84,21 +85,23 @@ test.serial("a failed fetch fails the task and reports the reason", async (t) =>
   await scheduler.session.teardown();
 });
 
-test.serial(
+test.serial.skipIf(Downloads.missing)(
   "an agent that is killed during a fetch repeats it after the restart, and the task starts once (6.3, 6.6)",
-  throughDeaths(async function* (cluster) {
-    await using scheduler = await cluster.scheduler();
-    const [id] = newIds("patient", 1) as [string];
-    cluster.witnesses.end(id);
-    await scheduler.launch([withUris(cluster.witnesses.task(id), { value: files.server.url("slow") })]);
-    const first = await files.server.slow.next();
-    const left = endOf(first);
-    yield "the agent is dead";
-    await left;
-    yield "the agent is back";
-    const second = await files.server.slow.next();
-    second.end(" and last");
-    assert.deepEqual(await flaws(cluster, scheduler, [id]), []);
-    await scheduler.session.teardown();
-  }),
+  // A registered scenario runs with the others, even if its own test is skipped.
+  !Downloads.missing &&
+    throughDeaths(async function* (cluster) {
+      await using scheduler = await cluster.scheduler();
+      const [id] = newIds("patient", 1) as [string];
+      cluster.witnesses.end(id);
+      await scheduler.launch([withUris(cluster.witnesses.task(id), { value: files.server.url("slow") })]);
+      const first = await files.server.slow.next();
+      const left = endOf(first);
+      yield "the agent is dead";
+      await left;
+      yield "the agent is back";
+      const second = await files.server.slow.next();
+      second.end(" and last");
+      assert.deepEqual(await flaws(cluster, scheduler, [id]), []);
+      await scheduler.session.teardown();
+    }),
 );
