@@ -2,8 +2,8 @@ import test from "ava";
 import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { SYSTEM_PATH } from "../../../src/util/programs/environment.ts";
 import { probeTools } from "../../../src/agent/containers/host/host-tools.ts";
-import { DEFAULT_PATH } from "../../../src/agent/containers/monitor/launch-script.ts";
 import { prepareRun } from "../../../src/agent/containers/monitor/prepare-run.ts";
 import { SpareDirectories } from "../../../src/agent/containers/monitor/spare-directories.ts";
 
@@ -16,7 +16,7 @@ test("13.10 no umask makes a run or a sandbox writable for others", async (t) =>
   });
   const paths = ["runs", "runs/1", "runs/1/launch", "runs/1/ledger", "sandboxes", "sandboxes/1"];
   const spec = { runId: "1", sandbox: join(root, "sandboxes/1"), environment: {}, command: { shell: true, value: "true" } as const };
-  await prepareRun(join(root, "runs/1"), spec, undefined, await probeTools(DEFAULT_PATH));
+  await prepareRun(join(root, "runs/1"), spec, undefined, await probeTools(SYSTEM_PATH));
   t.is((await stat(spec.sandbox)).mode & 0o777, 0o700, "a sandbox is its user's alone");
   for (const path of paths) t.is((await stat(join(root, path))).mode & 0o022, 0, path);
 

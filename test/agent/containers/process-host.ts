@@ -2,9 +2,9 @@ import { randomBytes } from "node:crypto";
 import { appendFile, mkdir, mkdtemp, readFile, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { SYSTEM_PATH } from "../../../src/util/programs/environment.ts";
 import { isFinal } from "../../../src/agent/containers/monitor/inspect-run.ts";
 import { type HostTools, probeTools } from "../../../src/agent/containers/host/host-tools.ts";
-import { DEFAULT_PATH } from "../../../src/agent/containers/monitor/launch-script.ts";
 import { ledgerPath, parseLedger, type Ledger } from "../../../src/agent/containers/monitor/ledger.ts";
 import { ProcessContainers, type ProcessContainersOptions } from "../../../src/agent/containers/process-containers.ts";
 import type { RunSpec } from "../../../src/core/interfaces/containers.ts";
@@ -38,7 +38,7 @@ export class ProcessHost implements ContractHost {
   }
 
   async open(): Promise<ProcessContainers> {
-    return ProcessContainers.open({ directory: this.runs, tools: await (tools ??= probeTools(DEFAULT_PATH)), ...this.#options });
+    return ProcessContainers.open({ directory: this.runs, tools: await (tools ??= probeTools(SYSTEM_PATH)), ...this.#options });
   }
 
   spec(changes: Partial<RunSpec> = {}): RunSpec {

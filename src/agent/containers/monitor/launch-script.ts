@@ -6,8 +6,6 @@ import type { Account } from "../host/account.ts";
 import type { HostTools } from "../host/host-tools.ts";
 import { terminalHolder } from "../io/terminal.ts";
 
-export const DEFAULT_PATH = SYSTEM_PATH;
-
 /** The descriptor on which a run receives its input, if it has any. */
 export const INPUT = 4;
 

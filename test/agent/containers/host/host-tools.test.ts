@@ -2,8 +2,9 @@ import test, { type ExecutionContext } from "ava";
 import { chmod, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { SYSTEM_PATH } from "../../../../src/util/programs/environment.ts";
 import { shortcomingsOf, probeTools } from "../../../../src/agent/containers/host/host-tools.ts";
-import { DEFAULT_PATH, launcher } from "../../../../src/agent/containers/monitor/launch-script.ts";
+import { launcher } from "../../../../src/agent/containers/monitor/launch-script.ts";
 import { ObservedRuns } from "../observed-runs.ts";
 import { ProcessHost } from "../process-host.ts";
 
@@ -45,7 +46,7 @@ test("tools that know less are told by what they do, and done without", async (t
 });
 
 test("a program is called by its first argument, in whichever way the host can do that", async (t) => {
-  const here = await probeTools(DEFAULT_PATH);
+  const here = await probeTools(SYSTEM_PATH);
   for (const tools of [here, { ...here, envNames: false }, { ...here, envNames: false, bashNames: false }]) {
     await using host = await ProcessHost.make({ tools });
     await using containers = await host.open();
@@ -66,7 +67,7 @@ test("where no task can be started that is said at the start, with the tool's na
 });
 
 test("the tools of this host do all that is tried", async (t) => {
-  const tools = await probeTools(DEFAULT_PATH);
+  const tools = await probeTools(SYSTEM_PATH);
   t.true(tools.session && tools.emptyEnvironment);
   t.is(tools.defaultSignals, (await readFile("/usr/bin/env", "latin1")).includes("default-signal"));
 });

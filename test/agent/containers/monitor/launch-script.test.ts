@@ -1,10 +1,11 @@
 import { execFileSync } from "node:child_process";
 import test from "ava";
+import { SYSTEM_PATH } from "../../../../src/util/programs/environment.ts";
 import { probeTools } from "../../../../src/agent/containers/host/host-tools.ts";
-import { DEFAULT_PATH, launchScript } from "../../../../src/agent/containers/monitor/launch-script.ts";
+import { launchScript } from "../../../../src/agent/containers/monitor/launch-script.ts";
 import { missingUnless } from "../../../support/prerequisites.ts";
 
-const tools = await probeTools(DEFAULT_PATH);
+const tools = await probeTools(SYSTEM_PATH);
 const Host = { missing: missingUnless(tools.envExpands, "env with the option -S") };
 const command = { shell: false, value: "/usr/bin/env", arguments: ["/usr/bin/env", "-0"] } as const;
 const environment = { "a.b": "hunter2 'x' \"y\" ${HOME} \\_ #\n", "-i": "", UID: "hunter2", _M0: "kept" };

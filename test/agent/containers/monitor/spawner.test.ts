@@ -3,9 +3,9 @@ import { existsSync } from "node:fs";
 import { mkdtemp, open, readFile, rename, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { SYSTEM_PATH } from "../../../../src/util/programs/environment.ts";
 import { identify, isRunning } from "../../../../src/agent/containers/host/process-identity.ts";
 import { hasProcfs } from "../../../../src/agent/containers/host/process-table.ts";
-import { DEFAULT_PATH } from "../../../../src/agent/containers/monitor/launch-script.ts";
 import { createLedger, readLedger } from "../../../../src/agent/containers/monitor/ledger.ts";
 import { spawnMonitor } from "../../../../src/agent/containers/monitor/spawn-monitor.ts";
 import { Spawner } from "../../../../src/agent/containers/monitor/spawner.ts";
@@ -21,7 +21,7 @@ async function setUp(t, clock?) {
   t.teardown(() => rm(cwd, { recursive: true }));
   const log = await open(join(cwd, "stdout"), "a");
   t.teardown(() => log.close());
-  const spawner = new Spawner({ PATH: DEFAULT_PATH }, clock);
+  const spawner = new Spawner({ PATH: SYSTEM_PATH }, clock);
   t.teardown(() => spawner[Symbol.dispose]());
   const request = (script, ...args) => ({ argv: ["sh", "-c", script, ...args], cwd, groups: [cwd], stdout: log.fd, stderr: log.fd });
   const output = () => readFile(`/proc/self/fd/${log.fd}`, "utf8");
@@ -73,7 +73,7 @@ for (const fate of ["dies", "stalls"]) {
 
 test.skipIf(Procfs.missing)("if the spawner's result is unknown and the agent cannot fork, the start mark decides", async (t) => {
   const { cwd, log } = await setUp(t);
-  const tools = await probeTools(DEFAULT_PATH);
+  const tools = await probeTools(SYSTEM_PATH);
   const start = async (entries, onExit) => {
     const runDirectory = await mkdtemp(join(cwd, "run-"));
     await createLedger(runDirectory, entries);
