@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { gzip, zstdCompress } from "node:zlib";
 import { memoized } from "../../../src/util/base/memoized.ts";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { killOwnContainerd } from "../../../src/agent/images/end-own-containerd.ts";
@@ -43,9 +44,7 @@ export async function makeLayer(script: string, compression: "" | "gzip" | "zstd
     const options = ["--numeric-owner", "--sort=name", "-C", join(directory, "root")];
     await run("tar", [...options, "-cf", join(directory, "layer.tar"), "."]);
     const plain = await readFile(join(directory, "layer.tar"));
-    if (compression !== "") await run(compression, ["-q", "-f", join(directory, "layer.tar")]);
-    const suffix = { "": "", gzip: ".gz", zstd: ".zst" }[compression];
-    const bytes = await readFile(join(directory, `layer.tar${suffix}`));
+    const bytes = compression === "" ? plain : await promisify(compression === "gzip" ? gzip : zstdCompress)(plain);
     return { bytes, diffId: digestOf(plain), mediaType: `application/vnd.oci.image.layer.v1.tar${compression === "" ? "" : `+${compression}`}` };
   } finally {
     await rm(directory, { recursive: true, force: true });
