@@ -17,6 +17,7 @@ import {
 } from "../../sdk/index.ts";
 import type { ActiveFramework, Framework, FrameworkContext, Reporting } from "./framework.ts";
 import { json } from "./routes.ts";
+import { FAILURE_PAUSE_MS, runTerm } from "./run-term.ts";
 import { isRead, Turns } from "./turns.ts";
 
 export interface HostOptions {
@@ -46,8 +47,6 @@ const NO_INSTANCE = "no instance of this framework is active";
 /** A request waits this long for an active instance, which covers a takeover. */
 const TAKEOVER_WAIT_MS = 5_000;
 const POLL_MS = 20;
-/** The pause after the framework has failed, so that a failure that repeats does not keep the masters busy. */
-const FAILURE_PAUSE_MS = 1_000;
 /** Tasks that name no user run as their agent's user, if their owner may do that. */
 const FRAMEWORK_USER = "";
 
@@ -98,38 +97,21 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const stop = (): void => void joined.close();
   signal.addEventListener("abort", stop, { once: true });
   const stopObserving = reporting.observe(() => [["process", "active", active === undefined ? 0 : 1], ...(active?.framework.counts() ?? [])]);
+  const context: FrameworkContext = { log, count: (event) => reporting.count(event), principal: options.principal, url };
   try {
     for await (const term of joined) {
-      await runTerm(
-        framework,
-        term,
-        { log, count: (event) => reporting.count(event), principal: options.principal, url },
-        (current) => void (active = current),
-      );
+      await runTerm(term, {
+        log,
+        clock: systemClock,
+        start: () => framework.start(term, context),
+        setActive: (started) => void (active = started && { framework: started, term }),
+      });
     }
   } finally {
     stopObserving();
     signal.removeEventListener("abort", stop);
     await joined.close();
   }
-}
-
-async function runTerm(framework: Framework, term: Term, context: FrameworkContext, setActive: (active?: Serving) => void): Promise<void> {
-  const { log } = context;
-  try {
-    const active = await framework.start(term, context);
-    log.info("this instance is active", { term: term.number });
-    setActive(term.signal.aborted ? undefined : { framework: active, term });
-    term.signal.addEventListener("abort", () => setActive(), { once: true });
-    await active.done;
-  } catch (error) {
-    if (!term.signal.aborted) log.error("the framework has failed; this instance gives up its term and loads the stored state again", { error });
-  }
-  setActive();
-  const hasFailed = !term.signal.aborted;
-  await term.session.close();
-  log.info("this instance is no longer active", { term: term.number });
-  if (hasFailed) await sleep(FAILURE_PAUSE_MS);
 }
 
 /** Waits for a master, and rejects if it does not let this framework act for users: it could then serve no request. */

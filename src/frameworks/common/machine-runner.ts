@@ -87,7 +87,9 @@ export class MachineRunner<Event> {
     this.#options = options;
     this.done = this.#stopped.promise;
     this.#pipeline = new WritePipeline(term.store);
-    this.#roles = new RoleSubscriptions(term.session, term.signal, (role, error) => options.log.warn("cannot subscribe to a role", { role, error }));
+    this.#roles = new RoleSubscriptions(term.session, term.signal, options.clock, (role, error) =>
+      options.log.warn("cannot subscribe to a role", { role, error }),
+    );
     if (term.signal.aborted) this.#stop();
     term.signal.addEventListener("abort", () => this.#stop(), { once: true });
   }

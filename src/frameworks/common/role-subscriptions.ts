@@ -1,5 +1,5 @@
 /** Subscribes the framework to the roles that its definitions use. */
-import type { SchedulerSession } from "../../sdk/index.ts";
+import type { Clock, SchedulerSession } from "../../sdk/index.ts";
 
 const RETRY_MS = 10_000;
 
@@ -7,15 +7,24 @@ const RETRY_MS = 10_000;
 export class RoleSubscriptions {
   readonly #session: Pick<SchedulerSession, "update" | "revive">;
   readonly #signal: AbortSignal;
+  readonly #clock: Clock;
+  readonly #cancelRetries = new Map<string, () => void>();
   readonly #onError: (role: string, error: unknown) => void;
   readonly #wanted = new Set(["*"]);
   #subscribed: ReadonlySet<string> = new Set(["*"]);
   #queue: Promise<void> = Promise.resolve();
 
-  constructor(session: Pick<SchedulerSession, "update" | "revive">, signal: AbortSignal, onError: (role: string, error: unknown) => void) {
+  constructor(
+    session: Pick<SchedulerSession, "update" | "revive">,
+    signal: AbortSignal,
+    clock: Clock,
+    onError: (role: string, error: unknown) => void,
+  ) {
     this.#session = session;
     this.#signal = signal;
+    this.#clock = clock;
     this.#onError = onError;
+    signal.addEventListener("abort", () => this.#cancelRetries.forEach((cancel) => cancel()), { once: true });
   }
 
   /** A role that is no longer wanted is left when the next one is added. */
@@ -30,6 +39,8 @@ export class RoleSubscriptions {
   }
 
   async #subscribe(role: string): Promise<void> {
+    this.#cancelRetries.get(role)?.();
+    this.#cancelRetries.delete(role);
     if (this.#signal.aborted || !this.#wanted.has(role)) return;
     try {
       const roles = this.#subscribed.intersection(this.#wanted).add(role);
@@ -39,7 +50,8 @@ export class RoleSubscriptions {
     } catch (error) {
       if (this.#signal.aborted) return;
       this.#onError(role, error);
-      setTimeout(() => this.#enqueue(role), RETRY_MS).unref();
+      const cancel = this.#clock.after(RETRY_MS, () => this.#enqueue(role));
+      this.#cancelRetries.set(role, cancel);
     }
   }
 }

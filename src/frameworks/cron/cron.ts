@@ -1,6 +1,7 @@
 /** Runs the cron machine during one term. It knows no transport and checks no permissions: the API on top of it does. */
 import { type Clock, type Owner, systemClock, type Term } from "../../sdk/index.ts";
-import type { Log, ObjectCount } from "../common/framework.ts";
+import type { Framework, Log, ObjectCount } from "../common/framework.ts";
+import { loadStore } from "../common/load-store.ts";
 import { MachineRunner, type Output, pacer } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
 import { TURN_MS } from "../common/steps.ts";
@@ -21,6 +22,8 @@ export interface CronOptions {
   /** For tests and simulations. */
   readonly clock?: Clock | undefined;
 }
+
+export const cronInfo: Omit<Framework, "start"> = { name: "cron", capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"] };
 
 /** Bounds the output of one turn, also under a clock that stands still. */
 const MAX_STEPS_PER_TURN = 100;
@@ -125,13 +128,8 @@ export class Cron {
   }
 
   async #load(): Promise<void> {
+    await loadStore(this.#term.store, LOAD_ORDER, this.#machine, this.#clock);
     const pace = pacer(this.#clock);
-    for (const prefix of LOAD_ORDER) {
-      for await (const { key, value } of this.#term.store.entries(prefix)) {
-        this.#machine.load(key, value);
-        await pace();
-      }
-    }
     while (!this.#term.signal.aborted && this.#machine.activateNext(this.#now())) {
       void this.#runner.flush();
       await pace();

@@ -7,7 +7,7 @@ import { resolve, type Zones } from "./dns/answers.ts";
 import { Discovery } from "./dns/discovery.ts";
 import { serveDns } from "./dns/server.ts";
 import { type NameEntry, ServiceNames } from "./dns/service-names.ts";
-import { Services } from "./services.ts";
+import { Services, servicesInfo } from "./services.ts";
 
 export interface ServicesHostOptions {
   /** The port of the DNS server; 0 switches it off. */
@@ -16,14 +16,13 @@ export interface ServicesHostOptions {
   readonly volumeRetentionMs: number;
 }
 
-const NAME = "services";
 /** Resolvers give up after a few seconds. */
 const LOOKUP_TIMEOUT_MS = 3_000;
 
 export async function hostServices(options: HostOptions, { port, domains, volumeRetentionMs }: ServicesHostOptions): Promise<void> {
   const { masters, identity, ip } = options;
   using operator = new OperatorClient({ masters, identity });
-  const active = new ApiClient({ name: NAME, operator, identity, timeoutMs: LOOKUP_TIMEOUT_MS });
+  const active = new ApiClient({ name: servicesInfo.name, operator, identity, timeoutMs: LOOKUP_TIMEOUT_MS });
   const discovery = new Discovery(async (name) => {
     const { body } = await active.call({ path: `/mesarch/v1/discovery/${name}` });
     return body as NameEntry;
@@ -35,10 +34,7 @@ export async function hostServices(options: HostOptions, { port, domains, volume
 
 function servicesFramework(discovery: Discovery, dnsPort: number, volumeRetentionMs: number): Framework {
   return {
-    name: NAME,
-    capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"],
-    // A safe drain then never kills an instance, even while this framework is down.
-    labels: { "mesarch.moves_tasks": "true" },
+    ...servicesInfo,
     async start(term, { log, count, principal, url }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;

@@ -1,7 +1,9 @@
 /** Runs the services machine during one term. It knows no transport and checks no permissions: the APIs on top of it do. */
 import { randomUUID } from "node:crypto";
-import { systemClock, type Term } from "../../sdk/index.ts";
-import { MachineRunner, type Output, pacer } from "../common/machine-runner.ts";
+import { type Clock, systemClock, type Term } from "../../sdk/index.ts";
+import type { Framework } from "../common/framework.ts";
+import { loadStore } from "../common/load-store.ts";
+import { MachineRunner, type Output } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
 import type { Definitions } from "./definitions/read-definitions.ts";
 import { lineageOf } from "./lineage.ts";
@@ -29,7 +31,18 @@ export interface ServicesOptions {
   readonly principal?: string | undefined;
   /** Overrides timings and limits, for tests. */
   readonly settings?: Partial<Settings> | undefined;
+  /** For tests and simulations. */
+  readonly clock?: Clock | undefined;
+  /** Returns a random UUID. For tests and simulations. */
+  readonly newUuid?: (() => string) | undefined;
 }
+
+export const servicesInfo: Omit<Framework, "start"> = {
+  name: "services",
+  capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"],
+  // A safe drain then never kills an instance, even while this framework is down.
+  labels: { "mesarch.moves_tasks": "true" },
+};
 
 /**
  * Every command resolves when its effect is stored, and rejects with `MesarchError`. "unavailable" means that the term has ended,
@@ -41,6 +54,8 @@ export class Services {
   /** Settles when the framework has stopped: it resolves if the term has ended, and rejects after a failure. */
   readonly done: Promise<void>;
   readonly #options: ServicesOptions;
+  readonly #clock: Clock;
+  readonly #now: () => number;
   readonly #machine: ServicesMachine;
   readonly #runner: MachineRunner<ServicesEvent>;
   readonly #listeners = new Set<(event: ServicesEvent) => void>();
@@ -48,35 +63,33 @@ export class Services {
 
   /** Loads the stored state, and resolves when the states of its tasks are known, so that discovery never answers from partial knowledge. */
   static async start(given: Term, options: ServicesOptions): Promise<Services> {
+    const { clock = systemClock, newUuid = randomUUID } = options;
+    const now = steadyWallTime(clock);
     const term = await withRecordFormat(given, "services", RECORD_FORMAT);
     const settings = {
       ...defaultSettings,
-      idPrefix: `${await lineageOf(term)}${randomUUID().slice(LINEAGE_LENGTH, 24)}`,
+      idPrefix: `${await lineageOf(term, newUuid)}${newUuid().slice(LINEAGE_LENGTH, 24)}`,
       principal: options.principal || term.session.principal,
       ...options.settings,
     };
     const machine = new ServicesMachine(settings, now());
-    const pace = pacer(systemClock);
-    for (const prefix of LOAD_ORDER) {
-      for await (const { key, value } of term.store.entries(prefix)) {
-        machine.load(key, value);
-        await pace();
-      }
-    }
+    await loadStore(term.store, LOAD_ORDER, machine, clock);
     machine.finishLoading();
-    const services = new Services(term, options, machine);
+    const services = new Services(term, options, machine, now);
     await Promise.race([services.#reconciled.promise, services.done]);
     return services;
   }
 
-  private constructor(term: Term, options: ServicesOptions, machine: ServicesMachine) {
+  private constructor(term: Term, options: ServicesOptions, machine: ServicesMachine, now: () => number) {
+    this.#clock = options.clock ?? systemClock;
+    this.#now = now;
     this.#options = options;
     this.#machine = machine;
     this.queries = machine.queries;
     this.#runner = new MachineRunner(
       term,
       { handle: (event) => machine.handle(event, now()), callFailed: (call, error) => machine.callFailed(call, error), take: () => this.#take() },
-      { name: "services", log: options.log, clock: systemClock, onEvent: (event) => this.#publish(event) },
+      { name: "services", log: options.log, clock: this.#clock, onEvent: (event) => this.#publish(event) },
     );
     this.done = this.#runner.done;
     this.#runner.start();
@@ -161,14 +174,14 @@ export class Services {
   }
 
   #command<T>(run: (state: State) => T, needsSpace: boolean = false): Promise<T> {
-    return this.#runner.command(() => this.#machine.command(now(), run), needsSpace);
+    return this.#runner.command(() => this.#machine.command(this.#now(), run), needsSpace);
   }
 
   #take(): Output<ServicesEvent> {
-    const { writes, calls, events, abandoned, wakeAt } = this.#machine.take(now());
+    const { writes, calls, events, abandoned, wakeAt } = this.#machine.take(this.#now());
     if (this.#machine.isReconciled) this.#reconciled.resolve();
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });
-    return { writes: [writes], calls, events, wakeAt: wakeAt === undefined ? undefined : systemClock.now() + Math.ceil(wakeAt - now()) };
+    return { writes: [writes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };
   }
 
   #publish(event: ServicesEvent): void {
@@ -184,9 +197,10 @@ export class Services {
   }
 }
 
-/** Milliseconds since 1970 that never go back, even if the host's clock is set. */
-function now(): number {
-  return Math.floor(performance.timeOrigin + performance.now());
+/** Returns a source of milliseconds since 1970 that never goes back, even if the host's clock is set. */
+function steadyWallTime(clock: Clock): () => number {
+  const origin = Math.round(clock.wall() - clock.now());
+  return () => origin + Math.floor(clock.now());
 }
 
 function metricName(event: ServicesEvent): string | undefined {
