@@ -70,6 +70,7 @@ export class Services {
       ...defaultSettings,
       idPrefix: `${await lineageOf(term, newUuid)}${newUuid().slice(LINEAGE_LENGTH, 24)}`,
       principal: options.principal || term.session.principal,
+      term: { generation: term.generation, frameworkId: term.session.frameworkId },
       ...options.settings,
     };
     const machine = new ServicesMachine(settings, now());
