@@ -20,7 +20,7 @@ const stateNames = new Map(Object.entries(OperationState).map(([name, value]) =>
 export function reservedKeyOf({ name = "", role, reservation, reservations, disk }: Resource): ReservedKey | undefined {
   const innermost = reservations.at(-1) ?? reservation;
   if (innermost === undefined) return undefined;
-  const label = innermost.labels?.labels.find(({ key }) => key === RESERVATION_LABEL)?.value ?? "";
+  const label = innermost.labels?.labels.find(({ key }) => key === RESERVATION_LABEL || key === "mesarch.services.reservation")?.value ?? "";
   return { name, role: innermost.role ?? role ?? "", label, volume: disk?.persistence?.id ?? "" };
 }
 
