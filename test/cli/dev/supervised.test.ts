@@ -4,6 +4,7 @@ import { join } from "node:path";
 import test from "ava";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { Supervised } from "../../../src/cli/dev/supervised.ts";
+import { eventually } from "../../support/eventually.ts";
 import { Arrivals } from "../../support/arrivals.ts";
 
 test("what dies is started again, later each time it does not live long, and not after a stop", async (t) => {
@@ -13,15 +14,23 @@ test("what dies is started again, later each time it does not live long, and not
   const ends = new Arrivals<{ how: string; restartMs: number }>();
   const child = new Supervised({
     name: "child",
-    command: [process.execPath, "-e", "console.log('up'); setInterval(() => {}, 1e6)"],
+    command: [process.execPath, "-e", "console.log('up ' + process.pid); setInterval(() => {}, 1e6)"],
     env: process.env,
     logFile: join(directory, "log"),
     clock,
     onStart: (pid) => starts.push(pid),
     onEnd: (how, restartMs) => ends.push({ how, restartMs }),
   });
+  const log = (): Promise<string> => readFile(join(directory, "log"), "utf8");
+  const nextRunning = async (): Promise<number> => {
+    const pid = await starts.next();
+    await eventually("the child's output", async () => (await log()).includes(`up ${pid}\n`));
+    return pid;
+  };
+  t.teardown(() => child.stop(5_000));
   child.start();
-  process.kill(await starts.next(), "SIGTERM");
+  const firstPid = await nextRunning();
+  process.kill(firstPid, "SIGTERM");
   t.deepEqual(await ends.next(), { how: "was ended by SIGTERM", restartMs: 1_000 });
   t.is(child.pid, undefined);
   clock.advance(999);
@@ -34,12 +43,13 @@ test("what dies is started again, later each time it does not live long, and not
   process.kill(await starts.next(), "SIGKILL");
   t.deepEqual(await ends.next(), { how: "was ended by SIGKILL", restartMs: 1_000 });
   clock.advance(1_000);
-  await starts.next();
+  const lastPid = await nextRunning();
   clock.advance(60_000);
   await child.stop(5_000);
   clock.advance(60_000);
   t.is(starts.all.length, 4);
   t.is(ends.all.length, 3);
-  t.true((await readFile(join(directory, "log"), "utf8")).length >= 0);
+  t.true((await log()).endsWith(`up ${lastPid}\n`));
+  t.true((await log()).startsWith(`up ${firstPid}\n`), "a restart keeps the earlier output");
   await rm(directory, { recursive: true });
 });
