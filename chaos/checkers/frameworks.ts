@@ -77,7 +77,7 @@ function notEarly(tally: Tally, evidence: Evidence, { framework, subscribed, awa
  * When a leader may have decided what a batch says: what it was about to write when the store fell silent, or right after
  * that batch, is written only once it is heard again.
  */
-function decidedAt(evidence: Evidence, { t, value }: Commit): number {
+export function decidedAt(evidence: Evidence, { t, value }: Commit): number {
   let mutedAt: number | undefined;
   for (const { actor, value: { name }, t: at } of evidence.of("mark")) {
     if (at > t) break;

@@ -94,7 +94,14 @@ export function mayBeKilled(evidence: Evidence, launch: Launch, before: number):
 
 function isNobodys(evidence: Evidence, launch: Launch, before: number): boolean {
   const { registry } = evidence;
-  if (evidence.calls("teardown").some(({ value, invokedAt }) => value.framework === launch.framework && invokedAt <= before)) return true;
+  if (
+    evidence
+      .calls("teardown")
+      .some(({ value, outcome, invokedAt }) => value.framework === launch.framework && outcome !== "fail" && invokedAt <= before)
+  )
+    return true;
   if ((registry.removal(launch.framework)?.t ?? Infinity) <= before) return true;
-  return evidence.calls("markGone").some(({ value, invokedAt }) => value.agent === launch.agent && invokedAt <= before);
+  return evidence
+    .calls("markGone")
+    .some(({ value, outcome, invokedAt }) => value.agent === launch.agent && outcome !== "fail" && invokedAt <= before);
 }

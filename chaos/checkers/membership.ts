@@ -1,15 +1,17 @@
 /** I22 and I23: how agents leave, and that coming back does no harm. */
 import type { TaskStateName } from "../../src/sdk/index.ts";
-import type { RowChange } from "../history/event.ts";
+import { Contacts } from "./contacts.ts";
 import { mayBeDown } from "./drains.ts";
 import type { Evidence } from "./evidence.ts";
-import { epochsBegun } from "./frameworks.ts";
-import { type AgentVersion, type Commit, lasting, type TaskRow } from "./registry-log.ts";
+import { decidedAt, epochsBegun } from "./frameworks.ts";
+import { type AgentVersion, type Commit, lasting } from "./registry-log.ts";
 import { isEnd, isNewer } from "./states-table.ts";
 import { type CheckOptions, type Policy, PRODUCTION, Tally, type Verdict } from "./verdict.ts";
 
 /** Clocks and watchers are a little off. */
 const SLACK_MS = 1_000;
+/** A verdict can take this long to be committed. A response that arrives meanwhile is too late to prevent it. */
+const MAX_COMMIT_DELAY_MS = 5_000;
 const MINUTE_MS = 60_000;
 
 export function membership(evidence: Evidence, options: CheckOptions): readonly Verdict[] {
@@ -20,7 +22,9 @@ export function membership(evidence: Evidence, options: CheckOptions): readonly 
 function leaving(evidence: Evidence, policy: Policy): Verdict {
   const tally = new Tally("I22");
   const begun = epochsBegun(evidence);
-  const heard = lastHeard(evidence);
+  const contacts = new Contacts(evidence);
+  // Most of a short window must remain subject to the check.
+  const commitDelayMs = Math.min(MAX_COMMIT_DELAY_MS, policy.unreachableAfterMs / 4);
   const verdicts: Commit[] = [];
   for (const [agent, version] of departures(evidence)) {
     tally.tested();
@@ -34,9 +38,11 @@ function leaving(evidence: Evidence, policy: Policy): Verdict {
     // An agent whose machine is down becomes unreachable as soon as it is vacated (17.2).
     if (mayBeDown(evidence, agent, commit.t)) continue;
     verdicts.push(commit);
-    const since = Math.max(begun.get(commit.epoch ?? "") ?? -Infinity, heard(agent, commit));
+    const response = contacts.lastResponse(agent, commit.epoch, decidedAt(evidence, commit) - commitDelayMs);
+    const times = [begun.get(commit.epoch ?? ""), response?.t, contacts.lastCommitted(agent, commit)?.t];
+    const since = Math.max(...times.filter((time) => time !== undefined));
     if (commit.t - since < policy.unreachableAfterMs - SLACK_MS) {
-      tally.violated(`${agent} is unreachable at revision ${version.revision}, ${Math.round(commit.t - since)} ms after epoch ${commit.epoch} could hear it`, commit);
+      tally.violated(`${agent} is unreachable at revision ${version.revision}, ${Math.round(commit.t - since)} ms after epoch ${commit.epoch} could hear it`, response, commit);
     } else if (isUndisturbed(evidence, agent, commit)) {
       tally.violated(`${agent} is unreachable at revision ${version.revision}, although it obeyed epoch ${commit.epoch} and no fault followed`, commit);
     }
@@ -47,7 +53,7 @@ function leaving(evidence: Evidence, policy: Policy): Verdict {
   return tally.verdict();
 }
 
-/** The history has no pings. But an agent that has reached the leader of a commit responds to them until a fault occurs. */
+/** An agent that has reached the leader of a commit responds until a fault occurs. If there was no contact, the leader sent no pings. */
 function isUndisturbed(evidence: Evidence, agent: string, { epoch, t }: Commit): boolean {
   const obeyed = evidence.of("agentObeys").findLast((event) => event.value.agent === agent && event.epoch === epoch && event.t <= t);
   return obeyed !== undefined && !evidence.faults.all.some(({ from, to }) => from <= t && to >= obeyed.t);
@@ -61,34 +67,6 @@ function* departures(evidence: Evidence): Generator<[agent: string, version: Age
       if (isNew && (version.standing === "unreachable" || version.standing === "gone")) yield [agent, version];
     }
   }
-}
-
-/** When the leader of a commit had last heard of an agent, as far as it wrote that down: updates, and its return. */
-function lastHeard(evidence: Evidence): (agent: string, commit: Commit) => number {
-  const words = new Map<string, Commit[]>();
-  const rows = new Map<string, TaskRow>();
-  const agents = new Map<string, RowChange & { readonly table: "agent" }>();
-  const note = (agent: string, commit: Commit): void => void (words.get(agent) ?? words.set(agent, []).get(agent)!).push(commit);
-  for (const commit of evidence.registry.commits) {
-    for (const change of commit.value.rows) {
-      if (change.table === "agent") {
-        const before = agents.get(change.id);
-        // An operator's order says nothing of the agent; its return in the same batch does.
-        // Operations, drains and responses to inverse offers also rewrite the row without a message from the agent.
-        const isScheduled = evidence.calls("schedule").some(({ value }) => value.host === evidence.hostOf(change.id));
-        const hasOperation = commit.value.rows.some((row) => row.table === "operation" && row.operation?.agent === change.id);
-        const isExplained = before?.active !== change.active || hasOperation || isScheduled || (before?.drain ?? change.drain) !== undefined;
-        const isOrdered = before !== undefined && isExplained && before.standing === change.standing && before.term === change.term;
-        if (change.standing === "in" && !isOrdered) note(change.id, commit);
-        agents.set(change.id, change);
-      }
-      if (change.table !== "task" || change.task === undefined) continue;
-      const { task } = change;
-      if (!task.settled && task.uuid !== "" && task.uuid !== rows.get(change.id)?.uuid) note(task.agent, commit);
-      rows.set(change.id, task);
-    }
-  }
-  return (agent, { epoch, revision }) => words.get(agent)?.findLast((word) => word.epoch === epoch && word.revision! < revision!)?.t ?? -Infinity;
 }
 
 /**
@@ -175,8 +153,18 @@ function ownedByHosts(tally: Tally, evidence: Evidence, known: ReadonlySet<strin
   if (known.size === 0 || evidence.finalAt === undefined) return;
   for (const [agent, versions] of evidence.registry.agents) {
     const last = versions.at(-1)!;
-    if (last.standing === "in" && !known.has(agent)) tally.violated(`${agent} is in the registry, and no agent goes by that id`, last.commit);
+    if (last.standing !== "in" || known.has(agent) || isRestoredAfterRemoval(evidence, agent, versions)) continue;
+    tally.violated(`${agent} is in the registry, and no agent goes by that id`, last.commit);
   }
+}
+
+/**
+ * A restore brings back the row of an agent that was marked as gone after the backup, although its host has a new id by now (13.2).
+ * The leader treats it like any silent agent, so the brake can keep it registered until the run ends (5.5).
+ */
+function isRestoredAfterRemoval(evidence: Evidence, agent: string, versions: readonly AgentVersion[]): boolean {
+  const wasReplaced = evidence.of("agentSetUp").some(({ value }) => value.agent === agent);
+  return wasReplaced && versions.some(({ standing, undone }) => standing === "gone" && undone === true);
 }
 
 /** 1.5: a task id names one live row, however often its launch is delivered. */

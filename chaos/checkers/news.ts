@@ -1,8 +1,10 @@
 /** I25: the operators' event stream is the registry's own history. */
+import type { TaskStateName } from "../../src/sdk/index.ts";
 import type { EventOf } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Shown } from "./reads-in-time.ts";
-import { at, type Launch, type StandingVersion } from "./registry-log.ts";
+import { at, type Launch, type StandingVersion, type Version } from "./registry-log.ts";
+import { isEnd, isOpinion } from "./states-table.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 type News = EventOf<"news">;
@@ -18,7 +20,8 @@ export function news(evidence: Evidence): readonly Verdict[] {
     tally.tested(told.length);
     inOrder(tally, stream, told);
     const dated = told.filter(({ revision }) => revision !== undefined);
-    for (const item of lastWords(dated)) isTrue(tally, evidence, stream, item, dated);
+    const last = new Set(lastWords(dated));
+    for (const item of dated) isTrue(tally, evidence, stream, item, dated, last.has(item));
     if (dated.length > 0) isWhole(tally, evidence, stream, dated);
   }
   return [tally.verdict()];
@@ -41,11 +44,35 @@ function lastWords(told: readonly News[]): Iterable<News> {
   return words.values();
 }
 
-function isTrue(tally: Tally, evidence: Evidence, stream: string, item: News, told: readonly News[]): void {
+function isTrue(tally: Tally, evidence: Evidence, stream: string, item: News, told: readonly News[], isLast: boolean): void {
   const { table, id, state } = item.value;
   const was = standing(evidence, table, id, item.revision!);
-  if (was === state || isReportedNext(told, item.revision!, { table, id, state: was })) return;
+  if (was === state) return;
+  // A later step in the same batch may have replaced the state. Its event follows, with the revision that completes that step.
+  const isReplaced = !isLast || (isRowWritten(evidence, item) && isReportedNext(told, item.revision!, { table, id, state: was }));
+  if (isReplaced && mayPrecede(evidence, item, was)) return;
   tally.violated(`${stream} told that ${id} is ${state} at revision ${item.revision}, where it was ${was ?? "absent"}`, item);
+}
+
+/** Whether the event's batch writes a row that its state depends on. */
+function isRowWritten({ registry }: Evidence, { revision, value: { table, id } }: News): boolean {
+  const isWritten = (versions: readonly Version[] | undefined): boolean => at(versions, revision!)?.revision === registry.floor(revision!);
+  if (table === "agent") return isWritten(registry.agents.get(id));
+  if (table === "framework") return isWritten(registry.frameworks.get(id));
+  const launch = registry.launches.get(id);
+  return launch !== undefined && (isWritten(launch.versions) || isWritten(registry.agents.get(launch.agent)));
+}
+
+/** Whether the event's state can have been true before the state that was committed. */
+function mayPrecede(evidence: Evidence, { value: { table, id, state } }: News, committed: Shown): boolean {
+  if (table !== "task") return state !== "gone" && state !== "removed";
+  const reported = state as TaskStateName;
+  if (isEnd(reported) && committed !== undefined && !isEnd(committed as TaskStateName)) return false;
+  if (reported === "TASK_STAGING" || isOpinion(reported)) return true;
+  // Any other state has its source in a row or in the agent's journal. The journals of a herd's agents are not recorded.
+  if (evidence.registry.launches.get(id)?.versions.some(({ latest }) => latest === reported) === true) return true;
+  const journal = evidence.journal.filter(({ value }) => value.launch === id);
+  return journal.length === 0 ? !isEnd(reported) : journal.some(({ value }) => value.state === reported);
 }
 
 /**

@@ -85,7 +85,7 @@ function told(tally: Tally, evidence: Evidence): void {
       take(event, known);
     }
     // With mark_gone, the leader rewrites the TASK_KILLED of an evicted task and keeps its source (17.5).
-    const isEvicted = event.value.state === "TASK_GONE_BY_OPERATOR" && event.value.reason === "REASON_AGENT_DRAINING";
+    const isEvicted = event.value.state === "TASK_GONE_BY_OPERATOR" && event.value.reason === "REASON_AGENT_DRAINING" && wasDrainedForGood(evidence, event);
     if (event.value.source !== "master" && isOpinion(event.value.state) && !isEvicted) {
       tally.violated(`${event.value.state} of ${event.value.task} comes from its ${event.value.source}`, event);
     }
@@ -117,14 +117,28 @@ function wrongAfter(evidence: Evidence, known: Heard, event: EventOf<"update">):
   if (known.ended !== undefined) {
     if (state === known.ended) return undefined;
     if (source === "master" && needsNoRow(state) && isForgotten(evidence, event)) return undefined;
-    // If the reply to a refused ACCEPT is lost, the call is repeated, and refused for its dead offers (10.3).
-    const isRefusedAgain = known.ended === "TASK_ERROR" && event.value.reason === "REASON_INVALID_OFFERS";
-    if (source === "master" && isRefusedAgain && !evidence.registry.byTask.has(event.value.task)) return undefined;
+    if (known.ended === "TASK_ERROR" && isRefusalOfRepeat(evidence, event)) return undefined;
     return `after it had ended as ${known.ended}`;
   }
   const rank = progress(state);
   if (rank !== undefined && rank < known.rank) return "after it had come further";
   return undefined;
+}
+
+/** If the reply to a refused ACCEPT is lost, the call is repeated, and refused for its dead offers (10.3). */
+function isRefusalOfRepeat(evidence: Evidence, { t, actor, value: { task, state, source, reason } }: EventOf<"update">): boolean {
+  const isRefusal = source === "master" && state === "TASK_DROPPED" && reason === "REASON_INVALID_OFFERS";
+  if (!isRefusal || evidence.registry.byTask.has(task)) return false;
+  const [first, second] = evidence.attempts(task).filter(({ invokedAt }) => invokedAt <= t);
+  if (first === undefined) return false;
+  if (second !== undefined) return true;
+  // The SDK repeats an unanswered call on its next stream, and the history shows that as one call.
+  const streams = [...evidence.calls("subscribe").map(({ invocation }) => invocation), ...evidence.of("subscribed")];
+  return streams.some((stream) => stream.actor === actor && stream.t >= first.invokedAt && stream.t <= Math.min(t, first.endedAt));
+}
+
+function wasDrainedForGood(evidence: Evidence, { t, value: { agent } }: EventOf<"update">): boolean {
+  return evidence.calls("drain").some(({ value, outcome, invokedAt }) => value.agent === agent && value.markGone && outcome !== "fail" && invokedAt <= t);
 }
 
 function take(event: EventOf<"update">, heard: Heard): Heard {

@@ -34,6 +34,7 @@ const observations: Readonly<Record<ObservationName, true>> = {
   failure: true,
   agentStarted: true,
   agentObeys: true,
+  agentContact: true,
   agentSentAway: true,
   agentSetUp: true,
   agentOrdered: true,

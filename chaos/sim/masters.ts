@@ -1,5 +1,5 @@
 /** Masters: the product's own, over the simulated store and network. */
-import type { AgentStreamHandle } from "../../src/api/agent-sessions.ts";
+import type { AgentSessions, AgentStreamHandle } from "../../src/api/agent-sessions.ts";
 import { SchedulerStream } from "../../src/api/grpc/scheduler-stream.ts";
 import { ANONYMOUS } from "../../src/core/model/caller.ts";
 import { defaultMasterOptions, type MasterOptions } from "../../src/master/options.ts";
@@ -8,6 +8,7 @@ import { encoded } from "../../src/wire/encoded.ts";
 import { AgentMessage, MasterBatch } from "../../src/wire/gen/mesarch/v1/agents.ts";
 import { LeaderView } from "../../src/wire/gen/mesarch/v1/cluster.ts";
 import { NumberedCall, SchedulerItem } from "../../src/wire/gen/mesarch/v1/scheduler.ts";
+import { recordingContacts } from "../history/agent-contacts.ts";
 import type { Unrecorded } from "../history/event.ts";
 import type { Link } from "../twins/memory-store.ts";
 import { Chance } from "./chance.ts";
@@ -101,7 +102,10 @@ export class MasterNode {
     this.#process = process;
     this.#store = store;
     this.#master = master;
-    network.listen(doorOf(this.address, "agents"), process, (wire) => serveAgent(master, wire));
+    const openAgentStream = recordingContacts(master.agents.open.bind(master.agents), (agent, epoch) => {
+      if (!server.mistaken) write({ actor: `master/${this.name}`, kind: "observe", op: "agentContact", value: { agent }, epoch });
+    });
+    network.listen(doorOf(this.address, "agents"), process, (wire) => serveAgent(openAgentStream, wire));
     network.listen(doorOf(this.address, "schedulers"), process, (wire) => serveScheduler(master, wire));
     network.listen(doorOf(this.address, "streams"), process, (wire) => serveStreams(master, wire));
     network.listen(doorOf(this.address, "calls"), process, (wire) => serveCalls(master, wire));
@@ -159,8 +163,8 @@ export class MasterNode {
   }
 }
 
-function serveAgent(master: Master, wire: Wire): void {
-  const handle: AgentStreamHandle = master.agents.open({
+function serveAgent(open: AgentSessions["open"], wire: Wire): void {
+  const handle: AgentStreamHandle = open({
     send: (message, fence) => wire.send(encoded(MasterBatch, { ...fence, messages: [message] })),
     close: (reason) => wire.close(reason),
   }, ANONYMOUS);
