@@ -186,7 +186,8 @@ function checkAllocator(state: MasterState, report: Report): void {
 function checkOrders(state: MasterState, report: Report): void {
   for (const task of state.tables.tasks.values()) {
     if (task.latestState !== TaskState.TASK_STAGING || confirmedStream(state, task.agentId) === undefined) continue;
-    const watched = state.deadlines.has(`launch/${task.launchId}`);
+    // A launch in the backlog is sent when the agent has read the earlier ones.
+    const watched = state.deadlines.has(`launch/${task.launchId}`) || confirmedStream(state, task.agentId)!.backlog.has(task.launchId);
     const isOrdered = isToBeKilled(state.tables, task) || isDeliverable(state.tables, task, state.epoch.generation);
     report("6.1 an order without word is watched", watched || !isOrdered, task.launchId);
   }
