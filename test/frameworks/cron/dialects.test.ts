@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { Calendar } from "../../../src/frameworks/cron/schedules/calendar.ts";
 import { checkNewSchedule, scheduleOf } from "../../../src/frameworks/cron/schedules/schedule.ts";
 import { runs } from "../../support/property-runs.ts";
-import { SimulatedCluster, START } from "./simulated-cluster.ts";
+import { SimulatedCluster, START } from "./driver.ts";
 
 const BERLIN = "Europe/Berlin";
 const short = (time) => new Date(time).toISOString().slice(5, 16);

@@ -3,7 +3,7 @@ import test from "ava";
 import { applyAs } from "../../../src/frameworks/cron/api/access.ts";
 import { remove, runNow } from "../../../src/frameworks/cron/machine/commands.ts";
 import { MesarchError, storeLimits, TaskState } from "../../../src/sdk/index.ts";
-import { MINUTE, SimulatedCluster } from "./simulated-cluster.ts";
+import { MINUTE, SimulatedCluster } from "./driver.ts";
 
 const SHARE = 100 * 1024;
 const storedBytes = ({ store }) =>

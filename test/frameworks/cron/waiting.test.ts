@@ -2,8 +2,7 @@
 import test from "ava";
 import { remove, runNow } from "../../../src/frameworks/cron/machine/commands.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
-import { subscribed } from "../../sdk/tracker/fixtures.ts";
-import { MINUTE, SimulatedCluster, START } from "./simulated-cluster.ts";
+import { MINUTE, SimulatedCluster, START } from "./driver.ts";
 
 const { TASK_FINISHED, TASK_FAILED } = TaskState;
 
@@ -82,7 +81,7 @@ for (const [durationMs, expected] of [
   test(`a host is avoided only during its maintenance window, ${durationMs ? "with" : "without"} a duration`, (t) => {
     const cluster = new SimulatedCluster();
     const time = (ms) => ms && { nanoseconds: BigInt(ms) * 1_000_000n };
-    cluster.offerFields = { unavailability: { start: time(START + 1.5 * MINUTE), duration: time(durationMs) } };
+    cluster.scheduleMaintenance(cluster.agents[0], { start: time(START + 1.5 * MINUTE), duration: time(durationMs) });
     cluster.apply({ name: "a", schedule: "* * * * *" });
     cluster.pass(3 * MINUTE);
     t.regex(cluster.machine.view("a").runs[0].message, /maintenance window/);
@@ -100,9 +99,8 @@ test("only a job with a constraint on the region or zone runs in a remote region
     { name: "r", constraints: [["@region", "IS", "us"]] },
     { name: "z", constraints: [["@zone", "IS", "1"]] },
   );
-  cluster.settle();
-  cluster.machine.handle({ ...subscribed, region: "eu" }, cluster.now);
-  cluster.offerFields = { domain: { faultDomain: { region: { name: "us" }, zone: { name: "1" } } } };
+  cluster.hasOffers = false;
+  cluster.addAgent({ attributes: { region: "us" } });
   for (const name of "arz") run(name);
   t.is(order(), "rz");
   t.regex(reason("a"), /remote region us/);

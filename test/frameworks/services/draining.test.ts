@@ -1,6 +1,6 @@
 import test from "ava";
 import { fromMilliseconds } from "../../../src/core/model/duration.ts";
-import { SimulatedCluster } from "./simulated-cluster.ts";
+import { SimulatedCluster } from "./driver.ts";
 
 const MINUTE = 60_000;
 const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } };
@@ -31,7 +31,9 @@ function hostsAfter(cluster: SimulatedCluster, minutes: number): string {
 
 function announce(cluster: SimulatedCluster, agent: number, mode?: string, inMinutes = 2, forMinutes?: number): void {
   const duration = forMinutes && fromMilliseconds(forMinutes * MINUTE);
-  cluster.drain(cluster.agents[agent], { start: fromMilliseconds(cluster.now + inMinutes * MINUTE), duration }, mode);
+  const window = { start: fromMilliseconds(cluster.now + inMinutes * MINUTE), duration };
+  if (mode === undefined || duration !== undefined) cluster.scheduleMaintenance(cluster.agents[agent], window);
+  if (mode !== undefined) cluster.drain(cluster.agents[agent], mode, Math.abs(inMinutes) * MINUTE);
 }
 
 const impactOf = ({ machine }: SimulatedCluster, ...agents: string[]) => machine.queries.drainImpact("/web", new Set(agents));
@@ -40,7 +42,7 @@ test("a window without a duration moves nothing until its lead time", (t) => {
   const cluster = running({});
   announce(cluster, 0, undefined, 10);
   t.is(hostsAfter(cluster, 4), "0");
-  t.is(cluster.agents[0].response, "acceptInverseOffers");
+  t.is(cluster.responses.get("agent0"), "acceptInverseOffers");
   t.is(hostsAfter(cluster, 2), "1");
 });
 
@@ -78,11 +80,11 @@ test("simultaneous safe drains take turns, across takeovers and failovers", (t) 
     cluster.run(1_000);
     cluster.takeOver();
     cluster.run(3 * MINUTE);
-    cluster.resubscribe();
+    cluster.failOver();
     const hosts = hostsAfter(cluster, 1);
     const draining = cluster.agents.filter(({ isDraining }) => isDraining);
     const vacated = draining.find(({ id }) => !hosts.includes(id.at(-1)));
-    for (const agent of draining) t.is(agent.response, agent === vacated ? "acceptInverseOffers" : "declineInverseOffers");
+    for (const agent of draining) t.is(cluster.responses.get(agent.id), agent === vacated ? "acceptInverseOffers" : "declineInverseOffers");
     cluster.undrain(vacated);
   }
   t.deepEqual([hostsAfter(cluster, 1), cluster.tasks.size], ["012", 6]);

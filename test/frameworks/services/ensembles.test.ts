@@ -2,7 +2,7 @@
 import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
-import { SimulatedCluster, type SimulatedTask } from "./simulated-cluster.ts";
+import { SimulatedCluster, type SimulatedTask } from "./driver.ts";
 
 const MINUTE = 60_000;
 const ENSEMBLE = {

@@ -1,6 +1,6 @@
 /** The definitions of one owner do not hold up those of another. */
 import test from "ava";
-import { SimulatedCluster } from "./simulated-cluster.ts";
+import { SimulatedCluster } from "./driver.ts";
 
 test("after a takeover, another owner's service starts before all stored patterns have been matched, and their owner's starts too", (t) => {
   const cluster = new SimulatedCluster(1);

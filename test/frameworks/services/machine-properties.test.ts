@@ -10,7 +10,7 @@ import { restore } from "../../../src/frameworks/services/machine/volume-command
 import { MesarchError, TaskState } from "../../../src/sdk/index.ts";
 import { runs } from "../../support/property-runs.ts";
 import { definitions } from "./definitions.ts";
-import { SimulatedCluster, type SimulatedTask } from "./simulated-cluster.ts";
+import { SimulatedCluster, type SimulatedTask } from "./driver.ts";
 
 const AGENTS = 4;
 const FORCE = { force: true };
@@ -63,7 +63,7 @@ function perform(cluster: SimulatedCluster, action: Action): void {
   };
   if (action.kind === "wait") return cluster.run(action.ms);
   if (action.kind === "crashFramework") return cluster.crashAfter(action.effects);
-  if (action.kind === "failover") return cluster.resubscribe();
+  if (action.kind === "failover") return cluster.failOver();
   if (action.kind === "apply") return command(apply(action.id, action.cmd, action.instances, action.strategy));
   if (action.kind === "scale") return command((state) => commands.scale(state, action.id, action.instances, FORCE));
   if ("id" in action) {
@@ -143,7 +143,7 @@ test("after any commands and faults, exactly the defined instances run, and remo
     cluster.command((state) => commands.remove(state, "/", {}));
     cluster.run(10_000);
     cluster.onStep = (): void => {};
-    cluster.now += 86_400_000;
+    cluster.skip(86_400_000);
     cluster.run(80_000);
     assert.deepEqual([cluster.liveTasks(), [...cluster.store.keys()]], [[], []]);
     assert(

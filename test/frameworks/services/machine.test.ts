@@ -4,7 +4,7 @@ import { DeploymentConflictError } from "../../../src/frameworks/services/machin
 import { putSecret, removeSecret } from "../../../src/frameworks/services/machine/secrets.ts";
 import { TaskState } from "../../../src/sdk/index.ts";
 import { superlinearCost } from "../../support/growth.ts";
-import { SimulatedCluster } from "./simulated-cluster.ts";
+import { SimulatedCluster } from "./driver.ts";
 
 const CHECKED = { healthChecks: [{ protocol: "TCP" }] };
 const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } };
@@ -402,7 +402,7 @@ test("a drain that leaves no room keeps the instance, and cancelling it restores
 test("instances leave an agent five minutes before its maintenance window", (t) => {
   const cluster = running({});
   const nanoseconds = (ms: number): { nanoseconds: bigint } => ({ nanoseconds: BigInt(ms) * 1_000_000n });
-  cluster.drain(cluster.agents[0]!, { start: nanoseconds(cluster.now + 10 * MINUTE), duration: nanoseconds(MINUTE) });
+  cluster.scheduleMaintenance(cluster.agents[0]!, { start: nanoseconds(cluster.now + 10 * MINUTE), duration: nanoseconds(MINUTE) });
   cluster.run(4 * MINUTE);
   t.deepEqual(hosts(cluster), ["agent0"]);
   cluster.run(2 * MINUTE);
@@ -446,7 +446,7 @@ test("volumes survive scaling down, and are destroyed with their service if the 
 
 test("a stateful instance waits for its agent until it is wiped or the agent is marked gone", (t) => {
   for (const giveUp of ["wipe", "gone"]) {
-    const cluster = running(VOLUME);
+    const cluster = running(VOLUME, 2);
     cluster.setReachable(cluster.agents[0]!, false);
     cluster.run(10 * MINUTE);
     t.deepEqual(hosts(cluster), ["agent0"]);
@@ -503,10 +503,13 @@ test("roles that no instance waits for are given up, and taken again when one do
 });
 
 test("a volume without a record, as after a restore from a backup, is never destroyed", (t) => {
-  const cluster = running(VOLUME);
+  const cluster = new SimulatedCluster();
+  const restore = cluster.backUp();
+  cluster.apply(VOLUME);
+  cluster.run(20 * SECOND);
   const volumes = volumeIds(cluster);
   cluster.crash(cluster.liveTasks()[0]!);
-  cluster.restore(new Map());
+  restore();
   cluster.apply({ id: "other", cpus: 100, ...VOLUME });
   cluster.run(10 * MINUTE);
   t.deepEqual([volumeIds(cluster), cluster.liveTasks()], [volumes, []]);
@@ -516,22 +519,21 @@ test("a volume is kept after a restore from a backup that was made during its fi
   const cluster = new SimulatedCluster();
   cluster.apply(VOLUME);
   cluster.run(0);
-  const [backup, volumes, [first]] = [new Map(cluster.store), volumeIds(cluster), cluster.liveTasks()];
+  const [restore, volumes, [first]] = [cluster.backUp(), volumeIds(cluster), cluster.liveTasks()];
   cluster.run(MINUTE);
   cluster.crash(first!);
   cluster.run(MINUTE);
-  cluster.tasks.delete(first!.id);
-  cluster.restore(backup);
+  restore();
   cluster.run(2 * MINUTE);
   t.deepEqual([volumes.length, volumeIds(cluster), readyCount(cluster)], [1, volumes, 1]);
 });
 
 test("after a restore, instances that the backup lacks run until their replacements are ready", (t) => {
   const cluster = running({ instances: 2 });
-  const backup = new Map(cluster.store);
+  const restore = cluster.backUp();
   cluster.apply({ instances: 2, cmd: "next" });
   cluster.run(MINUTE);
-  cluster.restore(backup);
+  restore();
   cluster.run(SECOND);
   t.deepEqual(commandsRun(cluster), ["next", "next", "serve", "serve"]);
   cluster.run(5 * SECOND);
@@ -540,9 +542,12 @@ test("after a restore, instances that the backup lacks run until their replaceme
 
 test("after etcd is lost, tasks run until their service is applied again, even if they hold its port", (t) => {
   const fields = { id: "shop/web", ports: [31_000], requirePorts: true };
-  const cluster = running(fields, 1);
+  const cluster = new SimulatedCluster(1);
+  const restoreEmpty = cluster.backUp();
+  cluster.apply(fields);
+  cluster.run(20 * SECOND);
   const before = taskIds(cluster);
-  cluster.restore(new Map());
+  restoreEmpty();
   cluster.run(10 * MINUTE);
   cluster.takeOver();
   cluster.run(MINUTE);

@@ -1,7 +1,8 @@
 import test from "ava";
+import { LOOPBACK_ONLY_LABEL } from "../../../src/core/model/labels.ts";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
-import { LOOPBACK_ONLY_LABEL, TaskState, TaskStatus_Reason } from "../../../src/sdk/index.ts";
-import { SimulatedCluster } from "./simulated-cluster.ts";
+import { TaskState, TaskStatus_Reason } from "../../../src/sdk/index.ts";
+import { SimulatedCluster } from "./driver.ts";
 
 const SECOND = 1_000;
 const MINUTE = 60_000;

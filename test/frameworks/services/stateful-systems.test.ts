@@ -11,7 +11,7 @@ import * as commands from "../../../src/frameworks/services/machine/commands.ts"
 import { putSecret } from "../../../src/frameworks/services/machine/secrets.ts";
 import type { TaskInfo } from "../../../src/sdk/index.ts";
 import { definitions } from "./definitions.ts";
-import { SimulatedCluster, type SimulatedTask } from "./simulated-cluster.ts";
+import { SimulatedCluster, type SimulatedTask } from "./driver.ts";
 
 const STATEFUL = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] }, portDefinitions: [{ name: "sql" }] };
 const MINUTE = 60_000;
@@ -75,7 +75,7 @@ test("an index keeps its ports by name through updates, no other task gets them,
   cluster.command((state) => commands.remove(state, "/web", {}));
   cluster.run(MINUTE);
   t.is(cluster.liveTasks().length, 3);
-  cluster.now += 86_400_000;
+  cluster.skip(86_400_000);
   cluster.run(MINUTE);
   t.is(String(cluster.agents[0]!.total), unreserved);
 });

@@ -2,7 +2,7 @@ import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
 import { purge, restore, wipe } from "../../../src/frameworks/services/machine/volume-commands.ts";
 import { destroyVolumeOperation, growVolumeOperation, reserveOperation, TaskState } from "../../../src/sdk/index.ts";
-import { SimulatedCluster } from "./simulated-cluster.ts";
+import { SimulatedCluster } from "./driver.ts";
 
 const MINUTE = 60_000;
 const DAY = 86_400_000;
@@ -30,14 +30,14 @@ const mounted = (cluster) =>
     .sort();
 const removals = (cluster) => cluster.machine.queries.removals().map(({ version }) => version);
 const reserved = (cluster) => cluster.agents[0].total.dynamic().entries.map(({ name }) => name);
-const idleVolume = ({ agents: [agent] }) => agent.free.toMesos({ reservations: "refined" }).find(({ disk }) => disk?.persistence);
+const idleVolume = ({ agents: [agent] }) => agent.total.toMesos({ reservations: "refined" }).find(({ disk }) => disk?.persistence);
 
 test("a removal releases everything but the volumes, and destroys these after a day", (t) => {
   const cluster = running({ disk: 5 });
   const volumes = existing(cluster);
   t.like(act(cluster, commands.remove).changes, [{ volumes: [{ index: 0, host: "agent0", size: 100 }] }]);
   t.deepEqual(reserved(cluster), ["disk"]);
-  cluster.now += DAY - 3 * MINUTE;
+  cluster.skip(DAY - 3 * MINUTE);
   cluster.takeOver();
   cluster.run(MINUTE);
   t.deepEqual(existing(cluster), volumes);
@@ -74,7 +74,7 @@ test("a restored service has its data and its reservation, wherever the framewor
     while (cluster.service() !== undefined) act(cluster, commands.remove);
     cluster.crashAfter(effects);
     while (cluster.service() === undefined) act(cluster, restore, removals(cluster)[0]);
-    cluster.now += DAY;
+    cluster.skip(DAY);
     cluster.run(MINUTE);
     t.deepEqual([mounted(cluster), String(cluster.agents[0]!.total)], before, `after ${effects} writes and calls`);
   }
@@ -105,11 +105,11 @@ test("a removal in a backup does not expire, because the service may have been r
   const cluster = running();
   const volumes = mounted(cluster);
   act(cluster, commands.remove);
-  const backup = new Map(cluster.store);
+  const restoreBackup = cluster.backUp();
   act(cluster, restore, removals(cluster)[0]);
-  cluster.now += 2 * DAY;
+  cluster.skip(2 * DAY);
   cluster.crash(cluster.liveTasks()[0]!);
-  cluster.restore(backup);
+  restoreBackup();
   cluster.run(5 * MINUTE);
   act(cluster, restore, removals(cluster)[0]);
   t.deepEqual(mounted(cluster), volumes);
@@ -117,9 +117,9 @@ test("a removal in a backup does not expire, because the service may have been r
 
 test("a backup from before a removal brings the service back on its kept volume", (t) => {
   const cluster = running();
-  const [volumes, backup] = [mounted(cluster), new Map(cluster.store)];
+  const [volumes, restoreBackup] = [mounted(cluster), cluster.backUp()];
   act(cluster, commands.remove);
-  cluster.restore(backup);
+  restoreBackup();
   cluster.run(MINUTE);
   t.deepEqual(mounted(cluster), volumes);
 });
@@ -199,7 +199,12 @@ test("volumes on an agent that is gone are no longer listed as kept", (t) => {
 test("a volume survives a drain with --mark-gone that is cancelled after its task was killed", (t) => {
   const cluster = running();
   const volumes = mounted(cluster);
-  cluster.report(cluster.liveTasks()[0]!, { state: TaskState.TASK_GONE_BY_OPERATOR });
+  const [task] = cluster.liveTasks();
+  cluster.operator("drainAgent", { agentId: "agent0", deadlineMs: 0, markGone: true });
+  cluster.run(0);
+  cluster.report(task!, { state: TaskState.TASK_KILLED });
+  t.like(cluster.scenario.tables.tasks.get(task!.launchId), { state: TaskState.TASK_GONE_BY_OPERATOR });
+  cluster.undrain(task!.agent);
   cluster.run(MINUTE);
   t.deepEqual(mounted(cluster), volumes);
 });

@@ -2,7 +2,7 @@
 import test from "ava";
 import { apply } from "../../../../src/frameworks/services/machine/apply.ts";
 import { kill, killAndScale, remove } from "../../../../src/frameworks/services/machine/commands.ts";
-import { SimulatedCluster } from "../simulated-cluster.ts";
+import { SimulatedCluster } from "../driver.ts";
 import { clientOf, send } from "./in-process.ts";
 
 const PROBED = { portDefinitions: [{ name: "http" }], readinessChecks: [{ name: "probe", portName: "http" }] };
@@ -103,7 +103,7 @@ for (const [fields, ...reasons] of [
 ] as any) {
   test(`the queue reports ${reasons.join(" and ")} for the last offer of each agent`, async (t) => {
     const { cluster, call } = start();
-    if (reasons[0] === "AgentMaintenance") for (const agent of cluster.agents) cluster.drain(agent, { start: { nanoseconds: 1n } });
+    if (reasons[0] === "AgentMaintenance") for (const agent of cluster.agents) cluster.scheduleMaintenance(agent, { start: { nanoseconds: 1n } });
     cluster.apply({ ...fields, instances: 3 });
     cluster.run(20_000);
     const [{ processedOffersSummary: summary, lastUnusedOffers }] = (await call("GET /v2/queue?embed=lastUnusedOffers")).queue;
