@@ -1,6 +1,6 @@
 /** Preloaded into a master that runs from its sources, records its contacts with agents. It takes the variables of informant.ts. */
 import { openSync, writeSync } from "node:fs";
-import type { AgentSessions } from "../../../src/api/agent-sessions.ts";
+import type { Master } from "../../../src/master/master.ts";
 import { recordingContacts } from "../../history/agent-contacts.ts";
 import type { EventOf } from "../../history/event.ts";
 import { monotonicMs } from "../monotonic.ts";
@@ -17,9 +17,10 @@ function record(agent: string, epoch: string): void {
   writeSync(file, `${JSON.stringify(event)}\n`);
 }
 
-const loaded = (await import(`${sources}api/agent-sessions.ts`)) as { AgentSessions: typeof AgentSessions };
-const { prototype } = loaded.AgentSessions;
-const { open } = prototype;
-prototype.open = function (sink, caller) {
-  return recordingContacts(open.bind(this), record)(sink, caller);
+const { prototype } = ((await import(`${sources}master/master.ts`)) as { Master: typeof Master }).Master;
+const { start } = prototype;
+// Only the master's own sessions are wrapped. Its warm-up has other sessions, with invented agents and epochs.
+prototype.start = function () {
+  this.agents.open = recordingContacts(this.agents.open.bind(this.agents), record);
+  start.call(this);
 };
