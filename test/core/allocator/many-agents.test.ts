@@ -2,7 +2,7 @@
 import test from "ava";
 import { Allocator } from "../../../src/core/allocator/allocator.ts";
 import type { Allocation } from "../../../src/core/allocator/settings.ts";
-import { parsed } from "../master/kit/cluster-agent.ts";
+import { parsed } from "../model/resources/messages.ts";
 
 const AGENTS = Array.from({ length: 1_800 }, (_, number) => `a${number}`);
 const total = parsed("cpus:1;mem:128");

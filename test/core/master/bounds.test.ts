@@ -4,55 +4,56 @@ import { violations } from "../../../src/core/master/invariants.ts";
 import { limits } from "../../../src/core/model/limits.ts";
 import { AgentRecord, FrameworkRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
-import { Cluster } from "./kit/cluster.ts";
+import { Scenario } from "./kit/scenario.ts";
+import { AWARE, confirmedAgent } from "./kit/scenes.ts";
 
 const MINUTE_MS = 60_000;
 
 /** Recounted at the end: after each step of so many it would take too long. */
-function crowd(): Cluster {
-  const cluster = new Cluster();
-  cluster.checking = false;
-  return cluster;
+function crowd(): Scenario {
+  const s = new Scenario();
+  s.checking = false;
+  return s;
 }
 
 test("4.2, 13.4 of removed frameworks with foreign ids the newest 100,000 stay refused; older rows go", (t) => {
-  const cluster = crowd();
+  const s = crowd();
   const beyond = 10;
   for (let i = 0; i < limits.tombstones + beyond; i++) {
-    cluster.tables.apply({ table: "frameworks", id: `foreign-${i}`, record: FrameworkRecord.fromPartial({ standing: { $case: "removedAt", value: i } }) });
+    s.tables.apply({ table: "frameworks", id: `foreign-${i}`, record: FrameworkRecord.fromPartial({ standing: { $case: "removedAt", value: i } }) });
   }
-  cluster.advance(2 * MINUTE_MS);
-  t.is(cluster.tables.frameworks.size, limits.tombstones);
-  t.false(cluster.tables.frameworks.has(`foreign-${beyond - 1}`));
-  t.true(cluster.tables.frameworks.has(`foreign-${beyond}`));
+  s.advance(2 * MINUTE_MS);
+  t.is(s.tables.frameworks.size, limits.tombstones);
+  t.false(s.tables.frameworks.has(`foreign-${beyond - 1}`));
+  t.true(s.tables.frameworks.has(`foreign-${beyond}`));
 });
 
 test("4.2, 13.4 of gone agents the newest 100,000 stay refused; older rows go", (t) => {
-  const cluster = crowd();
+  const s = crowd();
   const beyond = 10;
   for (let i = 0; i < limits.tombstones + beyond; i++) {
-    cluster.tables.apply({ table: "agents", id: `agent-${i}`, record: AgentRecord.fromPartial({ info: {}, standing: { $case: "goneAt", value: i } }) });
+    s.tables.apply({ table: "agents", id: `agent-${i}`, record: AgentRecord.fromPartial({ info: {}, standing: { $case: "goneAt", value: i } }) });
   }
-  cluster.advance(2 * MINUTE_MS);
-  t.is(cluster.tables.agents.size, limits.tombstones);
-  t.false(cluster.tables.agents.has(`agent-${beyond - 1}`));
-  t.true(cluster.tables.agents.has(`agent-${beyond}`));
+  s.advance(2 * MINUTE_MS);
+  t.is(s.tables.agents.size, limits.tombstones);
+  t.false(s.tables.agents.has(`agent-${beyond - 1}`));
+  t.true(s.tables.agents.has(`agent-${beyond}`));
 });
 
 test("13.4 a framework has 10,000 outstanding offers at most; what it is not offered is not lost to it", (t) => {
-  const cluster = crowd();
+  const s = crowd();
   for (let i = 0; i < limits.offersPerFramework + 5; i++) {
-    cluster.agent(`a${i}`);
-    cluster.words = [];
+    confirmedAgent(s, `a${i}`);
+    s.clearOutput();
   }
-  const framework = cluster.framework();
-  const outstanding = (): number => cluster.machine.state.subscriptions.byFramework.get(framework.id)!.offers.size;
+  const framework = s.subscribe(AWARE);
+  const outstanding = (): number => s.state.subscriptions.byFramework.get(framework.id)!.offers.size;
   t.is(outstanding(), limits.offersPerFramework);
-  const declined = framework.offers.slice(0, 100).map(({ id }) => id!);
+  const declined = framework.receivedOffers.slice(0, 100).map(({ id }) => id!);
   framework.call({ type: Call_Type.DECLINE, decline: { offerIds: declined, filters: { refuseSeconds: 3_600 } } });
-  cluster.advance(0);
+  s.advance(0);
   t.is(outstanding(), limits.offersPerFramework - declined.length + 5, "others take their place, and nothing was refused for it");
-  const second = cluster.framework("second");
-  t.is(cluster.machine.state.subscriptions.byFramework.get(second.id)!.offers.size, declined.length);
-  t.deepEqual(violations(cluster.machine.state as never), []);
+  const second = s.subscribe({ ...AWARE, name: "second" });
+  t.is(s.state.subscriptions.byFramework.get(second.id)!.offers.size, declined.length);
+  t.deepEqual(violations(s.state), []);
 });

@@ -7,8 +7,9 @@ import type { Input } from "../../../src/core/master/step/input.ts";
 import type { AgentMessage } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import type { IdentityTaken } from "../../../src/wire/gen/mesarch/v1/checkpoint.ts";
 import { AgentInfo } from "../../../src/wire/gen/mesos/v1/mesos.ts";
-import { parsed, RESOURCES } from "./kit/cluster-agent.ts";
-import { Cluster } from "./kit/cluster.ts";
+import { parsed } from "../model/resources/messages.ts";
+import { Scenario } from "./kit/scenario.ts";
+import { RESOURCES } from "./kit/scenes.ts";
 
 /** Words that two who agree need: lead, report, confirm, and some more where lists are compared. */
 const ENOUGH = 20;
@@ -18,17 +19,17 @@ interface Disagreement {
   /** Revision of the epoch that the agent obeys; the leader's is 100. */
   readonly obeys?: number;
   readonly resources?: string;
-  readonly before?: (cluster: Cluster) => void;
+  readonly before?: (s: Scenario) => void;
 }
 
 class Dialogue {
-  readonly cluster = new Cluster();
+  readonly s = new Scenario();
   readonly agent: AgentMachine;
   readonly #session: number;
   #read = 0;
 
   constructor({ identity, obeys = 0, resources = RESOURCES, before }: Disagreement) {
-    before?.(this.cluster);
+    before?.(this.s);
     const value = { agentId: "", clusterId: "", registrationNonce: "n", ...identity };
     this.agent = new AgentMachine({
       settings: {
@@ -44,36 +45,36 @@ class Dialogue {
       epoch: { generation: 1, revision: obeys },
       records: [{ record: { $case: "identity", value } }],
     });
-    this.#session = this.cluster.sessions++;
-    this.#hears(this.agent.step({ kind: "started", runs: new Map() }, this.cluster.now, 0).outputs);
-    this.#hears(this.agent.step({ kind: "linkOpened", link: 1 }, this.cluster.now, 0).outputs);
+    this.#session = this.s.newSession();
+    this.#hears(this.agent.step({ kind: "started", runs: new Map() }, this.s.now, 0).outputs);
+    this.#hears(this.agent.step({ kind: "linkOpened", link: 1 }, this.s.now, 0).outputs);
   }
 
   /** How many words pass without time passing. */
   words(bound: number): number {
-    const { cluster, agent } = this;
-    const epoch = { generation: cluster.generation, revision: cluster.revision };
+    const { s, agent } = this;
+    const epoch = { ...s.state.epoch };
     let words = 0;
-    for (; this.#read < cluster.words.length && words < bound; this.#read += 1) {
-      const word = cluster.words[this.#read]!;
+    for (; this.#read < s.words.length && words < bound; this.#read += 1) {
+      const word = s.words[this.#read]!;
       if (word.kind !== "agent" || word.session !== this.#session) continue;
       words += 1;
       const batch = { clusterId: "c1", epoch, session: this.#session, messages: [word.message] };
-      this.#hears(agent.step({ kind: "fromMaster", link: 1, batch }, cluster.now, 0).outputs);
+      this.#hears(agent.step({ kind: "fromMaster", link: 1, batch }, s.now, 0).outputs);
       this.#due();
     }
     return words;
   }
 
   #due(): void {
-    const { agent, cluster } = this;
-    for (let due = agent.nextDeadline(); due !== undefined && due <= cluster.now; due = agent.nextDeadline()) {
-      this.#hears(agent.step({ kind: "deadline" }, cluster.now, 0).outputs);
+    const { agent, s } = this;
+    for (let due = agent.nextDeadline(); due !== undefined && due <= s.now; due = agent.nextDeadline()) {
+      this.#hears(agent.step({ kind: "deadline" }, s.now, 0).outputs);
     }
   }
 
   #hears(outputs: ReturnType<AgentMachine["step"]>["outputs"]): void {
-    for (const output of outputs) if (output.kind === "say") this.cluster.step(inputOf(this.#session, output.message));
+    for (const output of outputs) if (output.kind === "say") this.s.step(inputOf(this.#session, output.message));
   }
 }
 
@@ -101,7 +102,7 @@ const disagreements: Record<string, Disagreement> = {
   "the cluster": { identity: { clusterId: "c2" } },
   "the cluster, with a higher epoch": { obeys: 500, identity: { agentId: "1-1-aa-S0", clusterId: "c2" } },
   "whether the agent is one": { identity: { agentId: "not an id", clusterId: "c1" } },
-  "whether the store takes writes": { before: (cluster) => cluster.step({ kind: "readOnly", on: true, reason: "full" }) },
+  "whether the store takes writes": { before: (s) => s.step({ kind: "readOnly", on: true, reason: "full" }) },
 };
 
 for (const [what, disagreement] of Object.entries(disagreements)) {
@@ -109,7 +110,7 @@ for (const [what, disagreement] of Object.entries(disagreements)) {
     const dialogue = new Dialogue(disagreement);
     t.true(dialogue.words(1_000) < ENOUGH);
     for (let minute = 0; minute < 5; minute += 1) {
-      dialogue.cluster.advance(60_000);
+      dialogue.s.advance(60_000);
       t.true(dialogue.words(1_000) < ENOUGH, `in minute ${minute}`);
     }
   });
@@ -118,9 +119,9 @@ for (const [what, disagreement] of Object.entries(disagreements)) {
 test("9.5, 12.4 an agent of another cluster gets a warning of its own, with what brings that cluster back, as long as it is there", (t) => {
   const dialogue = new Dialogue(disagreements["the cluster, with a higher epoch"]!);
   dialogue.words(100);
-  const { cluster } = dialogue;
-  t.regex(cluster.alarms[0]!, /a:5052 belongs to cluster c2, not to this one \(c1\)/);
-  cluster.words = [];
-  cluster.advance(16_000);
-  t.regex(cluster.alarms[0]!, /If etcd has lost .* `mesarch registry restore --empty --cluster c2 --yes`/);
+  const { s } = dialogue;
+  t.regex(s.alarms[0]!, /a:5052 belongs to cluster c2, not to this one \(c1\)/);
+  s.clearOutput();
+  s.advance(16_000);
+  t.regex(s.alarms[0]!, /If etcd has lost .* `mesarch registry restore --empty --cluster c2 --yes`/);
 });

@@ -2,22 +2,24 @@
 import test, { type ExecutionContext } from "ava";
 import { Resources } from "../../../src/core/model/resources/resources.ts";
 import { limits } from "../../../src/core/model/limits.ts";
-import { type HeldTask, Report } from "../../../src/wire/gen/mesarch/v1/agents.ts";
+import { Launch, Report } from "../../../src/wire/gen/mesarch/v1/agents.ts";
 import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { type Call as MasterCall, Call_Type as MasterCall_Type } from "../../../src/wire/gen/mesos/v1/master/master.ts";
-import { AgentInfo, type Resource, Value_Type } from "../../../src/wire/gen/mesos/v1/mesos.ts";
+import { AgentInfo, type Resource, TaskState, Value_Type } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { operationsOf } from "../../support/operations.ts";
-import { Agent, Cluster } from "./kit/cluster.ts";
+import type { AgentDouble } from "./kit/agent-double.ts";
+import { Scenario } from "./kit/scenario.ts";
+import { AWARE, confirmedAgent, passiveAgent } from "./kit/scenes.ts";
 
 const names = (count: number, prefix = "n"): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 const ids = (count: number) => names(count).map((value) => ({ value }));
 const launchIds = (count: number): string[] => names(count, "").map((n) => Number(n).toString(16).padStart(32, "0"));
 
-function quiet(): Cluster {
-  const cluster = new Cluster();
-  cluster.checking = false;
-  return cluster;
+function quiet(): Scenario {
+  const s = new Scenario();
+  s.checking = false;
+  return s;
 }
 
 /** Twice the length may cost twice as much, and a little more for sorting. `prepare` returns what is counted. */
@@ -27,51 +29,51 @@ function isLinear(t: ExecutionContext, bound: number, prepare: (length: number) 
 }
 
 /** Returns the session, and what sends the call. */
-function subscription(cluster: Cluster, roles: readonly string[], suppressedRoles = roles): readonly [number, () => void] {
-  const session = cluster.sessions++;
+function subscription(s: Scenario, roles: readonly string[], suppressedRoles = roles): readonly [number, () => void] {
+  const session = s.newSession();
   const frameworkInfo = { id: { value: `f${session}` }, user: "u", name: "n", roles: [...roles], capabilities: [{ type: 6 as const }] };
   const call = Call.fromPartial({ type: Call_Type.SUBSCRIBE, subscribe: { frameworkInfo, suppressedRoles: [...suppressedRoles] } });
-  return [session, () => cluster.step({ kind: "subscribe", subscription: String(session), caller: { principal: "" }, call })];
+  return [session, () => s.step({ kind: "subscribe", subscription: String(session), caller: { principal: "" }, call })];
 }
 
-function subscribe(cluster: Cluster, roles: readonly string[], suppressedRoles = roles): number {
-  const [session, send] = subscription(cluster, roles, suppressedRoles);
+function subscribe(s: Scenario, roles: readonly string[], suppressedRoles = roles): number {
+  const [session, send] = subscription(s, roles, suppressedRoles);
   send();
   return session;
 }
 
-const errors = (cluster: Cluster): string[] =>
-  cluster.words.flatMap((word) => (word.kind === "event" && word.event.error !== undefined ? [word.event.error.message!] : []));
-const replies = (cluster: Cluster): string[] => cluster.words.flatMap((word) => (word.kind === "reply" ? [`${word.code} ${word.message}`] : []));
+const errors = (s: Scenario): string[] =>
+  s.output.flatMap((word) => (word.kind === "event" && word.event.error !== undefined ? [word.event.error.message!] : []));
+const replies = (s: Scenario): string[] => s.output.flatMap((word) => (word.kind === "reply" ? [`${word.code} ${word.message}`] : []));
 
 test("13.7 roles of a SUBSCRIBE, all of them suppressed", (t) => {
   isLinear(t, limits.rolesPerFramework, (count) => subscription(quiet(), names(count))[1]);
-  const cluster = quiet();
-  const operations = operationsOf(subscription(cluster, names(50_000))[1]);
-  t.deepEqual(errors(cluster), ["Invalid FrameworkInfo: there are more than 1000 roles"]);
+  const s = quiet();
+  const operations = operationsOf(subscription(s, names(50_000))[1]);
+  t.deepEqual(errors(s), ["Invalid FrameworkInfo: there are more than 1000 roles"]);
   t.true(operations < 1_000, `${operations}`);
 });
 
 test("13.7 roles of REVIVE and SUPPRESS", (t) => {
   for (const [type, part] of [[Call_Type.REVIVE, "revive"], [Call_Type.SUPPRESS, "suppress"]] as const) {
     isLinear(t, limits.rolesPerFramework, (count) => {
-      const cluster = quiet();
+      const s = quiet();
       const roles = names(count);
-      const session = subscribe(cluster, roles, type === Call_Type.REVIVE ? roles : []);
+      const session = subscribe(s, roles, type === Call_Type.REVIVE ? roles : []);
       const call: Call = { frameworkId: { value: `f${session}` }, type, [part]: { roles } };
-      return () => cluster.step({ kind: "call", subscription: String(session), caller: { principal: "" }, call, token: 1, traceparent: "" });
+      return () => s.step({ kind: "call", subscription: String(session), caller: { principal: "" }, call, token: 1, traceparent: "" });
     });
   }
 });
 
 test("13.7 weights, beside as many offers", (t) => {
   isLinear(t, 300, (count) => {
-    const cluster = quiet();
-    for (const name of names(count)) cluster.agent(name);
-    t.is(cluster.framework().offers.length, count);
+    const s = quiet();
+    for (const name of names(count)) confirmedAgent(s, name);
+    t.is(s.subscribe(AWARE).receivedOffers.length, count);
     const updateWeights = { weightInfos: names(count).map((role) => ({ role, weight: 2 })) };
     const call: MasterCall = { type: MasterCall_Type.UPDATE_WEIGHTS, updateWeights };
-    return () => cluster.step({ kind: "mesosOrder", token: 1, caller: { principal: "" }, call });
+    return () => s.step({ kind: "mesosOrder", token: 1, caller: { principal: "" }, call });
   });
 });
 
@@ -90,30 +92,30 @@ const lists: readonly (readonly [name: string, bound: number, call: (count: numb
 for (const [name, bound, call] of lists) {
   test(`13.7 ${name}`, (t) => {
     isLinear(t, bound, (count) => {
-      const framework = quiet().framework();
+      const framework = quiet().subscribe(AWARE);
       const asked = call(count);
       return () => framework.call(asked);
     });
-    const cluster = quiet();
-    const framework = cluster.framework();
+    const s = quiet();
+    const framework = s.subscribe(AWARE);
     const long = call(bound + 1);
     const operations = operationsOf(() => framework.call(long));
-    t.deepEqual(replies(cluster), [`400 Failed to validate scheduler::Call: '${name}' has ${bound + 1} entries; at most ${bound} are allowed`]);
+    t.deepEqual(replies(s), [`400 Failed to validate scheduler::Call: '${name}' has ${bound + 1} entries; at most ${bound} are allowed`]);
     t.true(operations < 1_000, `${operations}`);
   });
 }
 
 test("13.7 calls about a task that nobody knows, on any agent, look at none of them after a restore either", (t) => {
-  const cluster = quiet();
-  const { tables } = cluster;
+  const s = quiet();
+  const { tables } = s;
   tables.apply({ table: "meta", id: "", record: { ...tables.meta!, lastEpochBefore: { generation: 0, revision: 9 } } });
   const member = AgentRecord.fromPartial({ generation: 1, standing: { $case: "in", value: true } });
   for (const id of names(5_000)) tables.apply({ table: "agents", id, record: member });
-  const framework = cluster.framework();
-  cluster.advance(80_000);
+  const framework = s.subscribe(AWARE);
+  s.advance(80_000);
   const kill = { type: Call_Type.KILL, kill: { taskId: { value: "unknown" } } };
   const operations = operationsOf(() => framework.call(kill));
-  t.is(replies(cluster).at(-1), "202 ");
+  t.is(replies(s).at(-1), "202 ");
   t.true(operations < 1_000, `${operations}`);
 });
 
@@ -128,7 +130,7 @@ function sets(items: number): Resource[] {
 }
 
 test("13.7 items of sets in an agent's report", (t) => {
-  const report = (agent: Agent, items: number) =>
+  const report = (agent: AgentDouble, items: number) =>
     Report.fromPartial({
       clusterId: "c1",
       incarnation: agent.incarnation,
@@ -136,17 +138,17 @@ test("13.7 items of sets in an agent's report", (t) => {
       registrationNonce: agent.nonce,
       listed: true,
     });
-  const prepared = (items: number): [Agent, () => void] => {
-    const cluster = quiet();
-    const agent = new Agent(cluster, "a");
+  const prepared = (items: number): [AgentDouble, () => void] => {
+    const s = quiet();
+    const agent = passiveAgent(s);
     agent.connect();
     const said = report(agent, items);
-    return [agent, () => cluster.step({ kind: "agentReport", session: agent.session, report: said })];
+    return [agent, () => s.step({ kind: "agentReport", session: agent.session, report: said })];
   };
   isLinear(t, limits.resourceValues, (items) => prepared(items)[1]);
   const [agent, say] = prepared(limits.resourceValues + 1);
   say();
-  t.deepEqual(agent.told("refusal").map(({ reason }) => reason), ["there are more than 16384 ranges and items in its resources"]);
+  t.deepEqual(agent.received("refusal").map(({ reason }) => reason), ["there are more than 16384 ranges and items in its resources"]);
 });
 
 test("13.7 ports and items that tasks take one by one", (t) => {
@@ -168,42 +170,33 @@ test("13.7 ports and items that tasks take one by one", (t) => {
   });
 });
 
-const stranger = (launchId: string): HeldTask => ({
-  launchId,
-  frameworkId: "nobody",
-  taskId: launchId,
-  state: 1,
-  seq: 1,
-  unstarted: false,
-  info: undefined,
-  framework: undefined,
-  traceparent: "",
-  role: "*",
-});
+const stranger = (launchId: string): Launch =>
+  Launch.fromPartial({ launchId, framework: { id: { value: "nobody" } }, task: { taskId: { value: launchId } }, role: "*" });
 
 test("13.7 what an agent lists and forgets though nobody knows it", (t) => {
-  const agentWith = (count: number): Agent => {
-    const agent = quiet().agent();
-    for (const launchId of launchIds(count)) agent.held.set(launchId, stranger(launchId));
+  const agentWith = (count: number, s = quiet()): AgentDouble => {
+    const agent = confirmedAgent(s);
+    for (const launchId of launchIds(count)) agent.holdLaunch(stranger(launchId), TaskState.TASK_RUNNING);
     return agent;
   };
   isLinear(t, 5_000, (count) => {
     const agent = agentWith(count);
-    return () => agent.restart();
+    return () => agent.restartAndList();
   });
   isLinear(t, 5_000, (count) => {
-    const agent = agentWith(count);
-    agent.restart();
-    return () => agent.cluster.step({ kind: "agentForgot", session: agent.session, launchIds: launchIds(count) });
+    const s = quiet();
+    const agent = agentWith(count, s);
+    agent.restartAndList();
+    return () => s.step({ kind: "agentForgot", session: agent.session, launchIds: launchIds(count) });
   });
 });
 
 test("13.7 frameworks whose streams all break at once", (t) => {
   isLinear(t, 2_000, (count) => {
-    const cluster = quiet();
-    const sessions = names(count).map(() => subscribe(cluster, ["*"], []));
+    const s = quiet();
+    const sessions = names(count).map(() => subscribe(s, ["*"], []));
     return () => {
-      for (const session of sessions) cluster.step({ kind: "schedulerClosed", subscription: String(session), ours: false });
+      for (const session of sessions) s.step({ kind: "schedulerClosed", subscription: String(session), ours: false });
     };
   });
 });

@@ -13,8 +13,11 @@ import { TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskInfo, TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type } from "../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { operationsOf } from "../../support/operations.ts";
-import { parsed } from "./kit/cluster-agent.ts";
-import { type Agent, Cluster, type Framework } from "./kit/cluster.ts";
+import { parsed } from "../model/resources/messages.ts";
+import type { AgentDouble } from "./kit/agent-double.ts";
+import type { FrameworkDouble } from "./kit/framework-double.ts";
+import { Scenario } from "./kit/scenario.ts";
+import { AWARE, confirmedAgent } from "./kit/scenes.ts";
 
 const SMALL = { agents: 20_000, tasks: 50_000 };
 const LARGE = { agents: 40_000, tasks: limits.liveTasksPerFramework };
@@ -32,28 +35,28 @@ const KNOWN_GROWTH: Readonly<Record<string, Partial<typeof SMALL>>> = {
 };
 
 interface World {
-  readonly cluster: Cluster;
-  readonly framework: Framework;
+  readonly s: Scenario;
+  readonly framework: FrameworkDouble;
 }
 
 let worlds: readonly World[];
 /** The cluster that is being measured, and its framework. */
-let cluster: Cluster;
-let framework: Framework;
+let s: Scenario;
+let framework: FrameworkDouble;
 
 test.before("both clusters are built", () => {
   worlds = [build(SMALL), build(LARGE)];
 });
 
 function build(size: typeof SMALL): World {
-  cluster = new Cluster();
-  cluster.checking = false;
-  const agents: Agent[] = [];
+  s = new Scenario();
+  s.checking = false;
+  const agents: AgentDouble[] = [];
   for (let i = 0; i < size.agents; i++) {
-    agents.push(cluster.agent(`a${i}`, "cpus:8;mem:8192"));
-    cluster.words = [];
+    agents.push(confirmedAgent(s, `a${i}`, "cpus:8;mem:8192"));
+    s.clearOutput();
   }
-  framework = cluster.framework();
+  framework = s.subscribe(AWARE);
   const random = seededRandom(1);
   const resources = parsed("cpus:0.1;mem:32").toMesos();
   for (let i = 0; i < size.tasks; i++) {
@@ -62,15 +65,15 @@ function build(size: typeof SMALL): World {
     const info = TaskInfo.fromPartial({ name: "t", taskId: { value: `t${i}` }, agentId: { value: agentId }, resources, command: { value: "true" } });
     const state = TaskState.TASK_RUNNING;
     const row = { launchId, frameworkId: framework.id, info, agentId, agentTerm: 1, generation: 1, state, latestState: state, role: "*", launchedAt: i };
-    cluster.tables.apply({ table: "tasks", id: launchId, record: TaskRecord.fromPartial(row) });
+    s.tables.apply({ table: "tasks", id: launchId, record: TaskRecord.fromPartial(row) });
   }
-  return { cluster, framework };
+  return { s, framework };
 }
 
 /** Measures both clusters, and describes the problem if the step is too long or grows with the cluster. */
 function compare(t: ExecutionContext, what: string, measure: () => number): string[] {
   const [small, large] = worlds.map((world) => {
-    ({ cluster, framework } = world);
+    ({ s, framework } = world);
     return measure();
   });
   const result = `${what}: ${small} operations in the small cluster, ${large} in the large one`;
@@ -82,16 +85,16 @@ function compare(t: ExecutionContext, what: string, measure: () => number): stri
 
 /** Operations of the longest step that it takes to handle this, with all that it leaves and makes due. */
 function longest(input: Input | undefined): number {
-  const { machine } = cluster;
+  const { machine } = s;
   let most = 0;
   const handle = (first: Input): void => {
     for (let next: Input | undefined = first; next !== undefined; ) {
       const taken = next;
-      most = Math.max(most, operationsOf(() => (next = machine.step(taken, cluster.now).continuation)));
+      most = Math.max(most, operationsOf(() => (next = machine.step(taken, s.now).continuation)));
     }
   };
   if (input !== undefined) handle(input);
-  for (let due = machine.nextDeadline(); due !== undefined && due <= cluster.now; due = machine.nextDeadline()) handle({ kind: "deadline" });
+  for (let due = machine.nextDeadline(); due !== undefined && due <= s.now; due = machine.nextDeadline()) handle({ kind: "deadline" });
   return most;
 }
 
@@ -109,10 +112,10 @@ const operator = (asked: NonNullable<OperatorRequest["call"]>): Input => ({
   caller: { principal: "" },
   request: { allowStale: false, call: asked },
 });
-const offerIds = () => [...cluster.machine.state.subscriptions.byFramework.get(framework.id)!.offers].map((value) => ({ value }));
+const offerIds = () => [...s.state.subscriptions.byFramework.get(framework.id)!.offers].map((value) => ({ value }));
 const ids = (count: number) => Array.from({ length: count }, (_, i) => ({ value: `unknown-${i}` }));
 function subscribe(): Input {
-  framework.session = cluster.sessions++;
+  framework.session = s.newSession();
   const frameworkInfo = { id: { value: framework.id }, user: "u", name: "f", failoverTimeout: 3_600, capabilities: [{ type: 6 as const }] };
   const asked = Call.fromPartial({ type: Call_Type.SUBSCRIBE, frameworkId: { value: framework.id }, subscribe: { frameworkInfo } });
   return { kind: "subscribe", subscription: String(framework.session), caller: { principal: "" }, call: asked };
@@ -157,14 +160,14 @@ const questions: readonly NonNullable<OperatorRequest["call"]>[] = [
 test.serial("13.9 pages list each agent once, in the order of ids", (t) => {
   const listed: string[] = [];
   for (let after: string | undefined, first = true; first || after !== undefined; first = false) {
-    const { messages: words } = cluster.machine.step(operator({ $case: "listAgents", value: { after } }), cluster.now);
+    const { messages: words } = s.machine.step(operator({ $case: "listAgents", value: { after } }), s.now);
     const [word] = words;
     const answer = word?.kind === "operatorReply" ? word.response.answer : undefined;
     if (answer?.$case !== "agents") return t.fail("no page of agents");
     for (const { id } of answer.value.agents) listed.push(id);
     after = answer.value.next;
   }
-  t.deepEqual(listed, [...cluster.tables.agents.keys()].sort());
+  t.deepEqual(listed, [...s.tables.agents.keys()].sort());
 });
 
 test.serial("13.9 no answer costs what the cluster costs", (t) => {
@@ -183,13 +186,13 @@ const wholes: readonly ClusterQuery[] = [
 
 test.serial("13.9 nor does a part of an answer about the whole cluster", (t) => {
   const long = wholes.flatMap((question) => compare(t, question.about, () => {
-    const { machine } = cluster;
+    const { machine } = s;
     const token = 1;
     let most = 0;
     for (let input: Input | undefined = { kind: "rowsWanted", token, caller: { principal: "" }, question }; input !== undefined; ) {
       const taken = input;
       most = Math.max(most, operationsOf(() => {
-        const said = machine.step(taken, cluster.now).messages.find((word) => word.kind === "rows")!;
+        const said = machine.step(taken, s.now).messages.find((word) => word.kind === "rows")!;
         input = said.isAll ? undefined : { kind: "rowsTaken", token, isEnough: false };
       }));
     }
@@ -200,7 +203,7 @@ test.serial("13.9 nor does a part of an answer about the whole cluster", (t) => 
 
 test.serial("13.8 no input, and nothing that falls due, makes a step that is long", (t) => {
   const long = inputs.flatMap(([what, ms, input]) => compare(t, what, () => {
-    cluster.now += ms;
+    s.now += ms;
     return longest(input());
   }));
   t.deepEqual(long, []);

@@ -8,7 +8,7 @@ import { Tables } from "../../../src/core/registry/tables.ts";
 import { AgentRecord, TaskRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../../src/wire/gen/mesos/v1/mesos.ts";
 import { runs } from "../../support/property-runs.ts";
-import { parsed } from "../master/kit/cluster-agent.ts";
+import { parsed } from "../model/resources/messages.ts";
 
 const AGENTS = ["a", "b"];
 const FRAMEWORKS = ["f", "g"];

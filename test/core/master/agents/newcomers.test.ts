@@ -3,8 +3,8 @@ import test from "ava";
 import { limits } from "../../../../src/core/model/limits.ts";
 import { Refusal_Kind } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import { AgentRecord, FrameworkRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
-import { Agent, Cluster } from "../kit/cluster.ts";
 import { Scenario } from "../kit/scenario.ts";
+import { AWARE, passiveAgent } from "../kit/scenes.ts";
 
 const LARGE = "x".repeat(limits.infoBytes - 4_096);
 
@@ -21,63 +21,63 @@ test("13.14 new frameworks may write so much at once, then so much a second; who
 });
 
 /** A framework that has been away for long and may be so for ever. */
-function away(cluster: Cluster, id: string, name: string): void {
+function away(s: Scenario, id: string, name: string): void {
   const info = { id: { value: id }, name, user: "u", failoverTimeout: 9e9 };
-  cluster.tables.apply({ table: "frameworks", id, record: FrameworkRecord.fromPartial({ info, standing: { $case: "disconnectedAt", value: 0 } }) });
+  s.tables.apply({ table: "frameworks", id, record: FrameworkRecord.fromPartial({ info, standing: { $case: "disconnectedAt", value: 0 } }) });
 }
 
 test("13.14, I20 where those who are away take too much room nobody ends early, and new ones wait", (t) => {
-  const cluster = new Cluster();
-  cluster.checking = false;
+  const s = new Scenario();
+  s.checking = false;
   const tooMany = Math.ceil(limits.idleFrameworksBytes / LARGE.length) + 1;
-  for (let i = 0; i < tooMany; i++) away(cluster, `large-${i}`, LARGE);
-  const early = cluster.framework("early");
-  for (let i = 0; i < 200; i++) cluster.advance(10_000);
-  t.is([...cluster.tables.frameworks.present].filter((id) => id.startsWith("large-")).length, tooMany);
-  const late = cluster.framework("late");
+  for (let i = 0; i < tooMany; i++) away(s, `large-${i}`, LARGE);
+  const early = s.subscribe({ ...AWARE, name: "early" });
+  for (let i = 0; i < 200; i++) s.advance(10_000);
+  t.is([...s.tables.frameworks.present].filter((id) => id.startsWith("large-")).length, tooMany);
+  const late = s.subscribe({ ...AWARE, name: "late" });
   t.is(late.id, "");
   // Told at once it would ask again at once.
-  const ended = (): boolean => cluster.words.some((word) => word.kind === "closeScheduler" && word.subscription === String(late.session));
+  const ended = (): boolean => s.output.some((word) => word.kind === "closeScheduler" && word.subscription === String(late.session));
   t.false(ended());
-  cluster.advance(1_000);
+  s.advance(1_000);
   t.true(ended());
-  t.regex(cluster.alarms.join(), /new frameworks must wait.*mesarch framework teardown/);
+  t.regex(s.alarms.join(), /new frameworks must wait.*mesarch framework teardown/);
   // Who was here before comes back.
   early.disconnect();
-  early.subscribe();
-  t.true(cluster.machine.state.subscriptions.byFramework.has(early.id));
-  cluster.tables.apply({ table: "frameworks", id: "large-0", record: undefined });
-  cluster.tables.apply({ table: "frameworks", id: "large-1", record: undefined });
-  for (let i = 0; i < 20; i++) cluster.advance(10_000);
-  late.subscribe();
+  early.resubscribe();
+  t.true(s.state.subscriptions.byFramework.has(early.id));
+  s.tables.apply({ table: "frameworks", id: "large-0", record: undefined });
+  s.tables.apply({ table: "frameworks", id: "large-1", record: undefined });
+  for (let i = 0; i < 20; i++) s.advance(10_000);
+  late.resubscribe();
   t.not(late.id, "");
 });
 
 test("13.14 of unreachable agents without a task the newest are kept; who comes back is taken in again", (t) => {
-  const cluster = new Cluster();
-  cluster.checking = false;
+  const s = new Scenario();
+  s.checking = false;
   for (let i = 0; i < limits.idleAgents + 30; i++) {
     const record = AgentRecord.fromPartial({ info: { hostname: `h${i}` }, registrationNonce: `n${i}`, term: 2, standing: { $case: "unreachableAt", value: i } });
-    cluster.tables.apply({ table: "agents", id: `away-${i}`, record });
+    s.tables.apply({ table: "agents", id: `away-${i}`, record });
   }
   const drained = AgentRecord.fromPartial({ info: { hostname: "d" }, deactivated: true, standing: { $case: "unreachableAt", value: 0 } });
-  cluster.tables.apply({ table: "agents", id: "drained", record: drained });
-  for (let i = 0; i < 100; i++) cluster.advance(1_000);
+  s.tables.apply({ table: "agents", id: "drained", record: drained });
+  for (let i = 0; i < 100; i++) s.advance(1_000);
   // Nobody else knows that it was deactivated.
-  t.true(cluster.tables.agents.delete("drained"));
-  t.is(cluster.tables.agents.size, limits.idleAgents);
-  t.false(cluster.tables.agents.has("away-29"));
-  t.true(cluster.tables.agents.has("away-30"));
+  t.true(s.tables.agents.delete("drained"));
+  t.is(s.tables.agents.size, limits.idleAgents);
+  t.false(s.tables.agents.has("away-29"));
+  t.true(s.tables.agents.has("away-30"));
 });
 
 test("13.14 a new agent for which there was no room is taken once there is", (t) => {
-  const cluster = new Cluster();
-  cluster.machine.state.newcomers.set("agents", { left: 0, at: cluster.now });
-  const agent = new Agent(cluster, "a");
+  const s = new Scenario();
+  s.state.newcomers.set("agents", { left: 0, at: s.now });
+  const agent = passiveAgent(s);
   agent.connect();
   agent.report();
-  t.is(agent.told("refusal")[0]?.kind, Refusal_Kind.KIND_LATER);
-  cluster.advance(agent.told("refusal")[0]!.retryMs);
+  t.is(agent.received("refusal")[0]?.kind, Refusal_Kind.KIND_LATER);
+  s.advance(agent.received("refusal")[0]!.retryMs);
   agent.report();
   t.true(agent.confirmed);
 });

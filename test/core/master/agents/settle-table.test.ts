@@ -1,6 +1,6 @@
 import test from "ava";
 import { type HeldStanding, type RowStanding, type Verdict, verdictOn } from "../../../../src/core/master/agents/settlement/table.ts";
-import { stateText } from "../kit/cluster-framework.ts";
+import { stateText } from "../kit/framework-double.ts";
 
 /** The table of 9.3 in words: one line per row and state of the agent's task. */
 const expected: readonly [RowStanding, HeldStanding, string][] = [

@@ -3,20 +3,25 @@ import { ANONYMOUS, type Caller } from "../../../../src/core/model/caller.ts";
 import { Digest } from "../../../../src/core/model/digest.ts";
 import { Resources } from "../../../../src/core/model/resources/resources.ts";
 import { isTerminal } from "../../../../src/core/model/task-state.ts";
-import type { HeldTask, Launch, MasterMessage, Report } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
+import type { HeldTask, Launch, MasterMessage, Report, TaskUpdate } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import type { EpochId, Incarnation } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import type { AgentInfo, TaskStatus } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { TaskState, TaskStatus_Source } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Scenario } from "./scenario.ts";
 
+type Body = NonNullable<MasterMessage["body"]>;
+
 export interface AgentOptions {
   readonly resources?: string;
   readonly hostname?: string;
+  readonly address?: string;
   readonly info?: Partial<AgentInfo>;
   /** Version of the session's messages that it speaks. Default: the oldest. */
   readonly protocol?: number;
   /** Answer `lead` and `listWanted`, pong pings, forget after a final acknowledgement. Default: true. */
   readonly automatic?: boolean;
+  /** If false, `launch` and `settle` are only recorded, as if lost, and an epoch is stored only with `confirm`. Default: true. */
+  readonly obeys?: boolean;
 }
 
 /** A task an agent holds. */
@@ -26,22 +31,27 @@ export interface Held {
   seq: number;
   uuid: Uint8Array;
   unstarted: boolean;
+  /** Replaces fields of its entry in a list. */
+  listedAs?: Partial<HeldTask>;
 }
 
 export class AgentDouble {
   readonly #scenario: Scenario;
-  readonly #options: AgentOptions;
-  readonly nonce: string;
+  #options: AgentOptions;
+  nonce: string;
+  /** Further fields of every report. */
+  readonly reported: Partial<Report> = {};
   readonly held = new Map<string, Held>();
   /** Who opens its streams. */
   caller: Caller = ANONYMOUS;
-  readonly heard: NonNullable<MasterMessage["body"]>[] = [];
+  readonly heard: Body[] = [];
   id = "";
   session = 0;
   confirmed = false;
   incarnation: Incarnation;
   storedEpoch: EpochId | undefined;
   #uuids = 0;
+  #lastUpdate: TaskUpdate | undefined;
 
   constructor(scenario: Scenario, options: AgentOptions = {}) {
     this.#scenario = scenario;
@@ -52,6 +62,25 @@ export class AgentDouble {
 
   get hostname(): string {
     return this.#options.hostname ?? "host1";
+  }
+
+  get #address(): string {
+    return this.#options.address ?? "127.0.0.1:7051";
+  }
+
+  get #obeys(): boolean {
+    return this.#options.obeys ?? true;
+  }
+
+  /** Takes effect with its next message. */
+  configure(options: AgentOptions): void {
+    this.#options = { ...this.#options, ...options };
+  }
+
+  /** Another process with the same id, nonce and incarnation, but without tasks or a stream. */
+  copy(): AgentDouble {
+    const { id, nonce, incarnation, storedEpoch } = this;
+    return Object.assign(new AgentDouble(this.#scenario, this.#options), { id, nonce, incarnation, storedEpoch, reported: { ...this.reported } });
   }
 
   /** Opens a stream and greets; reports as soon as it is led. */
@@ -68,7 +97,7 @@ export class AgentDouble {
         incarnation: this.incarnation,
         clusterId: "c1",
         storedEpoch: this.storedEpoch,
-        address: "127.0.0.1:7051",
+        address: this.#address,
       },
     });
   }
@@ -85,13 +114,26 @@ export class AgentDouble {
     this.incarnation = { starts: this.incarnation.starts + 1, nonce: this.#scenario.random.hex(8) };
   }
 
+  /** For an agent that is not automatic. It reports its digest. */
+  connectAndReport(): void {
+    this.connect();
+    this.report();
+  }
+
+  /** For an agent that is not automatic. The new process connects and lists its tasks. */
+  restartAndList(): void {
+    this.disconnect();
+    this.restart();
+    this.connect();
+    this.report({ listed: true });
+  }
+
   report(more: Partial<Report> = {}, withInfos = false): void {
-    const digest = new Digest();
-    for (const launchId of this.held.keys()) digest.add(launchId);
+    const digest = Digest.of(this.held.keys());
     const resources = Resources.parse(this.#options.resources ?? "cpus:4;mem:4096");
     if (!resources.ok) throw new Error(resources.error);
     const storedEpoch = this.storedEpoch;
-    this.storedEpoch = { ...this.#scenario.state.epoch };
+    if (this.#obeys) this.storedEpoch = { ...this.#scenario.state.epoch };
     this.#scenario.step({
       kind: "agentReport",
       session: this.session,
@@ -100,12 +142,13 @@ export class AgentDouble {
         clusterId: "c1",
         incarnation: this.incarnation,
         info: { hostname: this.hostname, resources: resources.value.toMesos(), attributes: [], port: 5051, ...this.#options.info },
-        address: "127.0.0.1:7051",
+        address: this.#address,
         registrationNonce: this.nonce,
         storedEpoch,
         tasks: { count: digest.count, sum: digest.sumText },
         listed: false,
         held: [],
+        ...this.reported,
         ...more,
         ...(more.listed === true ? { held: this.list(withInfos) } : {}),
       },
@@ -113,7 +156,7 @@ export class AgentDouble {
   }
 
   list(withInfos: boolean): HeldTask[] {
-    return [...this.held.values()].map(({ launch, state, seq, unstarted }) => ({
+    return [...this.held.values()].map(({ launch, state, seq, unstarted, listedAs }) => ({
       launchId: launch.launchId,
       frameworkId: launch.framework?.id?.value ?? "",
       taskId: launch.task?.taskId?.value ?? "",
@@ -125,7 +168,38 @@ export class AgentDouble {
       role: launch.role,
       runId: launch.runId,
       group: launch.group,
+      ...listedAs,
     }));
+  }
+
+  /** Holds a task, whether or not a master sent the launch. */
+  holdLaunch(launch: Launch, state: TaskState = TaskState.TASK_STAGING, unstarted = false): Held {
+    const held = { launch, state, seq: 0, uuid: new Uint8Array(), unstarted };
+    this.held.set(launch.launchId, held);
+    return held;
+  }
+
+  /** For an agent that does not obey by itself: accepts the last launch of this task. */
+  hold(taskId: string, state?: TaskState, unstarted?: boolean): Launch {
+    const launch = this.of("launch").findLast(({ task }) => task?.taskId?.value === taskId);
+    if (launch === undefined) throw new Error(`agent ${this.id} has received no launch of '${taskId}'`);
+    return this.holdLaunch(this.#withFramework(launch), state, unstarted).launch;
+  }
+
+  /** Accepts the launch, and reports TASK_RUNNING without the optional timestamp. */
+  run(taskId: string): void {
+    this.hold(taskId);
+    this.update(taskId, TaskState.TASK_RUNNING, { timestamp: undefined });
+  }
+
+  /** Drops the task, and reports that. */
+  forget(taskId: string): void {
+    this.#forget(this.byTask(taskId).launch);
+  }
+
+  /** Answers the last ping of this session. */
+  pong(): void {
+    this.#scenario.step({ kind: "agentPong", session: this.session, sequence: this.received("ping").at(-1)!.sequence });
   }
 
   /** Says an update about the task of this id. */
@@ -150,7 +224,18 @@ export class AgentDouble {
   /** Says, or repeats, an update as it stands. */
   say(taskId: string | undefined, status: TaskStatus, seq: number): void {
     const { launch, state } = this.byTask(taskId);
-    const update = { launchId: launch.launchId, seq, status, latestState: state, traceparent: "" };
+    this.sendUpdate({ launchId: launch.launchId, seq, status, latestState: state, traceparent: "" });
+  }
+
+  /** Sends its last update again, even if it has forgotten the task. The task may have reached a later state meanwhile. */
+  resendUpdate(latestState: TaskState = this.#lastUpdate!.latestState): void {
+    const held = this.held.get(this.#lastUpdate!.launchId);
+    if (held !== undefined) held.state = latestState;
+    this.sendUpdate({ ...this.#lastUpdate!, latestState });
+  }
+
+  sendUpdate(update: TaskUpdate): void {
+    this.#lastUpdate = update;
     this.#scenario.step({ kind: "agentUpdate", session: this.session, update });
     this.#scenario.settle();
   }
@@ -171,8 +256,14 @@ export class AgentDouble {
     return found[0]!;
   }
 
-  of<C extends NonNullable<MasterMessage["body"]>["$case"]>($case: C): Extract<NonNullable<MasterMessage["body"]>, { $case: C }>["value"][] {
+  of<C extends Body["$case"]>($case: C): Extract<Body, { $case: C }>["value"][] {
     return this.heard.filter((body) => body.$case === $case).map((body) => body.value as never);
+  }
+
+  /** Like `of`, but only what the current leader sent in one session. */
+  received<C extends Body["$case"]>($case: C, session = this.session): Extract<Body, { $case: C }>["value"][] {
+    const bodies = this.#scenario.output.filter((output) => output.kind === "agent" && output.session === session).map(({ message }) => message.body);
+    return bodies.filter((body) => body?.$case === $case).map((body) => body.value);
   }
 
   hear({ body }: MasterMessage): void {
@@ -189,18 +280,13 @@ export class AgentDouble {
       case "confirm":
         this.id = body.value.agentId;
         this.confirmed = true;
+        if (!this.#obeys) this.storedEpoch = { ...this.#scenario.state.epoch };
         break;
       case "launch":
-        if (this.held.has(body.value.launchId)) break;
-        this.held.set(body.value.launchId, {
-          launch: { ...body.value, framework: body.value.framework ?? this.#framework(body.value.frameworkId) },
-          state: TaskState.TASK_STAGING,
-          seq: 0,
-          uuid: new Uint8Array(),
-          unstarted: false,
-        });
+        if (this.#obeys && !this.held.has(body.value.launchId)) this.holdLaunch(this.#withFramework(body.value));
         break;
       case "settle":
+        if (!this.#obeys) break;
         for (const launchId of [...body.value.cancel, ...body.value.forget]) this.held.delete(launchId);
         for (const launchId of body.value.start) this.held.get(launchId)!.unstarted = false;
         break;
@@ -210,12 +296,16 @@ export class AgentDouble {
       case "acknowledge": {
         const held = this.held.get(body.value.launchId);
         if (!automatic || held === undefined || !isTerminal(held.state)) break;
-        this.held.delete(body.value.launchId);
-        this.#leaveGroup(held.launch);
-        this.#scenario.step({ kind: "agentForgot", session: this.session, launchIds: [body.value.launchId] });
+        this.#forget(held.launch);
         break;
       }
     }
+  }
+
+  #forget(launch: Launch): void {
+    this.held.delete(launch.launchId);
+    this.#leaveGroup(launch);
+    this.#scenario.step({ kind: "agentForgot", session: this.session, launchIds: [launch.launchId] });
   }
 
   /** The others are a group of their own now (6.9). */
@@ -227,9 +317,10 @@ export class AgentDouble {
     }
   }
 
-  /** Said with the first of its tasks only. */
-  #framework(id: string): Launch["framework"] {
-    return this.of("launch").find(({ framework }) => framework?.id?.value === id)?.framework;
+  /** The master sends a FrameworkInfo only with the first of its tasks. */
+  #withFramework(launch: Launch): Launch {
+    const framework = launch.framework ?? this.of("launch").find((first) => first.framework?.id?.value === launch.frameworkId)?.framework;
+    return { ...launch, framework };
   }
 
   closed(): void {

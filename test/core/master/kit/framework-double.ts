@@ -1,8 +1,10 @@
 /** A scheduler as the master sees it: calls go in, events are kept. */
 import type { Caller } from "../../../../src/core/model/caller.ts";
+import { stateName } from "../../../../src/core/model/task-state.ts";
 import type { FrameworkInfo, Offer, Offer_Operation, TaskInfo, TaskStatus } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
-import { Offer_Operation_Type, TaskState, Value_Type } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
+import { Offer_Operation_Type, type TaskState, Value_Type } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { type Call, Call_Type, type Event, Event_Type, type OfferConstraints } from "../../../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
+import type { AgentDouble } from "./agent-double.ts";
 import type { Scenario } from "./scenario.ts";
 
 export interface SubscribeOptions {
@@ -48,6 +50,12 @@ export class FrameworkDouble {
     this.#scenario.step({ kind: "subscribe", subscription: String(this.session), caller, call });
   }
 
+  /** Opens a new stream. Then everything happens that is due. */
+  resubscribe(): void {
+    this.subscribe();
+    this.#scenario.settle();
+  }
+
   /** The stream breaks. */
   disconnect(ours = false): void {
     this.open = false;
@@ -88,6 +96,19 @@ export class FrameworkDouble {
   /** Launches tasks on offers (default: the only one). */
   accept(tasks: readonly TaskInfo[], offerIds: readonly string[] = [this.offer().id!.value!], refuseSeconds?: number) {
     return this.operate([launchOf(tasks)], offerIds, refuseSeconds);
+  }
+
+  /** Launches command tasks on the newest offer of this agent, and refuses nothing. */
+  launch(agent: AgentDouble, ...taskIds: string[]) {
+    this.#scenario.settle();
+    const offer = [...this.offers.values()].findLast(({ agentId }) => agentId?.value === agent.id);
+    if (offer === undefined) throw new Error(`framework ${this.info.name} has no offer of agent ${agent.hostname}`);
+    const tasks = taskIds.map((id) => task(id, agent.id));
+    return this.accept(tasks, [offer.id!.value!], 0);
+  }
+
+  teardown() {
+    return this.call({ type: Call_Type.TEARDOWN });
   }
 
   operate(operations: Offer_Operation[], offerIds: readonly string[], refuseSeconds?: number) {
@@ -151,8 +172,30 @@ export class FrameworkDouble {
 
   /** All updates as `<task> <STATE>`. */
   get states(): string[] {
-    const names = new Map(Object.entries(TaskState).map(([name, state]) => [state as number, name.slice(5)]));
-    return this.updates.map((status) => `${status.taskId?.value} ${names.get(status.state!)}`);
+    return this.updates.map((status) => `${status.taskId?.value} ${stateText(status.state!)}`);
+  }
+
+  /** Like `events`, but only those of its newest stream to the current leader. */
+  get received(): Event[] {
+    return this.#scenario.output.flatMap((output) => (output.kind === "event" && output.subscription === String(this.session) ? [output.event] : []));
+  }
+
+  /** Includes the offers that are no longer outstanding. */
+  get receivedOffers(): Offer[] {
+    return this.received.flatMap((event) => event.offers?.offers ?? []);
+  }
+
+  /** The ids of the agents in FAILURE events. */
+  get receivedFailures(): string[] {
+    return this.received.flatMap((event) => event.failure?.agentId?.value ?? []);
+  }
+
+  receivedUpdates(taskId: string): TaskStatus[] {
+    return this.received.flatMap((event) => event.update?.status ?? []).filter((status) => status.taskId?.value === taskId);
+  }
+
+  receivedStates(taskId: string): string[] {
+    return this.receivedUpdates(taskId).map(({ state }) => stateText(state!));
   }
 
   hear(event: Event): void {
@@ -170,6 +213,11 @@ export class FrameworkDouble {
   lostStream(): void {
     this.closed();
   }
+}
+
+/** The name of a state without TASK_. */
+export function stateText(state: TaskState): string {
+  return stateName(state).replace("TASK_", "");
 }
 
 export function launchOf(tasks: readonly TaskInfo[]): Offer_Operation {

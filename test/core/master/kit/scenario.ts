@@ -2,10 +2,11 @@
  * A leading master with frameworks and agents around it, all in one process and one step at a time. Every step's words
  * are delivered at once, as if its writes were durable; after every step the invariants are checked.
  */
+import assert from "node:assert/strict";
 import type { Caller } from "../../../../src/core/model/caller.ts";
 import { type Random, seededRandom } from "../../../../src/util/base/random.ts";
 import type { TaskSeal } from "../../../../src/core/interfaces/task-seal.ts";
-import { Tables } from "../../../../src/core/registry/tables.ts";
+import { Tables, taskIdOf } from "../../../../src/core/registry/tables.ts";
 import type { Input } from "../../../../src/core/master/step/input.ts";
 import { MasterMachine } from "../../../../src/core/master/machine.ts";
 import type { Output } from "../../../../src/core/master/step/output.ts";
@@ -14,6 +15,7 @@ import type { MasterState } from "../../../../src/core/master/state/state.ts";
 import type { Step } from "../../../../src/core/master/step/tx.ts";
 import { RegistryWriter } from "../../../../src/master/registry-writer.ts";
 import type { OperatorRequest } from "../../../../src/wire/gen/mesarch/v1/operator.ts";
+import type { AgentRecord, EpochId, TaskRecord } from "../../../../src/wire/gen/mesarch/v1/registry.ts";
 import type { FrameworkInfo } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { AgentDouble, type AgentOptions } from "./agent-double.ts";
 import { FrameworkDouble, type SubscribeOptions } from "./framework-double.ts";
@@ -23,6 +25,14 @@ export interface ScenarioOptions {
   readonly settings?: Partial<MasterSettings>;
   readonly generation?: number;
   readonly seal?: TaskSeal;
+}
+
+export interface FailoverOptions {
+  /** A new generation stands for a restore. */
+  readonly generation?: number;
+  /** The last epoch in the restored backup. Default: that of the leader that dies. */
+  readonly lastEpochBefore?: EpochId;
+  readonly leaderlessMs?: number;
 }
 
 /** Wall clock at the first promotion; nothing depends on it. */
@@ -41,6 +51,12 @@ export class Scenario {
   readonly words: Output[] = [];
   /** Every step taken by any leader. */
   readonly steps: Step[] = [];
+  /** Whether the invariants are checked after each step, which is too slow with thousands of rows. */
+  checking = true;
+  /** Called before each step that continues an earlier one. */
+  betweenSteps: () => void = () => {};
+  /** The index in `words` of the current leader's first output. */
+  #leaderStart = 0;
   readonly #frameworks = new Map<number, FrameworkDouble>();
   readonly #agents = new Map<number, AgentDouble>();
   #generation: number;
@@ -63,12 +79,24 @@ export class Scenario {
 
   /** Handles an input, in as many steps as it takes, and lets everybody hear what was said. Returns these words. */
   step(input: Input): readonly Output[] {
+    let step = this.#stepOnce(input);
+    const outputs = [step.messages];
+    while (step.continuation !== undefined) {
+      this.betweenSteps();
+      step = this.#stepOnce(step.continuation);
+      outputs.push(step.messages);
+    }
+    return outputs.flat();
+  }
+
+  #stepOnce(input: Input): Step {
     const step = this.machine.step(input, this.now);
     this.steps.push(step);
-    const found = this.#recounts.after(this.state);
+    assert.equal(step.undo.length, step.atoms.length);
+    const found = this.checking ? this.#recounts.after(this.state) : [];
     if (found.length > 0) throw new Error(`after ${input.kind}: ${found.map((v) => `${v.invariant}: ${v.detail}`).join("; ")}`);
     for (const word of step.messages) this.#hear(word);
-    return step.continuation === undefined ? step.messages : [...step.messages, ...this.step(step.continuation)];
+    return step;
   }
 
   /** Lets everything happen that is due now, such as the allocation. */
@@ -89,13 +117,13 @@ export class Scenario {
   }
 
   /** The leader dies; another is promoted over the same tables. Nobody has a stream to it yet. */
-  failover(options: { readonly generation?: number; readonly leaderlessMs?: number } = {}): void {
+  failover(options: FailoverOptions = {}): void {
     const epoch = { generation: this.#generation, revision: this.#revision };
     const clusterClock = this.state.clockAtStart + Math.floor((this.now - this.state.startedAt) / 1000);
     this.tables.head = { epoch, master: "m1", n: 1, ops: 1, clusterClock };
     if (options.generation !== undefined) {
       this.#generation = options.generation;
-      const meta = { ...this.tables.meta!, generation: options.generation, lastEpochBefore: epoch };
+      const meta = { ...this.tables.meta!, generation: options.generation, lastEpochBefore: options.lastEpochBefore ?? epoch };
       this.tables.apply({ table: "meta", id: "", record: meta });
     }
     this.#revision += 100;
@@ -103,6 +131,7 @@ export class Scenario {
     for (const framework of this.#frameworks.values()) framework.lostStream();
     this.#frameworks.clear();
     this.#agents.clear();
+    this.#leaderStart = this.words.length;
     this.machine = this.#promote();
   }
 
@@ -129,10 +158,11 @@ export class Scenario {
     return words.find((word) => "token" in word && word.token === token)!;
   }
 
-  newSession(double: FrameworkDouble | AgentDouble): number {
+  /** Without a double, the output for the session is only recorded. */
+  newSession(double?: FrameworkDouble | AgentDouble): number {
     const session = ++this.#sessions;
     if (double instanceof AgentDouble) this.#agents.set(session, double);
-    else this.#frameworks.set(session, double);
+    else if (double !== undefined) this.#frameworks.set(session, double);
     return session;
   }
 
@@ -143,6 +173,40 @@ export class Scenario {
   /** What was said of one kind, oldest first. */
   said<K extends Output["kind"]>(kind: K): Extract<Output, { kind: K }>[] {
     return this.words.filter((word): word is Extract<Output, { kind: K }> => word.kind === kind);
+  }
+
+  /** The output of the current leader, oldest first. */
+  get output(): Output[] {
+    return this.words.slice(this.#leaderStart);
+  }
+
+  /** Forgets the steps and the output so far. */
+  clearOutput(): void {
+    this.words.length = 0;
+    this.steps.length = 0;
+    this.#leaderStart = 0;
+  }
+
+  /** The alarms of the current leader. */
+  get alarms(): string[] {
+    return this.output.flatMap((output) => (output.kind === "alarm" ? [output.message] : []));
+  }
+
+  /** The milestones of the current leader. */
+  get milestones(): string[] {
+    return this.output.flatMap((output) => (output.kind === "milestone" ? [output.name] : []));
+  }
+
+  taskRow(taskId: string): TaskRecord | undefined {
+    return this.tables.tasks.values().find((record) => taskIdOf(record) === taskId);
+  }
+
+  historyRow(taskId: string): TaskRecord | undefined {
+    return this.tables.history.values().find(({ task }) => task !== undefined && taskIdOf(task) === taskId)?.task;
+  }
+
+  agentRow(agent: AgentDouble): AgentRecord {
+    return this.tables.agents.get(agent.id) ?? assert.fail(`agent ${agent.hostname} has no row`);
   }
 
   #promote(): MasterMachine {

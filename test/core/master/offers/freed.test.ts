@@ -1,13 +1,7 @@
 /** Whose word frees what a task uses. */
 import test from "ava";
 import { TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
-import { type Agent, Cluster, type Framework } from "../kit/cluster.ts";
-
-interface Scene {
-  readonly cluster: Cluster;
-  readonly agent: Agent;
-  readonly framework: Framework;
-}
+import { running, type Scene } from "../kit/scenes.ts";
 
 /** What only a master or a framework says, or does not hear. */
 const opinions: readonly (readonly [string, (scene: Scene) => void])[] = [
@@ -17,22 +11,22 @@ const opinions: readonly (readonly [string, (scene: Scene) => void])[] = [
     "its agent's stream breaks",
     ({ agent }) => {
       agent.disconnect();
-      agent.reconnect();
+      agent.connectAndReport();
     },
   ],
   [
     "its agent is given up as unreachable, and returns",
-    ({ cluster, agent }) => {
+    ({ s, agent }) => {
       agent.disconnect();
-      cluster.advance(80_000);
-      agent.reconnect();
+      s.advance(80_000);
+      agent.connectAndReport();
     },
   ],
   [
     "the leader is lost",
-    ({ cluster, agent }) => {
-      cluster.failover();
-      agent.reconnect();
+    ({ s, agent }) => {
+      s.failover();
+      agent.connectAndReport();
     },
   ],
   [
@@ -44,7 +38,7 @@ for (const [what, happen] of opinions) {
   test(`4.3 nothing is freed when ${what}`, (t) => {
     const scene = running();
     happen(scene);
-    scene.cluster.drain();
+    scene.s.settle();
     t.is(used(scene), 1_000);
     t.is(free(scene), 7_000);
   });
@@ -53,14 +47,14 @@ for (const [what, happen] of opinions) {
 /** What shows that an agent does not run it, and never will. */
 const words: readonly (readonly [string, (scene: Scene) => void])[] = [
   ["its end as the newest state", ({ agent }) => void agent.update("t1", TaskState.TASK_FINISHED)],
-  ["its end behind an older state", ({ agent }) => void agent.update("t1", TaskState.TASK_RUNNING, { seq: 1, latest: TaskState.TASK_FAILED })],
+  ["its end behind an older state", ({ agent }) => void agent.resendUpdate(TaskState.TASK_FAILED)],
   ["a refusal", ({ agent }) => void agent.update("t1", TaskState.TASK_DROPPED)],
   ["that it forgot it", ({ agent }) => agent.forget("t1")],
   [
     "a list without it",
     ({ agent }) => {
       agent.held.clear();
-      agent.restart();
+      agent.restartAndList();
     },
   ],
 ];
@@ -70,29 +64,20 @@ for (const [what, say] of words) {
     say(scene);
     t.is(used(scene), 0);
     t.is(free(scene), 8_000);
-    scene.cluster.failover();
-    scene.agent.restart();
+    scene.s.failover();
+    scene.agent.restartAndList();
     t.is(free(scene), 8_000);
   });
 }
 
 /** Thousandths of cpus that the registry says are used on the agent. */
-function used({ cluster, agent }: Scene): number {
-  return cluster.tables.agentIndex(agent.id).used.scalar("cpus");
+function used({ s, agent }: Scene): number {
+  return s.tables.agentIndex(agent.id).used.scalar("cpus");
 }
 
 /** Thousandths of cpus that are offered, or could be. */
-function free({ cluster, agent }: Scene): number {
-  const { allocator, offersByAgent, offers } = cluster.machine.state;
+function free({ s, agent }: Scene): number {
+  const { allocator, offersByAgent, offers } = s.state;
   const offered = [...(offersByAgent.get(agent.id) ?? [])].map((id) => offers.get(id)!.resources.scalar("cpus"));
   return allocator.available(agent.id).scalar("cpus") + offered.reduce((sum, cpus) => sum + cpus, 0);
-}
-
-function running(): Scene {
-  const cluster = new Cluster();
-  const agent = cluster.agent();
-  const framework = cluster.framework();
-  framework.launch(agent, "t1");
-  agent.run("t1");
-  return { cluster, agent, framework };
 }

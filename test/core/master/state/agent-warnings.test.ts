@@ -1,14 +1,15 @@
 import test from "ava";
 import { statusView } from "../../../../src/core/views/records.ts";
-import { Cluster } from "../kit/cluster.ts";
+import { Scenario } from "../kit/scenario.ts";
+import { confirmedAgent } from "../kit/scenes.ts";
 
 test("the status counts the warnings of confirmed agents until they are withdrawn or the agent disconnects", (t) => {
-  const cluster = new Cluster();
-  const [a, b] = [cluster.agent("a"), cluster.agent("b")];
-  cluster.agent("c");
-  const pong = ({ session }, warnings) => cluster.step({ kind: "agentPong", session, sequence: 0, ...warnings });
+  const s = new Scenario();
+  const [a, b] = [confirmedAgent(s, "a"), confirmedAgent(s, "b")];
+  confirmedAgent(s, "c");
+  const pong = ({ session }, warnings) => s.step({ kind: "agentPong", session, sequence: 0, ...warnings });
   const shown = () => {
-    const { warnings, jwtWarning } = statusView(cluster.tables, cluster.machine.state, false);
+    const { warnings, jwtWarning } = statusView(s.tables, s.state, false);
     return [...warnings, jwtWarning];
   };
   for (const agent of [a, b]) pong(agent, { certificateDoubt: "expires today", acceptsAnyIssuer: true });

@@ -7,24 +7,21 @@ import { read, snapshotEvents, type OperatorCall } from "../../../../src/core/vi
 import { stateName } from "../../../../src/core/model/task-state.ts";
 import type { OperatorEvent, TaskView } from "../../../../src/wire/gen/mesarch/v1/operator.ts";
 import { TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
-import { Cluster } from "../kit/cluster.ts";
+import { Scenario } from "../kit/scenario.ts";
+import { AWARE, confirmedAgent, running } from "../kit/scenes.ts";
 
 const everybody = { policy: {}, caller: ANONYMOUS };
 
 /** Its framework has not acknowledged that it is being killed, and it was killed. */
 function killed() {
-  const cluster = new Cluster();
-  const agent = cluster.agent();
-  const framework = cluster.framework();
-  framework.launch(agent, "t1");
-  agent.run("t1");
-  const head = agent.update("t1", TaskState.TASK_KILLING);
-  agent.say({ ...head, latestState: TaskState.TASK_KILLED });
-  return { cluster, agent, framework };
+  const { s, agent, framework } = running();
+  agent.update("t1", TaskState.TASK_KILLING);
+  agent.resendUpdate(TaskState.TASK_KILLED);
+  return { s, agent, framework };
 }
 
 /** What each view says of the only task. */
-function views({ machine: { state }, tables, words }: Cluster): Record<string, unknown> {
+function views({ state, tables, words }: Scenario): Record<string, unknown> {
   const say = ({ shownState, finished }: TaskView): string => `${stateName(shownState as TaskState)}${finished ? ", finished" : ""}`;
   const ask = (call: OperatorCall): string[] => {
     const answer = read(tables, call, everybody, state);
@@ -40,51 +37,51 @@ function views({ machine: { state }, tables, words }: Cluster): Record<string, u
   };
 }
 
-function order(cluster: Cluster, call: OperatorCall): void {
-  cluster.step({ kind: "operator", token: 1, caller: { principal: "" }, request: { call, allowStale: false } });
+function order(s: Scenario, call: OperatorCall): void {
+  s.step({ kind: "operator", token: 1, caller: { principal: "" }, request: { call, allowStale: false } });
 }
 
 test("7.1, I24, I25 lists, counts, news and snapshots show an end at once; its framework hears of it in turn", (t) => {
-  const { cluster, framework } = killed();
+  const { s, framework } = killed();
   const end = "TASK_KILLED, finished";
-  t.deepEqual(views(cluster), { list: [end], get: [end], snapshot: [end], news: end, status: { TASK_KILLED: 1 } });
-  t.false(framework.heard("t1").includes("KILLED"));
-  order(cluster, { $case: "killTask", value: { id: "t1" } });
-  t.like(cluster.words.at(-1), { kind: "operatorRefusal", message: "task t1 has already ended" });
+  t.deepEqual(views(s), { list: [end], get: [end], snapshot: [end], news: end, status: { TASK_KILLED: 1 } });
+  t.false(framework.receivedStates("t1").includes("KILLED"));
+  order(s, { $case: "killTask", value: { id: "t1" } });
+  t.like(s.output.at(-1), { kind: "operatorRefusal", message: "task t1 has already ended" });
 });
 
 test("what is known to have ended stays so when its agent is lost, and in history", (t) => {
-  const { cluster, agent } = killed();
+  const { s, agent } = killed();
   agent.disconnect();
-  cluster.advance(80_000);
-  t.is(cluster.agentRow(agent).standing!.$case, "unreachableAt");
+  s.advance(80_000);
+  t.is(s.agentRow(agent).standing!.$case, "unreachableAt");
   const end = "TASK_KILLED, finished";
-  t.like(views(cluster), { list: [end], get: [end], snapshot: [end], news: end, status: { TASK_KILLED: 1 } });
-  order(cluster, { $case: "markAgentGone", value: { agentId: agent.id } });
-  cluster.advance(24 * 3_600_000);
-  t.is(cluster.task("t1"), undefined);
-  const [past] = [...finishedTasks(cluster.tables)].map((record) => taskView(cluster.tables, record, true));
+  t.like(views(s), { list: [end], get: [end], snapshot: [end], news: end, status: { TASK_KILLED: 1 } });
+  order(s, { $case: "markAgentGone", value: { agentId: agent.id } });
+  s.advance(24 * 3_600_000);
+  t.is(s.taskRow("t1"), undefined);
+  const [past] = [...finishedTasks(s.tables)].map((record) => taskView(s.tables, record, true));
   t.is(past?.shownState, TaskState.TASK_KILLED);
   t.is(past?.record?.state, TaskState.TASK_GONE_BY_OPERATOR, "as its framework was told");
 });
 
 test("4.1 what is lost with its agent is shown with what the master concludes, and kept so", (t) => {
-  const cluster = new Cluster();
-  const agent = cluster.agent();
-  cluster.framework().launch(agent, "t1");
+  const s = new Scenario();
+  const agent = confirmedAgent(s);
+  s.subscribe(AWARE).launch(agent, "t1");
   agent.run("t1");
-  const last = () => taskView(cluster.tables, cluster.task("t1")!).record!;
+  const last = () => taskView(s.tables, s.taskRow("t1")!).record!;
   t.is(last().status?.state, TaskState.TASK_RUNNING);
   agent.disconnect();
-  cluster.advance(80_000);
+  s.advance(80_000);
   t.like(last().status, { state: TaskState.TASK_UNREACHABLE, message: "Its agent is unreachable" });
-  order(cluster, { $case: "markAgentGone", value: { agentId: agent.id } });
+  order(s, { $case: "markAgentGone", value: { agentId: agent.id } });
   const { status, times } = last();
   t.like(status, { state: TaskState.TASK_GONE_BY_OPERATOR, message: "An operator declared its agent gone" });
   t.deepEqual(
     times!.states.map(({ state }) => state),
     [TaskState.TASK_RUNNING, TaskState.TASK_GONE_BY_OPERATOR],
   );
-  cluster.advance(180_000);
-  t.deepEqual(cluster.past("t1")!.status, status);
+  s.advance(180_000);
+  t.deepEqual(s.historyRow("t1")!.status, status);
 });
