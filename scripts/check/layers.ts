@@ -203,7 +203,6 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/health-checks/namespace-connector",
       "api/host/drill-process",
       "cli/dev/local-process",
-      "testing",
     ],
   },
   // `checkpoint` locks by a socket, and `containers` reads the pipes of runs as sockets, which needs no thread.

@@ -1,9 +1,7 @@
 /** A cluster of real processes on loopback. A process that a test kills stays down until the test starts it again. */
-import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { agentHosts, LOOPBACK } from "../cli/dev/agent-hosts.ts";
 import { agentFlags, masterFlags } from "../cli/dev/daemon-flags.ts";
 import { LocalProcess } from "../cli/dev/local-process.ts";
@@ -13,6 +11,7 @@ import { accountName } from "../util/files/account-name.ts";
 import { enrolByToken } from "../security/enrolment.ts";
 import { saveIdentity } from "../security/identity-file.ts";
 import { MesarchError } from "../util/base/errors.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../util/programs/run-program.ts";
 import { childEnv, Daemon, nodeCommand } from "./daemon.ts";
 import { Launcher } from "./launcher.ts";
 import { type Settings, settingsOf, type TestClusterOptions } from "./options.ts";
@@ -351,5 +350,5 @@ export class TestCluster implements AsyncDisposable {
 /** Runs a `mesarch` command, and returns its output. */
 async function mesarch(...args: string[]): Promise<string> {
   const [program, ...rest] = nodeCommand("../cli/main");
-  return (await promisify(execFile)(program!, [...rest, ...args], { env: childEnv() })).stdout.trim();
+  return (await runProgram(program!, [...rest, ...args], { timeoutMs: TOOL_TIMEOUT_MS, env: childEnv() })).stdout.trim();
 }
