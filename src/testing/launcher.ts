@@ -33,7 +33,7 @@ export interface LauncherOptions {
   readonly timeoutMs: number;
   /** The longest wait for one poll. */
   readonly queryTimeoutMs?: number;
-  /** What to do after a wait has timed out. */
+  /** The remedy in the error of a wait that timed out. */
   readonly remedy?: string;
   /** Called after each unsuccessful poll. It throws to end the wait early. */
   readonly checkDaemons?: () => void;
