@@ -4,7 +4,7 @@
  */
 import { acceptOrigin } from "../api/call-traces.ts";
 import { abortable, delay, onAbort } from "../util/async/abort.ts";
-import { backoff } from "../util/async/backoff.ts";
+import { backoff } from "../util/base/backoff.ts";
 import type { Clock } from "../util/async/clock.ts";
 import type { Random } from "../util/base/random.ts";
 import type { Input, LinkId } from "../core/agent/input.ts";

@@ -1,3 +1,5 @@
+import { backoffMs } from "../../util/base/backoff.ts";
+
 /** In a row, after which nothing is started for a while. */
 const FAILURES = 3;
 const FIRST_PAUSE_MS = 5_000;
@@ -10,7 +12,7 @@ const LAST_PAUSE_MS = 60_000;
 export class StartTrouble {
   #failures = 0;
   #reason = "";
-  #pauseMs = FIRST_PAUSE_MS;
+  #pauses = 0;
   #until = -Infinity;
 
   /** Why nothing is started now; undefined if it may be tried. */
@@ -24,13 +26,13 @@ export class StartTrouble {
     this.#reason = reason;
     // Those that were under way when a pause began make it no longer.
     if (this.#failures < FAILURES || now < this.#until) return;
-    this.#until = now + this.#pauseMs;
-    this.#pauseMs = Math.min(2 * this.#pauseMs, LAST_PAUSE_MS);
+    this.#until = now + backoffMs(this.#pauses, FIRST_PAUSE_MS, LAST_PAUSE_MS);
+    this.#pauses += 1;
   }
 
   succeeded(): void {
     this.#failures = 0;
-    this.#pauseMs = FIRST_PAUSE_MS;
+    this.#pauses = 0;
     this.#until = -Infinity;
   }
 }

@@ -8,6 +8,7 @@ import { inTurn, LogCursor, type LogPart, movedParts } from "../util/log-parts.t
 import { isLaunchId } from "../../core/model/ids.ts";
 import { isOwnLog, type TaskLogs } from "../../core/interfaces/task-logs.ts";
 import type { LogChunk, ReadLogRequest } from "../../wire/gen/mesarch/v1/agent_operator.ts";
+import { backoffMs } from "../../util/base/backoff.ts";
 
 export interface SandboxLogsOptions {
   sandbox(launchId: string): string;
@@ -43,7 +44,7 @@ export class SandboxLogs implements TaskLogs {
     const path = join(this.#options.sandbox(launchId), stream);
     using cursor = new LogCursor(launchId, stream);
     let shift = 0;
-    for (let pause = pollMs; ; pause = Math.min(2 * pause, SILENT_POLLS * pollMs)) {
+    for (let emptyPolls = 0; ; emptyPolls += 1) {
       // Asked before reading: what was written until the end is then read.
       const last = !follow || !mayStillWrite(launchId);
       let emptied = false;
@@ -60,10 +61,10 @@ export class SandboxLogs implements TaskLogs {
         cursor.position = offset + data.length;
         if (data.length === 0) break;
         yield { data, offset: offset - shift, rotated };
-        pause = pollMs;
+        emptyPolls = 0;
       }
       if (!follow || (last && !emptied)) return;
-      await delay(pause, signal, clock);
+      await delay(backoffMs(emptyPolls, pollMs, SILENT_POLLS * pollMs), signal, clock);
     }
   }
 }

@@ -1,5 +1,5 @@
 /** Decides which failures of an HTTP server, such as an image registry, are retried, and when. */
-import { backoff } from "../../util/async/backoff.ts";
+import { backoff } from "../../util/base/backoff.ts";
 import { systemRandom } from "../../util/async/system-random.ts";
 import { type ErrorCode, type ErrorDetail, MesarchError } from "../../util/base/errors.ts";
 

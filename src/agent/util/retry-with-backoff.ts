@@ -1,5 +1,5 @@
 import { delay } from "../../util/async/abort.ts";
-import { backoff } from "../../util/async/backoff.ts";
+import { backoff } from "../../util/base/backoff.ts";
 import type { Clock } from "../../util/async/clock.ts";
 
 export interface RetryOptions {

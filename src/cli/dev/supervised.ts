@@ -1,6 +1,7 @@
 /** A child process that is started again when it dies, until it is stopped. */
 import type { Clock } from "../../util/async/clock.ts";
 import { type Exit, LocalProcess } from "./local-process.ts";
+import { backoffMs } from "../../util/base/backoff.ts";
 
 export interface SupervisedOptions {
   readonly name: string;
@@ -58,7 +59,7 @@ export class Supervised {
     // Who kills it does not make it wait.
     const isShort = exit.signal !== "SIGKILL" && clock.now() - this.#startedAt < LONG_LIFE_MS;
     this.#shortLives = isShort ? this.#shortLives + 1 : 1;
-    const restartMs = Math.min(RESTART_MS * 2 ** (this.#shortLives - 1), MAX_RESTART_MS);
+    const restartMs = backoffMs(this.#shortLives - 1, RESTART_MS, MAX_RESTART_MS);
     onEnd(howItEnded(exit), restartMs);
     this.#cancelRestart = clock.after(restartMs, () => this.start());
   }

@@ -4,6 +4,7 @@ import { type Offer_Operation, OperationState } from "../../wire/gen/mesos/v1/me
 import type { Client } from "../client.ts";
 import { type AgentResources, selectAgents } from "./agent-resources.ts";
 import { operationStateName } from "./views.ts";
+import { backoffMs } from "../../util/base/backoff.ts";
 
 const FIRST_POLL_MS = 20;
 const MAX_POLL_MS = 500;
@@ -12,13 +13,13 @@ const MAX_POLL_MS = 500;
 export async function applyAndWait({ operator, config, note }: Client, agent: AgentResources, operation: Offer_Operation): Promise<AgentResources> {
   let view = await operator.applyOperation(agent.id, operation);
   const deadline = performance.now() + config.timeout;
-  for (let pauseMs = FIRST_POLL_MS; isOpen(view.state); pauseMs = Math.min(2 * pauseMs, MAX_POLL_MS)) {
+  for (let polls = 0; isOpen(view.state); polls += 1) {
     if (performance.now() > deadline) {
       throw new MesarchError("timed_out", `operation ${view.uuid} is committed, but ${agent.hostname} has not finished it yet`, {
         remedy: "It stays pending until the agent does. See: mesarch operation list",
       });
     }
-    await delay(pauseMs, new AbortController().signal);
+    await delay(backoffMs(polls, FIRST_POLL_MS, MAX_POLL_MS), new AbortController().signal);
     view = (await operator.operations({ uuid: view.uuid }))[0] ?? view;
   }
   if (view.state !== OperationState.OPERATION_FINISHED) {

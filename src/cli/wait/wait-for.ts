@@ -7,6 +7,7 @@ import { Exit } from "../exit-codes.ts";
 import { stopSignal } from "../io.ts";
 import type { CallOptions } from "../../sdk/scheduler/pending-calls.ts";
 import type { Progress } from "./conditions.ts";
+import { backoffMs } from "../../util/base/backoff.ts";
 
 export interface Subject {
   /** Such as "task web-1". */
@@ -31,7 +32,7 @@ export async function waitFor({ io, config, note, document }: Client, condition:
     if (config.output === "json" || config.output === "yaml") await document({ kind: "Wait", condition, met: isMet, items });
   };
   try {
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+    for (let polls = 0; ; polls += 1) {
       for (const subject of pending()) {
         const progress = await subject.check({ signal }).catch((error: unknown) => {
           if (signal.aborted || !(error instanceof MesarchError) || !TRANSIENT.has(error.code)) throw error;
@@ -45,7 +46,7 @@ export async function waitFor({ io, config, note, document }: Client, condition:
         throw new Exit(1);
       }
       if (pending().length === 0) return await report(true);
-      await delay(pauseMs, signal);
+      await delay(backoffMs(polls, FIRST_PAUSE_MS, MAX_PAUSE_MS), signal);
     }
   } catch (error) {
     stop.signal.throwIfAborted();

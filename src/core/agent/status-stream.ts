@@ -12,6 +12,7 @@ import { hasNetworks } from "./networks.ts";
 import { type AgentState, type AgentTask, idOf, latestUpdate } from "./state.ts";
 import { type Verdict, statusOf } from "./statuses.ts";
 import type { Step } from "./step.ts";
+import { backoffMs } from "../../util/base/backoff.ts";
 
 export function stateOf(update: UpdateMade | undefined): TaskState {
   return update?.status?.state ?? TaskState.TASK_STAGING;
@@ -60,7 +61,7 @@ export function sayHead(state: AgentState, step: Step, task: AgentTask): void {
       traceparent: task.accepted.traceparent,
     },
   });
-  task.retryMs = task.retryMs === 0 ? settings.updateRetryMs : Math.min(2 * task.retryMs, settings.updateRetryMaxMs);
+  task.retryMs = task.retryMs === 0 ? settings.updateRetryMs : backoffMs(1, task.retryMs, settings.updateRetryMaxMs);
   state.deadlines.set(`retry/${launchId}`, step.now + task.retryMs);
 }
 

@@ -11,6 +11,7 @@ import { doubtsOf, isAgreed, refusalOf, storeCluster } from "./membership.ts";
 import type { EtcdConfig, EtcdTls } from "./options.ts";
 import type { MemberSize } from "./size.ts";
 import type { MemberStatus } from "./status.ts";
+import { backoffMs } from "../../util/base/backoff.ts";
 
 export type Call<T> = (etcd: Etcd3, options: CallOptions) => Promise<T>;
 
@@ -162,7 +163,7 @@ export class EtcdClient {
   async pause(failures: number, startedAt: number, signal: AbortSignal, until = Infinity): Promise<void> {
     const round = Math.floor((failures + 1) / this.#endpoints.length);
     if (round === 0) return;
-    const planned = BACKOFF_FIRST_MS * 2 ** (round - 1);
+    const planned = backoffMs(round - 1, BACKOFF_FIRST_MS, Infinity);
     const backoff = Math.min(planned, BACKOFF_MAX_MS) - (performance.now() - startedAt);
     if (backoff > 0) await delay(backoff, undefined, { signal }).catch(() => signal.throwIfAborted());
     if (planned <= BACKOFF_MAX_MS || this.#closed || this.#endpoints.some(({ healthy }) => healthy)) return;

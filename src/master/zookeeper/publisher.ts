@@ -3,7 +3,7 @@
  * ZooKeeper, and no master ever waits for the publication.
  */
 import { abortable, anySignal, delay, withDeadline } from "../../util/async/abort.ts";
-import { backoff } from "../../util/async/backoff.ts";
+import { backoff } from "../../util/base/backoff.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { Wakeup } from "../../util/async/wakeup.ts";
 import { NO_EPOCH } from "../../util/base/epoch.ts";

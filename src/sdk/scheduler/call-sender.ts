@@ -14,6 +14,7 @@ import { PARTLY_APPLIED } from "../../core/model/sdk-http.ts";
 import type { Reply } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { replyError } from "../errors.ts";
 import type { PendingCall, PendingCalls } from "./pending-calls.ts";
+import { backoffMs } from "../../util/base/backoff.ts";
 
 /** The sending half of a stream. */
 export interface CallStream {
@@ -188,7 +189,7 @@ export class CallSender {
 
   /** Jittered, as many clients are refused at the same moment. */
   #pauseMs({ refusals }: PendingCall): number {
-    return Math.min(1_000, 10 * 2 ** Math.min(refusals - 1, 7)) * (0.5 + this.#random.uniform() / 2);
+    return backoffMs(refusals - 1, 10, 1_000) * (0.5 + this.#random.uniform() / 2);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Backoff between attempts to connect to a master or an agent. */
-import { backoff } from "../../util/async/backoff.ts";
+import { backoff } from "../../util/base/backoff.ts";
 import type { Random } from "../../util/base/random.ts";
 
 /** The delays are short, because they add to the duration of a failover as clients see it. */

@@ -7,6 +7,7 @@ import { request } from "./client.ts";
 import { setLeader } from "./leader-route.ts";
 import { jsonLines } from "./lines.ts";
 import { currentOrigin, learnMasters, leaveMaster } from "./masters.ts";
+import { backoffMs } from "../../util/base/backoff.ts";
 
 export type Connection =
   | { readonly state: "connecting" }
@@ -74,7 +75,7 @@ async function follow(stop: AbortSignal): Promise<void> {
     } finally {
       clearInterval(watchdog);
     }
-    await new Promise((resolve) => setTimeout(resolve, Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** failures++)));
+    await new Promise((resolve) => setTimeout(resolve, backoffMs(failures++, RETRY_MS, RETRY_MAX_MS)));
   }
 }
 

@@ -2,6 +2,7 @@
 import { ApiError } from "../../data/api-error.ts";
 import type { LogText } from "./log-text.ts";
 import { fromBase64, taskRecords } from "./task-api.ts";
+import { backoffMs } from "../../../util/base/backoff.ts";
 
 export type LogState =
   | { readonly kind: "connecting" | "live" | "ended" }
@@ -55,6 +56,6 @@ export async function followLog({ launchId, stream, text, hasTaskEnded, onChange
       onChange({ kind: isFinal ? "failed" : "retrying", error });
       if (isFinal) return;
     }
-    await new Promise((resolve) => setTimeout(resolve, isFlooded ? SECOND_MS : Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** failures++)));
+    await new Promise((resolve) => setTimeout(resolve, isFlooded ? SECOND_MS : backoffMs(failures++, RETRY_MS, RETRY_MAX_MS)));
   }
 }

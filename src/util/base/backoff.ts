@@ -1,3 +1,9 @@
+/** Exponential backoff without jitter: `baseMs` after no earlier retries, multiplied by `factor` for each one, up to `maxMs`. */
+export function backoffMs(retries: number, baseMs: number, maxMs: number, factor: number = 2): number {
+  // The power can overflow, and zero times infinity is not a number.
+  return baseMs === 0 ? 0 : Math.min(baseMs * factor ** retries, maxMs);
+}
+
 export interface BackoffOptions {
   /** Upper bound of the first pause, in milliseconds. Default 50. */
   readonly baseMs?: number;
@@ -17,7 +23,7 @@ export interface BackoffOptions {
  */
 export function* backoff(options: BackoffOptions): Generator<number, never, void> {
   const { baseMs = 50, maxMs = 5000, factor = 2, minMs = 0, random } = options;
-  for (let ceiling = Math.min(baseMs, maxMs); ; ceiling = Math.min(ceiling * factor, maxMs)) {
-    yield Math.max(minMs, random() * ceiling);
+  for (let retries = 0; ; retries += 1) {
+    yield Math.max(minMs, random() * backoffMs(retries, baseMs, maxMs, factor));
   }
 }
