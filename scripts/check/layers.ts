@@ -66,7 +66,7 @@ export const layers: readonly Layer[] = [
   { path: "core/agent", imports: MACHINE, types: ["core/interfaces"] },
 
   { path: "util/net", imports: ["util/base", "util/async", "core/model"] },
-  { path: "wire", imports: [...PURE, "wire/protobuf"] },
+  { path: "wire", imports: [...PURE, "util/async", "wire/protobuf"] },
   { path: "telemetry", imports: ["util/base", "util/async", "util/net"] },
   { path: "security", imports: [...ADAPTER, "core/authorization"] },
 
@@ -119,7 +119,7 @@ export const layers: readonly Layer[] = [
   { path: "frameworks/services", imports: ["sdk", "frameworks/common"] },
   { path: "frameworks/cron", imports: ["sdk", "frameworks/common"] },
   { path: "cli/config", imports: ["util/base", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
-  { path: "cli/dev", imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "master/etcd"] },
+  { path: "cli/dev", imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "wire", "master/etcd"] },
   {
     path: "cli",
     imports: [

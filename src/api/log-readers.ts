@@ -8,6 +8,7 @@ import { MesarchError } from "../util/base/errors.ts";
 import { limits } from "../core/model/limits.ts";
 import { Groups } from "../util/base/groups.ts";
 import { type Consumer, Shares } from "../util/base/shares.ts";
+import { startTimeout } from "../util/async/timeout.ts";
 
 export class LogReaders {
   readonly #clock: Clock;
@@ -55,8 +56,10 @@ export class LogReader implements Disposable {
   async take(write: (taken: () => void) => void): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const stopListening = onAbort(this.signal, () => reject(this.signal.reason));
-    const cancel = this.#clock.after(limits.streamPatienceMs, () =>
-      this.end(new MesarchError("unavailable", `the log was not read for ${limits.streamPatienceMs / 1000} s`)),
+    const cancel = startTimeout(
+      limits.streamPatienceMs,
+      () => this.end(new MesarchError("unavailable", `the log was not read for ${limits.streamPatienceMs / 1000} s`)),
+      this.#clock,
     );
     try {
       write(resolve);

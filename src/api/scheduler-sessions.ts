@@ -20,6 +20,7 @@ import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { Throttle } from "./throttle.ts";
 import { type Consumer, Shares } from "../util/base/shares.ts";
 import { consumerOf } from "../core/model/consumer.ts";
+import { startTimeout } from "../util/async/timeout.ts";
 
 /** Where the events of a subscription go. They come once `subscribe` has returned what names it; its end may come before. */
 export interface EventSink {
@@ -368,7 +369,7 @@ export class SchedulerSessions {
     if (!this.#heldBytes.tryAcquire(consumer, Math.ceil(bytes))) return this.#refuse(subscription);
     subscription.held = asked;
     subscription.heldBytes = Math.ceil(bytes);
-    subscription.cancelHold = this.#clock.after(limits.heldCallMs, () => this.#refuse(subscription));
+    subscription.cancelHold = startTimeout(limits.heldCallMs, () => this.#refuse(subscription), this.#clock);
   }
 
   #release(subscription: Subscription): void {

@@ -18,6 +18,7 @@ import type { LeadershipAccess, Numbers } from "./leadership.ts";
 import { type Consumer, Shares } from "../util/base/shares.ts";
 import { consumerOf } from "../core/model/consumer.ts";
 import { pools } from "../core/model/pools.ts";
+import { startTimeout } from "../util/async/timeout.ts";
 
 interface Part {
   readonly number: number;
@@ -185,13 +186,17 @@ export class SharedResponses {
       this.#leadership?.deliver({ kind: "rowsTaken", token: response.token, isEnough: false });
     if (response.isBlocked || response.requested >= wanted || !this.#responses.has(response.token)) return;
     response.isBlocked = true;
-    response.cancelWait = this.#clock.after(limits.answerPatienceMs, () => {
-      response.isBlocked = false;
-      // Compare with the readers that remain: a reader that is alone by now blocks no other.
-      const minPosition = Math.max(...readerPositions(response)) - limits.answerLag / 2;
-      for (const reader of response.readers) if ((reader.part?.number ?? Infinity) < minPosition) reader.part = undefined;
-      this.#requestMore(response);
-    });
+    response.cancelWait = startTimeout(
+      limits.answerPatienceMs,
+      () => {
+        response.isBlocked = false;
+        // Compare with the readers that remain: a reader that is alone by now blocks no other.
+        const minPosition = Math.max(...readerPositions(response)) - limits.answerLag / 2;
+        for (const reader of response.readers) if ((reader.part?.number ?? Infinity) < minPosition) reader.part = undefined;
+        this.#requestMore(response);
+      },
+      this.#clock,
+    );
   }
 
   #fail(response: SharedResponse, error: MesarchError): void {

@@ -1,6 +1,6 @@
 /** What the commands that talk to a cluster have in common. */
 import type { Command } from "commander";
-import { abortable } from "../util/async/abort.ts";
+import { abortable, timeoutSignal } from "../util/async/abort.ts";
 import { answerOptions, checkClient, clientOptions, type ClientConfig } from "./config/client-options.ts";
 import type { Declarations, Values } from "./config/declare.ts";
 import { OperatorClient } from "../sdk/operator/operator.ts";
@@ -10,6 +10,7 @@ import { mastersCache } from "./user-cache.ts";
 import { addOptions, compileOptions } from "./options.ts";
 import { userIdentity } from "./security/user-identity.ts";
 import { renderDocument, renderList, type Kind } from "./output/render.ts";
+import { scaled } from "../util/async/timeout.ts";
 
 export interface Client {
   readonly config: ClientConfig;
@@ -77,5 +78,5 @@ export async function withClient<D extends Declarations = {}>(
 
 /** To be awaited however a command ends: most are quicker than the renewal of their user's certificate, which ends with the process. */
 export async function renewed(operator: OperatorClient): Promise<void> {
-  await abortable(operator.settled(), AbortSignal.timeout(RENEWAL_MS)).catch(() => {});
+  await abortable(operator.settled(), timeoutSignal(scaled(RENEWAL_MS))).catch(() => {});
 }

@@ -12,6 +12,8 @@ import { identityCredentials } from "./channel-credentials.ts";
 import { type Identity, identityText, readIdentity } from "./own-identity.ts";
 import { certificateInfo } from "./credential-info.ts";
 import { loadCertificates } from "./lazy-modules.ts";
+import { callTimeout } from "../wire/call-timeout.ts";
+import { startIdleTimeout } from "../util/async/idle-timeout.ts";
 
 const TIMEOUT_MS = 10_000;
 const { enroll, joinMaster } = IdentityServiceService;
@@ -26,7 +28,7 @@ export function fetchMasterKeys(masters: readonly string[], token: string): Prom
   return withToken(masters, token, (client, metadata) => {
     const { promise, resolve, reject } = Promise.withResolvers<JoinMasterResponse>();
     const { path, requestSerialize, responseDeserialize } = joinMaster;
-    client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, metadata, { deadline: Date.now() + TIMEOUT_MS }, (error, response) =>
+    client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, metadata, callTimeout(TIMEOUT_MS), (error, response) =>
       error === null ? resolve(response!) : reject(enrolmentError(error)),
     );
     return promise.finally(() => client.close());
@@ -96,9 +98,14 @@ async function requestCertificate(client: Client, metadata: Metadata, existingKe
   const { makeRequest } = await loadCertificates();
   const { key, request } = await makeRequest(existingKey);
   const { promise, resolve, reject } = Promise.withResolvers<EnrollResponse>();
-  const deadline = Date.now() + TIMEOUT_MS;
-  client.makeUnaryRequest(enroll.path, enroll.requestSerialize, enroll.responseDeserialize, { request }, metadata, { deadline }, (error, response) =>
-    error === null ? resolve(response!) : reject(enrolmentError(error)),
+  client.makeUnaryRequest(
+    enroll.path,
+    enroll.requestSerialize,
+    enroll.responseDeserialize,
+    { request },
+    metadata,
+    callTimeout(TIMEOUT_MS),
+    (error, response) => (error === null ? resolve(response!) : reject(enrolmentError(error))),
   );
   try {
     const { certificates: chain, authorities } = await promise;
@@ -127,7 +134,7 @@ function fetchPinnedCa(address: string, wanted: readonly string[]): Promise<stri
       socket.destroy();
       reject(new MesarchError("unavailable", why));
     };
-    socket.setTimeout(TIMEOUT_MS, () => fail("it does not answer"));
+    startIdleTimeout(socket, TIMEOUT_MS, () => fail("it does not answer"));
     socket.once("error", ({ message }) => fail(`TLS is not available (${message}): was it started with --authority-key?`));
     socket.once("secureConnect", () => {
       const seen = new Set<string>();

@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../util/async/clock.ts";
 import type { IssuedCredential } from "../wire/gen/mesarch/v1/credentials.ts";
+import { startTimeout } from "../util/async/timeout.ts";
 
 /** Issuing waits this long for the report, so that a new credential is usually listed when its holder gets it. */
 const WAIT_MS = 1_000;
@@ -43,7 +44,7 @@ export class IssuedRecorder implements Disposable {
     for (const entry of news) if (this.#pending.size < MAX_PENDING) this.#pending.set(entry.id, entry);
     if (news.length === 0 || this.#state === "failing" || this.#state === "disposed") return;
     const { promise: timeout, resolve } = Promise.withResolvers<void>();
-    const cancel = this.#clock.after(WAIT_MS, resolve);
+    const cancel = startTimeout(WAIT_MS, resolve, this.#clock);
     const reported = this.#next.promise;
     if (this.#state === "idle") void this.#flush();
     await Promise.race([reported, timeout]);

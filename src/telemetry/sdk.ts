@@ -4,7 +4,6 @@ import { DiagLogLevel, diag, type MeterProvider } from "@opentelemetry/api";
 import { diagLogLevelFromString, setGlobalErrorHandler } from "@opentelemetry/core";
 import type { Resource } from "@opentelemetry/resources";
 
-import { delay } from "../util/async/abort.ts";
 import { errorChain, MesarchError } from "../util/base/errors.ts";
 import type { TelemetryConfiguration } from "./configuration.ts";
 import { createExporters, logExporters, metricExporters, spanExporters } from "./exporters.ts";
@@ -15,6 +14,7 @@ import { type Measured, telemetryOff } from "./off.ts";
 import { createResource } from "./resource.ts";
 import type { SpanName } from "./traces/spans.ts";
 import { runInSpan, type Span, type SpanOptions, type Telemetry } from "./telemetry.ts";
+import { startTimeout, scaled } from "../util/async/timeout.ts";
 
 /** The longest a shutdown waits for the collector, in milliseconds. */
 const SHUTDOWN_MS = 2000;
@@ -199,18 +199,16 @@ function reportTrouble(log: Logger): () => void {
 }
 
 async function withinShutdownTime(ending: Promise<void>, log: Logger): Promise<void> {
-  const stopWaiting = new AbortController();
-  const limit = delay(SHUTDOWN_MS, stopWaiting.signal).then(() => {
-    throw new MesarchError("timed_out", `the collector did not take the rest within ${SHUTDOWN_MS} ms`);
-  });
+  const limitMs = scaled(SHUTDOWN_MS);
+  const { promise: limit, reject } = Promise.withResolvers<never>();
+  const cancel = startTimeout(limitMs, () => reject(new MesarchError("timed_out", `the collector did not take the rest within ${limitMs} ms`)));
   try {
     await Promise.race([ending, limit]);
   } catch (error) {
     log.warn("telemetry could not be flushed", { error });
   } finally {
     ending.catch(() => {});
-    limit.catch(() => {});
-    stopWaiting.abort();
+    cancel();
   }
 }
 

@@ -3,7 +3,9 @@ import { connect, type Socket } from "node:net";
 import { type ChannelCredentials, type ChannelOptions, Client, connectivityState, credentials } from "@grpc/grpc-js";
 import { parseHostPort } from "../core/model/host-port.ts";
 import { limits } from "../core/model/limits.ts";
+import { limitFirstByte, tcpTimeouts } from "./connect-timeouts.ts";
 import { takeIdentityOnly } from "./uncompressed.ts";
+import { startTimeout } from "../util/async/timeout.ts";
 
 const shared: ChannelOptions = {
   // What companies set for the web leads a call to the cluster astray.
@@ -48,9 +50,6 @@ export const channelOptions = Object.freeze({
   local: { ...toMasters, "grpc.max_reconnect_backoff_ms": 100, "grpc.use_local_subchannel_pool": 1 },
 }) satisfies Readonly<Record<string, ChannelOptions>>;
 
-/** An attempt to connect is given up after this, and the next one begins: healed paths are found within seconds. */
-export const ATTEMPT_MS = 2_000;
-
 export interface Dialling {
   readonly kind: "client" | "member" | "local";
   /** Default: no TLS. */
@@ -86,6 +85,7 @@ export function connected(client: Client, signal: AbortSignal): Promise<void> {
 interface Connector {
   waitForReady(): Promise<void>;
   connect(socket: Socket): Promise<unknown>;
+  destroy(): void;
 }
 
 interface Secures {
@@ -101,17 +101,25 @@ function impatient(address: string, given: ChannelCredentials): ChannelCredentia
     const connector = (given as unknown as Secures)._createSecureConnector(...of);
     const waitForReady = connector.waitForReady.bind(connector);
     const secure = connector.connect.bind(connector);
+    const destroy = connector.destroy.bind(connector);
+    let latest: Socket | undefined;
     connector.waitForReady = async () => {
       await waitForReady();
+      const attempt = tcpTimeouts.begin(address);
       // An error is an answer: it will come again, and then be told.
-      if ((await probe(address, ATTEMPT_MS)) === "silent") throw new Error(`no answer within ${ATTEMPT_MS} ms`);
+      const timedOut = (await probe(address, attempt.timeoutMs)) === "silent";
+      attempt.end({ timedOut });
+      if (timedOut) throw new Error(`no answer within ${attempt.timeoutMs} ms`);
     };
     connector.connect = (socket) => {
-      // After a pause of this process the answer may be there, unread.
-      const look = (): void => void setImmediate(() => socket.bytesRead === 0 && socket.destroy(new Error(`nothing was said within ${ATTEMPT_MS} ms`)));
-      const timer = setTimeout(look, ATTEMPT_MS).unref();
-      socket.once("close", () => clearTimeout(timer));
+      // A long attempt must not keep the process alive after its client is closed. Pending calls do that themselves.
+      latest = socket.unref();
+      limitFirstByte(socket, address);
       return secure(socket);
+    };
+    connector.destroy = () => {
+      if (latest?.bytesRead === 0) latest.destroy();
+      destroy();
     };
     return connector;
   };
@@ -128,11 +136,11 @@ export function probe(address: string, timeoutMs: number): Promise<Probe> {
   return new Promise((resolve) => {
     const socket = connect(target);
     const end = (outcome: Probe): void => {
-      clearTimeout(timer);
+      cancel();
       socket.destroy();
       resolve(outcome);
     };
-    const timer = setTimeout(() => end("silent"), timeoutMs);
+    const cancel = startTimeout(timeoutMs, () => end("silent"));
     socket.once("connect", () => end("accepted"));
     socket.once("error", (error: NodeJS.ErrnoException) => end(error.code === "ECONNREFUSED" ? "refused" : "unreachable"));
   });

@@ -10,7 +10,7 @@ import { type DevProcess, PROCESSES_FILE } from "../../src/cli/dev/dev-cluster.t
 import { freeBasePort } from "../../src/cli/dev/free-ports.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
-import { MesarchProcess, thriftyMasters } from "../support/mesarch-process.ts";
+import { MesarchProcess } from "../support/mesarch-process.ts";
 
 /** Counts aloud, after its own pid. */
 const COUNT = 'echo "pid $$"; n=0; while :; do n=$((n+1)); echo "line $n"; sleep 0.1; done';
@@ -40,7 +40,7 @@ class Playground {
     this.#directory = directory;
     this.#masters = Array.from({ length: masters }, (_, i) => `127.0.0.1:${basePort + i}`);
     const size = ["--etcd=1", `--masters=${masters}`, `--agents=${agents}`];
-    this.dev = new MesarchProcess(["dev", `--base-port=${basePort}`, ...size, ...args], { ...thriftyMasters, TMPDIR: directory });
+    this.dev = new MesarchProcess(["dev", `--base-port=${basePort}`, ...size, ...args], { TMPDIR: directory });
     process.on("exit", this.#onExit);
   }
 

@@ -9,7 +9,8 @@ import { firstPids, services } from "../../examples/quickstart/workload.ts";
 import { type DevProcess, PROCESSES_FILE } from "../../src/cli/dev/dev-cluster.ts";
 import { Collector } from "../support/collector.ts";
 import { eventually } from "../support/eventually.ts";
-import { mesarch, processEnv, thriftyMasters } from "../support/mesarch-process.ts";
+import { mesarch, processEnv } from "../support/mesarch-process.ts";
+import { scaled } from "../../src/util/async/timeout.ts";
 
 const root = join(import.meta.dirname, "../..");
 /** Built if `mesarch` is. */
@@ -26,7 +27,7 @@ class Quickstart {
   private constructor(directory: string, flags: readonly string[]) {
     this.#directory = directory;
     const args = ["--disable-warning=ExperimentalWarning", program, `--cli=${mesarch.at(-1)}`, ...flags];
-    const env = { ...processEnv, ...thriftyMasters, PATH: process.env["PATH"], TMPDIR: directory };
+    const env = { ...processEnv, MESARCH_TEST_TIMEOUT_SCALE: String(scaled(1)), PATH: process.env["PATH"], TMPDIR: directory };
     this.#child = spawn(process.execPath, args, { cwd: root, env, stdio: ["ignore", "pipe", "pipe"], detached: true });
     for (const stream of [this.#child.stdout!, this.#child.stderr!]) stream.setEncoding("utf8").on("data", this.output.add);
     this.exited = new Promise((resolve) => this.#child.once("close", resolve));

@@ -12,13 +12,13 @@ import { decodeCandidate } from "../../src/master/registry-codec.ts";
 import { MemoryStore } from "../../chaos/twins/memory-store.ts";
 import { MemoryStoreServer } from "../../chaos/twins/memory-store-server.ts";
 import { eventually } from "../support/eventually.ts";
-import { loopClock } from "../support/loop-clock.ts";
+import { systemClock } from "../../src/util/async/clock.ts";
 
 class Trio implements AsyncDisposable {
   readonly server = new MemoryStoreServer();
   readonly masters: { master: Master; address: string; telemetry: TelemetryRecorder }[] = [];
   /** A stall of the shared process must not look like the failure of a master. */
-  readonly #clock = loopClock();
+  readonly #patience = { suspicion: { ...defaultMasterOptions.suspicion, silenceMs: 60_000 }, leaseTtlSeconds: 180 };
   readonly #ends: (() => unknown)[] = [];
 
   static async start(): Promise<Trio> {
@@ -33,14 +33,14 @@ class Trio implements AsyncDisposable {
   }
 
   async #add(name: string): Promise<void> {
-    const peers = new GrpcPeerLinks(this.#clock);
+    const peers = new GrpcPeerLinks(systemClock);
     const telemetry = new TelemetryRecorder();
     let master: Master | undefined;
     const door = await openMasterDoors({ listen: "127.0.0.1:0", peers, log: telemetry.log, doors: () => master });
     const address = `127.0.0.1:${door.port}`;
     const store = new MemoryStore(this.server);
     const random = seededRandom(this.masters.length + 1);
-    master = new Master({ ...defaultMasterOptions, warmUpRounds: 0, name, address }, { store, peers, clock: this.#clock, random, telemetry });
+    master = new Master({ ...defaultMasterOptions, ...this.#patience, warmUpRounds: 0, name, address }, { store, peers, clock: systemClock, random, telemetry });
     master.start();
     this.masters.push({ master, address, telemetry });
     this.#ends.push(() => master.stop(), () => door.close());

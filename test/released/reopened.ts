@@ -8,7 +8,7 @@ import { freeBasePort, freePorts } from "../../src/cli/dev/free-ports.ts";
 import { isTerminal, OperatorClient } from "../../src/sdk/index.ts";
 import type { CliResult } from "../support/cli-in-process.ts";
 import { eventually } from "../support/eventually.ts";
-import { MesarchProcess, thriftyMasters } from "../support/mesarch-process.ts";
+import { MesarchProcess } from "../support/mesarch-process.ts";
 
 const MASTERS = 2;
 const AGENTS = 2;
@@ -37,7 +37,7 @@ export class Reopened implements AsyncDisposable {
     this.masters = Array.from({ length: MASTERS }, (_, i) => `127.0.0.1:${basePort + i}`).join(",");
     const flags = ["--etcd=1", `--masters=${MASTERS}`, `--agents=${AGENTS}`, `--base-port=${basePort}`, "--no-keep-tasks"];
     if (!hasFrameworks) flags.push("--no-frameworks");
-    this.#dev = new MesarchProcess(["dev", `--data-dir=${this.#data}`, ...flags], { ...thriftyMasters, TMPDIR: directory });
+    this.#dev = new MesarchProcess(["dev", `--data-dir=${this.#data}`, ...flags], { TMPDIR: directory });
     process.on("exit", this.#onExit);
   }
 

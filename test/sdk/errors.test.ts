@@ -4,7 +4,6 @@ import test from "ava";
 import { failureReplies } from "../../src/core/master/failure-replies.ts";
 import { subscriptionError } from "../../src/sdk/errors.ts";
 import { OperatorClient } from "../../src/sdk/index.ts";
-import { loopClock } from "../support/loop-clock.ts";
 
 test("an ERROR event that only mentions a removal or a failover is a refusal", (t) => {
   const [failure] = failureReplies({ kind: "subscribe", subscription: 1 } as never) as unknown as [{ event: { error: { message: string } } }];
@@ -18,7 +17,7 @@ test("an address where no master is says so in words of ours", async (t) => {
   await once(web, "listening");
   t.teardown(() => web.close());
   const masters = `127.0.0.1:${(web.address() as AddressInfo).port}`;
-  using operator = new OperatorClient({ masters, timeoutMs: 2_000, clock: loopClock() });
+  using operator = new OperatorClient({ masters, timeoutMs: 2_000 });
   await t.throwsAsync(operator.status(), {
     code: "no_leader",
     message: new RegExp(`${masters} uses another protocol \\(is this a gRPC port\\?\\)$`),

@@ -29,7 +29,6 @@ import { Collector } from "../support/collector.ts";
 import { eventually } from "../support/eventually.ts";
 import { memoryIo } from "../support/memory-io.ts";
 import { certificateInfo } from "../../src/security/credential-info.ts";
-import { extendTimeout } from "../support/extend-timeout.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 
 const DAY = 86_400_000;
@@ -133,8 +132,6 @@ test("a certificate is renewed for the same key after two thirds of its lifetime
 });
 
 test.serial("a command waits until the certificate of its user is renewed, whatever its exit code is", async (t) => {
-  // A command waits for at most 3 s, and a renewal can take longer on a busy machine.
-  extendTimeout(t, 3_000);
   const master = await AuthorityDouble.open(t);
   const path = join(await folder(t), "identity.pem");
   const old = await master.identity(ADMIN, 25);

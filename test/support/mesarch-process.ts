@@ -21,19 +21,7 @@ export const processEnv: Readonly<Record<string, string>> = {
   MESARCH_TIMEOUT: `${WAIT_TIMEOUT_MS / 2}ms`,
 };
 
-/**
- * Flags for masters on a busy machine. An idle master spends most of its processor time on the warm-up and on heartbeats.
- *
- * - A stall of a few seconds must not change the leader. A killed leader is still replaced immediately.
- * - Heartbeats are less than 300 ms apart. Otherwise a leader still counts as stuck after etcd has recovered from a stall (2.11).
- * - A lease lasts at least two thirds of its TTL, so a frozen leader is replaced for its silence before that.
- */
-export const thriftyMaster = ["--no-warm-up", "--peer-heartbeat=200ms", "--peer-silence=5s", "--lease-ttl=12s"];
-
-/** Variables for what starts masters itself, which are thrifty by them. */
-export const thriftyMasters: Readonly<Record<string, string>> = {
-  NODE_OPTIONS: `--import=data:text/javascript,process.argv[2]==='master'&&process.argv.push(${thriftyMaster.map((flag) => `'${flag}'`).join()})`,
-};
+export { BUSY_MACHINE_FLAGS as thriftyMaster } from "../../src/cli/dev/daemon-flags.ts";
 
 export interface LogLine {
   readonly time: string;

@@ -2,9 +2,8 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { createServer } from "node:net";
 import type { AddressInfo } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
 
-import test, { type ExecutionContext } from "ava";
+import test from "ava";
 
 import { MesarchError } from "../../src/util/base/errors.ts";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
@@ -15,7 +14,8 @@ import { startTelemetry } from "../../src/telemetry/start.ts";
 import type { Telemetry } from "../../src/telemetry/telemetry.ts";
 import { parseTraceparent } from "../../src/telemetry/traces/traceparent.ts";
 import { Collector } from "./collector.ts";
-import { extendTimeout } from "../support/extend-timeout.ts";
+import { startTimeout } from "../../src/util/async/timeout.ts";
+import { backgroundClock, systemClock } from "../../src/util/async/clock.ts";
 
 /** Serial tests, since the exporters read the process's own environment. */
 function setVariables(variables: Record<string, string>): void {
@@ -34,23 +34,21 @@ async function start(variables: Record<string, string>): Promise<{ telemetry: Te
 /** The longest time that a shutdown waits for the collector. */
 const SHUTDOWN_MS = 2_000;
 
-/** A collector that gets everything at shutdown, however long the export takes. */
-function startCollector(t: ExecutionContext): Promise<Collector> {
-  extendTimeout(t, SHUTDOWN_MS);
-  return Collector.start();
-}
-
-/** Timers fire in the order in which they are due, so a stall of this process does not change the result. */
-function shutsDownInTime(telemetry: Telemetry): Promise<boolean> {
-  const ended = telemetry[Symbol.asyncDispose]().then(() => true);
-  return Promise.race([ended, delay(SHUTDOWN_MS + 500, false, { ref: false })]);
+/** Shuts down with the unscaled limit. Neither timeout counts a stall of this process, so a stall does not change the result. */
+async function shutsDownInTime(telemetry: Telemetry): Promise<boolean> {
+  const { timeoutScale } = systemClock;
+  Object.assign(systemClock, { timeoutScale: 1 });
+  const ended = telemetry[Symbol.asyncDispose]().finally(() => Object.assign(systemClock, { timeoutScale }));
+  const expire = (ms: number) => new Promise<void>((resolve) => startTimeout(ms, resolve, backgroundClock));
+  const late = expire(SHUTDOWN_MS).then(() => expire(500));
+  return Promise.race([ended.then(() => true), late.then(() => false)]);
 }
 
 const foreign = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
 for (const protocol of ["http/protobuf", "grpc"]) {
   test.serial(`spans arrive over ${protocol} with parents, links, times and outcome`, async (t) => {
-    await using collector = await startCollector(t);
+    await using collector = await Collector.start();
     const { telemetry, log } = await start({
       OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: collector.url(protocol) + (protocol === "grpc" ? "" : "v1/traces"),
       OTEL_EXPORTER_OTLP_TRACES_PROTOCOL: protocol,
@@ -107,7 +105,7 @@ for (const protocol of ["http/protobuf", "grpc"]) {
 
 for (const protocol of ["http/json", "http/protobuf", "grpc"]) {
   test.serial(`all signals arrive over ${protocol}; log lines with their trace`, async (t) => {
-    await using collector = await startCollector(t);
+    await using collector = await Collector.start();
     setVariables({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url(protocol), OTEL_EXPORTER_OTLP_PROTOCOL: protocol, OTEL_LOGS_EXPORTER: "otlp" });
     const printed: string[] = [];
     const log = createLogger({ service: "mesarch-master", role: "master", name: "m1", destination: { write: (line: string) => void printed.push(line) } });
@@ -127,7 +125,7 @@ for (const protocol of ["http/json", "http/protobuf", "grpc"]) {
 }
 
 test.serial("variables count without the blanks, quotes and line ends that files of them leave", async (t) => {
-  await using collector = await startCollector(t);
+  await using collector = await Collector.start();
   const { telemetry, log } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: `"${collector.url("http/protobuf")} "\r`, OTEL_SERVICE_NAME: "masters " });
   telemetry.startSpan("mesarch.accept").end();
   await telemetry[Symbol.asyncDispose]();
@@ -167,7 +165,7 @@ test.serial("Prometheus finds the same page at a port of its own, if that is ask
 });
 
 test.serial("a failover arrives as one trace rebuilt from kept times", async (t) => {
-  await using collector = await startCollector(t);
+  await using collector = await Collector.start();
   const { telemetry } = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url("http/protobuf") });
   const root = recordFailover(telemetry, {
     id: "f1", cause: "crash", epoch: "0-42", master: "m2", startedAt: 10_000,
@@ -194,7 +192,7 @@ test.serial("a failover arrives as one trace rebuilt from kept times", async (t)
 });
 
 test.serial("metrics arrive with unit, attributes and buckets; an ended observation does not", async (t) => {
-  await using collector = await startCollector(t);
+  await using collector = await Collector.start();
   const { telemetry } = await start({
     OTEL_EXPORTER_OTLP_ENDPOINT: collector.url("http/protobuf"),
     OTEL_TRACES_EXPORTER: "none",
@@ -225,7 +223,7 @@ test.serial("metrics arrive with unit, attributes and buckets; an ended observat
 });
 
 test.serial("a ratio drops ordinary traces, never failovers or handovers, and follows a sampled parent", async (t) => {
-  await using collector = await startCollector(t);
+  await using collector = await Collector.start();
   const { telemetry } = await start({
     OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${collector.url("http/protobuf")}v1/traces`,
     OTEL_TRACES_SAMPLER: "parentbased_traceidratio",
@@ -246,7 +244,7 @@ test.serial("a ratio drops ordinary traces, never failovers or handovers, and fo
 });
 
 test.serial("always_off is obeyed even for failovers", async (t) => {
-  await using collector = await startCollector(t);
+  await using collector = await Collector.start();
   const { telemetry } = await start({
     OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${collector.url("http/protobuf")}v1/traces`,
     OTEL_TRACES_SAMPLER: "always_off",

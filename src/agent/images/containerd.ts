@@ -13,6 +13,8 @@ import { LeasesService } from "../../wire/gen/containerd/leases.ts";
 import type { Descriptor } from "./manifest.ts";
 import { rejectsOverlay } from "./overlay-probe.ts";
 import { mergeChunks } from "./source.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 /** The containerd namespace that separates our objects from those of other clients. */
 const NAMESPACE = "mesarch";
@@ -111,7 +113,7 @@ export class Containerd implements Disposable {
         else reject(signal?.aborted ? signal.reason : error);
       };
       const { path, requestSerialize, responseDeserialize } = method;
-      const options = { deadline: Date.now() + timeoutMs };
+      const options = callTimeout(timeoutMs);
       const call = this.#client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, headers(lease), options, settle);
       const stopListening = onAbort(signal, () => call.cancel());
     });
@@ -119,7 +121,7 @@ export class Containerd implements Disposable {
 
   /** Makes a server-streaming call, and returns all responses. */
   async callStreaming<Q, A>({ path, requestSerialize, responseDeserialize }: Method<Q, A>, request: Q): Promise<A[]> {
-    const options = { deadline: Date.now() + this.#timeoutMs };
+    const options = callTimeout(this.#timeoutMs);
     const responses: ClientReadableStream<A> = this.#client.makeServerStreamRequest(
       path,
       requestSerialize,
@@ -163,7 +165,7 @@ export class Containerd implements Disposable {
     const responses = call[Symbol.asyncIterator]() as AsyncIterator<WriteContentResponse>;
     const send = async (action: WriteAction, offset: number, data: Uint8Array = new Uint8Array()): Promise<number> => {
       call.write({ action, ref, offset, data, total: blob.size, expected: action === WriteAction.WRITE ? "" : blob.digest });
-      const stopWaiting = systemClock.after(LONG_CALL_TIMEOUT_MS, () => call.cancel());
+      const stopWaiting = startTimeout(LONG_CALL_TIMEOUT_MS, () => call.cancel());
       const { value, done } = await responses.next().finally(stopWaiting);
       if (done === true) throw Object.assign(new Error("containerd closed the stream"), { code: status.UNAVAILABLE, details: "" });
       return (value as WriteContentResponse).offset;

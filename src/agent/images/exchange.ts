@@ -9,6 +9,7 @@ import { printable } from "../../util/base/printable.ts";
 import { type IncomingResponse, type OutgoingRequest, ProxyError, sendRequest } from "../../util/net/send-request.ts";
 import { readBody } from "../../util/net/read-body.ts";
 import { isTemporaryStatus, TemporaryError } from "../util/retries.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 export interface Timeouts {
   /** A request fails if its server sends nothing for this long. The total time is not limited. */
@@ -104,8 +105,10 @@ class IdleTimeout implements Disposable {
 
   async wait<T>(next: () => Promise<T>): Promise<T> {
     const { stallMs, clock = systemClock } = this.#timeouts;
-    const cancel = clock.after(stallMs, () =>
-      this.#end.abort(new StallError("unavailable", `${this.#host} has sent nothing for ${stallMs / 1000} s`)),
+    const cancel = startTimeout(
+      stallMs,
+      () => this.#end.abort(new StallError("unavailable", `${this.#host} has sent nothing for ${stallMs / 1000} s`)),
+      clock,
     );
     try {
       const result = await next();

@@ -2,11 +2,14 @@
 import { type ChannelCredentials, type Client, type ClientDuplexStream, type ServiceError, status } from "@grpc/grpc-js";
 import { certificateError } from "../../util/base/connection-errors.ts";
 import type { MasterDialer, MasterLink } from "../../core/interfaces/master-links.ts";
-import { ATTEMPT_MS, connected, openClient, type Probe, probe } from "../../wire/channel.ts";
+import { connected, openClient, type Probe, probe } from "../../wire/channel.ts";
+import { FIRST_ATTEMPT_MS, LONGEST_ATTEMPT_MS } from "../../wire/connect-timeouts.ts";
 import { encoded } from "../../wire/encoded.ts";
 import { AgentMessage, AgentServiceService, type MasterBatch } from "../../wire/gen/mesarch/v1/agents.ts";
 import { ClusterServiceService, type LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import { asIs, encodeRepeated, encodedOutbox } from "./encoded-stream.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
+import { AttemptTimeouts } from "../../util/async/attempt-timeouts.ts";
 
 const { session } = AgentServiceService;
 const { watch } = ClusterServiceService;
@@ -34,6 +37,7 @@ export class GrpcMasterDialer implements MasterDialer, Disposable {
   readonly #shared: Map<string, Client> | undefined;
   /** With who the master is, once it has said it. */
   readonly #open = new Map<Client, string | undefined>();
+  readonly #timeouts = new AttemptTimeouts(FIRST_ATTEMPT_MS, LONGEST_ATTEMPT_MS);
 
   constructor(options: DialerOptions = {}) {
     this.#credentials = options.credentials;
@@ -48,7 +52,7 @@ export class GrpcMasterDialer implements MasterDialer, Disposable {
     };
     try {
       await connected(client, signal);
-      const master = this.#open.get(client) ?? (await masterAt(client));
+      const master = this.#open.get(client) ?? (await this.#identify(address, client));
       signal.throwIfAborted();
       if (this.#open.has(client)) this.#open.set(client, master);
       return openLink(master, client.makeBidiStreamRequest(session.path, asIs, session.responseDeserialize), onBatch, release);
@@ -59,13 +63,25 @@ export class GrpcMasterDialer implements MasterDialer, Disposable {
   }
 
   async whyNot(address: string): Promise<string> {
-    const outcome = await probe(address, ATTEMPT_MS);
+    const outcome = await probe(address, FIRST_ATTEMPT_MS);
     return (outcome === "accepted" ? await authenticationFailure(address, this.#credentials) : undefined) ?? OUTCOMES[outcome];
   }
 
   [Symbol.dispose](): void {
     for (const client of this.#open.keys()) client.close();
     this.#open.clear();
+  }
+
+  async #identify(address: string, client: Client): Promise<string> {
+    const attempt = this.#timeouts.begin(address);
+    try {
+      const master = await masterAt(client, attempt.timeoutMs);
+      attempt.end({ timedOut: false });
+      return master;
+    } catch (error) {
+      attempt.end({ timedOut: (error as ServiceError).code === status.DEADLINE_EXCEEDED });
+      throw error;
+    }
   }
 
   #clientOf(address: string): Client {
@@ -82,7 +98,7 @@ export class GrpcMasterDialer implements MasterDialer, Disposable {
 export async function authenticationFailure(address: string, credentials: ChannelCredentials | undefined): Promise<string | undefined> {
   const client = openClient(address, { kind: "member", credentials });
   try {
-    await masterAt(client);
+    await masterAt(client, FIRST_ATTEMPT_MS);
     return undefined;
   } catch (error) {
     const { code, details } = error as ServiceError;
@@ -93,9 +109,9 @@ export async function authenticationFailure(address: string, credentials: Channe
 }
 
 /** Its cluster and its name; empty where something else answers. Rejects when the connection is lost or unauthenticated, or nothing comes. */
-export function masterAt(client: Client): Promise<string> {
+export function masterAt(client: Client, timeoutMs: number): Promise<string> {
   return new Promise((resolve, reject) => {
-    const stream = client.makeServerStreamRequest(watch.path, watch.requestSerialize, watch.responseDeserialize, {}, { deadline: Date.now() + ATTEMPT_MS });
+    const stream = client.makeServerStreamRequest(watch.path, watch.requestSerialize, watch.responseDeserialize, {}, callTimeout(timeoutMs));
     stream.on("data", ({ clusterId, master }: LeaderView) => {
       resolve(`${clusterId}/${master}`);
       stream.cancel();

@@ -2,6 +2,7 @@
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { limits } from "../../core/model/limits.ts";
 import { toStatus } from "./status.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 export interface EndingStream {
   emit(event: "error", error: unknown): boolean;
@@ -16,7 +17,7 @@ const REFUSED_STREAM = 7;
  * long as the connection lives. After a while it is reset.
  */
 export function endWithError(stream: EndingStream, thrown: unknown, clock: Clock = systemClock): void {
-  const cancel = clock.after(limits.streamPatienceMs, () => http2StreamOf(stream)?.close(REFUSED_STREAM));
+  const cancel = startTimeout(limits.streamPatienceMs, () => http2StreamOf(stream)?.close(REFUSED_STREAM), clock);
   stream.once("close", cancel);
   stream.emit("error", toStatus(thrown));
 }

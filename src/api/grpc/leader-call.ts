@@ -3,6 +3,8 @@ import type { ChannelCredentials } from "@grpc/grpc-js";
 import { MesarchError } from "../../util/base/errors.ts";
 import { openClient } from "../../wire/channel.ts";
 import { type OperatorRequest, OperatorServiceService } from "../../wire/gen/mesarch/v1/operator.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
+import { scaled } from "../../util/async/timeout.ts";
 
 const TIMEOUT_MS = 5_000;
 
@@ -12,8 +14,7 @@ export async function callLeader(address: string, request: OperatorRequest, cred
   const { path, requestSerialize, responseDeserialize } = OperatorServiceService.call;
   const client = openClient(address, { kind: "client", credentials });
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const deadline = Date.now() + TIMEOUT_MS;
-  client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, { deadline }, (error) =>
+  client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, callTimeout(scaled(TIMEOUT_MS)), (error) =>
     error === null ? resolve() : reject(error),
   );
   await promise.finally(() => client.close());

@@ -3,6 +3,7 @@ import type { ChannelCredentials } from "@grpc/grpc-js";
 import { withDeadline } from "../../util/async/abort.ts";
 import { connected, openClient } from "../../wire/channel.ts";
 import { authenticationFailure, masterAt } from "./agent-link.ts";
+import { scaled } from "../../util/async/timeout.ts";
 
 const PATIENCE_MS = 5_000;
 
@@ -17,7 +18,7 @@ export async function whoElseAnswers(
   using bounded = withDeadline(signal, PATIENCE_MS);
   try {
     await connected(client, bounded.signal);
-    const other = await masterAt(client);
+    const other = await masterAt(client, scaled(PATIENCE_MS));
     return other.endsWith(`/${master}`) ? undefined : `${other === "" ? "another program" : `master ${other}`} answers there`;
   } catch {
     if (signal.aborted) return undefined;

@@ -7,6 +7,7 @@ import type { MemoryLease } from "../transport/memory-pool.ts";
 import { limits } from "../../core/model/limits.ts";
 import { headerValue } from "./headers.ts";
 import { HttpError, shareExceeded } from "./http-error.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 const ENCODINGS: readonly string[] = ["identity", "gzip", "x-gzip"];
 /** The number of bytes that can be copied in a millisecond or two. */
@@ -54,7 +55,7 @@ function receive(request: IncomingMessage, body: Blocks, clock: Clock): Promise<
     }
   };
   const closed = (): void => void (request.complete || reject(new HttpError(400, "The connection closed before the end of the body", CLOSE)));
-  const cancel = clock.after(limits.requestBodyMs, () => reject(new HttpError(408, "Timed out reading the request body", CLOSE)));
+  const cancel = startTimeout(limits.requestBodyMs, () => reject(new HttpError(408, "Timed out reading the request body", CLOSE)), clock);
   request.on("data", onData).once("end", resolve).once("close", closed);
   // The connection may have ended while the request waited for its turn.
   if (request.destroyed) reject(new HttpError(400, "The connection ended before the body was read", CLOSE));

@@ -4,7 +4,6 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { accessWatch, forRequest } from "../access-watch.ts";
 import { type Origin, originOf } from "../call-traces.ts";
-import { systemClock } from "../../util/async/clock.ts";
 import { assert } from "../../util/base/assert.ts";
 import { errorTable, MesarchError } from "../../util/base/errors.ts";
 import { memoized } from "../../util/base/memoized.ts";
@@ -25,6 +24,7 @@ import type { MemoryLease, MemoryPool } from "../transport/memory-pool.ts";
 import type { Consumer, Shares } from "../../util/base/shares.ts";
 import { consumerOf, withAddress } from "../../core/model/consumer.ts";
 import { pools } from "../../core/model/pools.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -252,7 +252,7 @@ export class Exchange {
 
   #drained(timeoutMs: number = limits.streamPatienceMs): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const cancel = systemClock.after(timeoutMs, () => this.abort());
+    const cancel = startTimeout(timeoutMs, () => this.abort());
     for (const event of ["drain", "close"]) this.#response.once(event, resolve);
     return promise.finally(() => {
       cancel();

@@ -9,6 +9,7 @@ import type { Exchange } from "./exchange.ts";
 import { HttpError } from "./http-error.ts";
 import type { Relay } from "./relay.ts";
 import { type Consumer, Shares } from "../../util/base/shares.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 /** Responses relayed from a former leader are closed this long after the next leader is elected. */
 const RELAY_GRACE_MS = 2_000;
@@ -42,12 +43,12 @@ export class LeaderGate {
     const end = await this.#relay.forward(exchange, leader.http, fallback);
     // A hung leader never closes its responses. The grace period lets a healthy one send its remaining data.
     const isSuperseded = ({ epoch }: LeaderView): boolean => compareEpochs(epoch ?? NO_EPOCH, leader.epoch) > 0;
-    exchange.onEnd(views.watch({ send: (view) => isSuperseded(view) && this.#clock.after(RELAY_GRACE_MS, end) }));
+    exchange.onEnd(views.watch({ send: (view) => isSuperseded(view) && startTimeout(RELAY_GRACE_MS, end, this.#clock) }));
   }
 
   #waitForLeader(views: LeaderViews): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const cancel = this.#clock.after(limits.heldCallMs, resolve);
+    const cancel = startTimeout(limits.heldCallMs, resolve, this.#clock);
     const stop = views.watch({ send: ({ leader }) => leader !== "" && resolve() });
     return promise.finally(() => (cancel(), stop()));
   }

@@ -2,6 +2,7 @@
 import { type Clock, systemClock } from "../../util/async/clock.ts";
 import { Outbox } from "../../util/async/outbox.ts";
 import { limits } from "../../core/model/limits.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 /** The part of `ServerResponse` that a stream needs. */
 interface Writable {
@@ -80,7 +81,7 @@ export class RecordStream {
   #finish(timeoutMs: number, end: () => void): void {
     if (this.#isEnding || this.#outbox.closed) return;
     this.#isEnding = true;
-    const cancel = this.#clock.after(timeoutMs, () => this.#writable.destroy());
+    const cancel = startTimeout(timeoutMs, () => this.#writable.destroy(), this.#clock);
     this.#writable.once("close", cancel);
     this.#outbox.flush();
     if (this.#outbox.size === 0) end();

@@ -5,7 +5,6 @@
 import { connect, type Socket } from "node:net";
 import { pipeline } from "node:stream";
 import { type ConnectionOptions, connect as connectSecurely } from "node:tls";
-import { systemClock } from "../../util/async/clock.ts";
 import { type EdgeCaller, grantText, KINDS } from "../../core/model/caller.ts";
 import { limits } from "../../core/model/limits.ts";
 import type { MasterTlsProvider } from "../../core/interfaces/server-security.ts";
@@ -14,6 +13,7 @@ import { CALLER_HEADER, type Exchange } from "./exchange.ts";
 import { HttpError } from "./http-error.ts";
 import { withLastChunk } from "./last-chunk.ts";
 import { Shares } from "../../util/base/shares.ts";
+import { startTimeout, scaled } from "../../util/async/timeout.ts";
 
 /** Marks a relayed request in the `Via` header, so that it is not relayed again. */
 const VIA = "mesarch";
@@ -124,7 +124,7 @@ function openSocket(host: string, port: number, tls?: ConnectionOptions): Promis
   return new Promise((resolve, reject) => {
     const to = { host, port, keepAlive: true, keepAliveInitialDelay: 20_000, noDelay: true };
     const socket = tls === undefined ? connect(to) : connectSecurely({ ...to, ...tls });
-    const cancel = systemClock.after(CONNECT_TIMEOUT_MS, () => socket.destroy(new Error("connection timed out")));
+    const cancel = startTimeout(scaled(CONNECT_TIMEOUT_MS), () => socket.destroy(new Error("connection timed out")));
     socket.once(tls === undefined ? "connect" : "secureConnect", () => (cancel(), resolve(socket)));
     socket.on("error", ({ message, code }: NodeJS.ErrnoException) => {
       cancel();

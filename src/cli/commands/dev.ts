@@ -1,6 +1,6 @@
 /** `mesarch dev`: a replicated cluster on this machine, made to be shot at. */
 import { Option as Flag } from "commander";
-import { delay, onAbort } from "../../util/async/abort.ts";
+import { delay, onAbort, timeoutSignal } from "../../util/async/abort.ts";
 import { removeTree } from "../../util/files/remove-tree.ts";
 import { UI_PATH } from "../../core/model/browser-api.ts";
 import { integer, onOff, path } from "../config/declare.ts";
@@ -98,7 +98,7 @@ async function end(cluster: DevCluster, keepTasks: boolean, note: (line: string)
 async function endTasks(cluster: DevCluster, note: (line: string) => void): Promise<void> {
   await cluster.stopFrameworks();
   using operator = new OperatorClient({ masters: cluster.masters, timeoutMs: TEARDOWN_MS });
-  const signal = AbortSignal.timeout(TEARDOWN_MS);
+  const signal = timeoutSignal(TEARDOWN_MS);
   const live = async (): Promise<number> => {
     const { tasks } = await operator.tasks({ limit: MAX_TASKS }, { signal });
     // One that has ended may stand in the books until its framework or the agent's next attempt has settled that.

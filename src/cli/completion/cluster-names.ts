@@ -12,6 +12,7 @@ import { agentRow, frameworkRow } from "../output/views.ts";
 import { taskRow } from "../output/tasks.ts";
 import type { Candidate, NameKind } from "./expected.ts";
 import { agentsMatching, frameworksMatching, tasksMatching } from "../search.ts";
+import { timeoutSignal } from "../../util/async/abort.ts";
 
 /** The shell is blocked for as long as a lookup takes. */
 const LOOKUP_MS = 2_000;
@@ -55,7 +56,7 @@ export async function lookUpNames(kind: NameKind, prefix: string, given: Readonl
   let names: readonly Candidate[] = [];
   await withClient(command, io, async (client) => {
     // A --timeout on the line may extend the limit, for a distant cluster.
-    names = await lookups[kind](client, prefix, AbortSignal.timeout(given.has("timeout") ? client.config.timeout : LOOKUP_MS));
+    names = await lookups[kind](client, prefix, timeoutSignal(given.has("timeout") ? client.config.timeout : LOOKUP_MS));
   });
   return names;
 }

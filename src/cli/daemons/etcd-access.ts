@@ -7,6 +7,7 @@ import { trustHostAuthorities } from "../../util/net/host-trust.ts";
 import type { RestorePort } from "../../core/interfaces/registry.ts";
 import type { EtcdOptions } from "../../master/etcd/options.ts";
 import { readClientTls } from "../security/client-tls.ts";
+import { timeoutSignal } from "../../util/async/abort.ts";
 
 /** Rejects with `ConfigError` if the TLS files are unusable. A failed connection would not reveal the cause. */
 export async function etcdAccess(config: EtcdConfig): Promise<EtcdOptions> {
@@ -33,7 +34,7 @@ export async function withRegistry<T>(config: EtcdConfig, act: (port: RestorePor
 export async function withRegistryAt<T>(etcd: EtcdOptions, act: (port: RestorePort, signal: AbortSignal) => Promise<T>): Promise<T> {
   const { connectForRestore } = await import("../../master/etcd/restore.ts");
   await using port = connectForRestore(etcd);
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const signal = timeoutSignal(TIMEOUT_MS);
   return await act(port, signal).catch((error: unknown) => {
     if (!signal.aborted) throw error;
     throw new MesarchError("timed_out", `etcd at ${etcd.endpoints.join(", ")} did not answer within ${TIMEOUT_MS / 1_000} s`, {

@@ -8,13 +8,14 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { replaceFileSync } from "../../util/files/replace-file.ts";
 import { type AgentHost, agentHosts, LOOPBACK } from "./agent-hosts.ts";
-import { agentFlags, masterFlags } from "./daemon-flags.ts";
+import { agentFlags, BUSY_MACHINE_FLAGS, masterFlags } from "./daemon-flags.ts";
 import { type DevFramework, devFrameworks } from "./dev-frameworks.ts";
 import { EtcdCluster } from "./etcd-cluster.ts";
 import { AGENT_PORT_OFFSET, httpPorts } from "./free-ports.ts";
 import { withoutSettings } from "../../util/base/without-settings.ts";
 import { PortForwarder } from "./port-forwarder.ts";
 import { Supervised } from "./supervised.ts";
+import { scaled } from "../../util/async/timeout.ts";
 
 export interface DevOptions {
   readonly masters: number;
@@ -188,6 +189,8 @@ export class DevCluster {
 
   #masterArgs(index: number): string[] {
     const own = masterFlags(`m${index}`, this.#options.basePort + index, undefined, this.#network.httpPorts[index]);
+    // Only tests scale timeouts.
+    if (scaled(1) > 1) own.push(...BUSY_MACHINE_FLAGS);
     return [...own, `--etcd-endpoints=${this.#etcd.endpoints.join(",")}`, "--allow-drills"];
   }
 

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { LocalProcess } from "./local-process.ts";
+import { timeoutSignal } from "../../util/async/abort.ts";
 
 export interface MemberOptions {
   readonly binary: string;
@@ -39,7 +40,7 @@ export class EtcdMember extends LocalProcess {
   /** True once this member serves and sees an etcd leader. */
   async healthy(): Promise<boolean> {
     try {
-      const response = await fetch(`${this.endpoint}/health`, { signal: AbortSignal.timeout(1_000) });
+      const response = await fetch(`${this.endpoint}/health`, { signal: timeoutSignal(1_000) });
       return ((await response.json()) as { health?: unknown }).health === "true";
     } catch {
       return false;

@@ -17,6 +17,7 @@ import { agentSettings, frameworkSettings, masterSettings } from "./configs.ts";
 import { ownEtcd } from "./etcd-member.ts";
 import { setAside } from "./files.ts";
 import type { Host } from "./host.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
 
 /** These tokens are used immediately, and are never stored. */
 const TOKEN_LIFE_MS = 600_000;
@@ -122,7 +123,7 @@ export async function waitForAgent(host: Host, { key, chain: cert, authorities: 
   const { path, requestSerialize, responseDeserialize } = HealthService.check;
   const isReady = (): Promise<boolean> =>
     new Promise((resolve) => {
-      const options = { deadline: Date.now() + PROBE_TIMEOUT_MS };
+      const options = callTimeout(PROBE_TIMEOUT_MS);
       client.makeUnaryRequest(path, requestSerialize, responseDeserialize, { service: "readiness" }, options, (_, response) =>
         resolve(response?.status === ServingStatus.SERVING),
       );

@@ -34,6 +34,7 @@ import type { Host, Step } from "./host.ts";
 import { type ClusterKeys, installKeys, newKeys, readKeys } from "./keys.ts";
 import { HOST_DAEMONS, USERS } from "./layout.ts";
 import { readRecord } from "./record.ts";
+import { timeoutSignal } from "../../util/async/abort.ts";
 
 export interface Admin {
   readonly name: string;
@@ -185,7 +186,7 @@ function restoreStep(host: Host, snapshot: Snapshot): Step {
     title: `Restore the snapshot of cluster ${snapshot.meta.clusterId}`,
     async run() {
       await using port = connectForRestore(await ownEtcd(host));
-      const found = await port.read(AbortSignal.timeout(host.timeoutMs));
+      const found = await port.read(timeoutSignal(host.timeoutMs));
       const present = found && MetaRecord.decode(found.meta);
       if (present !== undefined && present.clusterId !== snapshot.meta.clusterId) throw otherClusterError("a master");
       if (present !== undefined && present.format !== RESTORING_FORMAT) return host.note("  skipped, because etcd already contains this cluster");

@@ -14,6 +14,7 @@ import { limits } from "../../core/model/limits.ts";
 import { NEWEST_FORMAT, RESTORING_FORMAT } from "../../core/registry/formats.ts";
 import { MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Progress, Snapshot } from "./snapshot-file.ts";
+import { timeoutSignal } from "../../util/async/abort.ts";
 
 /** The lease of a master that was killed expires after 5 s by default. */
 const LEASE_WAIT_MS = 7_000;
@@ -113,7 +114,7 @@ function requireReplaced(outcome: "replaced" | "masters" | "changed"): void {
 }
 
 async function timed<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
+  const signal = timeoutSignal(CALL_TIMEOUT_MS);
   return call(signal).catch((error: unknown) => {
     if (!signal.aborted) throw error;
     throw new MesarchError("timed_out", `etcd did not respond within ${CALL_TIMEOUT_MS / 1_000} s`);

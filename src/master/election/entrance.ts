@@ -8,6 +8,7 @@ import type { MasterDeps } from "../master.ts";
 import type { MasterOptions } from "../options.ts";
 import { HeadRecord, MetaRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { decodeCandidate } from "../registry-codec.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 /** Pause before trying an unreachable store again. */
 export const STORE_RETRY_MS = 200;
@@ -28,7 +29,7 @@ export async function bootstrap(format: number, views: LeaderViews, deps: Master
   const meta: MetaRecord = { clusterId: random.hex(16), generation: 1, format, lastEpochBefore: undefined };
   const head: HeadRecord = { epoch: undefined, master: "", n: 0, ops: 0, clusterClock: 0 };
   const [metaBytes, headBytes] = [MetaRecord.encode(meta).finish(), HeadRecord.encode(head).finish()];
-  const cancel = clock.after(STORE_SILENT_MS, () => views.obstacleIs(`etcd does not answer master ${views.view.master}: a majority of its members must be running`, "store"));
+  const cancel = startTimeout(STORE_SILENT_MS, () => views.obstacleIs(`etcd does not answer master ${views.view.master}: a majority of its members must be running`, "store"), clock);
   try {
     const found = await patiently(deps, signal, () => store.bootstrap(metaBytes, headBytes, signal));
     return MetaRecord.decode(found.meta);

@@ -6,6 +6,8 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { openEtcd } from "./endpoint.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 const TIMEOUT_MS = 5_000;
 /** A snapshot that sends nothing for this long is cancelled. */
@@ -88,16 +90,17 @@ export class EtcdAdmin implements Disposable {
   async *snapshot(signal: AbortSignal): AsyncGenerator<{ readonly bytes: Buffer; readonly remaining: number }> {
     const stream = (await this.#etcd.maintenance.snapshot()) as unknown as SnapshotStream;
     const cancel = (): void => stream.cancel();
-    const idle = setTimeout(cancel, SNAPSHOT_IDLE_MS);
+    let stopTimeout = startTimeout(SNAPSHOT_IDLE_MS, cancel);
     signal.addEventListener("abort", cancel);
     try {
       signal.throwIfAborted();
       for await (const { blob, remaining_bytes: remaining } of stream) {
-        idle.refresh();
+        stopTimeout();
+        stopTimeout = startTimeout(SNAPSHOT_IDLE_MS, cancel);
         yield { bytes: blob, remaining: Number(remaining) };
       }
     } finally {
-      clearTimeout(idle);
+      stopTimeout();
       signal.removeEventListener("abort", cancel);
       cancel();
     }
@@ -120,7 +123,7 @@ const NO_QUORUM = "has no quorum";
 type SnapshotStream = AsyncIterable<{ readonly blob: Buffer; readonly remaining_bytes: string }> & { cancel(): void };
 
 function deadline(): CallOptions {
-  return { deadline: Date.now() + TIMEOUT_MS };
+  return callTimeout(TIMEOUT_MS);
 }
 
 function memberOf({ ID: id, name, clientURLs, peerURLs, isLearner }: IMember): EtcdMember {

@@ -12,6 +12,8 @@ import type { EtcdConfig, EtcdTls } from "./options.ts";
 import type { MemberSize } from "./size.ts";
 import type { MemberStatus } from "./status.ts";
 import { backoffMs } from "../../util/base/backoff.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
+import { backgroundClock } from "../../util/async/clock.ts";
 
 export type Call<T> = (etcd: Etcd3, options: CallOptions) => Promise<T>;
 
@@ -48,7 +50,7 @@ export class EtcdClient {
   /** The etcd cluster that is the store, once that is known. */
   #cluster: string | undefined;
   readonly #clusterKnown = Promise.withResolvers<void>();
-  #patience: NodeJS.Timeout | undefined;
+  #cancelPatience: (() => void) | undefined;
   #isPatient = true;
   #doubts: readonly string[] = [];
   #tls: EtcdTls | undefined;
@@ -223,7 +225,7 @@ export class EtcdClient {
   /** Ends all streams and lets calls in flight fail. */
   close(): void {
     this.#closed = true;
-    clearTimeout(this.#patience);
+    this.#cancelPatience?.();
     this.#served?.abort();
     for (const endpoint of [...this.#endpoints, ...this.#discovered]) endpoint.close();
   }
@@ -237,10 +239,10 @@ export class EtcdClient {
 
   #onStatus(endpoint: Endpoint, status: MemberStatus): void {
     if (this.#discovered.delete(endpoint)) this.#endpoints = [...this.#endpoints, endpoint];
-    this.#patience ??= setTimeout(() => {
+    this.#cancelPatience ??= startTimeout(FIRST_PATIENCE_MS, () => {
       this.#isPatient = false;
       this.#lookAtMembers();
-    }, FIRST_PATIENCE_MS).unref();
+    }, backgroundClock);
     this.#lookAtMembers();
     if (this.#cluster === undefined) return;
     if (status.clusterId !== this.#cluster) endpoint.healthy = false;
@@ -314,10 +316,10 @@ function mayLand(error: StoreError): boolean {
 /** The promise's outcome, if it comes in time. */
 async function within<T>(promise: Promise<T>, ms: number): Promise<T> {
   const { promise: late, reject } = Promise.withResolvers<never>();
-  const timer = setTimeout(() => reject(new Error(`no answer within ${ms} ms`)), ms);
+  const cancel = startTimeout(ms, () => reject(new Error(`no answer within ${ms} ms`)));
   try {
     return await Promise.race([promise, late]);
   } finally {
-    clearTimeout(timer);
+    cancel();
   }
 }

@@ -9,6 +9,7 @@ import { type ServiceClients, useOwnCodecs } from "./codec/install.ts";
 import { storeError } from "./faults.ts";
 import type { EtcdConfig, EtcdTls } from "./options.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
 
 /** How long an answer is listened for. Not shorter: when a call fails, etcd3 closes the connection under all others. */
 export const ANSWER_MAX_MS = 3_000;
@@ -79,7 +80,7 @@ export class Endpoint {
 
   /** Options of one call that must be answered within `timeoutMs`. */
   unary(timeoutMs: number): CallOptions {
-    return { deadline: Date.now() + timeoutMs, interceptors: [requireLeader, this.#sameCluster] };
+    return callTimeout(timeoutMs, requireLeader, this.#sameCluster);
   }
 
   /** Options of a stream that lives until it is cancelled. */
@@ -126,7 +127,7 @@ export class Endpoint {
   async #pulse(): Promise<void> {
     const overdue = setInterval(() => this.#missedOne(), this.#pulseMs).unref();
     try {
-      const status = await askStatus(this.etcd, { deadline: Date.now() + ANSWER_MAX_MS });
+      const status = await askStatus(this.etcd, callTimeout(ANSWER_MAX_MS));
       if (this.#closed) return;
       this.#missed = 0;
       this.healthy = status.serves;

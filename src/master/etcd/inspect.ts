@@ -7,6 +7,7 @@ import { HEAD, KeySpace } from "./keys.ts";
 import { readMemberMetrics } from "./member-metrics.ts";
 import { compileEtcdOptions, type EtcdOptions } from "./options.ts";
 import { askStatus, type MemberStatus } from "./status.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
 
 export interface MemberReport {
   readonly address: string;
@@ -27,13 +28,13 @@ export async function inspectMember(address: string, options: EtcdOptions): Prom
   const endpoint = new Endpoint(address, compileEtcdOptions(options), () => {});
   const { etcd } = endpoint;
   try {
-    const status = await askStatus(etcd, { deadline: Date.now() + ANSWER_MAX_MS });
-    const deadline = Date.now() + ANSWER_MAX_MS;
+    const status = await askStatus(etcd, callTimeout(ANSWER_MAX_MS));
+    const timeout = callTimeout(ANSWER_MAX_MS);
     const [members, alarms, metrics, acceptsLargeBatches] = await Promise.all([
-      etcd.cluster.memberList({}, { deadline }).catch(() => undefined),
-      etcd.maintenance.alarm({ action: "Get" }, { deadline }).catch(() => undefined),
+      etcd.cluster.memberList({}, timeout).catch(() => undefined),
+      etcd.maintenance.alarm({ action: "Get" }, timeout).catch(() => undefined),
       readMemberMetrics(address, options.tls, scaled(ANSWER_MAX_MS)).catch(() => new Map<string, number>()),
-      probeOperationLimit(endpoint, new KeySpace(options.prefix), deadline),
+      probeOperationLimit(endpoint, new KeySpace(options.prefix)),
     ]);
     const voters = members?.members.filter(({ isLearner }) => !isLearner).length;
     const alarmNames = alarms?.alarms.map(({ alarm }) => String(alarm).toUpperCase()) ?? [];
@@ -46,12 +47,12 @@ export async function inspectMember(address: string, options: EtcdOptions): Prom
 }
 
 /** etcd does not report its limit, but it also counts the operations of a branch that is not taken. So this reads and writes nothing. */
-async function probeOperationLimit({ etcd }: Endpoint, keys: KeySpace, deadline: number): Promise<boolean | undefined> {
+async function probeOperationLimit({ etcd }: Endpoint, keys: KeySpace): Promise<boolean | undefined> {
   const read = { request_range: { key: keys.key(HEAD), serializable: true } };
   // A batch also writes the head.
   const failure = Array.from({ length: limits.largeBatchRows + 1 }, () => read);
   try {
-    await etcd.kv.txn({ compare: [], success: [], failure }, { deadline });
+    await etcd.kv.txn({ compare: [], success: [], failure }, callTimeout(ANSWER_MAX_MS));
     return true;
   } catch (error) {
     return String(error).includes("too many operations") ? false : undefined;

@@ -5,9 +5,11 @@ import { StoreUnavailable } from "../../core/interfaces/store-errors.ts";
 import type { EtcdClient } from "./client.ts";
 import { storeError } from "./faults.ts";
 import type { KeyRange } from "./keys.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
+import { AttemptTimeouts } from "../../util/async/attempt-timeouts.ts";
 
 /** A member that does not confirm a watch within this time, in milliseconds, is left for another. */
-const CREATED_TIMEOUT_MS = 1_000;
+const createTimeouts = new AttemptTimeouts(1_000, 4_000);
 
 export type StreamEnd =
   | { readonly kind: "aborted" }
@@ -53,7 +55,7 @@ export async function watchOnce(
     const end = (settle: () => void): void => {
       if (ended) return;
       ended = true;
-      clearTimeout(created);
+      cancelTimeout();
       for (const stop of stopListening) stop();
       stream.end(); // first, or etcd3 takes the cancellation for a failure of the host
       stream.cancel();
@@ -61,13 +63,20 @@ export async function watchOnce(
       void taken.then(settle);
     };
     const fail = (cause: unknown): void => end(() => resolve(client.closed ? { kind: "aborted" } : broken(cause)));
-    const created = setTimeout(() => fail(new Error(`watch not confirmed within ${CREATED_TIMEOUT_MS} ms`)), CREATED_TIMEOUT_MS);
+    const attempt = createTimeouts.begin(endpoint.address);
+    const cancelTimeout = startTimeout(attempt.timeoutMs, () => {
+      attempt.end({ timedOut: true });
+      fail(new Error(`watch not confirmed within ${attempt.timeoutMs} ms`));
+    });
 
     stream.on("error", fail);
     stream.on("end", () => fail(new Error("stream ended")));
     stream.on("data", (response) => {
       if (ended) return;
-      if (response.created) clearTimeout(created);
+      if (response.created) {
+        cancelTimeout();
+        attempt.end({ timedOut: false });
+      }
       if (response.canceled) {
         const compactRevision = Number(response.compact_revision);
         if (compactRevision > 0) end(() => resolve({ kind: "compacted", compactRevision }));

@@ -19,6 +19,7 @@ import {
   type Session,
   ZooKeeperRefusal,
 } from "./protocol.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 export interface ConnectionOptions {
   /** host:port */
@@ -56,14 +57,13 @@ export class Connection implements Disposable {
   readonly #handshake = Promise.withResolvers<void>();
   #session: Session | undefined;
   #next = 1;
-  #lastReceivedAt: number;
+  #cancelPingTimeout: (() => void) | undefined;
   #stopPings: () => void = () => {};
   /** Called when a watch fires, that is, when the listed children have changed. */
   onEvent: () => void = () => {};
 
   private constructor(options: ConnectionOptions, earlier: Session | undefined) {
     this.#clock = options.clock;
-    this.#lastReceivedAt = this.#clock.now();
     this.#socket = openSocket(options);
     this.#socket.on("data", (chunk: Buffer) => this.#onData(chunk));
     this.#socket.on("error", (error) => this.#fail(error));
@@ -116,7 +116,7 @@ export class Connection implements Disposable {
   /** Closes the session, which deletes its ephemeral nodes. */
   async endSession(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const cancel = this.#clock.after(CLOSE_TIMEOUT_MS, resolve);
+    const cancel = startTimeout(CLOSE_TIMEOUT_MS, resolve, this.#clock);
     await Promise.race([this.call(closeSession).catch(() => {}), promise]);
     cancel();
     this[Symbol.dispose]();
@@ -132,7 +132,8 @@ export class Connection implements Disposable {
   }
 
   #onData(chunk: Buffer): void {
-    this.#lastReceivedAt = this.#clock.now();
+    this.#cancelPingTimeout?.();
+    this.#cancelPingTimeout = undefined;
     try {
       for (const frame of this.#frames.push(chunk)) {
         if (this.#closed.signal.aborted) return;
@@ -149,10 +150,10 @@ export class Connection implements Disposable {
     this.#session = session;
     this.#handshake.resolve();
     const third = session.timeoutMs / 3;
+    const onSilence = (): void => this.#fail(new Error(`the server has been silent for ${Math.round(third)} ms after a ping`));
     const next = (): void => {
       this.#stopPings = this.#clock.after(third, () => {
-        if (this.#clock.now() - this.#lastReceivedAt > 2 * third)
-          return this.#fail(new Error(`the server has been silent for ${Math.round(2 * third)} ms`));
+        this.#cancelPingTimeout ??= startTimeout(third, onSilence, this.#clock);
         this.#send(ping);
         next();
       });
@@ -180,6 +181,7 @@ export class Connection implements Disposable {
     if (this.#closed.signal.aborted) return;
     this.#closed.abort(error);
     this.#stopPings();
+    this.#cancelPingTimeout?.();
     this.#socket.destroy();
     this.#handshake.reject(error);
     for (const { fail } of this.#pending.splice(0)) fail(error);

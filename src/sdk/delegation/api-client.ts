@@ -1,6 +1,6 @@
 /** Calls the HTTP API of a framework that it finds by name, through takeovers of that framework and failovers of the masters. */
 import type { IncomingMessage } from "node:http";
-import { delay, withDeadline } from "../../util/async/abort.ts";
+import { delay, withDeadline, timeoutSignal } from "../../util/async/abort.ts";
 import { systemClock } from "../../util/async/clock.ts";
 import { type ErrorCode, errorTable, MesarchError } from "../../util/base/errors.ts";
 import { loadIdentity } from "../../security/identity-file.ts";
@@ -126,7 +126,7 @@ export class ApiClient {
     if (this.#address !== undefined && now - this.#lookedUpAt < LOOKUP_MS) return this.#address;
     this.#lookedUpAt = now;
     if (this.#address === undefined) return (this.#address = await this.#find(signal));
-    this.#find(AbortSignal.timeout(LOOKUP_MS)).then(
+    this.#find(timeoutSignal(LOOKUP_MS)).then(
       (found) => void (this.#address = found),
       () => {},
     );

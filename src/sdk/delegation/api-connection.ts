@@ -6,6 +6,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { readBody } from "../../util/net/read-body.ts";
 import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
 import { grantOf } from "../../security/certificate-grants.ts";
+import { limitConnect, limitTlsHandshake } from "../../wire/connect-timeouts.ts";
 
 export interface OutgoingRequest {
   /** The framework's `webui_url`. */
@@ -25,9 +26,6 @@ export interface OutgoingRequest {
 /** The request was not sent, so it is safe to repeat. */
 export class NotConnected extends MesarchError {}
 
-/** A connection that takes longer is to a host that is down, or to a process that is stopped. */
-const CONNECT_MS = 2_000;
-
 /** Resolves when the head of the response has arrived. Rejects with `NotConnected`, with "unavailable", or with the signal's reason. */
 export async function sendRequest({ base, method, target, headers, body, material, principal, signal }: OutgoingRequest): Promise<IncomingMessage> {
   const url = URL.parse(base);
@@ -44,11 +42,10 @@ export async function sendRequest({ base, method, target, headers, body, materia
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
   let isConnected = false;
   request.once("socket", (socket) => {
-    socket.setTimeout(CONNECT_MS, () => request.destroy(new Error("it does not accept a connection")));
-    socket.once(isSecure ? "secureConnect" : "connect", () => {
-      isConnected = true;
-      socket.setTimeout(0);
-    });
+    const onTimeout = (): void => void request.destroy(new Error("it does not accept a connection"));
+    limitConnect(socket, base, onTimeout);
+    if (isSecure) limitTlsHandshake(socket, base, onTimeout);
+    socket.once(isSecure ? "secureConnect" : "connect", () => (isConnected = true));
   });
   request.once("response", resolve).on("error", (cause) => {
     const type = isConnected ? MesarchError : NotConnected;

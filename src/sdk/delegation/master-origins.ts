@@ -53,8 +53,8 @@ export class MasterOrigins implements Disposable {
     const { operator, isSecure } = this.#options;
     const scheme: Scheme = isSecure ? "https" : "http";
     this.#schedule(REFRESH_MS);
-    const signal = AbortSignal.any([this.#disposed.signal, AbortSignal.timeout(QUERY_TIMEOUT_MS)]);
-    const done = operator.masters({ allowStale: true, signal }).then(
+    const limits = { signal: this.#disposed.signal, timeoutMs: QUERY_TIMEOUT_MS };
+    const done = operator.masters({ allowStale: true, ...limits }).then(
       (masters) => {
         const origins = masters.flatMap(({ httpAddress = "" }) => originsOf(httpAddress, scheme));
         this.#known.update(origins, this.#clock.now());

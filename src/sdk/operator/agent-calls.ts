@@ -8,6 +8,8 @@ import { grpcError } from "../errors.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
 import type { OperatorConnection } from "./connection.ts";
 import { CODE_KEY } from "../../core/model/metadata-keys.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 /** Matches gRPC's error for a call that cannot have been sent. */
 export const NEVER_CONNECTED = /No connection established|Name resolution failed/;
@@ -47,10 +49,14 @@ async function* receive<T>(
   const stream = open().on("error", () => {});
   let isLate = false;
   const startTimer = (): (() => void) =>
-    connection.clock.after(timeoutMs, () => {
-      isLate = true;
-      stream.cancel();
-    });
+    startTimeout(
+      timeoutMs,
+      () => {
+        isLate = true;
+        stream.cancel();
+      },
+      connection.clock,
+    );
   let cancelTimer = startTimer();
   const stopListening = onAbort(signal, () => stream.cancel());
   try {
@@ -75,7 +81,7 @@ export async function sendSignal(connection: Connection, task: TaskView, number:
   options.signal?.throwIfAborted();
   using agent = connection.agents.borrow(AgentOperatorServiceClient, task.agentAddress);
   const { promise, resolve } = Promise.withResolvers<ServiceError | null>();
-  const call = agent.client.signalTask(request, new Metadata(), { deadline: Date.now() + (options.timeoutMs ?? connection.timeoutMs) }, resolve);
+  const call = agent.client.signalTask(request, new Metadata(), callTimeout(options.timeoutMs ?? connection.timeoutMs), resolve);
   const error = await promise.finally(onAbort(options.signal, () => call.cancel()));
   if (error === null) return;
   options.signal?.throwIfAborted();

@@ -23,6 +23,8 @@ import {
   type TTYInfo_WindowSize as WindowSize,
 } from "../../wire/gen/mesos/v1/mesos.ts";
 import { HttpClient, type HttpClientOptions, describeHttpError, readResponse } from "../transport/http-client.ts";
+import { timeoutSignal } from "../../util/async/abort.ts";
+import { startTimeout, scaled } from "../../util/async/timeout.ts";
 
 const PATH = "/api/v1";
 const PROTOBUF = "application/x-protobuf";
@@ -160,14 +162,14 @@ export class AgentContainers implements Disposable {
     const onIdle = (): void => void response.destroy(new Error("nothing was said"));
     const chunks = response[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
     for (;;) {
-      const timer = setTimeout(onIdle, IDLE_TIMEOUT_MS);
+      const cancelTimeout = startTimeout(IDLE_TIMEOUT_MS, onIdle);
       const next = await chunks
         .next()
         .catch(async (error: Error) => {
           const rejection = signal.aborted ? undefined : await this.#credentialError();
           throw rejection ?? new MesarchError("unavailable", `the agent at ${this.#address} ended the connection`, { cause: error });
         })
-        .finally(() => clearTimeout(timer));
+        .finally(cancelTimeout);
       if (next.done === true) return;
       for (const record of records.push(next.value)) {
         const { data } = ProcessIO.decode(record);
@@ -178,7 +180,7 @@ export class AgentContainers implements Disposable {
 
   /** An agent resets the streams of a caller whose credentials are no longer valid. Only a new request gets the reason. */
   async #credentialError(): Promise<MesarchError | undefined> {
-    return this.#call({ type: CallType.GET_VERSION }, AbortSignal.timeout(DIAGNOSIS_MS)).then(
+    return this.#call({ type: CallType.GET_VERSION }, timeoutSignal(scaled(DIAGNOSIS_MS))).then(
       () => undefined,
       (error: unknown) => (error instanceof MesarchError && error.code === "unauthenticated" ? error : undefined),
     );

@@ -17,13 +17,19 @@ import { connectBackoff } from "../transport/connect-backoff.ts";
 import type { CallOptions } from "../scheduler/pending-calls.ts";
 import { traceCall, type TraceHeaders } from "../tracing.ts";
 import type { OperatorOptions, ReadOptions, Request, Succession } from "./options.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
+import { AttemptTimeouts } from "../../util/async/attempt-timeouts.ts";
 
 type Answer = NonNullable<OperatorResponse["answer"]>;
 type AnswerCase = Answer["$case"];
 type AnswerValue<C extends AnswerCase> = Extract<Answer, { $case: C }>["value"];
 
 /** A call without a response is retried after this long, because a frozen leader does not close its sockets. */
-export const ATTEMPT_MS = 5_000;
+const ATTEMPT_MS = 5_000;
+/** The limit doubles up to this while attempts time out, so that a slow leader can finish one. */
+const MAX_ATTEMPT_MS = 40_000;
+
+type Ask<T> = (address: string, signal: AbortSignal, timeoutMs: number) => Promise<T>;
 
 export class OperatorConnection implements Disposable {
   readonly masters: Channels;
@@ -60,26 +66,36 @@ export class OperatorConnection implements Disposable {
   /** Any request, with the envelope of its answer: the epoch and revision it is true for. */
   async call(given: Request, options: ReadOptions = {}): Promise<OperatorResponse> {
     const request = completeRequest(given);
-    return this.retry(request.$case, options, (address, signal) => this.#call(address, request, { ...options, timeoutMs: ATTEMPT_MS, signal }));
+    return this.retry(request.$case, options, (address, signal, timeoutMs) => this.#call(address, request, { ...options, timeoutMs, signal }));
   }
 
   /** Retries across leaders until there is a response or the timeout has passed. */
-  async retry<T>(what: string, options: ReadOptions, ask: (address: string, signal: AbortSignal) => Promise<T>): Promise<T> {
+  async retry<T>(what: string, options: ReadOptions, ask: Ask<T>): Promise<T> {
     const timeoutMs = optionsOf(options).timeoutMs ?? this.timeoutMs;
     using deadline = withDeadline(options.signal ?? undefined, timeoutMs, this.clock);
     const { signal } = deadline;
     const pauses = connectBackoff();
+    const timeouts = new AttemptTimeouts(ATTEMPT_MS, MAX_ATTEMPT_MS, this.clock);
     let last: unknown;
     try {
       for (;;) {
         const address = options.allowStale ? this.#anyMaster() : (await this.tracker.next(NO_EPOCH, signal, false)).address;
         const epoch = this.tracker.leader?.epoch ?? NO_EPOCH;
+        const attempt = timeouts.begin(address);
+        // A longer attempt must not delay a failover, so a new leader ends it.
+        const superseded = new AbortController();
+        const stopWatching = this.tracker.onLeader(() => attempt.timeoutMs > ATTEMPT_MS && superseded.abort());
+        using either = anySignal([signal, superseded.signal]);
         try {
-          return await ask(address, signal);
+          return await ask(address, either.signal, attempt.timeoutMs);
         } catch (error) {
+          if (superseded.signal.aborted && !signal.aborted) continue;
+          attempt.end({ timedOut: (error as { cause?: ServiceError } | undefined)?.cause?.code === status.DEADLINE_EXCEEDED });
           // An attempt that the deadline cut short explains less than the one before it.
           last = signal.aborted ? (last ?? error) : error;
           if (signal.aborted || !isWorthRepeating(error)) throw error;
+        } finally {
+          stopWatching();
         }
         await this.tracker.pause(pauses.next().value, epoch, signal);
       }
@@ -164,18 +180,13 @@ export class OperatorConnection implements Disposable {
     const message: OperatorRequest = { allowStale: options.allowStale ?? false, call: request };
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
-      const call = client.call(
-        message,
-        traceMetadata(options),
-        { deadline: Date.now() + timeoutMs },
-        (error: ServiceError | null, response: OperatorResponse) => {
-          stopListening();
-          if (error === null) return resolve(response);
-          const [leader] = error.metadata?.get(LEADER_KEY) ?? [];
-          if (leader !== undefined) this.tracker.learn(String(leader));
-          reject(signal?.aborted ? signal.reason : grpcError(error, `${request.$case} at ${address}`));
-        },
-      );
+      const call = client.call(message, traceMetadata(options), callTimeout(timeoutMs), (error: ServiceError | null, response: OperatorResponse) => {
+        stopListening();
+        if (error === null) return resolve(response);
+        const [leader] = error.metadata?.get(LEADER_KEY) ?? [];
+        if (leader !== undefined) this.tracker.learn(String(leader));
+        reject(signal?.aborted ? signal.reason : grpcError(error, `${request.$case} at ${address}`));
+      });
       const stopListening = onAbort(signal, () => call.cancel());
     });
   }

@@ -6,6 +6,8 @@ import { MesarchError } from "../../util/base/errors.ts";
 import { readBody } from "../../util/net/read-body.ts";
 import { describeHttpError, HttpClient } from "../transport/http-client.ts";
 import { agentHttp, type OwnCredentials } from "../transport/own-credentials.ts";
+import { timeoutSignal } from "../../util/async/abort.ts";
+import { scaled } from "../../util/async/timeout.ts";
 
 const TIMEOUT_MS = 5_000;
 const MAX_BYTES = 4 * 1024 * 1024;
@@ -25,7 +27,7 @@ export async function readDaemonPage(own: OwnCredentials, server: "master" | "ag
   using http = new HttpClient({ ...options, server: options.server && server });
   try {
     const sentAt = Date.now();
-    const request = http.open(address, { path, silenceMs: 0, signal: AbortSignal.timeout(TIMEOUT_MS) }).on("error", () => {});
+    const request = http.open(address, { path, silenceMs: 0, signal: timeoutSignal(scaled(TIMEOUT_MS)) }).on("error", () => {});
     const [response] = (await once(request, "response")) as [IncomingMessage];
     const skewMs = provenSkew(sentAt, Date.now(), Date.parse(response.headers.date ?? ""));
     const peer = options.server && (response.socket as TLSSocket).getPeerX509Certificate();

@@ -7,6 +7,7 @@ import { grantText } from "../../core/model/caller.ts";
 import { ChangeAuthorityRequest_Change as Change, IdentityServiceClient } from "../../wire/gen/mesarch/v1/identity.ts";
 import type { Channels } from "../transport/channels.ts";
 import { grpcError } from "../errors.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
 
 /** `replace` creates a new issuing CA. `forget` stops trusting all CAs but the newest. `revokeTokens` invalidates all tokens. */
 export type AuthorityChange = "replace" | "forget" | "revokeTokens";
@@ -30,7 +31,7 @@ export function createToken(
     const call = client.createToken(
       { grant: grantText(grant), lifeMs },
       new Metadata(),
-      { deadline: Date.now() + timeoutMs },
+      callTimeout(timeoutMs),
       (error: ServiceError | null, response) => {
         stopListening();
         if (error === null) resolve(response.token);
@@ -44,7 +45,7 @@ export function createToken(
 export function changeAuthority(channels: Channels, address: string, change: AuthorityChange, timeoutMs: number): Promise<void> {
   const client = channels.client(IdentityServiceClient, address);
   return new Promise((resolve, reject) => {
-    client.changeAuthority({ change: changes[change] }, new Metadata(), { deadline: Date.now() + timeoutMs }, (error: ServiceError | null) =>
+    client.changeAuthority({ change: changes[change] }, new Metadata(), callTimeout(timeoutMs), (error: ServiceError | null) =>
       error === null ? resolve() : reject(grpcError(error, "changing the authority")),
     );
   });
@@ -59,7 +60,7 @@ export interface LoginLink {
 export function createLoginLink(channels: Channels, address: string, timeoutMs: number, signal: AbortSignal): Promise<LoginLink> {
   const client = channels.client(IdentityServiceClient, address);
   return new Promise((resolve, reject) => {
-    const call = client.createLoginLink({}, new Metadata(), { deadline: Date.now() + timeoutMs }, (error: ServiceError | null, response) => {
+    const call = client.createLoginLink({}, new Metadata(), callTimeout(timeoutMs), (error: ServiceError | null, response) => {
       stopListening();
       if (error === null) resolve({ url: response.url, lifeMs: response.lifeMs });
       else if (error.code !== status.UNIMPLEMENTED) reject(grpcError(error, "creating a link to the web UI"));

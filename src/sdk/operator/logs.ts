@@ -8,6 +8,7 @@ import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { Channels } from "../transport/channels.ts";
 import { grpcError } from "../errors.ts";
 import { agentConnectBackoff } from "../transport/connect-backoff.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 export interface LogOptions {
   /** Default "stdout". */
@@ -89,10 +90,14 @@ async function* readOnce(
   let late = false;
   let cancelWait = (): void => {};
   const wait = (): void => {
-    cancelWait = clock.after(timeoutMs, () => {
-      late = true;
-      chunks.cancel();
-    });
+    cancelWait = startTimeout(
+      timeoutMs,
+      () => {
+        late = true;
+        chunks.cancel();
+      },
+      clock,
+    );
   };
   const hear = (): void => {
     cancelWait();

@@ -22,12 +22,13 @@ import type { RevokeOptions } from "./credentials.ts";
 import type { OperationView } from "../../wire/gen/mesarch/v1/operations.ts";
 import type { DeepPartial, Offer_Operation } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { ReadOptions, Request, Succession } from "./options.ts";
-import { ATTEMPT_MS, countOf } from "./connection.ts";
+import { countOf } from "./connection.ts";
 import { type DaemonPage, readDaemonPage } from "./daemon-page.ts";
 import { OperatorQueries } from "./queries.ts";
 import { NEVER_CONNECTED, sendSignal } from "./agent-calls.ts";
 import { parseSignal } from "../../core/model/signals.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
+import { callTimeout } from "../../wire/call-timeout.ts";
 
 export type { OperationFilter, OperatorOptions, ReadOptions, Request, Succession, TaskFilter } from "./options.ts";
 
@@ -109,8 +110,8 @@ export class OperatorClient extends OperatorQueries implements Disposable {
   async crashAgent(address: string, options: CallOptions = {}): Promise<void> {
     using agent = this.connection.agents.borrow(AgentOperatorServiceClient, stringOf("address", address));
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const deadline = Date.now() + (optionsOf(options).timeoutMs ?? this.connection.timeoutMs);
-    const call = agent.client.crash({}, new Metadata(), { deadline }, (error: ServiceError | null) => {
+    const timeout = callTimeout(optionsOf(options).timeoutMs ?? this.connection.timeoutMs);
+    const call = agent.client.crash({}, new Metadata(), timeout, (error: ServiceError | null) => {
       // It cannot answer: a connection that breaks after the order went out is how it ends.
       if (error === null || (error.code === status.UNAVAILABLE && !NEVER_CONNECTED.test(error.details))) return resolve();
       reject(grpcError(error, `crash at agent ${address}`));
@@ -151,8 +152,8 @@ export class OperatorClient extends OperatorQueries implements Disposable {
     };
     const life = Math.round(numberOf("lifeMs", lifeMs));
     // Of one whose answer is lost nobody knows.
-    return this.connection.retry("createToken", options, (address, signal) =>
-      createToken(this.connection.masters, address, checked, life, ATTEMPT_MS, signal),
+    return this.connection.retry("createToken", options, (address, signal, timeoutMs) =>
+      createToken(this.connection.masters, address, checked, life, timeoutMs, signal),
     );
   }
 
@@ -160,8 +161,8 @@ export class OperatorClient extends OperatorQueries implements Disposable {
   async loginLink(options: CallOptions = {}): Promise<LoginLink> {
     const { signal } = optionsOf(options);
     await this.nextLeader(NO_EPOCH, { signal, timeoutMs: LEADER_WAIT_MS }).catch(() => {});
-    return this.connection.retry("loginLink", { ...options, allowStale: true }, (address, attempt) =>
-      createLoginLink(this.connection.masters, address, ATTEMPT_MS, attempt),
+    return this.connection.retry("loginLink", { ...options, allowStale: true }, (address, attempt, timeoutMs) =>
+      createLoginLink(this.connection.masters, address, timeoutMs, attempt),
     );
   }
 
@@ -280,8 +281,8 @@ export class OperatorClient extends OperatorQueries implements Disposable {
   /** For trusted frameworks, which normally use it through `Users`. */
   authorize(request: AuthorizeRequest, options: CallOptions = {}): Promise<AuthorizeResponse> {
     const allowStale = request.launch === undefined;
-    return this.connection.retry("authorize", { ...options, allowStale }, (address, signal) =>
-      authorizeUser(this.connection.masters, address, request, signal),
+    return this.connection.retry("authorize", { ...options, allowStale }, (address, signal, timeoutMs) =>
+      authorizeUser(this.connection.masters, address, request, timeoutMs, signal),
     );
   }
 

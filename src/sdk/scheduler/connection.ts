@@ -1,7 +1,7 @@
 /** What keeps a scheduler subscribed: one stream after the other, over the calls and events that outlive each. */
 import { onAbort, withDeadline } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
-import { compareEpochs, NO_EPOCH } from "../../util/base/epoch.ts";
+import { compareEpochs, epochText, NO_EPOCH } from "../../util/base/epoch.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { encoded } from "../../wire/encoded.ts";
 import type { BatchMark } from "../../wire/gen/mesarch/v1/registry.ts";
@@ -28,6 +28,8 @@ import { PendingCalls, type CallOptions } from "./pending-calls.ts";
 import { Subscription } from "./subscription.ts";
 import { type CallTrace, traceCall, type TraceHeaders, UpdateTraces } from "../tracing.ts";
 import type { Ending, Outside } from "../transport/transport.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
+import { AttemptTimeouts } from "../../util/async/attempt-timeouts.ts";
 
 export interface ConnectionOptions extends Outside {
   readonly masters: string | readonly string[];
@@ -49,6 +51,8 @@ const CALL = "mesos.v1.scheduler.Call";
 const CLOSED = "the session is closed";
 /** A leader that does not answer SUBSCRIBE this long is asked again. */
 const SUBSCRIBE_TIMEOUT_MS = 10_000;
+/** The limit doubles up to this, because each attempt over HTTP needs a new connection. */
+const MAX_SUBSCRIBE_TIMEOUT_MS = 40_000;
 /** After a stream that lived for less the next one is waited for longer. */
 const SHORT_LIFE_MS = 1_000;
 /** A reader that fell behind and takes no event this long does not read. */
@@ -299,11 +303,12 @@ export class SchedulerConnection {
     const { signal } = this.#over;
     const { random } = this.#options;
     let pauses = connectBackoff(random);
+    const timeouts = new AttemptTimeouts(SUBSCRIBE_TIMEOUT_MS, MAX_SUBSCRIBE_TIMEOUT_MS, this.#options.clock);
     try {
       for (;;) {
         // Whoever was let in once waits to be let in again.
         const leader = await this.#tracker.next(NO_EPOCH, signal, this.#wasAdmitted);
-        if (await this.#serve(leader)) pauses = connectBackoff(random);
+        if (await this.#serve(leader, timeouts)) pauses = connectBackoff(random);
         await this.#untilRead();
         await this.#tracker.pause(pauses.next().value, leader.epoch, signal);
       }
@@ -326,7 +331,7 @@ export class SchedulerConnection {
   }
 
   /** Subscribes with one leader and stays until that ends. True if it was of use: subscribed for a while, or until a reader caught up. */
-  async #serve(leader: Leader): Promise<boolean> {
+  async #serve(leader: Leader, timeouts: AttemptTimeouts): Promise<boolean> {
     const { clock, transport } = this.#options;
     const call = subscribeCall(this.#presence(this.#framework));
     const bytes = this.#encode(++this.#lastNumber, call, {}, { epoch: leader.epoch, told: this.#told, instance: this.#instance() });
@@ -352,9 +357,16 @@ export class SchedulerConnection {
         subscription.cancel(`${leader.address} does not lead`);
       },
     });
-    const cancelTimeout = clock.after(SUBSCRIBE_TIMEOUT_MS, () => {
-      if (this.#subscription !== subscription && !isStandby) subscription.cancel(`no answer to SUBSCRIBE for ${SUBSCRIBE_TIMEOUT_MS} ms`);
-    });
+    const attempt = timeouts.begin(epochText(leader.epoch));
+    const cancelTimeout = startTimeout(
+      attempt.timeoutMs,
+      () => {
+        if (this.#subscription === subscription || isStandby) return;
+        attempt.end({ timedOut: subscription.isConnected });
+        subscription.cancel(`no answer to SUBSCRIBE for ${attempt.timeoutMs} ms`);
+      },
+      clock,
+    );
     const stopWatching = this.#tracker.onLeader((next) => {
       const newer = compareEpochs(next.epoch, leader.epoch) > 0;
       const unanswered = this.#subscription !== subscription;

@@ -6,6 +6,7 @@ import { onAbort } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { CallTrace, TraceHeaders } from "../tracing.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 export interface CallOptions extends TraceHeaders {
   /** Gives the call up; the promise rejects with the signal's reason. It may still take effect. */
@@ -96,7 +97,7 @@ export class PendingCalls {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const timeoutMs = options.timeoutMs ?? this.#options.timeoutMs;
     const onTimeout = (): void => pending.settle(this.#options.onTimeout(call.kind, timeoutMs));
-    const cancelTimeout = timeoutMs === Infinity ? undefined : clock.after(timeoutMs, onTimeout);
+    const cancelTimeout = timeoutMs === Infinity ? undefined : startTimeout(timeoutMs, onTimeout, clock);
     const pending: PendingCall = {
       ...call,
       sent: false,

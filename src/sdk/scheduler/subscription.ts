@@ -4,6 +4,7 @@ import type { Reply, SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.t
 import type { InstanceStatus } from "../../wire/gen/mesarch/v1/store.ts";
 import type { Event } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Ending, SchedulerStream, Transport } from "../transport/transport.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 /** How long a master has to receive the notice of a close. Without the notice, it sees a stream that broke. */
 export const CLOSE_TIMEOUT_MS = 1_000;
@@ -65,10 +66,14 @@ export class Subscription {
     if (!this.#open || this.#stream.close === undefined) return this.cancel(reason);
     this.#open = false;
     this.#isClosing = true;
-    const cancelTimeout = clock.after(CLOSE_TIMEOUT_MS, () => {
-      this.#stream.cancel();
-      this.#end({ reason, broke: false });
-    });
+    const cancelTimeout = startTimeout(
+      CLOSE_TIMEOUT_MS,
+      () => {
+        this.#stream.cancel();
+        this.#end({ reason, broke: false });
+      },
+      clock,
+    );
     void this.#stream.close(notice).then(() => {
       cancelTimeout();
       this.#end({ reason, broke: false });

@@ -1,13 +1,16 @@
 /** A client for the HTTP APIs of masters and agents, with timeouts and size limits. */
 import { Agent, type ClientRequest, type IncomingHttpHeaders, type IncomingMessage, request } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
+import type { Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { describeConnectionError } from "../../util/base/connection-errors.ts";
+import { readBody } from "../../util/net/read-body.ts";
 import { expectServer } from "../../security/certificate-grants.ts";
 import type { Kind } from "../../core/model/caller.ts";
 import { parseHostPort } from "../../core/model/host-port.ts";
 import type { TlsMaterial } from "../../core/interfaces/server-security.ts";
-import { ATTEMPT_MS } from "../../wire/channel.ts";
+import { startIdleTimeout } from "../../util/async/idle-timeout.ts";
+import { limitConnect } from "../../wire/connect-timeouts.ts";
 
 export interface HttpRequestOptions {
   readonly path: string;
@@ -76,11 +79,9 @@ export class HttpClient implements Disposable {
       ...(signal && { signal }),
     };
     const sent = tls === undefined ? request(requestOptions) : secureRequest({ ...requestOptions, ...tls });
-    sent.setTimeout(silenceMs, () => sent.destroy(new Error("nothing was said")));
+    if (silenceMs > 0) limitSilence(sent, silenceMs);
     sent.once("socket", (socket) => {
-      if (!socket.connecting) return;
-      const timer = setTimeout(() => sent.destroy(new Error("ETIMEDOUT")), ATTEMPT_MS);
-      for (const event of ["connect", "close"]) socket.once(event, () => clearTimeout(timer));
+      if (socket.connecting) limitConnect(socket, address, () => sent.destroy(new Error("ETIMEDOUT")));
     });
     return sent;
   }
@@ -105,6 +106,30 @@ export class HttpClient implements Disposable {
   }
 }
 
+export class SilenceError extends Error {
+  constructor() {
+    super("nothing was said");
+  }
+}
+
+/** Fails the request with a `SilenceError` after `ms` without traffic. Call the returned function before setting another limit. */
+export function limitSilence(sent: ClientRequest, ms: number): () => void {
+  let stopTimeout: (() => void) | undefined;
+  const start = (socket: Socket): void => {
+    stopTimeout = startIdleTimeout(socket, ms, () => sent.destroy(new SilenceError()));
+  };
+  const cancel = (): void => {
+    sent.off("socket", start).off("close", cancel);
+    stopTimeout?.();
+    stopTimeout = undefined;
+  };
+  if (sent.socket === null) sent.once("socket", start);
+  else start(sent.socket);
+  // The socket may serve another request afterwards.
+  sent.once("close", cancel);
+  return cancel;
+}
+
 /** Returns the TLS options of a client's connections, or undefined for plain HTTP. */
 export function tlsOf({ server, material }: HttpClientOptions): ConnectionOptions | undefined {
   if (server === undefined) return undefined;
@@ -121,14 +146,8 @@ export function defaultHeaders({ authorization }: HttpClientOptions): Readonly<R
 
 export async function readResponse(response: IncomingMessage): Promise<HttpResponse> {
   const { statusCode: status = 0, statusMessage, headers } = response;
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    length += chunk.length;
-    if (length > MAX_TEXT_BYTES) break; // leaving the loop closes the connection
-    chunks.push(chunk);
-  }
-  return buildHttpResponse(status, statusMessage ?? "", headers, Buffer.concat(chunks));
+  const { bytes } = await readBody(response, MAX_TEXT_BYTES);
+  return buildHttpResponse(status, statusMessage ?? "", headers, bytes);
 }
 
 export function buildHttpResponse(status: number, message: string, headers: IncomingHttpHeaders, body: Buffer): HttpResponse {

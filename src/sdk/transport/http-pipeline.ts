@@ -6,8 +6,9 @@ import { validateHeaderValue } from "node:http";
 import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import { isIp, parseHostPort } from "../../core/model/host-port.ts";
-import { ATTEMPT_MS } from "../../wire/channel.ts";
 import { type HttpResponse, buildHttpResponse, type HttpClientOptions, defaultHeaders, type HttpRequestOptions, tlsOf } from "./http-client.ts";
+import { startIdleTimeout } from "../../util/async/idle-timeout.ts";
+import { limitConnect, limitTlsHandshake } from "../../wire/connect-timeouts.ts";
 
 /** Masters close a connection that has more than 100 pending requests. */
 const MAX_IN_FLIGHT = 64;
@@ -78,18 +79,16 @@ export class HttpPipeline implements Disposable {
     const tls = tlsOf(this.#options);
     // TLS does not allow an IP address as the server name (SNI).
     const socket = tls === undefined ? connect(to) : connectSecurely({ ...to, ...(isIp(host) ? {} : { servername: host }), ...tls });
-    const timer = setTimeout(() => socket.destroy(new Error("ETIMEDOUT")), ATTEMPT_MS);
+    const onTimeout = (): void => void socket.destroy(new Error("ETIMEDOUT"));
+    limitConnect(socket, this.#address, onTimeout);
+    if (tls !== undefined) limitTlsHandshake(socket, this.#address, onTimeout);
     let isReady = false;
     let problem: Error | undefined;
-    socket.once(tls === undefined ? "connect" : "secureConnect", () => {
-      isReady = true;
-      clearTimeout(timer);
-    });
-    socket.setTimeout(this.#idleTimeoutMs, () => this.#sent > 0 && socket.destroy(new Error("nothing was said")));
+    socket.once(tls === undefined ? "connect" : "secureConnect", () => (isReady = true));
+    startIdleTimeout(socket, this.#idleTimeoutMs, () => this.#sent > 0 && socket.destroy(new Error("nothing was said")));
     socket.on("data", (part) => this.#onData(socket, part));
     socket.on("error", (error) => (problem = isReady ? error : Object.assign(error, { syscall: "connect" })));
     socket.once("close", () => {
-      clearTimeout(timer);
       if (this.#socket !== socket) return;
       this.#resetConnection();
       for (const { failed } of this.#requests.splice(0)) failed(problem ?? new Error("the connection was closed"));

@@ -8,11 +8,20 @@ import { CALL_HEADER, REPLY_HEADER } from "../../core/model/sdk-http.ts";
 import { NumberedCall, Reply, type SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { Call, Call_Type, Event, Event_Type } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import { httpRefusal } from "../errors.ts";
-import { type HttpResponse, type HttpClient, describeHttpError, MAX_REDIRECTS, type HttpRequestOptions, readResponse } from "./http-client.ts";
+import {
+  type HttpResponse,
+  type HttpClient,
+  describeHttpError,
+  MAX_REDIRECTS,
+  type HttpRequestOptions,
+  readResponse,
+  limitSilence,
+} from "./http-client.ts";
 import { HttpPipeline } from "./http-pipeline.ts";
 import { onRecords } from "./http-records.ts";
 import { headersOf } from "../tracing.ts";
 import type { Ending, SchedulerStream, StreamHandlers } from "./transport.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 const PATH = "/api/v1/scheduler";
 const PROTOBUF = "application/x-protobuf";
@@ -62,14 +71,16 @@ export class HttpSchedulerStream implements SchedulerStream {
   #events = 0;
   /** Replies that wait for the events that the master sent before them, which arrive on another connection. */
   readonly #early = new Fifo<Reply>();
-  #endTimer: NodeJS.Timeout | undefined;
+  #cancelEndTimeout: (() => void) | undefined;
+  #cancelSilenceLimit: () => void;
 
   constructor(client: HttpClient, address: string, subscribe: Uint8Array, handlers: StreamHandlers<SchedulerItem>) {
     this.#client = client;
     this.#address = address;
     this.#handlers = handlers;
     this.#pipeline = new HttpPipeline(address, CALL_IDLE_TIMEOUT_MS, client.options);
-    this.#request = client.open(address, { ...toRequest(NumberedCall.decode(subscribe)), silenceMs: MISSED_HEARTBEATS * HEARTBEAT_MS });
+    this.#request = client.open(address, { ...toRequest(NumberedCall.decode(subscribe)), silenceMs: 0 });
+    this.#cancelSilenceLimit = limitSilence(this.#request, MISSED_HEARTBEATS * HEARTBEAT_MS);
     this.#request.once("socket", (socket) => {
       if (socket.connecting) socket.once("connect", () => (this.isConnected = true));
       else this.isConnected = true;
@@ -126,7 +137,10 @@ export class HttpSchedulerStream implements SchedulerStream {
 
   #event(event: Event): void {
     const seconds = event.subscribed?.heartbeatIntervalSeconds;
-    if (seconds !== undefined && seconds > 0) this.#request.setTimeout(MISSED_HEARTBEATS * seconds * 1_000);
+    if (seconds !== undefined && seconds > 0) {
+      this.#cancelSilenceLimit();
+      this.#cancelSilenceLimit = limitSilence(this.#request, MISSED_HEARTBEATS * seconds * 1_000);
+    }
     if (!this.#closed.signal.aborted) this.#handlers.onItem({ item: { $case: "event", value: event } });
   }
 
@@ -199,7 +213,7 @@ export class HttpSchedulerStream implements SchedulerStream {
   /** Waits briefly for the stream to end, because it gives a more precise reason, such as a failover of the framework to another process. */
   #awaitStreamEnd(reason: string): void {
     this.#id = undefined;
-    this.#endTimer ??= setTimeout(() => this.#end({ reason, broke: true }), END_WAIT_MS);
+    this.#cancelEndTimeout ??= startTimeout(END_WAIT_MS, () => this.#end({ reason, broke: true }));
   }
 
   #fail(error: Error): void {
@@ -217,7 +231,7 @@ export class HttpSchedulerStream implements SchedulerStream {
     const unknown = [...this.#inFlight];
     this.#inFlight.clear();
     this.#closed.abort();
-    clearTimeout(this.#endTimer);
+    this.#cancelEndTimeout?.();
     this.#request.destroy();
     this.#pipeline[Symbol.dispose]();
     if (this.#deduplicatesCalls) return;

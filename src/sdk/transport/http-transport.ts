@@ -5,14 +5,16 @@
  */
 import { MesarchError } from "../../util/base/errors.ts";
 import { LEADER_PATH } from "../../core/model/sdk-http.ts";
+import { LONGEST_ATTEMPT_MS } from "../../wire/connect-timeouts.ts";
 import { LeaderView } from "../../wire/gen/mesarch/v1/cluster.ts";
 import type { SchedulerItem } from "../../wire/gen/mesarch/v1/scheduler.ts";
 import { httpRefusal } from "../errors.ts";
-import { HttpClient, type HttpClientOptions, describeHttpError, readResponse } from "./http-client.ts";
+import { HttpClient, type HttpClientOptions, describeHttpError, readResponse, SilenceError, limitSilence } from "./http-client.ts";
 import { onRecords } from "./http-records.ts";
 import { HttpSchedulerStream } from "./http-scheduler-stream.ts";
 import { MesosLeaders } from "../discovery/mesos-leaders.ts";
 import type { Ending, SchedulerStream, StreamHandlers, Transport } from "./transport.ts";
+import { AttemptTimeouts } from "../../util/async/attempt-timeouts.ts";
 
 /** A master reports the leader every 5 s. */
 const IDLE_TIMEOUT_MS = 15_000;
@@ -20,6 +22,7 @@ const IDLE_TIMEOUT_MS = 15_000;
 export class HttpTransport implements Transport {
   readonly #client: HttpClient;
   readonly #mesos: MesosLeaders;
+  readonly #timeouts: AttemptTimeouts = new AttemptTimeouts(IDLE_TIMEOUT_MS, LONGEST_ATTEMPT_MS);
 
   constructor(options: HttpClientOptions = {}) {
     this.#client = new HttpClient(options);
@@ -37,9 +40,17 @@ export class HttpTransport implements Transport {
       closed.abort();
       handlers.onEnd(ending);
     };
-    const request = this.#client.open(address, { path: LEADER_PATH, silenceMs: IDLE_TIMEOUT_MS, signal: closed.signal });
-    request.on("error", (error) => end({ reason: describeHttpError(error), broke: true }));
+    const request = this.#client.open(address, { path: LEADER_PATH, silenceMs: 0, signal: closed.signal });
+    const attempt = this.#timeouts.begin(address);
+    const cancelAttemptLimit = limitSilence(request, attempt.timeoutMs);
+    request.on("error", (error) => {
+      attempt.end({ timedOut: error instanceof SilenceError });
+      end({ reason: describeHttpError(error), broke: true });
+    });
     request.on("response", (response) => {
+      attempt.end({ timedOut: false });
+      cancelAttemptLimit();
+      limitSilence(request, IDLE_TIMEOUT_MS);
       if (response.statusCode === 200) return onRecords(response, (record) => handlers.onItem(LeaderView.decode(record)), end);
       readResponse(response)
         .then(({ status, text }) => {

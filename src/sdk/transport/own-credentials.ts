@@ -4,11 +4,13 @@ import type { ChannelCredentials } from "@grpc/grpc-js";
 import { identityCredentials } from "../../security/channel-credentials.ts";
 import { StoredIdentity } from "../../security/stored-identity.ts";
 import { hostOf, parseHostPort } from "../../core/model/host-port.ts";
-import { ATTEMPT_MS } from "../../wire/channel.ts";
+import { FIRST_ATTEMPT_MS } from "../../wire/connect-timeouts.ts";
 import type { HttpClientOptions } from "./http-client.ts";
 import { stringOf } from "../arguments.ts";
 import { parseMasters } from "../discovery/masters.ts";
 import { MastersMemory } from "../discovery/memory.ts";
+import { scaled } from "../../util/async/timeout.ts";
+import { startIdleTimeout } from "../../util/async/idle-timeout.ts";
 
 export interface OwnCredentials {
   /** The hosts of agents that are known to have a certificate. Connections to them require TLS. */
@@ -63,11 +65,12 @@ function supportsTls(address: string): Promise<boolean> {
   if (target === undefined) return Promise.resolve(false);
   return new Promise((resolve) => {
     // This only probes for TLS support and sends no data, so the certificate is not verified.
-    const socket = connect({ ...target, ALPNProtocols: ["http/1.1"], rejectUnauthorized: false, timeout: ATTEMPT_MS });
+    const socket = connect({ ...target, ALPNProtocols: ["http/1.1"], rejectUnauthorized: false });
     const end = (result: boolean) => (): void => {
       socket.destroy();
       resolve(result);
     };
-    socket.once("secureConnect", end(true)).once("error", end(false)).once("timeout", end(true));
+    socket.once("secureConnect", end(true)).once("error", end(false));
+    startIdleTimeout(socket, scaled(FIRST_ATTEMPT_MS), end(true));
   });
 }

@@ -9,6 +9,7 @@
 
 import { type Clock, systemClock } from "./clock.ts";
 import { Fifo } from "./fifo.ts";
+import { startTimeout } from "./timeout.ts";
 
 /** The writing half of a stream, as far as an outbox needs it. */
 export interface BatchSink<T> {
@@ -104,7 +105,7 @@ export class Outbox<T> {
     }
     (urgent && this.#blocked ? this.#urgent : this.#items).push({ item, bytes });
     this.#bytes += bytes;
-    if (this.#bytes > this.#maxBytes) this.#cancelWait ??= this.#clock.after(this.#patienceMs, () => this.#giveUp());
+    if (this.#bytes > this.#maxBytes) this.#cancelWait ??= startTimeout(this.#patienceMs, () => this.#giveUp(), this.#clock);
     this.#scheduleFlush();
     return true;
   }
@@ -164,7 +165,7 @@ export class Outbox<T> {
   /** The peer took something, or nothing waits for it any more. */
   #progress(): void {
     this.#cancelWait?.();
-    this.#cancelWait = this.#bytes > this.#maxBytes ? this.#clock.after(this.#patienceMs, () => this.#giveUp()) : undefined;
+    this.#cancelWait = this.#bytes > this.#maxBytes ? startTimeout(this.#patienceMs, () => this.#giveUp(), this.#clock) : undefined;
   }
 
   #giveUp(): void {

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import test, { type ExecutionContext } from "ava";
-import type { Clock } from "../../../src/util/async/clock.ts";
+import { type Clock, systemClock } from "../../../src/util/async/clock.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { seededRandom } from "../../../src/util/base/random.ts";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
@@ -15,9 +15,9 @@ import { eventually } from "../../support/eventually.ts";
 import { FakeZooKeeper } from "../../support/fake-zookeeper.ts";
 import { selfSigned } from "../../support/self-signed.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
-import { loopClock } from "../../support/loop-clock.ts";
+import { withDeadline } from "../../../src/util/async/abort.ts";
 
-const fastClock = loopClock(3);
+const fastClock: Clock = { ...systemClock, now: () => 3 * systemClock.now(), after: (ms, act) => systemClock.after(ms / 3, act) };
 
 const httpOf = (master: number) => ({ hostname: `m${master}.example`, ip: `10.0.0.${master}`, port: 5050 });
 
@@ -275,9 +275,9 @@ test("a master stops promptly even if ZooKeeper does not respond", async (t) => 
   zooKeeper.fault = "silent";
   masters.lead(0, 6);
   await eventually("a request is pending", () => zooKeeper.ignoredChunks > 0);
-  const since = fastClock.now();
+  using limit = withDeadline(undefined, 3_000, fastClock);
   await masters.stop(0);
-  t.true(fastClock.now() - since < 3_000);
+  t.false(limit.signal.aborted);
 });
 
 test("all servers are tried before the first backoff delay", async (t) => {

@@ -6,7 +6,6 @@ import { LeaderTracker } from "../../../src/sdk/discovery/leader.ts";
 import { OperatorClient } from "../../../src/sdk/operator/operator.ts";
 import { Masters } from "../../../src/wire/gen/mesarch/v1/operator.ts";
 import { masterPair } from "../../support/fake-master.ts";
-import { loopClock } from "../../support/loop-clock.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
 
 function folder(t: ExecutionContext): string {
@@ -42,7 +41,7 @@ test("2.21 a master that is remembered is not used for another cluster", async (
   told.kill();
   other.join("another");
   other.onOperator = () => ({ $case: "masters", value: Masters.fromPartial({}) });
-  using operator = new OperatorClient({ ...options, timeoutMs: 1_000, clock: loopClock() });
+  using operator = new OperatorClient({ ...options, timeoutMs: 1_000 });
   const belongs = new RegExp(`${other.address} now belongs to another cluster`);
   await t.throwsAsync(operator.nextLeader(), { code: "no_leader", message: belongs });
   await t.throwsAsync(operator.masters({ allowStale: true }), { code: "no_leader" });

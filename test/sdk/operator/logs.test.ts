@@ -12,10 +12,7 @@ import { eventually } from "../../support/eventually.ts";
 import { FakeAgent, say, type LogStream } from "../../support/fake-agent.ts";
 import { FakeMaster } from "../../support/fake-master.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
-import { loopClock } from "../../support/loop-clock.ts";
 import { delay } from "../../../src/util/async/abort.ts";
-
-const clientClock = loopClock();
 
 interface World extends AsyncDisposable {
   readonly operator: OperatorClient;
@@ -31,7 +28,7 @@ async function world(onRead: (stream: LogStream, attempt: number) => void, known
   const agentAddress = known.port === undefined ? agent.address : `127.0.0.1:${known.port}`;
   const task = { record: { launchId: "l1", agentId: "a1" }, agentAddress, finished: known.finished ?? false };
   master.onOperator = () => ({ $case: "tasks", value: Tasks.fromPartial({ tasks: [task] }) });
-  const operator = new OperatorClient({ masters: master.address, clock: clientClock });
+  const operator = new OperatorClient({ masters: master.address });
   return {
     operator,
     agent,
@@ -98,7 +95,7 @@ test("when following, an agent that does not answer is asked again, and a silent
   });
   const reading = all.read({ follow: true, timeoutMs: 500 });
   const stream = await silent.promise;
-  await delay(1_000, undefined, clientClock);
+  await delay(1_000);
   say(stream, "at last", 0);
   stream.end();
   t.is(await reading, "at last");

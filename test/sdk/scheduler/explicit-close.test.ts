@@ -12,16 +12,13 @@ import { Rig } from "../../hostile/rig.ts";
 import { eventually } from "../../support/eventually.ts";
 import { FakeMaster } from "../../support/fake-master.ts";
 import { connect } from "../../support/fake-session.ts";
-import { loopClock } from "../../support/loop-clock.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
 import { WAIT_TIMEOUT_MS } from "../../support/timeouts.ts";
 
 const IDS = ["a", "b", "c", "d"];
 
-/** On the loop clock, a stall of the process does not expire the timeout of a close. */
 function connectAll(masters: string, options: Partial<SchedulerOptions> = {}): Promise<SchedulerSession[]> {
-  const clock = loopClock();
-  return Promise.all(IDS.map((id) => connectScheduler({ masters, clock, framework: { id, name: id, failoverTimeoutSeconds: 0 }, ...options })));
+  return Promise.all(IDS.map((id) => connectScheduler({ masters, framework: { id, name: id, failoverTimeoutSeconds: 0 }, ...options })));
 }
 
 const records = (rig: Rig): FrameworkRecord[] => IDS.map((id) => FrameworkRecord.decode(rig.rows().get(`f/${id}`)!));
@@ -61,19 +58,18 @@ for (const scheme of ["", "http://"]) {
   test.serial(`10.5 a close over ${transport} times out if the master's response does not arrive`, async (t) => {
     await using rig = await Rig.start();
     await using proxy = await TcpProxy.start(portOf(rig));
-    const clock = loopClock(10);
-    const sessions = await connectAll(`${scheme}127.0.0.1:${proxy.port}`, { clock });
+    const sessions = await connectAll(`${scheme}127.0.0.1:${proxy.port}`);
     proxy.delayAnswers(2 * WAIT_TIMEOUT_MS);
-    const startedAt = clock.now();
+    const startedAt = performance.now();
     await Promise.all(sessions.map((session) => session.close()));
-    t.true(clock.now() - startedAt >= CLOSE_TIMEOUT_MS);
+    t.true(performance.now() - startedAt >= CLOSE_TIMEOUT_MS);
   });
 }
 
 test("10.5 a master that does not know the notice of a close receives an empty REQUEST", async (t) => {
   await using master = await FakeMaster.start("m1");
   master.lead(5);
-  await (await connect([master], { clock: loopClock() })).close();
+  await (await connect([master])).close();
   t.like(await master.calls.next(({ kind }) => kind !== "SUBSCRIBE"), { kind: "REQUEST", call: { request: { requests: [] } } });
 });
 

@@ -4,7 +4,6 @@
  */
 import { Agent, type IncomingMessage, request as plainRequest } from "node:http";
 import { Agent as SecureAgent, request as secureRequest, type RequestOptions } from "node:https";
-import { systemClock } from "../../../util/async/clock.ts";
 import { type ErrorCode, errorTable, MesarchError } from "../../../util/base/errors.ts";
 import type { EdgeCaller } from "../../../core/model/caller.ts";
 import { hostPort } from "../../../core/model/host-port.ts";
@@ -13,6 +12,7 @@ import type { AgentTlsProvider } from "../../../core/interfaces/server-security.
 import type { AgentEndpoint } from "../../task-sites.ts";
 import { CALLER_HEADER } from "../exchange.ts";
 import { relayedCaller } from "../relay.ts";
+import { startTimeout } from "../../../util/async/timeout.ts";
 
 export interface AgentClientOptions {
   /** Absent if this master has no certificate. */
@@ -104,7 +104,7 @@ export class AgentClient {
     const secured = { agent: this.#secure, identity: `${grant !== undefined}:${principal}`, headers: grant ? { [CALLER_HEADER]: grant } : {} };
     const sent = tls === undefined ? plainRequest({ ...common, agent: this.#plain }) : secureRequest({ ...common, ...tls, ...secured });
     return new Promise<IncomingMessage>((resolve, reject) => {
-      const cancel = systemClock.after(this.#idleMs, () => sent.destroy(new Error("timed out")));
+      const cancel = startTimeout(this.#idleMs, () => sent.destroy(new Error("timed out")));
       const fail = (cause?: unknown): void => (cancel(), reject(new AgentUnreachable(agent, cause)));
       sent.once("response", (response) => (cancel(), resolve(response.on("error", () => {}))));
       // A response of status 101 ends the request with "close" alone.
@@ -114,7 +114,7 @@ export class AgentClient {
 
   /** The idle timeout runs only while a chunk is awaited, so a slow caller does not trigger it. */
   async *#bounded(response: IncomingMessage, agent: AgentEndpoint, maxBytes: number): AsyncGenerator<Buffer, void> {
-    const watch = (): (() => void) => systemClock.after(this.#idleMs, () => response.destroy(new Error("timed out")));
+    const watch = (): (() => void) => startTimeout(this.#idleMs, () => response.destroy(new Error("timed out")));
     let [cancel, total] = [watch(), 0];
     try {
       for await (const chunk of response as AsyncIterable<Buffer>) {

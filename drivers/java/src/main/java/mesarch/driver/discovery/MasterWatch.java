@@ -2,6 +2,7 @@ package mesarch.driver.discovery;
 
 import java.io.Closeable;
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
 import java.security.cert.CertificateException;
 import javax.net.ssl.SSLException;
@@ -18,12 +19,15 @@ import mesarch.driver.wire.Fields;
 final class MasterWatch implements Closeable {
   /** A master repeats its view every 5 s. */
   private static final int IDLE_TIMEOUT_MS = 15_000;
+  /** The wait for the first response doubles up to this, because abandoned connections stay in a slow master's accept queue. */
+  private static final int MAX_RESPONSE_TIMEOUT_MS = 60_000;
 
   private final Address address;
   private final Security security;
   private final LeaderTracker tracker;
   private final Thread thread;
   private volatile Connection connection;
+  private int responseTimeoutMs = IDLE_TIMEOUT_MS;
 
   MasterWatch(Address address, Security security, LeaderTracker tracker) {
     this.address = address;
@@ -41,10 +45,10 @@ final class MasterWatch implements Closeable {
 
   private void run() throws InterruptedException {
     for (Backoff backoff = new Backoff(); ; Thread.sleep(backoff.nextMs())) {
-      try (Connection opened = new Connection(address, security, IDLE_TIMEOUT_MS)) {
+      try (Connection opened = new Connection(address, security, responseTimeoutMs)) {
         connection = opened;
         if (Thread.interrupted()) return;
-        Response response = opened.request("/mesarch/v1/leader", null);
+        Response response = requestViews(opened);
         while (response.status == 200) {
           tracker.onView(address, Fields.of(response.nextRecord()));
           backoff.reset();
@@ -57,6 +61,18 @@ final class MasterWatch implements Closeable {
           tracker.onFailure(address, Log.describe(e), e instanceof UnknownHostException);
         }
       }
+    }
+  }
+
+  private Response requestViews(Connection opened) throws IOException {
+    try {
+      Response response = opened.request("/mesarch/v1/leader", null);
+      responseTimeoutMs = IDLE_TIMEOUT_MS;
+      opened.setReadTimeout(IDLE_TIMEOUT_MS);
+      return response;
+    } catch (SocketTimeoutException e) {
+      responseTimeoutMs = Math.min(2 * responseTimeoutMs, MAX_RESPONSE_TIMEOUT_MS);
+      throw e;
     }
   }
 
