@@ -91,11 +91,10 @@ export async function reap(root = ROOT): Promise<string[]> {
 async function undoBook(book: string): Promise<string[]> {
   const problems: string[] = [];
   const lines = existsSync(book) ? readFileSync(book, "utf8").split("\n").slice(1).filter(Boolean) : [];
-  const seen = new Set<string>();
-  for (const line of lines.reverse()) {
-    if (seen.has(line)) continue;
-    seen.add(line);
-    const belonging = JSON.parse(line) as Belonging;
+  const all = [...new Set(lines.reverse())].map((line) => JSON.parse(line) as Belonging);
+  // Control groups come last, because a process may have entered one that was made after it.
+  all.sort((a, b) => Number(a.kind === "controlGroup") - Number(b.kind === "controlGroup"));
+  for (const belonging of all) {
     await undoOne(belonging).catch((error: unknown) => problems.push(`${describe(belonging)}: ${error instanceof Error ? error.message : String(error)}`));
   }
   return problems;

@@ -9,6 +9,7 @@ import { type Order, parseOrder, type RunOrder, USAGE } from "./orders.ts";
 import { tellProbe } from "./probe.ts";
 import { restoreRun } from "./restore-run.ts";
 import { onStage, openStage, STAGE_VARIABLE } from "./stage.ts";
+import { starvedRun } from "./starved-run.ts";
 
 const FAILED = 3;
 const beganAt = performance.now();
@@ -52,6 +53,8 @@ async function perform(order: RunOrder, args: readonly string[]): Promise<number
   switch (order.kind) {
     case "headline":
       return headlineRun(order, performance);
+    case "starved":
+      return starvedRun(order, performance);
     case "herd":
       return herdRun(order, performance);
     case "restore":

@@ -31,6 +31,7 @@ export interface ObservedOptions {
   readonly disks: boolean;
   readonly ownBoot: boolean;
   readonly fakeTime: string | undefined;
+  readonly startsStarved?: boolean;
   readonly play: Pick<FrameworkPlan, "seed" | "wants" | "guests" | "failoverTimeoutSeconds">;
   /** Whether a daemon may end by itself now. */
   readonly mayFail: (daemon: string) => boolean;
@@ -99,6 +100,7 @@ export class ObservedCluster {
     });
     const controls = await Controls.start(join(cluster.witnesses, "../controls"), belongings);
     const observed = new ObservedCluster(options, cluster, controls, recorder, sink, histories);
+    if (options.startsStarved === true) cluster.starve();
     await cluster.start();
     observed.watcher.start();
     observed.#poller.start();

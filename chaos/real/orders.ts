@@ -21,6 +21,8 @@ export const USAGE = `usage:
       etcd is lost and restored from a backup, which knows nothing of the last seconds
   npm run chaos -- run frameworks [--time SECONDS] [--nemesis all|NAME,NAME] [--restore] [--report DIR] [--loopback] [--dist]
       services are updated and cron jobs run, while the instances of both frameworks, masters, agents and etcd fail
+  npm run chaos -- run starved [--for SECONDS] [--report DIR] [--loopback] [--dist]
+      masters, agents and etcd get a twentieth of a core each from their start: the cluster must form and run tasks
   npm run chaos -- probe [-o json]
       which faults this machine can do, and why not the others
   npm run chaos -- check FILE
@@ -56,6 +58,12 @@ export interface HeadlineOrder extends Common {
   readonly forMs: number;
 }
 
+export interface StarvedOrder extends Common {
+  readonly kind: "starved";
+  /** How long the starvation continues once the cluster has formed. */
+  readonly forMs: number;
+}
+
 export interface HerdOrder extends Common {
   readonly kind: "herd";
 }
@@ -72,7 +80,7 @@ export interface FrameworksOrder extends Common, Pick<ChaosOrder, "timeMs" | "ne
   readonly restore: boolean;
 }
 
-export type RunOrder = FrameworksOrder | ChaosOrder | HeadlineOrder | HerdOrder | RestoreOrder;
+export type RunOrder = FrameworksOrder | ChaosOrder | HeadlineOrder | HerdOrder | RestoreOrder | StarvedOrder;
 
 export type Order =
   | RunOrder
@@ -133,7 +141,8 @@ export function parseOrder(args: readonly string[]): Order {
       return { kind: "frameworks", ...common, timeMs: whole("time", values.time, 1, 1_800) * 1_000, nemesis, restore: values.restore };
     }
     if (name === "restore") return { kind: "restore", ...common, lostMs: whole("lost", values.lost, 1, 3_600) * 1_000 };
-    if (name !== "headline") throw new Error(`there is no scenario "${name ?? ""}"; there are: frameworks, headline, herd, restore`);
+    if (name === "starved") return { kind: "starved", ...common, forMs: whole("for", values.for, 1, 3_600) * 1_000 };
+    if (name !== "headline") throw new Error(`there is no scenario "${name ?? ""}"; there are: frameworks, headline, herd, restore, starved`);
     return { kind: "headline", ...common, tasks: whole("tasks", values.tasks, 1, 5_000), forMs: whole("for", values.for, 1, 3_600) * 1_000 };
   }
   if (command !== undefined) throw new Error(`there is no command "${command}"`);
@@ -159,6 +168,8 @@ function ownOptions(order: RunOrder): string[] {
   switch (order.kind) {
     case "headline":
       return ["run headline", `--tasks ${order.tasks}`, `--for ${order.forMs / 1_000}`];
+    case "starved":
+      return ["run starved", `--for ${order.forMs / 1_000}`];
     case "herd":
       return ["run herd", `--herd-agents ${order.size.herd!.agents}`, `--herd-frameworks ${order.size.herd!.frameworks}`];
     case "frameworks":

@@ -18,7 +18,7 @@ export interface Performance {
 
 export interface Piece
   extends Pick<Ending, "order" | "kinds" | "settings" | "paces" | "workload" | "demanded" | "bounds">,
-    Pick<ObservedOptions, "agentFlags" | "previous" | "disks" | "ownBoot" | "fakeTime" | "play"> {
+    Pick<ObservedOptions, "agentFlags" | "previous" | "disks" | "ownBoot" | "fakeTime" | "startsStarved" | "play"> {
   /** What is done to the cluster; `answersAgain` resolves when one more launch is durable, or it takes too long. */
   readonly chaos: (nemesis: Nemesis, answersAgain: () => Promise<void>, observed: ObservedCluster) => Promise<void>;
 }
@@ -29,6 +29,7 @@ export const PLAIN_HOSTS = { previous: undefined, disks: false, ownBoot: false, 
 export const USUAL_RESOURCES = "--resources=cpus:4;mem:4096;disk:4096;ports:[31000-31999]";
 
 const START_MS = 90_000;
+const STARVED_START_MS = 600_000;
 /** Healed, the cluster has as long to give everybody what they want. */
 const CONTENT_MS = 90_000;
 const RECOVERY_MS = 20_000;
@@ -51,7 +52,7 @@ export async function perform({ stage, belongings, tell, signal }: Performance, 
   });
   nemesis = new Nemesis({ world: observed.world, recorder: observed.recorder, tell, signal });
   observed.phase("quiet");
-  const missing = await observed.untilContent(START_MS, { underWay: true });
+  const missing = await observed.untilContent(piece.startsStarved === true ? STARVED_START_MS : START_MS, { underWay: true });
   if (missing.length > 0) throw new Error(`the cluster did not come up: ${missing.join("; ")}`);
   await delay(piece.paces.quietMs, undefined, { signal }).catch(() => {});
   await observed.sampler.atRest();

@@ -14,10 +14,14 @@ export interface SamplerOptions {
 const EVERY_MS = 1_000;
 /** In which those that are asked collect their garbage and say what is left. */
 const GARBAGE_MS = 1_200;
+/** A starved daemon takes much longer. */
+const MAX_GARBAGE_MS = 30_000;
 
 export class HostSampler {
   readonly #options: SamplerOptions;
   readonly #stop: () => void;
+  /** Daemons that were asked for their memory, and have not reported it yet. */
+  readonly #awaited = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: SamplerOptions) {
@@ -44,8 +48,14 @@ export class HostSampler {
 
   /** What masters and agents hold at rest; frameworks are the harness's own. */
   async atRest(): Promise<void> {
-    for (const daemon of this.#options.daemons) if (/^(master|agent)\//.test(daemon.name)) daemon.collectGarbage();
-    await delay(GARBAGE_MS);
+    this.#awaited.clear();
+    for (const daemon of this.#options.daemons.filter(({ name, running }) => running && /^(master|agent)\//.test(name))) {
+      this.#awaited.add(daemon.name);
+      daemon.collectGarbage();
+    }
+    const deadline = performance.now() + MAX_GARBAGE_MS;
+    do await delay(GARBAGE_MS);
+    while (this.#awaited.size > 0 && performance.now() < deadline);
   }
 
   close(): void {
@@ -54,6 +64,7 @@ export class HostSampler {
   }
 
   #record(name: string, heldMb: number): void {
+    this.#awaited.delete(name);
     const pid = this.#options.daemons.find((daemon) => daemon.name === name)?.pid;
     const taken = pid === undefined ? undefined : consumption(pid);
     if (taken !== undefined) this.#options.recorder.record({ actor: "host", kind: "observe", op: "process", value: { name, ...taken, heldMb } });

@@ -7,6 +7,7 @@ import { findEtcd } from "../../../src/cli/dev/etcd-binary.ts";
 import type { FrameworkOrder, FrameworkPlan, FrameworkState } from "../actors/framework.ts";
 import type { HerdPlan, HerdSize, HerdState } from "../actors/herd.ts";
 import type { Belongings } from "../belongings.ts";
+import { starve } from "../host/starvation.ts";
 import { find, run } from "../host/tools.ts";
 import { AgentHost, type AgentHostOptions } from "./agent-host.ts";
 import { Daemon } from "./daemon.ts";
@@ -86,6 +87,7 @@ export class Cluster {
   readonly #versions: readonly Program[];
   /** The version a node is of from its next start on; the first where nothing is said. */
   readonly #versionOf = new Map<Node, number>();
+  #endStarvation: (() => void) | undefined;
 
   private constructor(options: ClusterOptions, etcd: Etcd, nodes: readonly Node[]) {
     const { network, belongings, program, previous } = options;
@@ -129,6 +131,18 @@ export class Cluster {
     for (const daemon of this.etcd.daemons) daemon.start();
     await this.etcd.whole(START_MS);
     for (const daemon of this.daemons) daemon.start();
+  }
+
+  /** Starves masters, agents and etcd, unless they are starved already. Returns their names. */
+  starve(): string[] {
+    const daemons = [...this.etcd.members, ...this.masters, ...this.agents].map(({ daemon }) => daemon);
+    this.#endStarvation ??= starve(daemons, this.belongings);
+    return daemons.map(({ name }) => name);
+  }
+
+  endStarvation(): void {
+    this.#endStarvation?.();
+    this.#endStarvation = undefined;
   }
 
   /** The other version, from the next start on. */

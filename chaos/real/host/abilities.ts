@@ -8,7 +8,7 @@ import { identify } from "../../../src/agent/containers/host/process-identity.ts
 import type { Belongings } from "../belongings.ts";
 import { LoopDisk } from "../cluster/loop-disk.ts";
 import { namespaces, makeNamespaces, type NamespacePlan } from "../cluster/namespaces.ts";
-import { makeMemoryGroup } from "./control-group.ts";
+import { CpuGroup, makeMemoryGroup } from "./control-group.ts";
 import { inject } from "./injection.ts";
 import { find, findFakeTime, MissingTool, run } from "./tools.ts";
 
@@ -23,6 +23,7 @@ const attempts = {
   fakeTime: { what: "a wall clock of its own for one process", attempt: tryFakeTime },
   descriptors: { what: "fewer descriptors for a running process", attempt: tryDescriptors },
   memory: { what: "control groups with little memory", attempt: tryMemory },
+  cpu: { what: "control groups with little processor time", attempt: tryCpu },
 } as const satisfies Readonly<Record<string, { readonly what: string; readonly attempt: (belongings: Belongings) => Promise<void> }>>;
 
 /** Not the machine's: whoever orders a run has it or not. */
@@ -191,6 +192,10 @@ async function tryMemory(belongings: Belongings): Promise<void> {
   const child = spawn(...command([...group.enter, process.execPath, "-e", "Buffer.alloc(64 * 2 ** 20, 1)"]), { stdio: "ignore" });
   const [code] = (await once(child, "exit")) as [number | null];
   if (code === 0) throw new Error("a control group does not bound memory");
+}
+
+async function tryCpu(belongings: Belongings): Promise<void> {
+  new CpuGroup(`mesarch-chaos-${process.pid}-cpu-trial`, 0.5, belongings).release();
 }
 
 function command(words: readonly string[]): [string, string[]] {

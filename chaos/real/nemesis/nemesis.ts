@@ -98,6 +98,7 @@ export class Nemesis {
   /** Whatever several faults did to one another: all links are whole, and everything runs. */
   async #whole(): Promise<void> {
     const { cluster } = this.#options.world;
+    cluster.endStarvation();
     await cluster.network.firewall?.healAll();
     for (const { disk } of [...cluster.agents, ...cluster.etcd.members]) disk?.makeRoom();
     for (const daemon of cluster.daemons) {

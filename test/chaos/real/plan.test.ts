@@ -60,7 +60,7 @@ test("the guide names each fault", (t) => {
 });
 
 test("a run's command does the same run again", (t) => {
-  for (const line of ["--time 20 --nemesis kill-leader,kill-agent --seed 4 --loopback", "run headline --tasks 20 --for 5 --seed 9 --dist", "run herd --herd-agents 50 --herd-frameworks 5 --seed 2", "run restore --lost 5", "--seed 1 --workload churn"]) {
+  for (const line of ["--time 20 --nemesis kill-leader,kill-agent --seed 4 --loopback", "run headline --tasks 20 --for 5 --seed 9 --dist", "run herd --herd-agents 50 --herd-frameworks 5 --seed 2", "run restore --lost 5", "run starved --for 5", "--seed 1 --workload churn"]) {
     const order = parseOrder(line.split(" ")) as RunOrder;
     t.deepEqual(parseOrder(commandOf(order).replace("npm run chaos -- ", "").split(" ")), order);
   }

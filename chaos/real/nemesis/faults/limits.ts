@@ -1,4 +1,4 @@
-/** Clocks that are set, and processes without memory or descriptors. */
+/** Clocks that are set, and processes without memory, descriptors or processor time. */
 import { writeFileSync } from "node:fs";
 import type { Chance } from "../../../sim/chance.ts";
 import type { Daemon } from "../../cluster/daemon.ts";
@@ -58,7 +58,19 @@ async function starveOfMemory({ cluster }: World, daemon: Daemon, comeBack: () =
   };
 }
 
+export const starveAll: FaultKind = {
+  name: "starve-all-daemons",
+  about: "every master, agent and etcd member gets a twentieth of a core",
+  needs: ["cpu"],
+  lastsMs: [15_000, 30_000],
+  answersAfter: "strike",
+  // Other faults wait for a daemon to start again, which would take minutes.
+  alone: true,
+  strike: async ({ cluster }) => ({ targets: cluster.starve(), undo: async () => cluster.endStarvation() }),
+};
+
 export const limitFaults: readonly FaultKind[] = [
+  starveAll,
   { name: "jump-leader-clock", about: "the leader's wall clock is set", needs: ["fakeTime"], lastsMs: WHILE, answersAfter: "strike", strike: (world, chance) => jump(world, [leader(world)], chance) },
   { name: "jump-agent-clock", about: "an agent's wall clock is set", needs: ["fakeTime"], lastsMs: WHILE, answersAfter: "strike", strike: (world, chance) => jump(world, [someAgent(world, chance)], chance) },
   { name: "jump-all-clocks", about: "the wall clocks of all masters and agents are set", needs: ["fakeTime"], lastsMs: WHILE, answersAfter: "strike", strike: (world, chance) => jump(world, [...world.cluster.masters, ...world.cluster.agents], chance) },
