@@ -151,7 +151,7 @@ export const restrictions: readonly ModuleRestriction[] = [
   {
     name: "grpc",
     modules: ["@grpc/grpc-js"],
-    paths: ["api/grpc", "sdk", "master/etcd", "agent/images", "security", "wire/channel", "wire/tls-connector", "wire/gen"],
+    paths: ["api/grpc", "sdk", "master/etcd", "agent/images", "security", "wire/channel", "wire/call-timeout", "wire/tls-connector", "wire/gen"],
   },
   { name: "certificates", modules: ["@peculiar/x509", "reflect-metadata", "jose"], paths: ["security"] },
   // The SDK uses only OpenTelemetry's API, as user programs do.
@@ -211,6 +211,7 @@ export const restrictions: readonly ModuleRestriction[] = [
     modules: ["net", "tls", "dgram", "dns"],
     paths: [
       "wire/channel",
+      "wire/connect-timeouts",
       "wire/tls-connector",
       "util/net",
       "security",
