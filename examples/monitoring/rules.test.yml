@@ -37,6 +37,19 @@ tests:
                 summary: "There is one master only, and nobody to take over from it",
                 runbook_url: "docs/troubleshooting.md#process-down",
               }
+  - name: lost leases count as failovers
+    interval: 10s
+    input_series:
+      - series: 'mesarch_failover_total{job="mesarch",instance="m2",cause="expiry"}'
+        values: "0x30 1x100 2x100 3x200"
+    alert_rule_test:
+      - eval_time: 55m
+        alertname: MesarchLeadershipUnstable
+        exp_alerts:
+          - exp_labels: { job: mesarch, severity: warning }
+            exp_annotations:
+              summary: 3 failovers in an hour
+              runbook_url: docs/troubleshooting.md#frequent-or-slow-failovers
   - name: no leader
     interval: 10s
     input_series:

@@ -248,7 +248,7 @@ export class Master implements AsyncDisposable {
       isStoreSilent: obstacles.store !== "",
       stalledMs: leadership?.loop.committer.stuckMs(this.#deps.clock.now()) ?? 0,
       knowsLeader: view.leader !== "",
-      isLeader: view.leading && leadership?.drained === false,
+      isLeader: view.leading && leadership?.isReleased === false,
       isStopping: this.#stopping.signal.aborted,
     };
   }
@@ -284,7 +284,7 @@ export class Master implements AsyncDisposable {
       foldedRevision: loop?.committer.revision ?? this.#follower.revision,
       stuckMs: Math.round(loop?.committer.stuckMs(now) ?? 0),
       agentsConnected: this.agents.connected,
-      handingOver: this.#roles.leadership?.drained ?? false,
+      handingOver: this.#roles.leadership?.isReleased ?? false,
       clusterId: this.#follower.tables.meta?.clusterId ?? "",
       address: this.#options.address,
     };

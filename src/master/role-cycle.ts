@@ -107,6 +107,7 @@ export class RoleCycle {
     } finally {
       this.#leadership = undefined;
       report.ledAt = lease.provedAt;
+      report.ownHandover = leadership.isReleased ? { revision: fence.createRevision, at: clock.now() } : undefined;
       candidacy.forgetKey();
       watchtower.beat();
       await leadership.yieldToSuccessor();

@@ -112,3 +112,84 @@ test("5.2, 2.15 a crashed leader has not handed over, though its key is removed 
   between(t, last!.phases!.electedMs, 300, 350);
   t.is(before!.cause, "handover");
 });
+
+async function started(names: readonly string[]): Promise<Masters> {
+  const masters = new Masters();
+  await masters.start(names);
+  await masters.run(1_000);
+  return masters;
+}
+
+function stepDown(masters: Masters): void {
+  masters.leader().master.operators.call({ allowStale: false, call: { $case: "stepDown", value: {} } }, { principal: "" }).catch(() => {});
+}
+
+/** Makes a standby's election transactions fail, so that it stays first in the queue without leading. */
+function preventElection(masters: Masters, name: string): void {
+  masters.node(name).store.promote = () => Promise.reject(new Error("no response"));
+}
+
+test("5.6 a leader that loses its lease while it still sends heartbeats has not handed over", async (t) => {
+  await using masters = await started(NAMES);
+  masters.node("m1").store.expireLease();
+  await masters.run(11_000);
+  const [last] = await history(masters);
+  t.like(last, { cause: "expiry", master: "m2", previousMaster: "m1" });
+  agree(t, masters, last!);
+});
+
+test("5.6 a handover is recorded as one if its announcement arrives after the election", async (t) => {
+  await using masters = await started(NAMES);
+  masters.cut("m1", "m2");
+  stepDown(masters);
+  await masters.run(200);
+  t.deepEqual(masters.leaders(), ["m2"]);
+  masters.heal("m1", "m2");
+  await masters.run(11_000);
+  const [last] = await history(masters);
+  t.like(last, { cause: "handover", master: "m2", previousMaster: "m1" });
+  agree(t, masters, last!);
+});
+
+test("5.6 a handover that gives up on unanswered calls is recorded as a handover", async (t) => {
+  await using masters = new Masters();
+  await masters.start(NAMES, { stopGraceMs: 100 });
+  await masters.run(1_000);
+  const leader = masters.leader();
+  leader.store.commit = () => new Promise(() => {});
+  new SchedulerClient(leader, "f1");
+  await masters.calm();
+  void leader.master.stop();
+  t.like((await history(masters))[0], { cause: "handover", master: "m2" });
+  t.true(leader.telemetry.lines.some(({ message }) => message.includes("before all calls were answered")));
+});
+
+test("5.6 a master that succeeds itself records how its own leadership ended", async (t) => {
+  await using masters = await started(["m1"]);
+  stepDown(masters);
+  await masters.run(2_000);
+  masters.node("m1").store.expireLease();
+  await masters.run(3_000);
+  t.deepEqual((await history(masters)).map(({ cause }) => cause), ["expiry", "handover", "bootstrap"]);
+});
+
+for (const [cause, end] of [["crash", (masters: Masters) => masters.kill("m1")], ["handover", stepDown]] as const) {
+  test(`5.6 a standby that leaves the queue at its turn does not hide the leader's ${cause}`, async (t) => {
+    await using masters = await started(["m1", "m2", "m3"]);
+    preventElection(masters, "m2");
+    end(masters);
+    await masters.run(300);
+    void masters.node("m2").master.stop();
+    await masters.run(6_000);
+    t.like((await history(masters))[0], { cause, master: "m3", previousMaster: "m1" });
+  });
+}
+
+test("5.6 a handover does not hide the lost lease of the next leader", async (t) => {
+  await using masters = await started(["m1", "m2", "m3"]);
+  stepDown(masters);
+  await masters.run(50);
+  masters.node("m2").store.expireLease();
+  await masters.run(2_000);
+  t.like((await history(masters))[0], { cause: "expiry", master: "m3", previousMaster: "m2" });
+});

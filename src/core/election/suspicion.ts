@@ -64,6 +64,8 @@ interface Peer {
   p99: number | undefined;
   leading: boolean;
   handingOver: boolean;
+  /** The last key whose handover it announced. */
+  handedOverKey?: string;
   stuckSince: number | undefined;
   /** When closed and refused together proved the process gone. */
   deadAt: number | undefined;
@@ -135,6 +137,7 @@ export class Suspicion {
     }
     peer.leading = beat.leading;
     peer.handingOver = beat.handingOver;
+    if (beat.handingOver) peer.handedOverKey = beat.candidateKey;
     if (!beat.leading || beat.stuckMs < this.#settings.stuckMs) peer.stuckSince = undefined;
     // Between two slow heartbeats, one stall may have ended and another begun.
     else peer.stuckSince = Math.max(peer.stuckSince ?? now, now - beat.stuckMs);
@@ -203,6 +206,11 @@ export class Suspicion {
   /** Whether its holder said itself that it hands over. */
   consents(suspect: Suspect): boolean {
     return this.#peerOf(suspect)?.handingOver === true;
+  }
+
+  /** Whether the holder of this key announced a handover, even if it has queued with another key since. */
+  hasHandedOver({ master, key }: Suspect): boolean {
+    return this.#peers.get(master)?.handedOverKey === key;
   }
 
   /** What another voter says to be wrong with a candidate, if one does. */

@@ -65,7 +65,9 @@ export class Campaign {
   readonly #fence: Fence;
   readonly #news: Wakeup;
   #lost = false;
-  /** The candidate that was first when this one last looked: who led. */
+  /** The first in the queue at the last check. */
+  #first: KnownCandidate | undefined;
+  /** The candidate whose end the next failover record describes. */
   #leader: KnownCandidate | undefined;
   #trouble: Trouble | undefined;
   /** What seemed to be wrong with the leader when its key was last seen, though it could not be deposed yet. */
@@ -223,24 +225,41 @@ export class Campaign {
   /** Remembers when and how the leader's end was first seen, for the record of this failover (D15). */
   #noticeTrouble(ahead: readonly KnownCandidate[], deposable: ReadonlySet<string>): void {
     const { watchtower, clock } = this.#options;
-    const first = ahead[0];
+    this.#trackLeader(ahead[0]);
+    const leader = this.#leader;
+    if (leader === undefined) return;
     const now = clock.now();
-    if (first !== undefined && deposable.has(first.key)) {
-      this.#leader = first;
-      const cause = watchtower.handingOver().has(first.key) ? "handover" : causes[watchtower.verdictOn(first)];
-      if (this.#trouble === undefined) this.#options.log.debug(`may depose ${first.record.master}`, { cause });
-      this.#trouble ??= { cause: cause ?? "silence", firstSignAt: cause === "handover" ? now : this.#firstSign(first), detectedAt: now };
-    } else if (first !== undefined) {
-      this.#leader = first;
+    if (leader.key !== ahead[0]?.key) {
+      // A leader that still sends heartbeats may have lost its lease, so only its own announcement makes this a handover.
+      const sign = watchtower.hasHandedOver(leader) ? { cause: "handover" as const, firstSignAt: now } : this.#sign;
+      this.#trouble ??= { ...(sign ?? { cause: "expiry", firstSignAt: this.#firstSign(leader) }), detectedAt: now };
+    } else if (deposable.has(leader.key)) {
+      const cause = watchtower.handingOver().has(leader.key) ? "handover" : causes[watchtower.verdictOn(leader)];
+      if (this.#trouble === undefined) this.#options.log.debug(`may depose ${leader.record.master}`, { cause });
+      this.#trouble ??= { cause: cause ?? "silence", firstSignAt: cause === "handover" ? now : this.#firstSign(leader), detectedAt: now };
+    } else {
       this.#trouble = undefined;
-      const suspected = watchtower.suspected(first);
-      this.#sign = suspected && { cause: causes[suspected]!, firstSignAt: this.#firstSign(first) };
-    } else if (this.#leader !== undefined) {
-      // Its key may be seen to go before its own word of a handover arrives: then nobody has seen anything wrong with it.
-      const isLeft = watchtower.consents(this.#leader) || (this.#sign === undefined && watchtower.verdictOn(this.#leader) === "alive");
-      const sign = isLeft ? { cause: "handover" as const, firstSignAt: now } : this.#sign;
-      this.#trouble ??= { ...(sign ?? { cause: "expiry", firstSignAt: this.#firstSign(this.#leader) }), detectedAt: now };
+      const suspected = watchtower.suspected(leader);
+      this.#sign = suspected && { cause: causes[suspected]!, firstSignAt: this.#firstSign(leader) };
     }
+  }
+
+  /**
+   * The first in the queue counts as the leader once it has led or failed. If m1 crashes and m2 passes its turn to m3,
+   * m3 records the crash of m1, and not the removal of m2's key.
+   */
+  #trackLeader(first: KnownCandidate | undefined): void {
+    const { watchtower, report } = this.#options;
+    // The previous first may have led and lost its key since the last check.
+    for (const candidate of [this.#first, first]) {
+      if (candidate === undefined || candidate.key === this.#leader?.key) continue;
+      const hasFailed = causes[watchtower.verdictOn(candidate)] !== undefined;
+      if (this.#leader !== undefined && !hasFailed && !report.isLastLeader(candidate)) continue;
+      this.#leader = candidate;
+      this.#trouble = undefined;
+      this.#sign = undefined;
+    }
+    this.#first = first;
   }
 
   #victory(revision: number): Victory {
@@ -251,8 +270,14 @@ export class Campaign {
 
   /** The end of a leader that was gone when this candidacy began; undefined if there never was one. */
   #unseen(): Trouble | undefined {
-    const { head, leaders } = this.#options.follower.tables;
+    const { follower, report } = this.#options;
+    const { head, leaders } = follower.tables;
     if (head?.epoch === undefined && leaders.size === 0) return undefined;
+    // A master that steps down without a standby succeeds itself.
+    const { ownHandover } = report;
+    if (ownHandover !== undefined && ownHandover.revision === head?.epoch?.revision) {
+      return { cause: "handover", firstSignAt: ownHandover.at, detectedAt: this.#queuedAt };
+    }
     return { cause: "expiry", firstSignAt: this.#lastSign(), detectedAt: this.#queuedAt };
   }
 

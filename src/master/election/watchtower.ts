@@ -148,8 +148,8 @@ export class Watchtower implements AsyncDisposable {
   }
 
   /** Whether its holder said itself that it hands over, be the key gone by now. */
-  consents(candidate: KnownCandidate): boolean {
-    return this.#suspicion.consents(asSuspect(candidate));
+  hasHandedOver(candidate: KnownCandidate): boolean {
+    return this.#suspicion.hasHandedOver(asSuspect(candidate));
   }
 
   /** What seems to be wrong with a queued candidate, though it may be too little to depose it: its link has closed, or another master says so. */

@@ -87,6 +87,7 @@ export class Leadership {
   #heads: readonly [number, number];
   /** From here on only streams end, which its successor need not know. */
   #drained = false;
+  #isReleased = false;
 
   constructor(deps: LeadershipDeps, victory: Victory, fence: Fence) {
     this.#fence = fence;
@@ -140,7 +141,8 @@ export class Leadership {
     });
     this.#heads = [this.loop.committer.headModRevision, this.loop.committer.headModRevision];
     const { tables } = follower;
-    this.#failover = new FailoverRecord({ clock, telemetry, victory, epoch: this.loop.epoch, master: options.name, tables });
+    const wasHandedOver = (): boolean => victory.previous !== undefined && deps.watchtower.hasHandedOver(victory.previous);
+    this.#failover = new FailoverRecord({ clock, telemetry, victory, epoch: this.loop.epoch, master: options.name, tables, wasHandedOver });
   }
 
   /** On purpose passing on: peers may replace this master without further proof. */
@@ -214,6 +216,7 @@ export class Leadership {
     } catch {
       telemetry.log.warn("handing over leadership before all calls were answered: etcd is slow");
     }
+    this.#isReleased = true;
     watchtower.beat();
     if (this.#drained) await this.#succession();
     if (this.#queued()) await removeKey(store, this.#fence, clock, telemetry);
@@ -253,9 +256,9 @@ export class Leadership {
     }
   }
 
-  /** True once peers should take over: drained, with nothing more to say. */
-  get drained(): boolean {
-    return this.#drained;
+  /** True once peers should take over: a handover has drained the admitted calls, or has given up on them. */
+  get isReleased(): boolean {
+    return this.#isReleased;
   }
 
   #access(): LeadershipAccess {

@@ -23,6 +23,8 @@ export interface FailoverRecordOptions {
   readonly epoch: Epoch;
   readonly master: string;
   readonly tables: Tables;
+  /** Whether the previous leader's announcement of a handover has arrived by now. */
+  readonly wasHandedOver?: () => boolean;
 }
 
 export class FailoverRecord {
@@ -60,6 +62,7 @@ export class FailoverRecord {
       // Of the last leader's last batch: what was launched later is not carried over.
       clusterClock: tables.head?.clusterClock ?? 0,
     };
+    this.#correctCause();
   }
 
   get record(): LeaderRecord {
@@ -81,6 +84,7 @@ export class FailoverRecord {
    * off the takeover path (5.1).
    */
   described(): LeaderRecord {
+    if (!this.#closed) this.#correctCause();
     if (this.#described) return this.#record;
     this.#described = true;
     const { telemetry, tables } = this.#options;
@@ -97,12 +101,18 @@ export class FailoverRecord {
   /** No later phase is waited for: writes the trace, since only ended spans are exported. */
   close(): void {
     if (this.#closed) return;
+    this.#correctCause();
     this.#closed = true;
     const { telemetry, tables } = this.#options;
     const record = this.described();
     const { cause, phases, traceparent } = record;
     recordFailover(telemetry, timesOf(tables, record));
     telemetry.log.info("failover over", { cause, ms: wholeMs(phases!), traceparent: traceparent || undefined });
+  }
+
+  /** The announcement of a handover can arrive after the deletion of the key, which alone looks like an expired lease. */
+  #correctCause(): void {
+    if (this.#record.cause === "expiry" && this.#options.wasHandedOver?.() === true) this.#record = { ...this.#record, cause: "handover" };
   }
 
   #set(phases: FailoverPhases): void {

@@ -47,13 +47,15 @@ export interface MasterReportOptions {
 export class MasterReport {
   /** When a leader was last known: this process, its earlier life or another (5.6). */
   ledAt = -Infinity;
+  /** Set if this process ended its last leadership by a handover: the revision of that epoch, and the time. */
+  ownHandover: { readonly revision: number; readonly at: number } | undefined;
   readonly #options: MasterReportOptions;
   readonly #peers = new Map<string, PeerHeartbeat>();
   readonly #alarms = new Map<string, { message: string; at: number }>();
   readonly #lag = new StandbyLag();
   #handedOverAt = -Infinity;
-  /** Epoch of the leader heard last, and the revisions that it named first and last. */
-  #leader = { epoch: "", first: 0, last: 0 };
+  /** Epoch and key of the leader heard last, and the revisions that it named first and last. */
+  #leader = { epoch: "", key: "", first: 0, last: 0 };
   #size: StoreSize = { usedBytes: 0, quotaBytes: 0 };
 
   constructor(options: MasterReportOptions) {
@@ -69,12 +71,17 @@ export class MasterReport {
       this.ledAt = this.#options.clock.now();
       const epoch = epochText(beat.leading);
       const first = epoch === this.#leader.epoch ? this.#leader.first : beat.foldedRevision;
-      this.#leader = { epoch, first, last: beat.foldedRevision };
+      this.#leader = { epoch, key: beat.candidateKey, first, last: beat.foldedRevision };
     }
     const { candidates } = this.#options.watchtower;
     if (this.#peers.size <= candidates.length) return;
     const queued = new Set(candidates.map(({ record }) => record.master));
     for (const master of this.#peers.keys()) if (!queued.has(master)) this.#peers.delete(master);
+  }
+
+  /** Whether the candidate sent the last heartbeat of a leader, or wrote the last batch. */
+  isLastLeader({ key, createRevision }: KnownCandidate): boolean {
+    return this.#leader.key === key || this.#options.follower.tables.head?.epoch?.revision === createRevision;
   }
 
   /** Whom the others reach: of those heard what a silent one reached says nothing (2.16), and rows say the rest (2.20). */

@@ -58,11 +58,15 @@ test("a handover is called one even if the key is seen to go before the leader's
   await using masters = await cluster(["a", "b"]);
   // Until the leadership is on record.
   await masters.run(1_000);
-  masters.node("a").process.freeze();
+  masters.cut("a", "b");
   const stopped = masters.node("a").master.stop();
   await masters.run(200);
   await stopped;
-  t.like(masters.node("b").telemetry.lines.find(({ message }) => message === "leading")?.fields, { cause: "handover" });
+  t.true(masters.node("b").master.leading);
+  // Until the announcement arrives, the successor cannot distinguish this from a lost lease.
+  masters.heal("a", "b");
+  await masters.run(11_000);
+  t.like(masters.node("b").telemetry.lines.find(({ message }) => message === "failover over")?.fields, { cause: "handover" });
 });
 
 test("2.15 a handover is one trace with its phases, and lines of a leadership name its epoch", async (t) => {

@@ -19,7 +19,11 @@ export const CAUSES: Readonly<
     tone: "bad",
     meaning: "The leader was alive, but could not write to etcd.",
   },
-  expiry: { title: "Lease expiry", tone: "warn", meaning: "The leader's lease in etcd expired." },
+  expiry: {
+    title: "Lease expiry",
+    tone: "warn",
+    meaning: "The leader lost its lease in etcd, or left without announcing a handover.",
+  },
   handover: {
     title: "Handover",
     tone: "info",
