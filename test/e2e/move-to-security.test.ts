@@ -1,6 +1,7 @@
 /** Migrates a live cluster from open to secure by the steps in docs/security.md. No call fails, and the task keeps running. */
 import { spawnSync } from "node:child_process";
 import { writeFile } from "node:fs/promises";
+import { userInfo } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import test from "ava";
@@ -102,7 +103,7 @@ test("a live cluster migrates to certificates without a failed call, and then re
   await replaceAgent();
   const sandbox = join(cluster.agents[0]!.workDirectory, "sandboxes", runOfExecutor);
   await eventually("the executor has the CA certificates to verify its agent", () => readAuthorities(sandbox));
-  const invitation = await outputOf(cluster, "token", "create", "framework", "service", "--user=root", `--identity=${admin}`);
+  const invitation = await outputOf(cluster, "token", "create", "framework", "service", `--user=${userInfo().username}`, `--identity=${admin}`);
   await outputOf(cluster, "login", `--identity=${service}`, invitation);
   const after = await TestScheduler.start(cluster.addresses, { identity: service, id: before.id });
   t.teardown(() => after.close());

@@ -112,7 +112,8 @@ test.serial.skipIf(Host.missingPython)("the examples of docs/commands.md work as
   t.notRegex(output, /hunter2/);
 });
 
-test.serial("run gives each instance its own ports and its secrets, which no log or listing shows", async (t) => {
+// An agent without control groups refuses CPU limits.
+test.serial.skipIf(Root.missing)("run gives each instance its own ports and its secrets, which no log or listing shows", async (t) => {
   writeFileSync(secured.file("password"), "\ufeffswordfish\r\n");
   const secrets = ["--secret=API_KEY", `--secret=PASSWORD=@${secured.file("password")}`];
   const command = 'echo "$PORT $ADMIN $API_KEY,$PASSWORD." > given; exec sleep 600';

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import { Agent, request, type RequestOptions } from "node:https";
-import { tmpdir } from "node:os";
+import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import test, { type ExecutionContext } from "ava";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
@@ -150,13 +150,13 @@ test.serial("1.8, 1.9: revocations apply at masters and agents, and survive fail
 test.serial("1.7: streams end with their credentials, tasks keep running, and each call is judged by its own credentials", async (t) => {
   const { cluster, file, admin, login, operator, certificate, idOf, httpPorts } = await securedCluster(t);
   const frameworkToken = (name: string, ...grant: string[]): Promise<string> => admin("token", "create", "framework", name, ...grant);
-  await login("ads", await frameworkToken("ads", "--user=root"));
+  await login("ads", await frameworkToken("ads", `--user=${userInfo().username}`));
   const ads = await TestScheduler.start(cluster.addresses, { identity: file("ads"), failoverTimeoutSeconds: 0 });
   t.teardown(() => ads.close());
   await ads.launch([cluster.witnesses.task("service")]);
   await ads.until("service", "TASK_RUNNING");
   const stolen = await idOf("identity", "ads");
-  await login("ads", await frameworkToken("ads", "--user=root"));
+  await login("ads", await frameworkToken("ads", `--user=${userInfo().username}`));
   await admin("identity", "revoke", stolen);
   await ads.untilEvent("disconnected");
   await ads.launch([cluster.witnesses.task("second")]);
@@ -197,7 +197,7 @@ test.serial("1.7: streams end with their credentials, tasks keep running, and ea
 
 test.serial("1.7: an exec session and a followed log end with their identity, and the CLI and SDK report the cause", async (t) => {
   const { cluster, file, admin, login, idOf } = await securedCluster(t);
-  await login("ads", await admin("token", "create", "framework", "ads", "--user=root"));
+  await login("ads", await admin("token", "create", "framework", "ads", `--user=${userInfo().username}`));
   const ads = await TestScheduler.start(cluster.addresses, { identity: file("ads") });
   t.teardown(() => ads.close());
   await ads.launch([commandTask({ id: "service", command: "echo started; exec sleep 600", cpus: 0.1, mem: 64 })]);

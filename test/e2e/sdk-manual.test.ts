@@ -40,7 +40,7 @@ async function runProgram(heading: string): Promise<string> {
   const compiler = join(root, "node_modules/@typescript/native/bin/tsc");
   const flags = ["--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--target", "esnext", "--types", "node"];
   await run(process.execPath, [compiler, ...flags, file], { cwd: project });
-  const env = { PATH: process.env["PATH"], MESARCH_ETCD: (await findEtcd()).path };
+  const env = { PATH: process.env["PATH"], NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"], MESARCH_ETCD: (await findEtcd()).path };
   return (await run(process.execPath, [file], { cwd: project, env })).stdout;
 }
 

@@ -13,6 +13,7 @@ import { eventually } from "../support/eventually.ts";
 import { ProcessCluster } from "../support/process-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 import { Reopened } from "./reopened.ts";
+import { Root } from "../support/prerequisites.ts";
 
 type Row = Readonly<Record<string, any>>;
 
@@ -73,18 +74,21 @@ for (const { name } of folders) {
   });
 
   if (held !== undefined) {
-    test.serial(`${name}: its services run again, and its jobs, volumes, quota and maintenance windows are unchanged`, async (t) => {
-      const { masters } = await reopened();
-      await eventually("ready services", async () =>
-        (await listed(masters, "service list")).every(({ counts, app }) => counts.ready === app.instances),
-      );
-      using operator = new OperatorClient({ masters });
-      const api = new ApiClient({ name: "services", operator, timeoutMs: WAIT_TIMEOUT_MS });
-      for (const [query, wanted] of Object.entries(held)) {
-        const found = query.startsWith("/") ? (await api.call({ path: query })).body : await listed(masters, query);
-        t.deepEqual(withoutAddedKeys(found, wanted), wanted, query);
-      }
-    });
+    test.serial.skipIf(Root.missing)(
+      `${name}: its services run again, and its jobs, volumes, quota and maintenance windows are unchanged`,
+      async (t) => {
+        const { masters } = await reopened();
+        await eventually("ready services", async () =>
+          (await listed(masters, "service list")).every(({ counts, app }) => counts.ready === app.instances),
+        );
+        using operator = new OperatorClient({ masters });
+        const api = new ApiClient({ name: "services", operator, timeoutMs: WAIT_TIMEOUT_MS });
+        for (const [query, wanted] of Object.entries(held)) {
+          const found = query.startsWith("/") ? (await api.call({ path: query })).body : await listed(masters, query);
+          t.deepEqual(withoutAddedKeys(found, wanted), wanted, query);
+        }
+      },
+    );
 
     test.serial(`${name}: its snapshot is restored into an empty etcd`, async (t) => {
       const snapshot = join((await reopened()).directory, "snapshot");
@@ -100,7 +104,7 @@ for (const { name } of folders) {
     });
   }
 
-  test.serial(`${name}: its program runs, and its framework hears what it had not acknowledged`, async (t) => {
+  test.serial.skipIf(Root.missing)(`${name}: its program runs, and its framework hears what it had not acknowledged`, async (t) => {
     const cluster = await reopened();
     for (const [id, isActive] of Object.entries(expected.agents)) if (!isActive) await said(t, cluster, "agent", "activate", id);
     const { code, out, err } = await cluster.program(file("program.ts"), expected.kept);
@@ -108,7 +112,7 @@ for (const { name } of folders) {
     t.regex(out, /the program works/);
   });
 
-  test.serial(`${name}: its command lines end as they did`, async (t) => {
+  test.serial.skipIf(Root.missing)(`${name}: its command lines end as they did`, async (t) => {
     const cluster = await reopened();
     const placeholders = { "{M}": cluster.masters, "{D}": join(cluster.directory, "scratch"), "{E}": cluster.etcd, "{G}": file("") };
     const env = { MESARCH_MASTERS: cluster.masters, XDG_CONFIG_HOME: join(cluster.directory, "config") };

@@ -6,11 +6,12 @@ import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_proces
 import { once } from "node:events";
 import { mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+// This extends PATH, which the modules of chaos/real read when they are loaded.
+import { missingProgram } from "./host-programs.ts";
 import { Belongings } from "../../chaos/real/belongings.ts";
 import { makeNamespaces, namespaces } from "../../chaos/real/cluster/namespaces.ts";
 import type { Network } from "../../chaos/real/cluster/network.ts";
 import { findEtcd } from "../../src/cli/dev/etcd-binary.ts";
-import { missingProgram } from "./host-programs.ts";
 import { mesarch } from "./mesarch-process.ts";
 import { missingUnless, Root } from "./prerequisites.ts";
 

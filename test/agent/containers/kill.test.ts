@@ -72,16 +72,17 @@ for (const shell of ["/bin/sh", "/bin/bash"]) {
     await using host = await ProcessHost.make({ shell });
     await using containers = await host.open();
     const runs = new ObservedRuns(containers);
-    const outcomes = new Set<string>();
+    const ends = [];
     for (let round = 0; round < 60; round += 1) {
       const spec = host.shell("exec sleep 1000");
       const started = containers.start(spec);
       if (round % 3 === 1) await started;
       if (round % 3 === 2) await runs.until(spec.runId, "running");
       await Promise.all([started, containers.kill(spec.runId, 20_000)]);
-      const { kind } = await runs.until(spec.runId, ["exited", "neverRan"]);
-      outcomes.add(kind);
+      // The end of a run that never started may take a second to be noticed, so the next round does not wait for it.
+      ends.push(runs.until(spec.runId, ["exited", "neverRan"]));
     }
+    const outcomes = new Set((await Promise.all(ends)).map(({ kind }) => kind));
     t.log([...outcomes]);
     t.true(outcomes.has("exited"));
   });

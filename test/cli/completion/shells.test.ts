@@ -46,7 +46,14 @@ printf '%s\\0' "$@" > arguments.new && mv arguments.new arguments`;
     writeFileSync(join(home, "mesarch"), program, { mode: 0o755 });
     for (const [name, text] of Object.entries({ script: scripts[shell], rc, ".zshrc": rc, "web.yaml": "" })) writeFileSync(join(home, name), text);
     const libraries = globSync(join(tools, "usr/lib/*-linux-*")).join(":");
-    const env = { HOME: home, PATH: `${home}:${process.env["PATH"]}:${tools}/bin`, TERM: "xterm", LANG: "C.UTF-8", SHELL: "/bin/sh" };
+    const env = {
+      HOME: home,
+      PATH: `${home}:${process.env["PATH"]}`,
+      NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
+      TERM: "xterm",
+      LANG: "C.UTF-8",
+      SHELL: "/bin/sh",
+    };
     const terminal = spawn("script", ["-qec", `LD_LIBRARY_PATH=${shell === "fish" ? libraries : ""} exec ${start}`, "/dev/null"], { cwd: home, env });
     const closed = once(terminal, "close");
     t.teardown(async () => void (terminal.kill("SIGKILL"), await closed));

@@ -36,7 +36,7 @@ async function reachesServer(program: string, isTrusted: boolean): Promise<boole
   const url = `https://localhost:${(server.address() as AddressInfo).port}`;
   // An exporter sends in the background, so the client stays alive unless it fails.
   const script = `const url = "${url}"; try { ${program} } catch { process.exit(1) } setInterval(() => {}, 1000);`;
-  const env = { PATH: process.env["PATH"], ...(isTrusted && { SSL_CERT_FILE: ca.path }) };
+  const env = { PATH: process.env["PATH"], NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"], ...(isTrusted && { SSL_CERT_FILE: ca.path }) };
   const client = spawn(process.execPath, ["--input-type=module", "-e", script], { env, stdio: "ignore" });
   const exited = once(client, "exit");
   try {
