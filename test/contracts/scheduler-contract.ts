@@ -1,4 +1,5 @@
 /** The contract of the scheduler API, which every transport must satisfy. */
+import { userInfo } from "node:os";
 import type { ExecutionContext, TestFn } from "ava";
 import { type FrameworkInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
@@ -103,7 +104,7 @@ export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) =
     await agent.confirmed();
     const framework = await subscribe(transport);
     const offer = await framework.offer();
-    const frameworkInfo = { id: { value: framework.id }, user: "root", name: "renamed", capabilities: [{ type: 6 }], roles: ["*"] };
+    const frameworkInfo = { id: { value: framework.id }, user: userInfo().username, name: "renamed", capabilities: [{ type: 6 }], roles: ["*"] };
     const update = (predicate: object) => {
       const groups = [{ attributeConstraints: [{ selector: { attributeName: "rack" }, predicate }] }];
       return framework.call({
@@ -142,7 +143,7 @@ export function schedulerContract(test: TestFn, name: string, open: (rig: Rig) =
     ]) {
       t.deepEqual(await framework.call(call), { code: 202, message: "" }, JSON.stringify(call));
     }
-    const { user, name, capabilities } = { user: "root", name: "other", capabilities: [{ type: 6 }] };
+    const { user, name, capabilities } = { user: userInfo().username, name: "other", capabilities: [{ type: 6 }] };
     const frameworkInfo = { id: { value: framework.id }, user, name, capabilities, roles: ["*"] };
     t.deepEqual(await framework.call({ type: Call_Type.UPDATE_FRAMEWORK, updateFramework: { frameworkInfo } }), { code: 200, message: "" });
     await next(framework.stream, Event_Type.OFFERS, ({ offers }) => offers!.offers[0]!.id!.value !== offer.id!.value);

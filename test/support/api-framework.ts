@@ -1,4 +1,5 @@
 /** A framework that uses the raw scheduler API over any transport. */
+import { userInfo } from "node:os";
 import type { FrameworkInfo, TaskInfo, TaskState, TaskStatus } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import { Call, Call_Type, type Event, Event_Type } from "../../src/wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { CallStatus, Stream, SchedulerTransport } from "./scheduler-transports.ts";
@@ -60,7 +61,7 @@ export async function next({ events }: Stream, type: Event_Type, wanted: (event:
 export const ended = (stream: Stream): Promise<void> => stream.events.until("the end of the stream", () => stream.ended);
 
 export function subscription(info: Partial<FrameworkInfo> = {}): Call {
-  const frameworkInfo = { user: "root", name: "f", roles: ["*"], capabilities: [{ type: 6 }], failoverTimeout: 60, ...info };
+  const frameworkInfo = { user: userInfo().username, name: "f", roles: ["*"], capabilities: [{ type: 6 }], failoverTimeout: 60, ...info };
   return Call.fromPartial({ type: Call_Type.SUBSCRIBE, frameworkId: info.id, subscribe: { frameworkInfo } } as never);
 }
 

@@ -1,4 +1,5 @@
 /** Clients written for Apache Mesos run unmodified and survive leader failures. */
+import { userInfo } from "node:os";
 import test from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { Event } from "../../../src/wire/gen/mesos/v1/master/master.ts";
@@ -89,6 +90,7 @@ function framework(cluster, port, ids) {
     return { commandInfo: new CommandInfo({ value, environment: { variables } }), resources: { cpus: 0.1, mem: 16, disk: 0, ports: 1 } };
   };
   const scheduler = new Scheduler({
+    user: userInfo().username,
     masterUrl: "127.0.0.1",
     port,
     masterConnectionTimeout: 30,
