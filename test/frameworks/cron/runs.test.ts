@@ -1,4 +1,4 @@
-/** What cron shows, counts and refuses during the life of a job. */
+/** The views, counters and limits of a job. */
 import test from "ava";
 import { markSucceeded, remove, runNow, setPaused } from "../../../src/frameworks/cron/machine/commands.ts";
 import { LaunchQueue } from "../../../src/frameworks/cron/machine/launch-queue.ts";

@@ -1,4 +1,4 @@
-/** An agent whose tasks do what the test says. Like a real one, it sends a task's next update when the last one is acknowledged. */
+/** An agent whose tasks the test controls. Like a real one, it sends a task's next update when the last one is acknowledged. */
 import assert from "node:assert/strict";
 import { SESSION_PROTOCOL } from "../../../src/core/agent/report.ts";
 import { AgentReservations } from "../../../src/core/agent/reservations.ts";
