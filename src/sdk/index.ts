@@ -10,7 +10,7 @@ export { connectScheduler, SchedulerSession, type OfferLike, type SchedulerOptio
 export type { SchedulerEvent } from "./scheduler/events.ts";
 export { connectExecutor, ExecutorSession, type ExecutorOptions, type UpdateOptions } from "./executor/executor.ts";
 export type { ExecutorEvent } from "./executor/executor-events.ts";
-export type { FilterOptions, TaskReference } from "./scheduler/calls.ts";
+export type { FilterOptions, LaunchOrigin, TaskReference } from "./scheduler/calls.ts";
 export type { CallOptions } from "./scheduler/pending-calls.ts";
 export { newFrameworkId, type FrameworkCapability, type FrameworkChanges, type FrameworkOptions } from "./scheduler/framework.ts";
 export type { AgentCondition, OfferConstraints } from "./scheduler/offer-constraints.ts";
@@ -101,6 +101,7 @@ export {
   Resource_DiskInfo_Source_Type,
   Resource_ReservationInfo_Type,
   Secret_Type,
+  TaskStatus_Arrival,
   TaskStatus_Reason,
   Volume_Mode,
   Volume_Source_Type,

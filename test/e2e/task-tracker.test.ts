@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "ava";
+import { freePorts } from "../../src/cli/dev/free-ports.ts";
 import {
   commandTask,
   connectScheduler,
@@ -11,6 +12,7 @@ import {
   scalarResource,
   type TaskChange,
   TaskState,
+  TaskStatus_Arrival,
   TaskTracker,
   type TrackedTask,
   TrackerDriver,
@@ -18,7 +20,8 @@ import {
 } from "../../src/sdk/index.ts";
 import { sharedCluster } from "./shared-cluster.ts";
 
-const cluster = sharedCluster({ masters: 1, agents: 2, etcd: { members: 1 } });
+const httpPorts = await freePorts(1);
+const cluster = sharedCluster({ masters: 1, agents: 2, etcd: { members: 1 }, httpPorts });
 const small = [scalarResource("cpus", 0.1), scalarResource("mem", 32)];
 
 test.serial("a new instance adopts stored tasks, kills the others, and does not repeat a launch whose outcome is unknown", async (t) => {
@@ -40,7 +43,7 @@ test.serial("a new instance adopts stored tasks, kills the others, and does not 
 
   await using second = await connectScheduler(options);
   const tracker = new TaskTracker({ orphans: "kill" });
-  for (const key of ["kept", "unsent"]) tracker.adopt(task(key), stored.get(key));
+  for (const key of ["kept", "unsent"]) tracker.adopt(task(key), { ...stored.get(key), origin: undefined });
   const seen = new Set<string>();
   await new TrackerDriver(second, tracker, {
     onChange: (change) => seen.add(change.type === "orphan" ? "orphan" : `${change.task.key} ${"outcome" in change ? change.outcome : change.type}`),
@@ -49,6 +52,27 @@ test.serial("a new instance adopts stored tasks, kills the others, and does not 
   t.deepEqual([...seen].toSorted(), ["kept updated", "orphan", "unsent unknown", "unwanted killed"]);
   await second.teardown();
 });
+
+for (const transport of ["grpc", "http"]) {
+  test.serial(`10.10 a launch that was stored but never sent runs after the takeover, over ${transport}`, async (t) => {
+    const masters = transport === "grpc" ? cluster().addresses : `http://127.0.0.1:${httpPorts[0]}`;
+    const options = { masters, framework: { name: "unsent", id: `unsent-${transport}` } };
+    const task: DesiredTask = { key: "t", resources: small, build: () => commandTask({ command: "true" }) };
+    await using first = await connectScheduler(options);
+    const old = new TaskTracker();
+    old.add(task);
+    await t.throwsAsync(new TrackerDriver(first, old, { persist: () => Promise.reject(new Error("crashed")) }).run(), { message: "crashed" });
+
+    await using second = await connectScheduler(options);
+    const tracker = new TaskTracker();
+    tracker.adopt(task, old.get("t"));
+    const changes: TaskChange[] = [];
+    await new TrackerDriver(second, tracker, { onChange: (change) => changes.push(change) }).run({ until: () => tracker.size === 0 });
+    t.like(changes[0], { type: "relaunching", status: { arrival: TaskStatus_Arrival.ARRIVAL_NEVER } });
+    t.like(changes.at(-1), { type: "ended", outcome: "finished" });
+    await second.teardown();
+  });
+}
 
 test.serial("a task creates a volume with its launch, and a later task returns to the data", async (t) => {
   await using session = await connectScheduler({ masters: cluster().addresses, framework: { name: "db", roles: ["db"] } });

@@ -48,9 +48,17 @@ export function agentId(issuer: Issuer, number: number): string {
   return `${epochText(issuer.epoch)}-${issuer.nonce}-S${number}`;
 }
 
-/** `<generation>-<revision>-<nonce>-O7` */
-export function offerId(issuer: Issuer, number: number): string {
-  return `${epochText(issuer.epoch)}-${issuer.nonce}-O${number}`;
+/**
+ * `<generation>-<revision>-<nonce>t340-O7` for an offer in second 340 of the cluster clock (10.10). Nonces are hexadecimal, so they
+ * contain no "t". Older masters read the time as a part of the nonce.
+ */
+export function offerId(issuer: Issuer, number: number, clock: number = 0): string {
+  return `${epochText(issuer.epoch)}-${issuer.nonce}${clock === 0 ? "" : `t${clock}`}-O${number}`;
+}
+
+/** The earliest cluster clock at which the offer can have been made. It is 0 for the offers of older masters. */
+export function clockOfOffer({ nonce }: IssuedId): number {
+  return Number(nonce.split("t")[1]) || 0;
 }
 
 const ISSUED = /^(0|[1-9]\d{0,15})-(0|[1-9]\d{0,15})-([0-9a-z]+)-(\d{4}|[1-9]\d{4,15}|[SO](?:0|[1-9]\d{0,15}))$/;

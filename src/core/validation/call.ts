@@ -73,7 +73,7 @@ function nameLengthError(call: Call): string | undefined {
     [accept, decline].some((part) => part?.offerIds.some(isLong)) ||
     accept?.operations.some(({ id }) => isLong(id)) ||
     [kill, shutdown, acknowledge, message].some(hasLongId) ||
-    reconcile?.tasks.some(hasLongId) ||
+    reconcile?.tasks.some((task) => hasLongId(task) || isLong(task.origin?.offerId) || isLong(task.origin?.frameworkId)) ||
     reconcileOperations?.operations.some(hasLongId);
   return found ? `An ID is longer than ${limits.nameLength} characters` : undefined;
 }

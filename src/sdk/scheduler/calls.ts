@@ -83,15 +83,29 @@ export function acknowledgeCall(agentId: string, taskId: string, uuid: Uint8Arra
 }
 
 /** `agentId` narrows the question to one agent. */
+/** The first offer of the ACCEPT that launched a task, and the framework that received the offer. */
+export interface LaunchOrigin {
+  readonly offerId: string;
+  readonly frameworkId: string;
+}
+
 export interface TaskReference {
   readonly taskId: string;
   readonly agentId?: string | undefined;
+  /** With `agentId`, asks whether the launch arrived, and cancels it if it did not. The answer has `arrival`. */
+  readonly origin?: LaunchOrigin | undefined;
+}
+
+/** Programs pass their own records of tasks, in which `origin` can mean something else. */
+export function isLaunchOrigin(value: Partial<LaunchOrigin> | undefined): value is LaunchOrigin {
+  return typeof value?.offerId === "string" && typeof value.frameworkId === "string";
 }
 
 export function reconcileCall(tasks: readonly TaskReference[]): SchedulerCall {
-  const list = tasks.map(({ taskId, agentId }) => ({
+  const list = tasks.map(({ taskId, agentId, origin }) => ({
     taskId: { value: taskId },
     agentId: agentId === undefined ? undefined : { value: agentId },
+    ...(isLaunchOrigin(origin) && { origin: { offerId: { value: origin.offerId }, frameworkId: { value: origin.frameworkId } } }),
   }));
   return { kind: "RECONCILE", body: { reconcile: { tasks: list } }, repeatable: true };
 }

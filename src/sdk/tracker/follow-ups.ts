@@ -3,6 +3,7 @@ import { Deadlines } from "../../core/deadlines.ts";
 import type { TaskReference } from "../scheduler/calls.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Entry } from "./task-table.ts";
+import type { UnconfirmedLaunches } from "./unconfirmed-launches.ts";
 
 const MAX_RETRY_DOUBLINGS = 4;
 /** One `take` reconciles at most this many tasks, which keeps it short. */
@@ -12,6 +13,7 @@ const IMPLICIT_PAUSE_MS = 100;
 
 export class FollowUps {
   readonly #outbox: Outbox;
+  readonly #unconfirmed: UnconfirmedLaunches;
   readonly #retryMs: number;
   readonly #deadlines: Deadlines = new Deadlines();
   /** Delays by deadline key. They become deadlines in `advance`, which knows the time. */
@@ -20,8 +22,9 @@ export class FollowUps {
   /** The earliest time for a batch while more than one is left. Undefined: the next `advance` starts a pause. */
   #nextBatchAt: number | undefined = -Infinity;
 
-  constructor(outbox: Outbox, retryMs: number) {
+  constructor(outbox: Outbox, unconfirmed: UnconfirmedLaunches, retryMs: number) {
     this.#outbox = outbox;
+    this.#unconfirmed = unconfirmed;
     this.#retryMs = retryMs;
   }
 
@@ -94,7 +97,7 @@ export class FollowUps {
     if (this.#nextBatchAt !== -Infinity) this.#nextBatchAt = now + IMPLICIT_PAUSE_MS;
     const tasks: TaskReference[] = [];
     for (const entry of this.#toReconcile.values().take(RECONCILE_BATCH)) {
-      tasks.push({ taskId: entry.task.taskId, agentId: entry.task.agentId || undefined });
+      tasks.push(this.#unconfirmed.ask(entry.task));
       this.#toReconcile.delete(entry);
       this.scheduleCheck(entry);
     }

@@ -5,6 +5,7 @@ import { endTask } from "./lifecycle.ts";
 import { type BuiltLaunch, OfferPlan } from "./offer-plan.ts";
 import type { Allocation } from "./offer-pool.ts";
 import type { TrackerState } from "./tracker-state.ts";
+import { originOf } from "./unconfirmed-launches.ts";
 
 /** The filter on declined offers while no task waits. Adding a task clears it. */
 const IDLE_REFUSE_SECONDS = 3_600;
@@ -45,7 +46,9 @@ function launch(state: TrackerState, plan: OfferPlan, demand: Demand, allocation
   built.task.taskId = { value: taskId };
   built.task.name ??= entry.task.key;
   const { agentId, hostname = "" } = plan.offer;
-  entry.task = { ...entry.task, phase: "launched", attempt, taskId, agentId: agentId?.value ?? "", hostname, ports: allocation.ports };
+  const site = { agentId: agentId?.value ?? "", hostname, ports: allocation.ports, origin: originOf(plan.offer) };
+  entry.task = { ...entry.task, phase: "launched", attempt, taskId, ...site };
+  state.unconfirmed.add(taskId);
   state.table.byTaskId.set(taskId, entry);
   plan.add(demand, allocation, built, entry.task);
   state.outbox.report(entry, { type: "launched", task: entry.task });

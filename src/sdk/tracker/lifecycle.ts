@@ -1,5 +1,5 @@
 /** The life of a tracked task after its launch: status updates, kills, relaunches and its end. */
-import { TaskState, type TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
+import { TaskState, type TaskStatus, TaskStatus_Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { isFinal, isStale, needsAcknowledgement, outcomeOf, showsStart } from "./outcomes.ts";
 import { type Entry, NO_LAUNCH } from "./task-table.ts";
 import type { TrackerState } from "./tracker-state.ts";
@@ -17,7 +17,7 @@ export function applyUpdate(state: TrackerState, status: TaskStatus): void {
     if (!isFinal(status) && !state.table.hasEnded(taskId)) handleOrphan(state, taskId, status);
   } else if (entry.task.phase !== "ended") {
     state.followUps.noteUpdate(entry);
-    if (isFinal(status)) applyFinalUpdate(state, entry, status);
+    if (isFinal(status)) applyFinalUpdate(state, entry, state.unconfirmed.interpret(entry.task, status));
     else applyLiveUpdate(state, entry, status);
   }
   const isRetained = entry?.task.phase === "ended" && state.table.byTaskId.has(taskId);
@@ -27,6 +27,7 @@ export function applyUpdate(state: TrackerState, status: TaskStatus): void {
 
 function applyLiveUpdate(state: TrackerState, entry: Entry, status: TaskStatus): void {
   entry.launchError = undefined;
+  if (status.state !== TaskState.TASK_UNREACHABLE) state.unconfirmed.confirm(entry.task.taskId);
   if (entry.task.phase !== "killing") {
     state.followUps.cancelChecks(entry);
     // If the launch never reached the master, no update follows when the agent returns.
@@ -40,12 +41,16 @@ function applyLiveUpdate(state: TrackerState, entry: Entry, status: TaskStatus):
 
 function applyFinalUpdate(state: TrackerState, entry: Entry, status: TaskStatus): void {
   entry.task = withStatus(entry.task, status);
+  state.unconfirmed.end(entry.task.taskId);
   const outcome = outcomeOf(entry.task, status);
   const { demand, task } = entry;
   const policy = demand === undefined || task.phase === "killing" ? "never" : (demand.desired.relaunch ?? "never_started");
   const isDropped = outcome === "never_started" && status.state === TaskState.TASK_DROPPED;
   const isUnconfirmed = outcome === "unknown" && !task.hasStarted;
-  if (policy === "never" || !(isDropped || (isUnconfirmed && policy === "unconfirmed"))) return endTask(state, entry, outcome, status);
+  // The next launch would probably be rejected for the same reason, so the task ends with the call's error.
+  const wasRejected = entry.launchError !== undefined && status.reason === TaskStatus_Reason.REASON_RECONCILIATION;
+  const relaunches = { never: false, never_started: isDropped && !wasRejected, unconfirmed: isDropped || isUnconfirmed };
+  if (!relaunches[policy]) return endTask(state, entry, outcome, status);
   state.outbox.report(entry, { type: "relaunching", task, status });
   state.followUps.cancelChecks(entry);
   state.table.forgetLaunch(entry);

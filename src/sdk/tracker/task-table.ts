@@ -8,7 +8,7 @@ import type { TrackedTask } from "./types.ts";
 /** The ids of this many ended launches are remembered, to recognize their late updates. */
 const REMEMBERED_IDS = 10_000;
 
-export const NO_LAUNCH = { taskId: "", agentId: "", hostname: "", ports: [], hasStarted: false, status: undefined } as const;
+export const NO_LAUNCH = { taskId: "", agentId: "", hostname: "", ports: [], hasStarted: false, origin: undefined, status: undefined } as const;
 
 export interface Entry {
   readonly serial: string;

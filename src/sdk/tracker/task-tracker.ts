@@ -3,6 +3,7 @@ import { MesarchError } from "../../util/base/errors.ts";
 import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { idOf, invalidArgument, numberOf, objectOf } from "../arguments.ts";
 import type { DeepPartial } from "../messages.ts";
+import { isLaunchOrigin } from "../scheduler/calls.ts";
 import type { SchedulerEvent } from "../scheduler/events.ts";
 import { launchedBy } from "../scheduler/launching.ts";
 import { demandOf } from "./demand.ts";
@@ -80,12 +81,17 @@ export class TaskTracker {
     if (known !== undefined && known.isUnwanted !== true) throw new MesarchError("conflict", `task ${taskId} is already tracked`);
     const key = demand?.desired.key ?? (task as string);
     const phase = known?.task.phase ?? "launched";
-    const entry = this.#state.table.register({ key, phase, attempt, taskId, agentId, hostname, ports, hasStarted, status: undefined }, demand);
+    const origin = isLaunchOrigin(launch.origin) ? launch.origin : undefined;
+    const entry = this.#state.table.register(
+      { key, phase, attempt, taskId, agentId, hostname, ports, hasStarted, origin, status: undefined },
+      demand,
+    );
     if (known !== undefined) {
       this.#state.followUps.cancelChecks(known);
       this.#state.table.forget(known);
     }
     this.#state.table.byTaskId.set(taskId, entry);
+    this.#state.unconfirmed.add(taskId);
     this.#state.followUps.check(entry);
     this.onOutput();
   }
@@ -134,7 +140,7 @@ export class TaskTracker {
   handle(event: SchedulerEvent): void {
     if (event.type === "offers") for (const offer of event.offers) useOffer(this.#state, offer);
     else if (event.type === "update") applyUpdate(this.#state, event.status);
-    else if (event.type === "subscribed") this.#subscribed();
+    else if (event.type === "subscribed") this.#subscribed(event);
     else if (event.type === "disconnected") this.#isConnected = false;
     else return;
     this.onOutput();
@@ -171,7 +177,8 @@ export class TaskTracker {
     return { changes: outbox.changes.splice(0), calls: outbox.calls.splice(0), wakeAt };
   }
 
-  #subscribed(): void {
+  #subscribed({ frameworkId, leader }: Extract<SchedulerEvent, { type: "subscribed" }>): void {
+    this.#state.unconfirmed.subscribed(frameworkId, leader?.epoch?.generation ?? -1);
     this.#isConnected = true;
     // The offers of the previous subscription are gone.
     this.#failedCalls = this.#failedCalls.filter(({ type }) => type === "revive");

@@ -3,6 +3,7 @@ import { OfferFlow } from "./offer-flow.ts";
 import { Outbox } from "./outbox.ts";
 import { TaskTable } from "./task-table.ts";
 import type { TaskTrackerOptions } from "./types.ts";
+import { UnconfirmedLaunches } from "./unconfirmed-launches.ts";
 import { WaitingTasks } from "./waiting-tasks.ts";
 
 /** The memory of a `TaskTracker`, which launches.ts and lifecycle.ts work on. */
@@ -10,6 +11,7 @@ export class TrackerState {
   readonly options: Required<TaskTrackerOptions>;
   readonly table: TaskTable = new TaskTable();
   readonly waiting: WaitingTasks = new WaitingTasks();
+  readonly unconfirmed: UnconfirmedLaunches = new UnconfirmedLaunches();
   readonly outbox: Outbox = new Outbox();
   readonly followUps: FollowUps;
   readonly offerFlow: OfferFlow;
@@ -18,7 +20,7 @@ export class TrackerState {
 
   constructor(options: Required<TaskTrackerOptions>) {
     this.options = options;
-    this.followUps = new FollowUps(this.outbox, options.retryMs);
+    this.followUps = new FollowUps(this.outbox, this.unconfirmed, options.retryMs);
     this.offerFlow = new OfferFlow(options.suppress);
   }
 }

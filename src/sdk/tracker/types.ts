@@ -1,7 +1,7 @@
 /** The inputs and outputs of a `TaskTracker`. */
 import type { ExecutorInfo, Offer, Offer_Operation, Resource, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { DeepPartial } from "../messages.ts";
-import type { TaskReference } from "../scheduler/calls.ts";
+import type { LaunchOrigin, TaskReference } from "../scheduler/calls.ts";
 
 /**
  * When a task is launched again, with a new task id.
@@ -83,6 +83,8 @@ export interface StoredLaunch {
   readonly attempt?: number | undefined;
   /** Whether an update has shown that it started. */
   readonly hasStarted?: boolean | undefined;
+  /** Lets the tracker find out whether the launch arrived. It is not needed once the task has started. */
+  readonly origin?: LaunchOrigin | undefined;
 }
 
 /** An immutable snapshot of a task. The fields of a launch are empty while it waits for an offer. */
@@ -96,6 +98,7 @@ export interface TrackedTask {
   readonly hostname: string;
   readonly ports: readonly number[];
   readonly hasStarted: boolean;
+  readonly origin?: LaunchOrigin | undefined;
   /** The latest status of this launch. */
   readonly status: TaskStatus | undefined;
 }

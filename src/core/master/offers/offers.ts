@@ -10,7 +10,7 @@ import type { Allocation } from "../../allocator/settings.ts";
 import { offerMessage } from "../../views/mesos/offer.ts";
 import { request } from "./allocation-request.ts";
 import { inSteps } from "../state/in-steps.ts";
-import type { Subscription, MasterState, Offer } from "../state/state.ts";
+import { type Subscription, type MasterState, type Offer, clusterClock } from "../state/state.ts";
 import type { Tx } from "../step/tx.ts";
 
 /**
@@ -48,7 +48,7 @@ export function make(state: MasterState, tx: Tx, allocations: readonly Allocatio
       release(state, { frameworkId, role, agentId, resources }, tx.now);
       continue;
     }
-    const id = offerId({ epoch: state.epoch, nonce: state.idNonce }, state.counters.offer++);
+    const id = offerId({ epoch: state.epoch, nonce: state.idNonce }, state.counters.offer++, clusterClock(state, tx.now));
     const offer = keep(state, subscription, { id, frameworkId, agentId, role, resources }, tx.now);
     const bytes = bytesOf(tx, offer, agent);
     let batch = batches.get(subscription);

@@ -3,11 +3,12 @@
  * what only a master can tell (7.5).
  */
 import { existingKeys, existingValues } from "../../../util/base/existing.ts";
-import { TaskState, TaskStatus_Reason as Reason, type TaskStatus } from "../../../wire/gen/mesos/v1/mesos.ts";
-import type { Call_Reconcile } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { TaskState, TaskStatus_Arrival as Arrival, TaskStatus_Reason as Reason, type TaskStatus } from "../../../wire/gen/mesos/v1/mesos.ts";
+import type { Call_Reconcile, Call_Reconcile_Origin as Origin } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
 import { isTerminal } from "../../model/task-state.ts";
 import { isExecutor, type Tables, taskIdOf } from "../../registry/tables.ts";
+import { cancelLaunch, remembersLaunches } from "./arrival.ts";
 import { isAnyAwaited, isAwaited } from "./unheard-after-restore.ts";
 import { sayStatus, sendUpdate } from "../outbound/to-framework.ts";
 import { inSteps } from "../state/in-steps.ts";
@@ -28,9 +29,9 @@ export function reconcile(state: MasterState, tx: Tx, { id, frameworkId }: Subsc
       if (subscription !== undefined && record !== undefined) answerKnown(state, next, subscription, record);
     });
   }
-  inSteps(state, tx, call.tasks, (next, { taskId, agentId }) => {
+  inSteps(state, tx, call.tasks, (next, { taskId, agentId, origin }) => {
     const subscription = subscriptions.get(id);
-    if (subscription !== undefined) answer(state, next, subscription, taskId?.value ?? "", agentId?.value ?? "");
+    if (subscription !== undefined) answer(state, next, subscription, taskId?.value ?? "", agentId?.value ?? "", origin);
   });
 }
 
@@ -38,6 +39,7 @@ export function reconcile(state: MasterState, tx: Tx, { id, frameworkId }: Subsc
  * The answer about one task.
  *
  * @param agentId where the framework believes it to be; empty: it does not know.
+ * @param origin the offer of its launch, if the framework asks whether the launch arrived (10.10).
  */
 export function answer(
   state: MasterState,
@@ -45,26 +47,35 @@ export function answer(
   subscription: Subscription,
   taskId: string,
   agentId: string,
+  origin?: Origin,
 ): void {
+  const arrived = origin && Arrival.ARRIVAL_CONFIRMED;
   const known = state.tables.taskById(subscription.frameworkId, taskId);
-  if (known !== undefined) return answerKnown(state, tx, subscription, known);
+  if (known !== undefined) return answerKnown(state, tx, subscription, known, arrived);
   const finished = state.tables.finishedById(subscription.frameworkId, taskId)?.task;
-  if (finished !== undefined) return sayStatus(tx, subscription, latest(state, tx.now, finished, finished.state as TaskState));
+  if (finished !== undefined) return answerFinished(state, tx, subscription, finished, arrived);
+  if (origin !== undefined) cancelLaunch(state, tx, subscription, origin);
   if (agentId === "" ? isAnyAwaited(state, tx.now) : isAwaited(state, tx.now, agentId)) return;
-  const verdict = unknownTask(state, agentId);
-  sayStatus(tx, subscription, masterStatus(state, tx.now, { taskId, agentId }, verdict));
+  const neverStarts = origin !== undefined && remembersLaunches(state, subscription.frameworkId, agentId, origin);
+  const verdict = neverStarts ? unknown(TaskState.TASK_DROPPED, "Task was never launched") : unknownTask(state, agentId);
+  const arrival = origin && (neverStarts ? Arrival.ARRIVAL_NEVER : Arrival.ARRIVAL_UNKNOWN);
+  sayStatus(tx, subscription, withArrival(masterStatus(state, tx.now, { taskId, agentId }, verdict), arrival));
+}
+
+function withArrival(status: TaskStatus, arrival: Arrival | undefined): TaskStatus {
+  return arrival === undefined ? status : { ...status, arrival };
 }
 
 /** The present state of a task there is a row of. */
-export function answerKnown(state: MasterState, tx: Tx, subscription: Subscription, record: TaskRecord): void {
+export function answerKnown(state: MasterState, tx: Tx, subscription: Subscription, record: TaskRecord, arrival?: Arrival): void {
   const shown = toldState(state.tables, record);
-  sayStatus(tx, subscription, latest(state, tx.now, record, shown.state, shown.unreachableTimeMs));
+  sayStatus(tx, subscription, withArrival(latest(state, tx.now, record, shown.state, shown.unreachableTimeMs), arrival));
   settled.told(state, tx, record);
 }
 
 /** The end of a task that is in history. */
-export function answerFinished(state: MasterState, tx: Tx, subscription: Subscription, record: TaskRecord): void {
-  sayStatus(tx, subscription, latest(state, tx.now, record, record.state as TaskState));
+export function answerFinished(state: MasterState, tx: Tx, subscription: Subscription, record: TaskRecord, arrival?: Arrival): void {
+  sayStatus(tx, subscription, withArrival(latest(state, tx.now, record, record.state as TaskState), arrival));
 }
 
 /**

@@ -64,7 +64,7 @@ function offer(state: State, active: ActiveRun): void {
     resources: scalarsOf(spec),
     ports: hostPortsOf(spec),
     placement: placementOf(state, spec),
-    // The machine relaunches, because it has a better proof that a task never started.
+    // The machine relaunches, because the run must pass its deadline and the queue again.
     relaunch: "never",
     build: ({ offer: { hostname = "" }, ports }) => {
       const taskId = taskIdOf(state, job, run.dueAt, run.attempt);

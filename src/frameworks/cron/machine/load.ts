@@ -1,4 +1,5 @@
 /** Builds the machine's state from the store, at the start of a term. */
+import { earliestOrigin } from "../../common/tracking.ts";
 import { lastDueTimes } from "../schedules/schedule.ts";
 import { isReady, link, markSeen } from "./dependencies.ts";
 import { armSchedule, continueAfter, markUsed, unusedTimes } from "./due-times.ts";
@@ -65,8 +66,9 @@ function activate(state: State, job: Job): void {
   for (const active of activeRunsOf(state, job)) {
     const { launch, notBefore, stopReason } = active.run;
     if (launch !== undefined) {
-      state.adoptedCount += 1;
-      state.tracker.adopt(active.key, { ...launch, hasStarted: launch.startedAt !== undefined });
+      const { offerId, frameworkId } = launch;
+      const origin = offerId === undefined ? earliestOrigin(launch) : { offerId, frameworkId };
+      state.tracker.adopt(active.key, { ...launch, origin, hasStarted: launch.startedAt !== undefined });
       if (stopReason !== undefined) state.tracker.kill(active.key);
     } else if (notBefore !== undefined) {
       active.readyAt = state.now.monotonic + Math.min(notBefore - state.now.wall, job.definition.spec.retryDelay * 1_000);

@@ -2,6 +2,7 @@
 import type { SchedulerEvent, TrackerCall } from "../../../sdk/index.ts";
 import type { ObjectCount } from "../../common/framework.ts";
 import type { Output } from "../../common/machine-runner.ts";
+import { drainTracker } from "../../common/tracking.ts";
 import { triggerIfReady } from "./dependencies.ts";
 import { CLOCK_TOLERANCE_MS, followClockBack, onDue, upcomingTimes } from "./due-times.ts";
 import { advanceQueue, reviewOffered } from "./launches.ts";
@@ -51,11 +52,7 @@ export class CronMachine {
       if (event.type === "subscribed" || event.type === "disconnected") state.isConnected = event.type === "subscribed";
       if (event.type === "subscribed") state.localRegion = event.region;
       if (event.type === "offers") reviewOffered(state);
-      if (event.type !== "update") state.tracker.handle(event);
-      else {
-        const status = screenUpdate(state, event.status);
-        if (status !== undefined) state.tracker.handle({ type: "update", status });
-      }
+      if (event.type !== "update" || screenUpdate(state, event.status)) state.tracker.handle(event);
       // A later command or timer must see the launches and ends that this event has caused.
       this.#drainTracker();
     });
@@ -157,13 +154,7 @@ export class CronMachine {
 
   #drainTracker(): void {
     const state = this.#state;
-    for (;;) {
-      const { changes, calls, wakeAt } = state.tracker.take(state.now.monotonic);
-      this.#trackerWakeAt = wakeAt;
-      for (const call of calls) state.calls.push(call);
-      if (changes.length === 0) return;
-      for (const change of changes) applyChange(state, change);
-    }
+    this.#trackerWakeAt = drainTracker(state.tracker, state.now.monotonic, state.calls, (change) => applyChange(state, change));
   }
 
   #nextDueJob(): boolean {

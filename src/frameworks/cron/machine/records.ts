@@ -55,6 +55,8 @@ export interface LaunchRecord {
   readonly at: number;
   readonly generation: number;
   readonly frameworkId: string;
+  /** Kept until the task has started, to ask whether the launch arrived. Release e87e5cc9 does not store it. */
+  offerId?: string | undefined;
   startedAt?: number | undefined;
 }
 

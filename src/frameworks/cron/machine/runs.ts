@@ -171,7 +171,7 @@ export function forgetRun(state: State, active: ActiveRun): void {
 function clearLaunch(state: State, active: ActiveRun): void {
   withdraw(state, active);
   state.runsByTaskId.delete(active.run.launch?.taskId ?? "");
-  active.run.launch = active.unreachableSince = active.withheld = undefined;
+  active.run.launch = active.unreachableSince = active.awaitsDetailsUntil = undefined;
   state.save(active.job);
 }
 

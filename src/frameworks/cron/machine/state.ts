@@ -1,5 +1,5 @@
 /** The memory of the cron machine, and the output that it collects. */
-import { Deadlines, type PipelineChange, storeLimits, TaskTracker, type TaskStatus } from "../../../sdk/index.ts";
+import { Deadlines, type PipelineChange, storeLimits, TaskTracker } from "../../../sdk/index.ts";
 import { ConstraintChecker } from "../../common/constraints.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import { LaunchQueue } from "./launch-queue.ts";
@@ -43,8 +43,8 @@ export interface ActiveRun {
   unreachableSince?: number | undefined;
   /** Why it fitted no offer in its previous turn. */
   lastWaitReason?: string | undefined;
-  /** A final status that is held back until more is known; see task-updates.ts. */
-  withheld?: TaskStatus | undefined;
+  /** Until this monotonic time, a final status that lacks the exit status is held back; see task-updates.ts. */
+  awaitsDetailsUntil?: number | undefined;
 }
 
 /** A pass over many jobs, one in each step. */
@@ -79,8 +79,6 @@ export class State {
   /** The leading master's region. */
   localRegion: string | undefined;
   subscription: { readonly number: number; readonly at: number };
-  /** The launches that earlier terms left. */
-  adoptedCount = 0;
   /** Histories shrink while this is set, because a write that does not fit would end the term. */
   isStoreFull = false;
 

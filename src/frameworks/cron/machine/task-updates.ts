@@ -1,46 +1,23 @@
 /** Applies the status updates of tasks to their runs. */
-import {
-  exitStatus,
-  Offer_Operation_Type,
-  type TaskChange,
-  type TaskInfo,
-  TaskState,
-  type TaskStatus,
-  TaskStatus_Reason as Reason,
-  taskStateName,
-} from "../../../sdk/index.ts";
+import { exitStatus, type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../sdk/index.ts";
 import { parseTaskId } from "./launches.ts";
-import type { LaunchRecord } from "./records.ts";
 import { addRun, type AttemptResult, endAttempt, relaunch, reviewRun } from "./runs.ts";
 import type { ActiveRun, State } from "./state.ts";
 
 type Ended = Extract<TaskChange, { type: "ended" }>;
 
-/** The masters remember a framework's last 1,000 ended tasks. They keep a task that they have ended for a minute before that. */
-const SAFELY_REMEMBERED_TASKS = 500;
-const SAFELY_REMEMBERED_MS = 30_000;
-
-/**
- * Returns the status to pass to the tracker, or undefined to hold it back. The tracker then reconciles the task again later.
- *
- * Reconciliation answers TASK_GONE both for a task that was lost and for one that the master never received, as when an instance
- * dies between storing and sending a launch. Launching the id on an offer that does not exist distinguishes them (10.3): the answer
- * is TASK_DROPPED if the master has never seen the id, and TASK_ERROR if it has.
- */
-export function screenUpdate(state: State, status: TaskStatus): TaskStatus | undefined {
+/** Returns whether to pass the status to the tracker. If it is held back, the tracker reconciles the task again later. */
+export function screenUpdate(state: State, status: TaskStatus): boolean {
   const active = state.runsByTaskId.get(status.taskId?.value ?? "");
-  if (active === undefined) return status;
-  const { withheld } = active;
-  if (status.state === TaskState.TASK_ERROR && withheld !== undefined) return withheld;
-  if (status.reason === Reason.REASON_RECONCILIATION) {
-    const needsProbe = status.state === TaskState.TASK_GONE && wouldBeRemembered(state, active.run.launch!);
-    // The agent's own update follows, with the exit status and the reason that this answer lacks.
-    const lacksDetails = (status.state === TaskState.TASK_FAILED || status.state === TaskState.TASK_KILLED) && withheld === undefined;
-    if (needsProbe) probe(state, active.run.launch!);
-    if (needsProbe || lacksDetails) return void (active.withheld = status);
+  if (active === undefined) return true;
+  const hasFailed = status.state === TaskState.TASK_FAILED || status.state === TaskState.TASK_KILLED;
+  // The agent's own update follows, with the exit status and the reason that this answer lacks.
+  if (hasFailed && status.reason === Reason.REASON_RECONCILIATION) {
+    active.awaitsDetailsUntil ??= state.now.monotonic + state.settings.reconcileWaitMs;
+    if (state.now.monotonic < active.awaitsDetailsUntil) return false;
   }
   active.confirmedIn = state.subscription.number;
-  return status;
+  return true;
 }
 
 export function applyChange(state: State, change: TaskChange): void {
@@ -49,9 +26,9 @@ export function applyChange(state: State, change: TaskChange): void {
   if (active === undefined) return;
   if (change.type === "ended") return onEnded(state, active, change);
   if (change.type === "launched") {
-    const { taskId, agentId, hostname: host } = change.task;
+    const { taskId, agentId, hostname: host, origin } = change.task;
     const { generation, frameworkId } = state.term;
-    active.run.launch = { taskId, agentId, host, at: state.now.wall, generation, frameworkId };
+    active.run.launch = { taskId, agentId, host, at: state.now.wall, generation, frameworkId, offerId: origin?.offerId };
     active.confirmedIn = state.subscription.number;
     state.runsByTaskId.set(taskId, active);
     state.queue.delete(active.key);
@@ -62,26 +39,11 @@ export function applyChange(state: State, change: TaskChange): void {
     active.unreachableSince = change.status.state === TaskState.TASK_UNREACHABLE ? (active.unreachableSince ?? state.now.monotonic) : undefined;
     if (change.task.hasStarted && launch.startedAt === undefined) {
       launch.startedAt = timeOf(change.status) ?? state.now.wall;
+      launch.offerId = undefined;
       state.save(active.job);
     }
   }
   reviewRun(state, active);
-}
-
-/** Whether the master would still know the task if it had ever received it. */
-function wouldBeRemembered(state: State, launch: LaunchRecord): boolean {
-  const isRecent = Math.abs(state.now.wall - launch.at) < SAFELY_REMEMBERED_MS;
-  return isOfThisRegistry(state, launch) && launch.startedAt === undefined && (state.adoptedCount < SAFELY_REMEMBERED_TASKS || isRecent);
-}
-
-function isOfThisRegistry({ term }: State, { generation, frameworkId }: LaunchRecord): boolean {
-  return generation === term.generation && frameworkId === term.frameworkId;
-}
-
-function probe(state: State, { taskId, agentId }: LaunchRecord): void {
-  const task: TaskInfo = { name: "probe", taskId: { value: taskId }, agentId: { value: agentId }, resources: [], limits: {} };
-  const operations = [{ type: Offer_Operation_Type.LAUNCH, launch: { taskInfos: [task] } }];
-  state.calls.push({ type: "accept", offerId: `no-offer-${state.uniqueId()}`, operations, refuseSeconds: 0 });
 }
 
 function onEnded(state: State, active: ActiveRun, change: Ended): void {

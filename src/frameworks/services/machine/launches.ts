@@ -177,7 +177,9 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   });
   if (volume !== undefined) saveVolume(state, service, volume);
   instance.phase = "staging";
-  updateInstance(state, instance, { launch: { ...location, hostPorts, stagedAt: state.now }, ...(reservesOnly && { stopReason: "reserving" }) });
+  const launch = { ...location, hostPorts, stagedAt: state.now };
+  const origin = { offerId: offer.id?.value ?? "", frameworkId: offer.frameworkId?.value ?? "" };
+  updateInstance(state, instance, { launch, origin, ...(reservesOnly && { stopReason: "reserving" }) });
   state.instancesByAgent.add(location.agentId, instance);
   emitInstance(state, instance, "status");
   return forOwner(task, owner);

@@ -1,5 +1,6 @@
 /** Rebuilds the state from the stored records. The store may hold only a prefix of the last change, so leftovers are deleted. */
-import { MesarchError } from "../../../sdk/index.ts";
+import { type LaunchOrigin, MesarchError } from "../../../sdk/index.ts";
+import { earliestOrigin } from "../../common/tracking.ts";
 import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./catalog.ts";
 import { joinDeployment } from "./deployments.ts";
@@ -9,7 +10,7 @@ import { addRemoval, purgeRemoval, transferVolumes } from "./removals.ts";
 import { indexesRunning } from "./rollout-rules.ts";
 import { rememberSecret } from "./secrets.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
-import { predatesRestore } from "./task-ids.ts";
+import { parseTaskId, predatesRestore } from "./task-ids.ts";
 import { attachVolume, beginRelease } from "./volumes.ts";
 
 const utf8 = new TextDecoder();
@@ -53,7 +54,7 @@ const loaders = {
     const instance = addInstance(state, service, record);
     state.unconfirmed.add(instance);
     const { taskId, launch, startedAt, stopReason, isDisplaced } = record;
-    state.tracker.adopt(taskId, { taskId, agentId: launch!.agentId, hasStarted: startedAt !== undefined });
+    state.tracker.adopt(taskId, { taskId, agentId: launch!.agentId, origin: originOf(state, record), hasStarted: startedAt !== undefined });
     if (isDisplaced === true) state.vacatedAgents.add(launch!.agentId);
     if (stopReason !== undefined) instance.killAt = state.now + state.settings.deregistrationMs;
     reviewInstance(state, instance);
@@ -107,6 +108,12 @@ function completeRules(service: Service): void {
   const { deployment, proven } = service.record;
   if (deployment?.action !== "restart" || deployment.fallbackIndexes !== undefined) return;
   service.record = { ...service.record, deployment: { ...deployment, fallbackIndexes: indexesRunning(service, proven[0]), minReadyMs: 0 } };
+}
+
+function originOf(state: State, { taskId, origin }: InstanceRecord): LaunchOrigin | undefined {
+  const { term } = state.settings;
+  if (origin !== undefined || term === undefined) return origin;
+  return predatesRestore(state, parseTaskId(taskId).uuid) ? undefined : earliestOrigin(term);
 }
 
 function parse<T>(value: Uint8Array): T {

@@ -1,5 +1,6 @@
 /** The services framework's decisions: inputs and the time in; writes, calls and events out. It does no I/O and reads no clock. */
 import type { PipelineChange, SchedulerEvent, TrackerCall } from "../../../sdk/index.ts";
+import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
 import { converge } from "./converge.ts";
 import { answerInverseOffers, awaitRenewals, forgetAgent, markDisplaced, receiveInverseOffer, rescindInverseOffer, reviewAgent } from "./draining.ts";
@@ -129,12 +130,6 @@ export class ServicesMachine {
 
   #drainTracker(): void {
     const state = this.#state;
-    for (;;) {
-      const { changes, calls, wakeAt } = state.tracker.take(state.now);
-      for (const call of calls) state.calls.push(call);
-      this.#trackerWakeAt = wakeAt;
-      if (changes.length === 0) return;
-      for (const change of changes) applyTaskChange(state, change);
-    }
+    this.#trackerWakeAt = drainTracker(state.tracker, state.now, state.calls, (change) => applyTaskChange(state, change));
   }
 }

@@ -12,7 +12,7 @@
  *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     secret/<owner>/<name>      the value, encrypted
  */
-import type { Owner } from "../../../sdk/index.ts";
+import type { LaunchOrigin, Owner } from "../../../sdk/index.ts";
 import type { App, Group } from "../definitions/app.ts";
 import type { Action, StopReason } from "../views.ts";
 
@@ -99,6 +99,8 @@ export interface InstanceRecord {
   readonly runVersion: string;
   /** Undefined while the instance waits for an offer. It is not stored then. */
   readonly launch?: (Location & { readonly hostPorts: readonly (number | null)[]; readonly stagedAt: number }) | undefined;
+  /** Kept until the task runs, to ask whether the launch arrived. Release e87e5cc9 does not store it. */
+  readonly origin?: LaunchOrigin | undefined;
   readonly startedAt?: number | undefined;
   readonly stopReason?: StopReason | undefined;
   /** Its agent is being drained. */

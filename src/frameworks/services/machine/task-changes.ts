@@ -1,5 +1,5 @@
 /** Applies what the task tracker reports to the instances. */
-import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason } from "../../../sdk/index.ts";
+import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Arrival, TaskStatus_Reason } from "../../../sdk/index.ts";
 import { isCheckPassed } from "../launch/checks.ts";
 import { isLoopbackOnly } from "../launch/loopback.ts";
 import { healthOf, stateName } from "./instance-view.ts";
@@ -30,25 +30,18 @@ export function applyTaskChange(state: State, change: TaskChange): void {
   if (change.type !== "updated" && change.type !== "ended") return;
   const instance = state.instances.get(change.task.key);
   if (instance === undefined) return change.type === "ended" ? forgetOrphan(state, change.task.key) : undefined;
-  const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state) && !wasNeverReported(change.status);
+  const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state);
   if (change.task.hasStarted || hasLaunched) confirmVolume(state, instance);
   if (change.type === "updated") update(state, instance, change.status);
   else end(state, instance, change.status, change.error);
-}
-
-/**
- * Reconciliation answers TASK_GONE also for a launch that was stored but never sent. The answer about a task that an agent has
- * reported names its executor.
- */
-function wasNeverReported(status: TaskStatus | undefined): boolean {
-  return status?.state === TaskState.TASK_GONE && status.reason === TaskStatus_Reason.REASON_RECONCILIATION && status.executorId === undefined;
 }
 
 function update(state: State, instance: Instance, status: TaskStatus): void {
   const [before, wasHealthy] = [instance.status?.state, healthOf(instance)];
   state.unconfirmed.delete(instance);
   const isUnreachable = status.state === TaskState.TASK_UNREACHABLE;
-  if (status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined) updateInstance(state, instance, { startedAt: state.now });
+  if (status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined)
+    updateInstance(state, instance, { startedAt: state.now, origin: undefined });
   instance.phase = isUnreachable ? "unreachable" : instance.record.startedAt === undefined ? "staging" : "running";
   instance.status = { state: status.state, message: status.message?.slice(0, MAX_MESSAGE_LENGTH) };
   instance.unreachableSince = isUnreachable
@@ -86,7 +79,8 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const hasFailed =
     record.stopReason === "reserving" ? service.volumes.get(record.index)?.isConfirmed !== true : (record.stopReason ?? "unhealthy") === "unhealthy";
   const wasIntended = !hasFailed || status?.reason === TaskStatus_Reason.REASON_AGENT_DRAINING;
-  if (!wasIntended) fail(state, instance, taskState, wasNeverReported(status));
+  const isForgotten = taskState === TaskState.TASK_GONE && status?.arrival === TaskStatus_Arrival.ARRIVAL_UNKNOWN;
+  if (!wasIntended) fail(state, instance, taskState, isForgotten);
   forgetInstance(state, instance);
 }
 
@@ -95,12 +89,12 @@ function healthFailureOf({ isHealthy, healthMessage }: Instance): string {
 }
 
 /** The first failure of an index is retried immediately. */
-function fail(state: State, { service, record, status, wasReady }: Instance, taskState: TaskState, wasNeverSent: boolean): void {
+function fail(state: State, { service, record, status, wasReady }: Instance, taskState: TaskState, isForgotten: boolean): void {
   const { taskId, index, version, runVersion, launch, startedAt } = record;
   const key = backoffKey(index, runVersion);
   const wasStable = wasReady && state.now - startedAt! >= state.settings.stableMs;
   const failures = wasStable ? 1 : (service.backoffs.get(key)?.failures ?? 0) + 1;
-  const isDropped = startedAt === undefined && (wasNeverSent || taskState === TaskState.TASK_DROPPED || taskState === TaskState.TASK_UNKNOWN);
+  const isDropped = startedAt === undefined && (isForgotten || taskState === TaskState.TASK_DROPPED || taskState === TaskState.TASK_UNKNOWN);
   const isImmediate = failures <= (isDropped ? IMMEDIATE_DROPS : 1);
   const { backoffSeconds, backoffFactor, maxLaunchDelaySeconds } = currentVersion(service).app;
   const grown = backoffSeconds === 0 ? 0 : backoffSeconds * backoffFactor ** (failures - 2);

@@ -1328,7 +1328,11 @@ export interface TaskStatus {
   labels?: Labels | undefined;
   containerStatus?: ContainerStatus | undefined;
   unreachableTime?: TimeInfo | undefined;
-  limitation?: TaskResourceLimitation | undefined;
+  limitation?:
+    | TaskResourceLimitation
+    | undefined;
+  /** mesarch's own, only in the answer to a RECONCILE that names the task's `origin`: whether its launch reached a master. */
+  arrival?: TaskStatus_Arrival | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -1422,6 +1426,22 @@ export namespace TaskStatus_Reason {
   export type REASON_TASK_UNAUTHORIZED = typeof TaskStatus_Reason.REASON_TASK_UNAUTHORIZED;
   export type REASON_TASK_UNKNOWN = typeof TaskStatus_Reason.REASON_TASK_UNKNOWN;
   export type UNRECOGNIZED = typeof TaskStatus_Reason.UNRECOGNIZED;
+}
+
+export const TaskStatus_Arrival = {
+  ARRIVAL_UNKNOWN: 0,
+  ARRIVAL_CONFIRMED: 1,
+  ARRIVAL_NEVER: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type TaskStatus_Arrival = typeof TaskStatus_Arrival[keyof typeof TaskStatus_Arrival];
+
+export namespace TaskStatus_Arrival {
+  export type ARRIVAL_UNKNOWN = typeof TaskStatus_Arrival.ARRIVAL_UNKNOWN;
+  export type ARRIVAL_CONFIRMED = typeof TaskStatus_Arrival.ARRIVAL_CONFIRMED;
+  export type ARRIVAL_NEVER = typeof TaskStatus_Arrival.ARRIVAL_NEVER;
+  export type UNRECOGNIZED = typeof TaskStatus_Arrival.UNRECOGNIZED;
 }
 
 /** How long offers of the same resources are to be held back after an answer. */
@@ -12694,6 +12714,7 @@ function createBaseTaskStatus(): TaskStatus {
     containerStatus: undefined,
     unreachableTime: undefined,
     limitation: undefined,
+    arrival: undefined,
   };
 }
 
@@ -12748,6 +12769,9 @@ export const TaskStatus: MessageFns<TaskStatus, "mesos.v1.TaskStatus"> = {
     }
     if (message.limitation !== undefined) {
       TaskResourceLimitation.encode(message.limitation, writer.uint32(130).fork()).join();
+    }
+    if (message.arrival !== undefined) {
+      writer.uint32(8000).int32(message.arrival);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -12841,6 +12865,11 @@ export const TaskStatus: MessageFns<TaskStatus, "mesos.v1.TaskStatus"> = {
             message.limitation = TaskResourceLimitation.decode(reader, reader.uint32());
             continue;
           }
+          case 1000: {
+            if (tag !== 8000) break;
+            message.arrival = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -12888,6 +12917,7 @@ export const TaskStatus: MessageFns<TaskStatus, "mesos.v1.TaskStatus"> = {
     message.limitation = (object.limitation !== undefined && object.limitation !== null)
       ? TaskResourceLimitation.fromPartial(object.limitation)
       : undefined;
+    message.arrival = object.arrival ?? undefined;
     return message;
   },
 };

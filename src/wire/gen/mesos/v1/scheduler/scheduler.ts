@@ -411,9 +411,20 @@ export interface Call_Reconcile {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** The first offer of the ACCEPT that launched a task, and the framework that received the offer. */
+export interface Call_Reconcile_Origin {
+  offerId?: OfferID | undefined;
+  frameworkId?: FrameworkID | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 export interface Call_Reconcile_Task {
   taskId?: TaskID | undefined;
-  agentId?: AgentID | undefined;
+  agentId?:
+    | AgentID
+    | undefined;
+  /** mesarch's own: asks whether the launch arrived, and cancels it if it did not. See `TaskStatus.arrival`. */
+  origin?: Call_Reconcile_Origin | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -3031,8 +3042,69 @@ export const Call_Reconcile: MessageFns<Call_Reconcile, "mesos.v1.scheduler.Call
   },
 };
 
+function createBaseCall_Reconcile_Origin(): Call_Reconcile_Origin {
+  return { offerId: undefined, frameworkId: undefined };
+}
+
+export const Call_Reconcile_Origin: MessageFns<Call_Reconcile_Origin, "mesos.v1.scheduler.Call.Reconcile.Origin"> = {
+  $type: "mesos.v1.scheduler.Call.Reconcile.Origin" as const,
+
+  encode(message: Call_Reconcile_Origin, writer: Writer = new Writer()): Writer {
+    if (message.offerId !== undefined) {
+      OfferID.encode(message.offerId, writer.uint32(10).fork()).join();
+    }
+    if (message.frameworkId !== undefined) {
+      FrameworkID.encode(message.frameworkId, writer.uint32(18).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Call_Reconcile_Origin {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseCall_Reconcile_Origin();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.offerId = OfferID.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.frameworkId = FrameworkID.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Call_Reconcile_Origin>): Call_Reconcile_Origin {
+    return Call_Reconcile_Origin.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Call_Reconcile_Origin>): Call_Reconcile_Origin {
+    const message = createBaseCall_Reconcile_Origin();
+    message.offerId = (object.offerId !== undefined && object.offerId !== null)
+      ? OfferID.fromPartial(object.offerId)
+      : undefined;
+    message.frameworkId = (object.frameworkId !== undefined && object.frameworkId !== null)
+      ? FrameworkID.fromPartial(object.frameworkId)
+      : undefined;
+    return message;
+  },
+};
+
 function createBaseCall_Reconcile_Task(): Call_Reconcile_Task {
-  return { taskId: undefined, agentId: undefined };
+  return { taskId: undefined, agentId: undefined, origin: undefined };
 }
 
 export const Call_Reconcile_Task: MessageFns<Call_Reconcile_Task, "mesos.v1.scheduler.Call.Reconcile.Task"> = {
@@ -3044,6 +3116,9 @@ export const Call_Reconcile_Task: MessageFns<Call_Reconcile_Task, "mesos.v1.sche
     }
     if (message.agentId !== undefined) {
       AgentID.encode(message.agentId, writer.uint32(18).fork()).join();
+    }
+    if (message.origin !== undefined) {
+      Call_Reconcile_Origin.encode(message.origin, writer.uint32(8002).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3067,6 +3142,11 @@ export const Call_Reconcile_Task: MessageFns<Call_Reconcile_Task, "mesos.v1.sche
             message.agentId = AgentID.decode(reader, reader.uint32());
             continue;
           }
+          case 1000: {
+            if (tag !== 8002) break;
+            message.origin = Call_Reconcile_Origin.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -3087,6 +3167,9 @@ export const Call_Reconcile_Task: MessageFns<Call_Reconcile_Task, "mesos.v1.sche
       : undefined;
     message.agentId = (object.agentId !== undefined && object.agentId !== null)
       ? AgentID.fromPartial(object.agentId)
+      : undefined;
+    message.origin = (object.origin !== undefined && object.origin !== null)
+      ? Call_Reconcile_Origin.fromPartial(object.origin)
       : undefined;
     return message;
   },
