@@ -7,7 +7,8 @@
  */
 import { createHash } from "node:crypto";
 import type { Fields } from "../../common/documents/field.ts";
-import type { Artifact, JobSpec } from "./job.ts";
+import type { Artifact } from "../../common/task-parts.ts";
+import type { JobSpec } from "./job.ts";
 
 export interface AsRead {
   readonly overlap?: string | undefined;

@@ -1,5 +1,6 @@
 /** A job's definition: Chronos' fields and a few more, normalized. As JSON it is a valid job file. */
 import type { Constraint } from "../../common/constraints.ts";
+import type { Artifact } from "../../common/task-parts.ts";
 import { meanLengthMs, parsePeriod } from "../schedules/interval.ts";
 
 export const OVERLAP_POLICIES = ["skip", "queue", "replace", "allow"] as const;
@@ -8,14 +9,6 @@ export const CATCH_UP_POLICIES = ["none", "latest", "all"] as const;
 export interface KeyValue {
   readonly key: string;
   readonly value: string;
-}
-
-export interface Artifact {
-  readonly uri: string;
-  readonly extract: boolean;
-  readonly executable: boolean;
-  readonly cache: boolean;
-  readonly destPath?: string | undefined;
 }
 
 export interface Network {

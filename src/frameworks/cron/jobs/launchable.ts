@@ -1,5 +1,6 @@
 /** Refuses a job whose runs could only fail at launch. */
 import { findLaunchProblem, type LaunchProblem, MesarchError, sameContent } from "../../../sdk/index.ts";
+import { isRelativePath } from "../../common/task-parts.ts";
 import type { JobSpec } from "./job.ts";
 import { hostPortsOf, taskInfoOf } from "./task-info.ts";
 
@@ -26,7 +27,7 @@ export function checkLaunchable(spec: JobSpec, stored: JobSpec | undefined): voi
   const unusedPorts = hostPorts.map((_, index) => 65_535 - index).filter((port) => !hostPorts.includes(port));
   const launch = { taskId: "sample", host: "", dueAt: 0, attempt: 1, hostPorts: unusedPorts };
   const task = taskInfoOf(spec, launch);
-  const allowsRelativeUris = stored?.fetch?.some(({ uri }) => !uri.startsWith("/") && !uri.includes(":/"));
+  const allowsRelativeUris = stored?.fetch?.some(isRelativePath);
   const problem = findLaunchProblem(task, { hostPorts, allowsRelativeUris });
   if (problem === undefined || (stored !== undefined && sameContent(task, taskInfoOf(stored, launch)))) return;
   const field = FIELDS[problem.part] + (problem.index === undefined ? "" : `[${problem.index}]`);

@@ -4,12 +4,13 @@ import { readConstraints } from "../../common/read-constraints.ts";
 import type { DocumentNode, Problem } from "../../common/documents/document.ts";
 import { Field, type Fields } from "../../common/documents/field.ts";
 import { HIDDEN, HIDDEN_QUERY } from "../../common/redaction.ts";
+import type { Artifact } from "../../common/task-parts.ts";
 import { fieldsOf, toParsable } from "../schedules/dialects.ts";
 import { parseInterval, parsePeriod } from "../schedules/interval.ts";
 import { isInterval, scheduleOf } from "../schedules/schedule.ts";
 import { TimeZone } from "../schedules/time-zone.ts";
 import { type AsRead, mergeArtifacts, readAsRead } from "./duplicated-fields.ts";
-import { type Artifact, CATCH_UP_POLICIES, type JobSpec, limits, OVERLAP_POLICIES } from "./job.ts";
+import { CATCH_UP_POLICIES, type JobSpec, limits, OVERLAP_POLICIES } from "./job.ts";
 import { readContainer } from "./read-container.ts";
 import { listOf, refuseMisspelled } from "./read-values.ts";
 

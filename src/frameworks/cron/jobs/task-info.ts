@@ -1,14 +1,6 @@
 /** Builds the task of one attempt from its job's definition. */
-import {
-  ContainerInfo_DockerInfo_Network,
-  ContainerInfo_Type,
-  Image_Type,
-  type LaunchRequest,
-  type Resource,
-  scalarResource,
-  type TaskInfo,
-  Volume_Mode,
-} from "../../../sdk/index.ts";
+import { type LaunchRequest, type TaskInfo, Volume_Mode } from "../../../sdk/index.ts";
+import { containerInfoOf, scalarsOf, urisOf } from "../../common/task-parts.ts";
 import { type Container, type JobSpec, roleOf } from "./job.ts";
 
 export interface Launch {
@@ -39,10 +31,6 @@ export function taskInfoOf(spec: JobSpec, launch: Launch): TaskInfo {
   };
 }
 
-export function scalarsOf({ cpus, mem, disk, gpus = 0 }: JobSpec): Resource[] {
-  return Object.entries({ cpus, mem, disk, gpus }).flatMap(([name, amount]) => (amount > 0 ? [scalarResource(name, amount)] : []));
-}
-
 /** 0 stands for any port. A port that is mapped for both TCP and UDP is listed once. */
 export function hostPortsOf({ container }: Pick<JobSpec, "container">): number[] {
   const ports = container?.networkInfos.flatMap(({ portMappings }) => portMappings.map(({ hostPort }) => hostPort)) ?? [];
@@ -61,7 +49,7 @@ export function isDownloaded(command: string): boolean {
 }
 
 function commandOf({ command, shell, arguments: given = [], fetch = [], container }: JobSpec, extra: string = ""): CommandInfo {
-  const uris = fetch.map(({ uri, extract, executable, cache, destPath }) => ({ value: uri, extract, executable, cache, outputFile: destPath }));
+  const uris = urisOf(fetch);
   const withExtra = (line: string): string => (extra === "" ? line : `${line.trimEnd()} ${extra}`);
   if (isDownloaded(command)) {
     const download = { value: command, executable: true, outputFile: "command" };
@@ -93,22 +81,14 @@ function environmentOf(spec: JobSpec, { taskId, host, dueAt, attempt }: Launch):
 }
 
 function containerOf(container: Container, hostPorts: readonly number[]): TaskInfo["container"] {
-  const { type, image, network, forcePullImage, parameters } = container;
+  const { type, network } = container;
   const volumes = container.volumes.map(({ mode, ...paths }) => ({ ...paths, mode: Volume_Mode[mode] }));
   const assigned = hostPorts.values();
   const named = network === "BRIDGE" && type === "MESOS" ? [{ name: "bridge", labels: [], portMappings: [] }] : container.networkInfos;
-  const networkInfos = named.map(({ name, labels, portMappings }) => ({
+  const networks = named.map(({ name, labels, portMappings }) => ({
     name,
     labels: labels.length === 0 ? undefined : { labels: [...labels] },
     portMappings: portMappings.map((mapping) => ({ ...mapping, hostPort: mapping.hostPort || assigned.next().value })),
-    ipAddresses: [],
-    groups: [],
   }));
-  if (type === "MESOS") {
-    const mesos = image === undefined ? undefined : { image: { type: Image_Type.DOCKER, docker: { name: image }, cached: !forcePullImage } };
-    return { type: ContainerInfo_Type.MESOS, mesos, volumes, networkInfos };
-  }
-  const portMappings = networkInfos.flatMap((each) => each.portMappings);
-  const docker = { image, network: ContainerInfo_DockerInfo_Network[network], forcePullImage, parameters: [...parameters], portMappings };
-  return { type: ContainerInfo_Type.DOCKER, docker, volumes, networkInfos: networkInfos.map((each) => ({ ...each, portMappings: [] })) };
+  return containerInfoOf({ ...container, volumes, networks });
 }

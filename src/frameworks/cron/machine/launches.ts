@@ -1,13 +1,11 @@
 /** Hands queued runs to the task tracker. */
 import { forOwner } from "../../../sdk/index.ts";
+import { scalarsOf } from "../../common/task-parts.ts";
 import { roleOf } from "../jobs/job.ts";
-import { hostPortsOf, scalarsOf, taskInfoOf } from "../jobs/task-info.ts";
+import { hostPortsOf, taskInfoOf } from "../jobs/task-info.ts";
 import { placementOf } from "./placement.ts";
 import { holdReason, reviewRun, withdraw } from "./runs.ts";
 import { type ActiveRun, type Job, principalOf, type State } from "./state.ts";
-
-/** Beyond this many, the roles that no offered run needs are left. */
-const KEPT_ROLES = 8;
 
 /** The parts of a task's id. After a restore, that is all that is known about a run that began since the backup. */
 export interface TaskOrigin {
@@ -56,7 +54,7 @@ function offer(state: State, active: ActiveRun): void {
   const { spec, owner } = job.definition;
   if (holdReason(state, active) !== undefined) return withdraw(state, active);
   const role = roleOf(spec);
-  subscribeTo(state, role);
+  state.calls.push(...state.roles.need(role, () => rolesInUse(state)));
   state.tracker.add({
     key,
     owner: owner.principal,
@@ -73,16 +71,6 @@ function offer(state: State, active: ActiveRun): void {
   });
 }
 
-function subscribeTo(state: State, role: string): void {
-  const { subscribedRoles, calls } = state;
-  if (subscribedRoles.has(role)) return;
-  if (subscribedRoles.size >= KEPT_ROLES) {
-    const needed = new Set(state.queue.offeredKeys().map((key) => roleOf(state.runs.get(key)!.job.definition.spec)));
-    for (const unused of subscribedRoles.difference(needed)) {
-      subscribedRoles.delete(unused);
-      calls.push({ type: "removeRole", role: unused });
-    }
-  }
-  subscribedRoles.add(role);
-  calls.push({ type: "addRole", role });
+function rolesInUse({ queue, runs }: State): Set<string> {
+  return new Set(queue.offeredKeys().map((key) => roleOf(runs.get(key)!.job.definition.spec)));
 }

@@ -1,7 +1,9 @@
 /** The memory of the cron machine, and the output that it collects. */
-import { Deadlines, type PipelineChange, storeLimits, TaskTracker } from "../../../sdk/index.ts";
+import { Deadlines, type PipelineChange, TaskTracker } from "../../../sdk/index.ts";
+import { recordBytes } from "../../common/accounts.ts";
 import { ConstraintChecker } from "../../common/constraints.ts";
 import type { Call } from "../../common/machine-runner.ts";
+import { Roles } from "../../common/roles.ts";
 import { LaunchQueue } from "./launch-queue.ts";
 import { type DefinitionRecord, type JobState, keys, type Run } from "./records.ts";
 import type { Settings } from "./settings.ts";
@@ -74,7 +76,7 @@ export class State {
   readonly runTimers = new Deadlines();
   /** By their cause, so that a repeated cause replaces its sweep. */
   readonly sweeps = new Map<string, Sweep>();
-  readonly subscribedRoles = new Set(["*"]);
+  readonly roles: Roles = new Roles();
   isConnected = true;
   /** The leading master's region. */
   localRegion: string | undefined;
@@ -124,7 +126,7 @@ export class State {
 
   #write(principal: string, changes: PipelineChange[]): void {
     this.writes.push(changes);
-    const bytes = changes.reduce((sum, { key, value }) => sum + storeLimits.entryOverheadBytes + key.length + Buffer.byteLength(value ?? ""), 0);
+    const bytes = changes.reduce((sum, { key, value }) => sum + recordBytes(key, Buffer.byteLength(value ?? "")), 0);
     const availableAt = this.throttle.charge(principal, bytes, this.now.monotonic);
     this.queue.pauseUntil(principal, availableAt - LAUNCH_CREDIT_MS);
   }

@@ -5,6 +5,7 @@
  * typical entries. Once its owner is at the limit, a job keeps only the history that fits its reservation, and one run at a time.
  */
 import { MesarchError, storeLimits } from "../../../sdk/index.ts";
+import { Accounts, recordBytes } from "../../common/accounts.ts";
 import { type DefinitionRecord, type HistoryEntry, keys } from "./records.ts";
 import type { Settings } from "./settings.ts";
 import type { Job } from "./state.ts";
@@ -13,12 +14,6 @@ import type { Job } from "./state.ts";
 const STATE_BYTES = 800;
 const HISTORY_ENTRY_BYTES = 280;
 const WAITING_RUN_BYTES = 100;
-
-class Account {
-  jobs = 0;
-  bytes = 0;
-  runs = 0;
-}
 
 interface Charge {
   readonly definition: DefinitionRecord;
@@ -32,8 +27,7 @@ export class Usage {
   /** The size to which the store may grow. If it is less than usual, each principal's limit shrinks with it. */
   storeBytes: number = storeLimits.storeBytes;
   readonly #settings: Settings;
-  readonly #total = new Account();
-  readonly #byPrincipal = new Map<string, Account>();
+  readonly #accounts = new Accounts({ jobs: 0, bytes: 0, runs: 0 });
   readonly #charges = new Map<Job, Charge>();
 
   constructor(settings: Settings) {
@@ -49,23 +43,23 @@ export class Usage {
     const fixed = recordBytes(keys.job(name), definitionBytes) + recordBytes(keys.state(name), stateBytes);
     const bytes = Math.max(reserved, fixed + sum(historySizes(job)));
     this.#charges.set(job, { definition, definitionBytes, historyRoom: reserved - fixed, bytes });
-    this.#add(definition.owner.principal, { jobs: before === undefined ? 1 : 0, bytes: bytes - (before?.bytes ?? 0) });
+    this.#accounts.add(definition.owner.principal, { jobs: before === undefined ? 1 : 0, bytes: bytes - (before?.bytes ?? 0) });
   }
 
   removeJob(job: Job): void {
-    this.#add(job.definition.owner.principal, { jobs: -1, bytes: -this.#charges.get(job)!.bytes });
+    this.#accounts.add(job.definition.owner.principal, { jobs: -1, bytes: -this.#charges.get(job)!.bytes });
     this.#charges.delete(job);
   }
 
   addRun(principal: string, sign: 1 | -1): void {
-    this.#add(principal, { runs: sign });
+    this.#accounts.add(principal, { runs: sign });
   }
 
   /** Whether a job that already has a run may get another. There is room for two runs for each allowed job. */
   hasRoomForRun(principal: string): boolean {
     const { maxJobs, maxJobsPerPrincipal } = this.#settings;
-    if (this.#total.runs >= 2 * maxJobs) return false;
-    return principal === "" || (this.#accountOf(principal).runs < 2 * maxJobsPerPrincipal && this.#fitsShare(principal, 0));
+    if (this.#accounts.total.runs >= 2 * maxJobs) return false;
+    return principal === "" || (this.#accounts.of(principal).runs < 2 * maxJobsPerPrincipal && this.#fitsShare(principal, 0));
   }
 
   /** Returns how many history entries the job may keep now. The newest is always kept. */
@@ -81,12 +75,12 @@ export class Usage {
   checkDefinition(before: DefinitionRecord | undefined, after: DefinitionRecord): void {
     const { maxJobs, maxBytes, maxJobsPerPrincipal } = this.#settings;
     const { principal } = after.owner;
-    if (before === undefined && this.#total.jobs >= maxJobs) throw exhausted(`cron may have at most ${maxJobs} jobs`);
-    if (before === undefined && principal !== "" && this.#accountOf(principal).jobs >= maxJobsPerPrincipal) {
+    if (before === undefined && this.#accounts.total.jobs >= maxJobs) throw exhausted(`cron may have at most ${maxJobs} jobs`);
+    if (before === undefined && principal !== "" && this.#accounts.of(principal).jobs >= maxJobsPerPrincipal) {
       throw exhausted(`principal '${principal}' may have at most ${maxJobsPerPrincipal} jobs`);
     }
     const growth = jsonBytes(after) + reservedForRuns(after) - (before === undefined ? 0 : jsonBytes(before) + reservedForRuns(before));
-    if (growth > 0 && this.#total.bytes + growth > maxBytes) throw tooManyBytes("cron", maxBytes);
+    if (growth > 0 && this.#accounts.total.bytes + growth > maxBytes) throw tooManyBytes("cron", maxBytes);
     this.#checkShare(principal, growth);
   }
 
@@ -101,27 +95,12 @@ export class Usage {
   }
 
   #fitsShare(principal: string, growth: number): boolean {
-    return principal === "" || this.#accountOf(principal).bytes + growth <= this.#shareBytes;
+    return principal === "" || this.#accounts.of(principal).bytes + growth <= this.#shareBytes;
   }
 
   get #shareBytes(): number {
     const { maxJobs, maxBytes, maxJobsPerPrincipal } = this.#settings;
     return ((2 * maxBytes * maxJobsPerPrincipal) / maxJobs) * (this.storeBytes / storeLimits.storeBytes);
-  }
-
-  #add(principal: string, { jobs = 0, bytes = 0, runs = 0 }: Partial<Account>): void {
-    const own = this.#accountOf(principal);
-    for (const account of [own, this.#total]) {
-      account.jobs += jobs;
-      account.bytes += bytes;
-      account.runs += runs;
-    }
-    if (own.jobs === 0 && own.runs === 0) this.#byPrincipal.delete(principal);
-    else this.#byPrincipal.set(principal, own);
-  }
-
-  #accountOf(principal: string): Account {
-    return this.#byPrincipal.get(principal) ?? new Account();
   }
 }
 
@@ -141,10 +120,6 @@ export function entryBytes({ name }: Job, entry: HistoryEntry): number {
 function reservedForRuns({ spec: { name, historyLimit } }: DefinitionRecord): number {
   const perRecord = storeLimits.entryOverheadBytes + 2 * name.length;
   return STATE_BYTES + historyLimit * HISTORY_ENTRY_BYTES + (historyLimit + 2) * perRecord;
-}
-
-function recordBytes(key: string, valueBytes: number): number {
-  return storeLimits.entryOverheadBytes + key.length + valueBytes;
 }
 
 function jsonBytes(value: object): number {

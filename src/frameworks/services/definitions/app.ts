@@ -1,5 +1,6 @@
 /** The normalized definition of a service, which Marathon calls an app. It is plain JSON data with all defaults filled in. */
 import type { Constraint } from "../../common/constraints.ts";
+import type { Artifact } from "../../common/task-parts.ts";
 import type { Template } from "./templates.ts";
 
 export type Labels = Readonly<Record<string, string>>;
@@ -49,14 +50,6 @@ export interface App {
 }
 
 export type Limit = number | "unlimited";
-
-export interface Artifact {
-  readonly uri: string;
-  readonly extract: boolean;
-  readonly executable: boolean;
-  readonly cache: boolean;
-  readonly destPath?: string | undefined;
-}
 
 export interface Container {
   readonly type: "DOCKER" | "MESOS";

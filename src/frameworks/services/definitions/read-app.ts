@@ -1,10 +1,11 @@
 /** Reads one of Marathon's app definitions. */
 import type { Field, Fields } from "../../common/documents/field.ts";
-import { type App, type Artifact, isStateful, type Limit, roleOf, usesHostNetwork } from "./app.ts";
+import { type App, isStateful, type Limit, roleOf, usesHostNetwork } from "./app.ts";
 import { parentOf, readDependencies, readId, ROOT } from "./ids.ts";
 import { limits } from "./limits.ts";
 import { readChecks } from "./read-checks.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
+import type { Artifact } from "../../common/task-parts.ts";
 import { readContainer } from "./read-container.ts";
 import { readNetworking } from "./read-networking.ts";
 import { readLabels, readSecretName, SECONDS } from "./read-values.ts";

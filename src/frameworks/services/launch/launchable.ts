@@ -1,5 +1,6 @@
 /** Refuses a definition whose instances could only fail at launch. */
 import { findLaunchProblem, type LaunchProblem, MesarchError } from "../../../sdk/index.ts";
+import { isRelativePath } from "../../common/task-parts.ts";
 import { type App, persistentVolumes } from "../definitions/app.ts";
 import { type Launch, wantedHostPorts } from "./launch.ts";
 import { taskInfoOf } from "./task-info.ts";
@@ -27,7 +28,7 @@ export function checkLaunchable(app: App, readSecret: Launch["readSecret"], stor
   const problem = findLaunchProblem(task, {
     hostPorts: wantedHostPorts(app),
     volumePaths: persistentVolumes(app).map(({ containerPath }) => containerPath),
-    allowsRelativeUris: stored?.fetch.some(({ uri }) => !uri.startsWith("/") && !uri.includes(":/")),
+    allowsRelativeUris: stored?.fetch.some(isRelativePath),
   });
   if (problem === undefined) return;
   const field = FIELDS[problem.part] + (problem.index === undefined ? "" : `[${problem.index}]`);

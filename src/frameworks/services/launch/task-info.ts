@@ -1,5 +1,6 @@
 /** Builds the task of an instance from its service's definition. */
-import { DiscoveryInfo_Visibility, type LaunchRequest, type Resource, scalarResource, type TaskInfo } from "../../../sdk/index.ts";
+import { DiscoveryInfo_Visibility, type LaunchRequest, type TaskInfo } from "../../../sdk/index.ts";
+import { scalarsOf, urisOf } from "../../common/task-parts.ts";
 import { type App, isStateful, type Limit, roleOf } from "../definitions/app.ts";
 import { segmentsOf } from "../definitions/ids.ts";
 import { checksOf } from "./checks.ts";
@@ -36,10 +37,6 @@ export function reservingTaskOf({ app, taskId }: Launch): TaskInfo {
   return { name: taskName(app.id), taskId: { value: taskId }, agentId: undefined, resources: scalarsOf(app), limits: {}, command };
 }
 
-export function scalarsOf({ cpus, mem, disk, gpus }: App): Resource[] {
-  return Object.entries({ cpus, mem, disk, gpus }).flatMap(([name, amount]) => (amount > 0 ? [scalarResource(name, amount)] : []));
-}
-
 /** Returns the launch that a user must be allowed to make in order to define this service. */
 export function launchRequestOf(app: App): LaunchRequest {
   const hostPorts = app.ports.map(({ hostPort }, index) => (hostPort === undefined ? null : hostPort || 31_000 + index));
@@ -63,7 +60,7 @@ export function taskName(serviceId: string): string {
 
 function commandOf(launch: Launch): TaskInfo["command"] {
   const { cmd, args = [], user, fetch, container } = launch.app;
-  const uris = fetch.map(({ uri, extract, executable, cache, destPath }) => ({ value: uri, extract, executable, cache, outputFile: destPath }));
+  const uris = urisOf(fetch);
   const common = { user, uris, environment: { variables: environmentOf(launch) } };
   if (cmd !== undefined) return { ...common, shell: true, value: cmd, arguments: [] };
   // With an image, the arguments are passed to its entry point. Without one, the first is the program.

@@ -1,4 +1,5 @@
 /** The latest inverse offer for each agent, and the framework's response to it. Nothing is stored: each subscription gets them again. */
+import type { InverseOfferResponse } from "../../common/machine-runner.ts";
 
 /** `window` is also a drain of an older master, whose inverse offers do not name a mode. */
 export type DrainMode = "window" | "deadline" | "safe" | "safe_stop_immovable";
@@ -8,12 +9,6 @@ export interface Announcement {
   readonly start: number;
   /** Infinity for a drain, and for a window without a duration. */
   readonly end: number;
-}
-
-export interface InverseOfferResponse {
-  readonly type: "acceptInverseOffers" | "declineInverseOffers";
-  readonly inverseOfferId: string;
-  readonly refuseSeconds: number;
 }
 
 interface Entry extends Announcement {

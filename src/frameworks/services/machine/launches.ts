@@ -9,9 +9,10 @@ import {
   scalarResource,
   type TaskInfo,
 } from "../../../sdk/index.ts";
+import { scalarsOf } from "../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../launch/launch.ts";
-import { reservingTaskOf, scalarsOf, taskInfoOf } from "../launch/task-info.ts";
+import { reservingTaskOf, taskInfoOf } from "../launch/task-info.ts";
 import { chooseDisks } from "./disks.ts";
 import { isNeededOn } from "./drain-capacity.ts";
 import { addInstance, emitInstance } from "./instances.ts";

@@ -1,5 +1,6 @@
 /** The services framework's decisions: inputs and the time in; writes, calls and events out. It does no I/O and reads no clock. */
 import type { PipelineChange, SchedulerEvent, TrackerCall } from "../../../sdk/index.ts";
+import type { Call } from "../../common/machine-runner.ts";
 import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
 import { converge } from "./converge.ts";
@@ -10,7 +11,7 @@ import { killOrphans } from "./orphans.ts";
 import { Queries } from "./queries.ts";
 import { purgeRemoval } from "./removals.ts";
 import type { Settings } from "./settings.ts";
-import { type Call, type DeadlineKey, State } from "./state.ts";
+import { type DeadlineKey, State } from "./state.ts";
 import { applyTaskChange } from "./task-changes.ts";
 import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from "./volume-agents.ts";
 import { prepareVolumes } from "./volume-waits.ts";

@@ -13,9 +13,9 @@ import {
   type Resource,
   ResourceRequest,
 } from "../../../sdk/index.ts";
+import { scalarsOf } from "../../common/task-parts.ts";
 import { type App, persistentVolumes } from "../definitions/app.ts";
 import { wantedHostPorts } from "../launch/launch.ts";
-import { scalarsOf } from "../launch/task-info.ts";
 import { Counter } from "./indexes.ts";
 import { withReservedPorts } from "./peers.ts";
 import type { VolumeRecord } from "./records.ts";

@@ -1,10 +1,12 @@
 /** The state of the services machine, and the output that its handlers collect. */
-import { Deadlines, type PipelineChange, type Placement, TaskTracker, type TaskStatus, type TrackerCall } from "../../../sdk/index.ts";
+import { Deadlines, type PipelineChange, type Placement, TaskTracker, type TaskStatus } from "../../../sdk/index.ts";
 import { ConstraintChecker } from "../../common/constraints.ts";
+import type { Call } from "../../common/machine-runner.ts";
+import { Roles } from "../../common/roles.ts";
 import type { App } from "../definitions/app.ts";
 import type { Failure, InstanceView, ServicesEvent } from "../views.ts";
 import { Counter, IdTree, MultiMap } from "./indexes.ts";
-import { type InverseOfferResponse, InverseOffers } from "./inverse-offers.ts";
+import { InverseOffers } from "./inverse-offers.ts";
 import {
   type GroupRecord,
   type InstanceRecord,
@@ -114,8 +116,6 @@ export interface Release {
 
 export type DeadlineKey = `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphans"}:${string}`;
 
-export type Call = TrackerCall | InverseOfferResponse | { readonly type: "addRole" | "removeRole"; readonly role: string };
-
 const utf8 = new TextEncoder();
 
 export class State {
@@ -160,9 +160,7 @@ export class State {
   readonly dependents = new Map<string, Set<string>>();
   readonly inverseOffers = new InverseOffers();
   readonly vacatedAgents = new Set<string>();
-  readonly roles = new Set<string>(["*"]);
-  /** The number of roles at which the unused ones are dropped. */
-  pruneRolesAt: number = 0;
+  readonly roles: Roles = new Roles();
   /** The services whose instances must be compared with their definitions. */
   readonly dirty = new Set<Service>();
   /** The time in the newest version. */

@@ -1,5 +1,6 @@
 /** Counts what each owner stores and runs, so that one owner cannot take all of the framework's capacity. */
-import { MesarchError, storeLimits } from "../../../sdk/index.ts";
+import { MesarchError } from "../../../sdk/index.ts";
+import { Accounts, recordBytes } from "../../common/accounts.ts";
 import { Counter } from "./indexes.ts";
 import type { Capacity, Settings } from "./settings.ts";
 
@@ -14,24 +15,19 @@ const NAMES: Readonly<Record<keyof Capacity, string>> = {
 const LAUNCH_ALLOWANCE = 1.25;
 
 export class Usage {
-  readonly #byOwner = new Map<string, Capacity>();
-  #total: Capacity = NOTHING;
+  readonly #accounts = new Accounts(NOTHING);
   /** By key. */
   readonly #records = new Map<string, { readonly principal: string; readonly bytes: number }>();
   readonly #recordBytes = new Counter<string>();
 
   add(principal: string, amounts: Partial<Capacity>): void {
-    const owned = sum(this.#byOwner.get(principal) ?? NOTHING, amounts);
-    if (Object.values(owned).every((amount) => amount === 0)) this.#byOwner.delete(principal);
-    else this.#byOwner.set(principal, owned);
-    this.#total = sum(this.#total, amounts);
+    this.#accounts.add(principal, amounts);
   }
 
-  /** Counts a record as the store does. */
   setRecord(principal: string, key: string, valueBytes: number): void {
     this.deleteRecord(key);
     if (principal === "") return;
-    const bytes = storeLimits.entryOverheadBytes + key.length + valueBytes;
+    const bytes = recordBytes(key, valueBytes);
     this.#records.set(key, { principal, bytes });
     this.#recordBytes.add(principal, bytes);
   }
@@ -62,21 +58,17 @@ export class Usage {
 
   /** Describes a limit that `growth` would exceed, if any. The owner "" of an open cluster has only the framework's limits. */
   exceededBy(growth: Usage, { capacity, capacityPerOwner, recordBytesPerOwner }: Settings): string | undefined {
-    for (const [principal, amounts] of growth.#byOwner) {
+    for (const [principal, amounts] of growth.#accounts.byOwner) {
       if (principal === "") continue;
       const holder = `principal '${principal}'`;
-      const exceeded = exceededLimit(this.#byOwner.get(principal) ?? NOTHING, amounts, capacityPerOwner, holder);
+      const exceeded = exceededLimit(this.#accounts.of(principal), amounts, capacityPerOwner, holder);
       if (exceeded !== undefined) return exceeded;
       if ((amounts.bytes > 0 || amounts.objects > 0) && this.recordBytes(principal) + amounts.bytes > recordBytesPerOwner) {
         return `${holder} may store at most ${recordBytesPerOwner} bytes, including the records of instances, volumes and removed services`;
       }
     }
-    return exceededLimit(this.#total, growth.#total, capacity, "the services framework");
+    return exceededLimit(this.#accounts.total, growth.#accounts.total, capacity, "the services framework");
   }
-}
-
-function sum(base: Capacity, { objects = 0, instances = 0, bytes = 0 }: Partial<Capacity>): Capacity {
-  return { objects: base.objects + objects, instances: base.instances + instances, bytes: base.bytes + bytes };
 }
 
 function exceededLimit(used: Capacity, growth: Capacity, limit: Capacity, holder: string): string | undefined {
