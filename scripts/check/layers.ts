@@ -13,6 +13,8 @@ export interface Layer {
 
 /** Available to the state machines. They may use the types and enums of `wire/gen`, but no codecs (see tidy.ts). */
 const PURE = ["util/base", "wire/gen", "core/model"];
+/** The SDK, and helpers that it need not export. */
+const FRAMEWORK = ["sdk", "util/base", "util/async", "core/model"];
 /** Available to the shell around a state machine, which reaches the outside only through `core/interfaces`. */
 const SHELL = [...PURE, "core/interfaces", "util/async", "wire/protobuf", "wire", "telemetry"];
 /** Available to an adapter, which implements an interface and knows no state machine. */
@@ -114,10 +116,10 @@ export const layers: readonly Layer[] = [
     imports: [...PURE, "core/deadlines", "core/validation", "util/async", "util/files", "util/net", "wire/protobuf", "wire", "security"],
     types: ["core/interfaces"],
   },
-  // The bundled frameworks import only the SDK's public entry point (see layer-rules.ts): what they lack there, users lack too.
-  { path: "frameworks/common", imports: ["sdk"] },
-  { path: "frameworks/services", imports: ["sdk", "frameworks/common"] },
-  { path: "frameworks/cron", imports: ["sdk", "frameworks/common"] },
+  // The bundled frameworks reach the cluster only through the SDK's entry point (see layer-rules.ts): what they lack there, users lack too.
+  { path: "frameworks/common", imports: FRAMEWORK },
+  { path: "frameworks/services", imports: [...FRAMEWORK, "frameworks/common"] },
+  { path: "frameworks/cron", imports: [...FRAMEWORK, "frameworks/common"] },
   { path: "cli/config", imports: ["util/base", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
   { path: "cli/dev", imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "wire", "master/etcd"] },
   {

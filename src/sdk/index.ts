@@ -44,7 +44,6 @@ export { findVolume, planDestroyVolume, planNewVolume, planOnVolume, type Feedba
 export type { OperationReference } from "./scheduler/calls.ts";
 export { OperationState } from "../wire/gen/mesos/v1/mesos.ts";
 export { findLaunchProblem, type LaunchProblem, type LaunchProblemOptions } from "./tasks/launch-problem.ts";
-export { LOOPBACK_ONLY_LABEL, PUBLISHED_PORTS_LABEL } from "../core/model/labels.ts";
 export type { ContainerOptions } from "./tasks/container.ts";
 export type { HealthCheckOptions } from "./tasks/health.ts";
 export { campaign, type Campaign, type CampaignOptions } from "./store/campaign.ts";
@@ -76,16 +75,10 @@ export { DEFAULT_MASTER_PORT, parseMasters } from "./discovery/masters.ts";
 
 export { errorTable, FrameworkFailedOverError, FrameworkRemovedError, MesarchError } from "./errors.ts";
 export type { ErrorCode } from "./errors.ts";
-export { uriWithoutSecrets } from "../util/base/uri-secrets.ts";
 export type { Epoch } from "../util/base/epoch.ts";
 
-// For frameworks that keep their decisions in a state machine, or that read definitions from their users.
+// For frameworks that keep their decisions in a state machine.
 export { type Clock, systemClock } from "../util/async/clock.ts";
-export { Deadlines } from "../core/deadlines.ts";
-export { type Pattern, readPattern } from "../core/model/patterns/pattern.ts";
-export { decodeTextFile } from "../util/base/decode-text-file.ts";
-export { sameContent } from "../util/base/same-content.ts";
-export { nearest as nearestName } from "../util/base/suggest.ts";
 
 // The messages of the Mesos v1 API, for what the plain options do not cover.
 export { Offer_Operation_Type, TaskState, Value_Type } from "../wire/gen/mesos/v1/mesos.ts";
@@ -109,6 +102,14 @@ export {
 export type { InverseOffer, Offer, Offer_Operation, OperationStatus, Resource, TaskInfo, TaskStatus } from "../wire/gen/mesos/v1/mesos.ts";
 export type { AgentView, FrameworkView, LeadershipDetails, LeadershipDetails as LeaderRecord, MasterView, OfferExplanation, RegistryRow, Status, TaskView } from "../wire/gen/mesarch/v1/operator.ts";
 export type { OperationView } from "../wire/gen/mesarch/v1/operations.ts";
-export { type ProbeResponse, probeResponse, type Readiness, type ReadinessCheck } from "../core/model/readiness.ts";
 export type { TaskFiles } from "./operator/agent-calls.ts";
 export type { FileEntries, FileEntry } from "../wire/gen/mesarch/v1/agent_operator.ts";
+
+// Helpers of the bundled frameworks. They stay because they were released; those frameworks import further ones directly.
+export { uriWithoutSecrets } from "../util/base/uri-secrets.ts";
+export { Deadlines } from "../core/deadlines.ts";
+export { type Pattern, readPattern } from "../core/model/patterns/pattern.ts";
+export { decodeTextFile } from "../util/base/decode-text-file.ts";
+export { sameContent } from "../util/base/same-content.ts";
+export { nearest as nearestName } from "../util/base/suggest.ts";
+export { type ProbeResponse, probeResponse, type Readiness, type ReadinessCheck } from "../core/model/readiness.ts";

@@ -1,5 +1,6 @@
 /** The agent reports whether an instance listens only on loopback, where the clients of discovery cannot reach it. */
-import { LOOPBACK_ONLY_LABEL, PUBLISHED_PORTS_LABEL, type TaskStatus } from "../../../sdk/index.ts";
+import { LOOPBACK_ONLY_LABEL, PUBLISHED_PORTS_LABEL } from "../../../core/model/labels.ts";
+import type { TaskStatus } from "../../../sdk/index.ts";
 import type { Labels } from "../definitions/app.ts";
 import { containerPortOf, type Launch } from "./launch.ts";
 
