@@ -49,7 +49,7 @@ for (const [policy, started, lastMissed] of [
   });
 }
 
-test.failing("a run that ended during an outage does not make the next one count as an overlap", (t) => {
+test("a run that ended during an outage does not make the next one count as an overlap", (t) => {
   const cluster = withLongRuns({});
   cluster.pass(MINUTE);
   cluster.update(cluster.starts[0]!, TASK_FAILED, { message: "out of memory" });
