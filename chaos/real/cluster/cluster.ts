@@ -214,7 +214,9 @@ export class Cluster {
       logs,
       launch: () => {
         const own = [...masterFlags(node, network.port(node, "grpc"), network.host(node)), `--etcd-endpoints=${this.etcd.endpoints.join(",")}`];
-        return commandLine([...network.enter(node), ...this.#programOf(node).command, ...own, ...more], { ...nodeEnv, ...this.#clockEnv(node, fakeTime) });
+        const { masterCommand, watchedEnv } = this.#programOf(node);
+        const recording = { ...watchedEnv, CHAOS_HISTORY: join(options.histories, `master-${node}`), CHAOS_ACTOR: `master/${node}` };
+        return commandLine([...network.enter(node), ...masterCommand, ...own, ...more], { ...nodeEnv, ...this.#clockEnv(node, fakeTime), ...recording });
       },
       onFailure: (how) => onFailure(daemon.name, how),
     });

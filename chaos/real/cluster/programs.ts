@@ -9,6 +9,8 @@ const real = join(root, "chaos/real");
 export interface Program {
   /** node and its arguments, up to those of mesarch. */
   readonly command: readonly string[];
+  /** The command of a master. Unless it is built, it records its contacts with agents. */
+  readonly masterCommand: readonly string[];
   /** The same with an informant within, which is told where to write by variables. */
   readonly watchedCommand: readonly string[];
   readonly watchedEnv: Readonly<Record<string, string>>;
@@ -30,6 +32,7 @@ export function mesarch(built: boolean, checkout = root): Program {
   const node = [process.execPath, QUIET, preload("collect-garbage.ts")];
   return {
     command: [...node, main],
+    masterCommand: built ? [...node, main] : [...node, preload("contact-recorder.ts"), main],
     // The informant reaches into single modules, which a built command no longer has.
     watchedCommand: [...node, preload("informant.ts"), join(checkout, "src/cli/main.ts")],
     watchedEnv: { CHAOS_SOURCES: pathToFileURL(join(checkout, "src/")).href },
