@@ -1,4 +1,5 @@
 /** I45: no run of a cron job is repeated or silently skipped, and the history agrees with what ran. */
+import type { EventOf } from "../history/event.ts";
 import type { CronEntry } from "../history/framework-events.ts";
 import type { Evidence } from "./evidence.ts";
 import { Tally, type Verdict } from "./verdict.ts";
@@ -13,6 +14,7 @@ export function cron(evidence: Evidence): readonly Verdict[] {
   }
   for (const history of evidence.of("cronHistory")) {
     const { job, dueTimes, entries } = history.value;
+    followsPolicy(tally, evidence, history);
     for (const dueAt of dueTimes) {
       tally.tested();
       // After a restore, a run that was found running has an entry beside the one for all due times since the backup.
@@ -36,13 +38,38 @@ export function cron(evidence: Evidence): readonly Verdict[] {
   return [tally.verdict()];
 }
 
+/** An attempt is retried only after a failure, and within the job's limit. Runs overlap only if the job allows it. */
+function followsPolicy(tally: Tally, evidence: Evidence, history: EventOf<"cronHistory">): void {
+  const { job, entries, policy } = history.value;
+  if (policy === undefined) return;
+  const processes = evidence.of("cronProcess").filter(({ value }) => value.job === job);
+  const isUnknown = (dueAt: number): boolean => entries.some((entry) => covers(entry, dueAt) && entry.outcome === "unknown");
+  for (const [position, process] of processes.entries()) {
+    const { dueAt, attempt } = process.value;
+    const name = nameOf(job, dueAt, attempt);
+    if (attempt > policy.retries + 1) tally.violated(`${name} exceeds the job's retries`, process);
+    for (const earlier of processes.slice(0, position)) {
+      const { task, dueAt: earlierDueAt, status, endedAt = Infinity } = earlier.value;
+      if (earlierDueAt === dueAt && status === 0) tally.violated(`${name} ran after ${task} had succeeded`, earlier, process);
+      // Cron does not wait for a run that it has lost track of.
+      if (policy.mayOverlap || isUnknown(dueAt) || isUnknown(earlierDueAt)) continue;
+      if (endedAt > process.t) tally.violated(`${name} started while ${task} was running`, earlier, process);
+    }
+  }
+  for (const { dueAt, attempt, outcome, trigger, mayHaveRetried } of entries) {
+    if (outcome !== "failed" || attempt > policy.retries || trigger === "recovered" || mayHaveRetried === true) continue;
+    const isRetried = entries.some((entry) => entry.dueAt === dueAt && entry.attempt === attempt + 1);
+    if (!isRetried) tally.violated(`${nameOf(job, dueAt, attempt)} failed, but was not retried`, history);
+  }
+}
+
 function covers({ dueAt, lastDueAt = dueAt }: CronEntry, time: number): boolean {
   return dueAt <= time && time <= lastDueAt;
 }
 
-/** A restore loses the retries of a run, which is then unknown from an earlier attempt on. */
+/** A restore loses the retries of a run, whose last entry is then unknown or marked. */
 function allowsStart(entry: CronEntry, attempt: number): boolean {
-  if (entry.outcome === "unknown") return entry.attempt <= attempt;
+  if (entry.outcome === "unknown" || entry.mayHaveRetried === true) return entry.attempt <= attempt;
   return entry.attempt === attempt && entry.outcome !== "missed" && entry.outcome !== "skipped";
 }
 

@@ -1,5 +1,6 @@
 /** I37 and I38, as clients of a framework's API see them: one instance in each term, and no confirmed change is lost. */
 import type { Evidence } from "./evidence.ts";
+import { undoneAt } from "./lost-writes.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 export function frameworkTerms(evidence: Evidence): readonly Verdict[] {
@@ -10,11 +11,18 @@ export function frameworkTerms(evidence: Evidence): readonly Verdict[] {
 function terms(evidence: Evidence): Verdict {
   const tally = new Tally("I37");
   const restores = (time: number): number => evidence.of("restored").filter(({ t }) => t < time).length;
-  for (const events of Map.groupBy(evidence.of("frameworkTerm"), ({ t, value }) => `${value.framework} ${restores(t)}`).values()) {
+  for (const events of Map.groupBy(
+    evidence.of("frameworkTerm"),
+    ({ t, value }) => `${value.framework} ${value.generation ?? restores(t)}`,
+  ).values()) {
     tally.tested(events.length - 1);
     for (const [term, same] of Map.groupBy(events, ({ value }) => value.term)) {
       if (same.length > 1) tally.violated(`${same.map(({ actor }) => actor).join(" and ")} were active in term ${term}`, ...same);
     }
+  }
+  for (const event of evidence.of("frameworkUnfenced")) {
+    const { framework, term, call } = event.value;
+    tally.violated(`a ${call} of ${framework} in term ${term} succeeded after a later term had begun`, event);
   }
   return tally.verdict();
 }
@@ -22,13 +30,11 @@ function terms(evidence: Evidence): Verdict {
 /** Tested: confirmed changes, except those between a backup and its restore. */
 function writes(evidence: Evidence): Verdict {
   const tally = new Tally("I38");
-  const savedAt = evidence.of("fault").find(({ value }) => value.name === "save-backup")?.t ?? Infinity;
-  const restoredAt = evidence.of("restored")[0]?.t ?? -Infinity;
   for (const read of evidence.of("frameworkRead")) {
     const keys = new Set(read.value.keys);
     for (const write of evidence.of("frameworkWrite")) {
-      const { framework, key } = write.value;
-      if (framework !== read.value.framework || (write.t >= savedAt && write.t <= restoredAt)) continue;
+      const { framework, key, sentAt = write.t } = write.value;
+      if (framework !== read.value.framework || undoneAt(evidence, sentAt, write.t) < Infinity) continue;
       tally.tested();
       if (!keys.has(key)) tally.violated(`${write.actor} confirmed ${key}, which ${framework} no longer has`, write, read);
     }

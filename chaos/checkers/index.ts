@@ -28,6 +28,7 @@ import { quota } from "./quota.ts";
 import { reads } from "./reads.ts";
 import { registry } from "./registry.ts";
 import { resources } from "./resources.ts";
+import { serviceChanges } from "./service-changes.ts";
 import { services } from "./services.ts";
 import { snapshots } from "./snapshots.ts";
 import { states } from "./states.ts";
@@ -67,6 +68,7 @@ const CHECKERS: readonly Checker[] = [
   limits,
   frameworkTerms,
   services,
+  serviceChanges,
   cron,
   core,
   bounds,
@@ -90,11 +92,18 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I33",
   "I34",
   "I35",
+  "I37",
+  "I38",
   "I39",
   "I40",
   "I41",
   "I42",
+  "I43",
+  "I44",
+  "I45",
   "I46",
+  "I47",
+  "I48",
 ]);
 
 /** Violated, or not put to the test though it was expected to be. */

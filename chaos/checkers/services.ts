@@ -42,17 +42,18 @@ function capacities(evidence: Evidence, processes: ReadonlyMap<string, readonly 
   const restoredAt = evidence.of("restored")[0]?.t ?? Infinity;
   const outages = evidence.of("commit").filter(({ value }) => value.rows.some((row) => row.table === "agent" && row.standing === "unreachable"));
   for (const capacity of evidence.of("serviceCapacity")) {
-    const { service, minReady, maxTotal } = capacity.value;
+    const { service, minReady, maxTotal, until = Infinity } = capacity.value;
     const all = processes.get(service) ?? [];
     for (const process of all) {
       const { task, signalledAt } = process.value;
-      if (process.t > capacity.t && process.t < restoredAt) {
+      if (process.t > capacity.t && process.t < Math.min(restoredAt, until)) {
         tally.tested();
         const running = all.filter((other) => runsAt(other, process.t));
         if (running.length > maxTotal) tally.violated(`${task} is one of ${running.length} instances, but ${maxTotal} are allowed`, ...running);
       }
+      if (signalledAt === undefined || signalledAt < capacity.t || signalledAt >= until) continue;
       // An instance on an unreachable agent is not ready, so it may be stopped. The kill arrives when the agent returns.
-      if (signalledAt === undefined || outages.some(({ t }) => t > process.t && t < signalledAt)) continue;
+      if (outages.some(({ t }) => t > process.t && t < signalledAt)) continue;
       tally.tested();
       const ready = all.filter((other) => other !== process && isReadyAt(other, signalledAt));
       if (ready.length < minReady) tally.violated(`stopping ${task} left ${ready.length} ready instances instead of ${minReady}`, process, ...ready);

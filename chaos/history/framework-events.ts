@@ -17,23 +17,53 @@ export interface CronEntry {
   readonly attempt: number;
   readonly trigger: string;
   readonly outcome: string;
+  /** A restore may have lost the entries of later attempts. */
+  readonly mayHaveRetried?: true | undefined;
 }
 
 export interface FrameworkObservations {
   /** An instance logged that it is the active one. */
-  readonly frameworkTerm: { readonly framework: string; readonly term: number };
+  readonly frameworkTerm: { readonly framework: string; readonly term: number; readonly generation?: number };
+  /** The masters accepted a call that an instance made after a later term had begun. */
+  readonly frameworkUnfenced: { readonly framework: string; readonly term: number; readonly call: string };
   /** An instance confirmed a client's change, which created this key. No key is ever removed. */
-  readonly frameworkWrite: { readonly framework: string; readonly key: string };
+  readonly frameworkWrite: { readonly framework: string; readonly key: string; readonly sentAt?: number };
   /** All keys at the end of the run. */
   readonly frameworkRead: { readonly framework: string; readonly keys: readonly string[] };
-  /** The service is deployed, and its instances never fail by themselves. These bounds hold from now on. */
-  readonly serviceCapacity: { readonly service: string; readonly minReady: number; readonly maxTotal: number };
+  /** The service is deployed, and its instances never fail by themselves. These bounds hold from now on, or up to `until`. */
+  readonly serviceCapacity: { readonly service: string; readonly minReady: number; readonly maxTotal: number; readonly until?: number };
   /** A process of a broken release never becomes ready. */
-  readonly serviceProcess: WitnessedProcess & { readonly service: string; readonly release: string; readonly isBroken: boolean };
+  readonly serviceProcess: WitnessedProcess & {
+    readonly service: string;
+    readonly release: string;
+    readonly isBroken: boolean;
+    readonly index?: number;
+  };
+  /** The framework has received a change of a service, which it may or may not store. */
+  readonly serviceChange: {
+    readonly change: number;
+    readonly service: string;
+    /** Absent if the service is removed or scaled to 0. */
+    readonly release?: string | undefined;
+    /** The release that was current before a rollback. */
+    readonly leaves?: string | undefined;
+    /** The volumes that the service has afterwards. */
+    readonly volumes: readonly string[];
+  };
+  readonly serviceChangeStored: { readonly change: number };
+  /** The release of this change has replaced all instances. */
+  readonly serviceDeployed: { readonly change: number };
+  /** A user's request allows the framework to destroy these volumes after `retentionMs`. */
+  readonly volumesReleased: { readonly volumes: readonly string[]; readonly retentionMs: number };
   /** The last definition, and the tasks that the framework lists at the end of the run. */
   readonly serviceListed: { readonly service: string; readonly release: string; readonly instances: number; readonly tasks: readonly string[] };
   /** `dueAt` is in milliseconds since 1970, and the first attempt is 1. */
   readonly cronProcess: WitnessedProcess & { readonly job: string; readonly dueAt: number; readonly attempt: number };
   /** All times at which the job was due, and its history after the last run. */
-  readonly cronHistory: { readonly job: string; readonly dueTimes: readonly number[]; readonly entries: readonly CronEntry[] };
+  readonly cronHistory: {
+    readonly job: string;
+    readonly dueTimes: readonly number[];
+    readonly entries: readonly CronEntry[];
+    readonly policy?: { readonly retries: number; readonly mayOverlap: boolean };
+  };
 }

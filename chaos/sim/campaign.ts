@@ -1,7 +1,8 @@
 /** Many seeds on all cores: workers are handed one seed after the other, so that none waits for a slow one. */
 import { type ChildProcess, fork } from "node:child_process";
+import { type PlanKind, planOfSeed } from "./built-in/plan.ts";
 import { type Judged, judge } from "./judge.ts";
-import { drawPlan, type Plan, tasksOnly } from "./plan.ts";
+import { type Plan, tasksOnly } from "./plan.ts";
 
 export interface CampaignOptions {
   readonly seeds: Iterable<number>;
@@ -9,13 +10,13 @@ export interface CampaignOptions {
   readonly durationMs: number;
   /** For all seeds; else each draws its own. */
   readonly plan?: Plan | undefined;
-  readonly isTasksOnly?: boolean | undefined;
+  readonly planKind?: PlanKind | undefined;
   readonly onJudged: (judged: Judged) => void;
   /** Once this is true all is over, seeds under way included. */
   readonly enough: () => boolean;
 }
 
-export type Order = { readonly seed: number } & Pick<CampaignOptions, "durationMs" | "plan" | "isTasksOnly">;
+export type Order = { readonly seed: number } & Pick<CampaignOptions, "durationMs" | "plan" | "planKind">;
 
 /** Of so many seeds one is run twice: both times it has to be the same run, event for event. */
 const TWICE_EVERY = 20;
@@ -24,9 +25,9 @@ const TWICE_EVERY = 20;
 const YOUNG_HEAP = "--max-semi-space-size=64";
 
 /** What a worker does. */
-export async function judgeSeed({ seed, durationMs, plan: given, isTasksOnly }: Order): Promise<Judged> {
-  const whole = given === undefined ? drawPlan(seed, durationMs) : { ...given, seed };
-  const plan = isTasksOnly === true ? tasksOnly(whole) : whole;
+export async function judgeSeed({ seed, durationMs, plan: given, planKind }: Order): Promise<Judged> {
+  const whole = given === undefined ? planOfSeed(seed, planKind, durationMs) : { ...given, seed };
+  const plan = planKind === "tasksOnly" ? tasksOnly(whole) : whole;
   const judged = await judge(plan);
   if (seed % TWICE_EVERY !== 0) return judged;
   const { digest } = await judge(plan);
@@ -39,7 +40,7 @@ export async function judgeSeed({ seed, durationMs, plan: given, isTasksOnly }: 
 export type Report = { readonly judged: Judged } | { readonly seed: number; readonly crash: string };
 
 /** Resolves when every seed was judged, or enough were. Rejects if a worker crashes, naming the seed. */
-export async function campaign({ seeds, jobs, durationMs, plan, isTasksOnly, onJudged, enough }: CampaignOptions): Promise<void> {
+export async function campaign({ seeds, jobs, durationMs, plan, planKind, onJudged, enough }: CampaignOptions): Promise<void> {
   const left = seeds[Symbol.iterator]();
   const workers = Array.from({ length: jobs }, () => fork(import.meta.dirname + "/main.ts", ["--worker"], { stdio: ["ignore", "inherit", "inherit", "ipc"], execArgv: [...process.execArgv, YOUNG_HEAP] }));
   const stop = (): void => workers.forEach((worker) => worker.kill());
@@ -50,7 +51,7 @@ export async function campaign({ seeds, jobs, durationMs, plan, isTasksOnly, onJ
     if (enough()) resolve();
   };
   try {
-    await Promise.race([isEnough, Promise.all(workers.map((worker) => serve(worker, left, { durationMs, plan, isTasksOnly }, onOne, enough)))]);
+    await Promise.race([isEnough, Promise.all(workers.map((worker) => serve(worker, left, { durationMs, plan, planKind }, onOne, enough)))]);
   } finally {
     stop();
     process.off("exit", stop);

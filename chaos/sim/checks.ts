@@ -45,6 +45,7 @@ export class SimChecks implements Checks {
     const ageMs = host.ageOf(runId);
     if (ageMs === undefined) return NOT_STARTED;
     if (name !== "health") return { kind: "exited", status: Math.floor(ageMs / PHASE_MS) % 2 };
+    if (command.value === "true" || command.value === "false") return { kind: "exited", status: Number(command.value === "false") };
     const isUnhealthy = host.mayFail && ageMs >= unhealthyFrom(command.value);
     if (isUnhealthy || hangs) host.fellIll(runId);
     return hangs ? { kind: "failed", reason: "it took too long" } : { kind: "exited", status: isUnhealthy ? 1 : 0 };

@@ -5,6 +5,7 @@ import { FIRST_FORMAT } from "../../src/core/registry/formats.ts";
 import { defaultMasterOptions } from "../../src/master/options.ts";
 import type { HistoryEvent, Unrecorded } from "../history/event.ts";
 import { AgentHost } from "./agents.ts";
+import { BuiltInFrameworks } from "./built-in/frameworks.ts";
 import { Chance } from "./chance.ts";
 import { CommandLine } from "./command-line.ts";
 import { SimFramework } from "./frameworks.ts";
@@ -19,6 +20,7 @@ import { Watcher } from "./watchers.ts";
 const AGENT_RESOURCES = "cpus:4;mem:4096";
 /** The same room for tasks, and some for their executors and volumes. */
 const WITH_EXECUTORS = "cpus:4.4;mem:4096;disk:1024";
+const WITH_BUILT_IN = "cpus:6;mem:4096;disk:2048;ports:[31000-31007]";
 /** So much history is kept: more than the last leader leads, who has to see to what others left. */
 export const COMPACT_AFTER_MS = 200_000;
 const SMALL_BATCHES = { batchLimit: { defaultRows: 1, maxRows: 7, retryAfterMs: 3_000 }, pacing: { intervalMs: 40, burst: 1 } };
@@ -33,6 +35,7 @@ export class SimCluster {
   readonly masters: readonly MasterNode[];
   readonly agents: readonly AgentHost[];
   readonly frameworks: readonly SimFramework[];
+  readonly builtIn: BuiltInFrameworks | undefined;
   readonly meddling: Meddling;
   readonly watchers: readonly Watcher[];
   readonly commandLine: CommandLine;
@@ -41,7 +44,7 @@ export class SimCluster {
     const { revision, epoch, op } = event;
     // Who can be read now has its revisions from the store as it is now, whoever wrote last.
     const at = revision === undefined ? {} : { revision: this.server.revisions.of(revision, op === "read" ? undefined : epoch) };
-    this.history.push({ ...event, ...at, seq: this.history.length, t: this.time.now } as HistoryEvent);
+    this.history.push({ ...event, ...at, seq: this.history.length, t: event.t ?? this.time.now } as HistoryEvent);
     this.meddling.saw(event);
   };
 
@@ -67,12 +70,13 @@ export class SimCluster {
     const addresses = this.masters.map(({ address }) => address);
     const agentsWorld = { seed, time, network, masters: addresses, told: plan.told ?? plan.masters, write, syncMs: plan.syncMs };
     const needsMore = plan.frameworks.some(({ inExecutors, grouped, volumes }) => (inExecutors ?? grouped ?? volumes) !== undefined);
-    const resources = needsMore ? WITH_EXECUTORS : AGENT_RESOURCES;
+    const resources = plan.builtIn !== undefined ? WITH_BUILT_IN : needsMore ? WITH_EXECUTORS : AGENT_RESOURCES;
     this.agents = Array.from({ length: plan.agents }, (_, i) => new AgentHost(agentsWorld, `a${i + 1}`, resources));
     const clientsWorld = { seed, time, network, masters: addresses, write };
     this.frameworks = plan.frameworks.map((framework) => new SimFramework({ ...clientsWorld, healAt: healAt(plan) }, framework));
     this.watchers = [new Watcher(clientsWorld, "w1", true), new Watcher(clientsWorld, "w2", false)];
     this.commandLine = new CommandLine(clientsWorld, this);
+    this.builtIn = plan.builtIn && new BuiltInFrameworks(clientsWorld, this, plan.builtIn);
   }
 
   start(): void {
@@ -81,6 +85,7 @@ export class SimCluster {
     this.agents.forEach((agent) => this.time.after(100, () => agent.start()));
     this.frameworks.forEach((framework) => this.time.after(200, () => framework.start()));
     for (const watcher of this.watchers) this.time.after(300, () => watcher.start());
+    this.builtIn?.start();
   }
 
   /** Who believes to lead, first of all who really does. */

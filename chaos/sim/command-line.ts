@@ -69,7 +69,7 @@ export class CommandLine {
     if (name === "killTask") return this.#killTask(target);
     if (name === "convert") return this.#convert();
     if (name === "setWeight") return this.#setWeight(ROLES[target % ROLES.length]!, WEIGHTS[Math.floor(target / ROLES.length) % WEIGHTS.length]!);
-    if (name === "teardown") return this.#teardown(frameworks[target % frameworks.length]!.name);
+    if (name === "teardown") return this.teardown(frameworks[target % frameworks.length]!.name);
     const agent = this.#agentOf(target);
     // Nobody knows it yet.
     if (agent === "") return;
@@ -115,7 +115,7 @@ export class CommandLine {
     void this.#lastingly(`gone/${agent}`, () => this.#ask("markGone", { agent }, { $case: "markAgentGone", value: { agentId: agent } }));
   }
 
-  #teardown(framework: string): void {
+  teardown(framework: string): void {
     void this.#lastingly(`teardown/${framework}`, () => this.#ask("teardown", { framework }, { $case: "teardownFramework", value: { frameworkId: framework } }));
   }
 

@@ -5,7 +5,7 @@ import { SimulatedHost } from "../twins/simulated-containers.ts";
 import { Chance } from "./chance.ts";
 import { type ExecutorEndpoint, SimExecutor } from "./executors.ts";
 import type { SimProcess, VirtualTime } from "./virtual-time.ts";
-import { lengthOf } from "./workload.ts";
+import { exitStatusOf, lengthOf } from "./workload.ts";
 
 export interface SimHostOptions {
   readonly seed: number;
@@ -29,6 +29,8 @@ export class SimHost extends SimulatedHost {
   readonly #executors = new Map<string, SimExecutor>();
   /** When each task began that has a process of its own. */
   readonly #begun = new Map<string, number>();
+  /** The environment of each task that has ever started here, by its run. */
+  readonly environments = new Map<string, RunSpec["environment"]>();
   /** Where an agent answers executors, while one does. */
   door: ExecutorEndpoint | undefined;
   /** Whether what runs here may be badly written: executors that start now, and tasks that fall ill. */
@@ -90,11 +92,12 @@ export class SimHost extends SimulatedHost {
       this.#say({ op: "executorStart", value: { launch: runId, executor: executorOf(spec), agent: this.name } }, runId);
       return void this.#executors.set(runId, this.#executor(runId, pid, spec!));
     }
+    this.environments.set(runId, spec?.environment ?? {});
     this.#begun.set(runId, time.now);
     this.#nonces.set(runId, this.#began(taskOf(spec), runId, pid));
     this.#options.onTaskStarted(runId, taskOf(spec));
     const ms = lengthOf(spec?.command.value ?? "");
-    if (ms !== undefined) time.after(ms, () => this.runs.has(runId) && this.finish(runId, 0));
+    if (ms !== undefined) time.after(ms, () => this.runs.has(runId) && this.finish(runId, exitStatusOf(spec!.command.value)));
   }
 
   #ended(runId: string, state: RunState): void {

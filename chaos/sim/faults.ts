@@ -2,6 +2,7 @@
 import { compareEpochs, NO_EPOCH } from "../../src/util/base/epoch.ts";
 import { type BatchMark, HeadRecord } from "../../src/wire/gen/mesarch/v1/registry.ts";
 import type { ServerSnapshot } from "../twins/memory-store-server.ts";
+import { builtInStrikes } from "./built-in/faults.ts";
 import type { SimCluster } from "./cluster.ts";
 import { LEADER, type Fault, type FaultName } from "./plan.ts";
 import type { AgentHost } from "./agents.ts";
@@ -13,7 +14,7 @@ interface Struck {
   readonly undo: () => void;
 }
 
-type Strike = (cluster: SimCluster, fault: Fault) => Struck | undefined;
+export type Strike = (cluster: SimCluster, fault: Fault) => Struck | undefined;
 
 const nothing = (): void => {};
 const WALL_JUMP_MS = 3_600_000;
@@ -23,6 +24,7 @@ const LATE_MS = 700;
 const LATE_ALONE_MS = 3_000;
 
 export const strikes: { readonly [K in FaultName]: Strike } = {
+  ...builtInStrikes,
   killMaster: (cluster, fault) => {
     const master = masterOf(cluster, fault);
     master.kill();
@@ -224,7 +226,8 @@ export const strikes: { readonly [K in FaultName]: Strike } = {
     };
     for (const agent of agents) agent.mayBeNew = false;
     // The other agents alone have to find out.
-    const others = [...trusting, ...frameworks.map(({ name }) => name), ...watchers.map(({ name }) => name), "admin"];
+    const instances = cluster.builtIn?.instances.map(({ host }) => host) ?? [];
+    const others = [...trusting, ...instances, ...frameworks.map(({ name }) => name), ...watchers.map(({ name }) => name), "admin"];
     for (const name of others) network.seclude(name);
     restart();
     return {

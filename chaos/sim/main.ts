@@ -57,22 +57,24 @@ async function one(plan: Plan, trace: boolean): Promise<number> {
   return judged.flaws.length === 0 ? 0 : 1;
 }
 
-async function many({ base, count, jobs, durationMs, plan, isTasksOnly, json, quick, only }: Campaign): Promise<number> {
+async function many({ base, count, jobs, durationMs, plan, planKind, json, quick, only }: Campaign): Promise<number> {
   const startedAt = performance.now();
   const red: Judged[] = [];
   const tested = new Map<string, number>();
   const marks = new Map(allMarks.map((name) => [name, 0]));
   let done = 0;
+  let withFrameworks = 0;
   let shownAt = 0;
   await campaign({
     seeds: Array.from({ length: count }, (_, i) => base + i),
     jobs,
     durationMs,
     plan,
-    isTasksOnly,
+    planKind,
     enough: () => red.length > 0,
     onJudged: ({ flaws, ...judged }) => {
       done += 1;
+      if (judged.plan.builtIn !== undefined) withFrameworks += 1;
       const matter = flaws.filter(({ kind }) => only.has(kind));
       if (matter.length > 0) red.push({ ...judged, flaws: matter });
       for (const [name, times] of Object.entries(judged.tested)) tested.set(name, (tested.get(name) ?? 0) + times);
@@ -88,16 +90,16 @@ async function many({ base, count, jobs, durationMs, plan, isTasksOnly, json, qu
   const lost = [...marks].filter(([, times]) => times === 0).map(([name]) => name);
   for (const [name, times] of marks) console.log(`${String(times).padStart(8)}  ${name}`);
   if (json !== undefined) {
-    const report = { seeds: done, base, seconds, red: red.map(({ plan, flaws }) => ({ plan, flaws })), tested: Object.fromEntries(tested), marks: Object.fromEntries(marks) };
+    const report = { seeds: done, withFrameworks, base, seconds, red: red.map(({ plan, flaws }) => ({ plan, flaws })), tested: Object.fromEntries(tested), marks: Object.fromEntries(marks) };
     writeFileSync(json, `${JSON.stringify(report, undefined, 2)}\n`);
   }
   const [first] = red;
   if (first !== undefined && quick) console.log(`seed ${first.plan.seed} is red: ${first.flaws[0]!.kind}: ${first.flaws[0]!.what}`);
   else if (first !== undefined) await tell(first);
   const untested = [...SHOWN_IN_SIMULATION].filter((name) => (tested.get(name) ?? 0) === 0);
-  const missed = !isTasksOnly && done >= MANY_SEEDS && lost.length + untested.length > 0;
+  const missed = planKind === "mixed" && done >= MANY_SEEDS && lost.length + untested.length > 0;
   if (missed) console.log(`never reached: ${[...lost, ...untested].join(", ")}`);
-  console.log(`${done} seeds in ${seconds.toFixed(1)} s: ${red.length} red`);
+  console.log(`${done} seeds in ${seconds.toFixed(1)} s, ${withFrameworks} of them with services and cron: ${red.length} red`);
   return red.length > 0 || missed ? 1 : 0;
 }
 
@@ -116,5 +118,5 @@ async function tell({ plan, flaws }: Judged): Promise<void> {
   for (const { kind, what } of judged.flaws) console.log(`RED  ${kind}: ${what}`);
   const file = `sim-${plan.seed}.json`;
   writeFileSync(file, `${JSON.stringify(small, undefined, 2)}\n`);
-  console.log(`replay: npm run sim -- --seed ${plan.seed}    small: npm run sim -- --plan ${file} --trace`);
+  console.log(`replay: npm run sim -- --seed ${plan.seed}${plan.builtIn === undefined ? "" : " --frameworks"}    small: npm run sim -- --plan ${file} --trace`);
 }

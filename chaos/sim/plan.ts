@@ -3,6 +3,7 @@
  * can be shrunk, written to a file and read again. The seed also decides, by concern, all that is left to chance.
  */
 import { agentsNeeded, type Broken, drawBroken, drawLostGuide, drawStranger, isSufficient } from "./broken.ts";
+import type { BuiltInFaultName, BuiltInPlan } from "./built-in/plan.ts";
 import { Chance } from "./chance.ts";
 import type { FrameworkPlan } from "./frameworks.ts";
 import { meddlingNames, type MeddlingName } from "./meddling.ts";
@@ -54,7 +55,7 @@ export const faultNames = [
   "lowerStoreLimit",
 ] as const;
 
-export type FaultName = (typeof faultNames)[number];
+export type FaultName = (typeof faultNames)[number] | BuiltInFaultName;
 
 /** What frameworks do to their executors. */
 const dealingNames = ["shutdown", "message", "killUnheard"] as const;
@@ -104,12 +105,14 @@ export interface Plan {
   readonly orders: readonly Order[];
   /** What is not healed with the rest; nothing if not said. */
   readonly broken?: Broken;
+  /** Set if the services and cron frameworks run. */
+  readonly builtIn?: BuiltInPlan;
 }
 
 /** Leading masters are what most faults should meet. */
 export const LEADER = -1;
 
-const QUIET_MS = 10_000;
+export const QUIET_MS = 10_000;
 /** In how many of the seeds an operator has to restore a backup, and in how many something stays broken. */
 const RESTORES = 0.15;
 const BROKEN = 0.3;

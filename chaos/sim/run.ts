@@ -28,6 +28,8 @@ const LOOK_MS = 250;
 const REST_MS = 20_000;
 /** The same where something stays broken: whoever is away for good, with a minute's failover timeout, is removed by then. */
 const BROKEN_REST_MS = 90_000;
+/** Runs with services and cron rest only until the checkers' deadlines have passed, and the frameworks have converged. */
+const BUILT_IN_REST_MS = 40_000;
 /** Once nothing has been left over for this long, nothing comes back. */
 const TIDY_MS = 20_000;
 /** By then nothing may be left over. */
@@ -59,12 +61,14 @@ export async function run(plan: Plan): Promise<Run> {
   }
   phase("settled");
   await time.runUntil(Math.max(time.now, restUntil(plan)));
+  await cluster.builtIn?.finish();
   phase("final");
   for (const agent of cluster.agents) agent.recordReservations();
   complaints.push(...overdue(cluster), ...unreached(cluster), ...strayed(cluster), ...slowCalls(cluster));
   // What was broken comes back after all, so that in the end nothing may be left anywhere.
   if (plan.broken !== undefined) mend(cluster);
   for (const framework of cluster.frameworks) framework.teardown();
+  cluster.builtIn?.teardown();
   await tidied(cluster);
   complaints.push(...leftovers(cluster), ...[...cluster.server.inconsistencies].slice(0, 3), ...wrongFormat(cluster));
   for (const process of [...cluster.masters, ...cluster.agents, ...cluster.frameworks, ...cluster.watchers, cluster.commandLine]) process.kill();
@@ -75,6 +79,7 @@ export async function run(plan: Plan): Promise<Run> {
 
 /** Healed for good, all is calm from then on, and long enough to see it. */
 function restUntil(plan: Plan): number {
+  if (plan.builtIn !== undefined) return healAt(plan) + BUILT_IN_REST_MS;
   return Math.min(healAt(plan) + CALM_AFTER_MS + (plan.broken === undefined ? REST_MS : BROKEN_REST_MS), endAt(plan));
 }
 

@@ -27,6 +27,7 @@ export async function shrink(plan: Plan, { isRed, budget, onProgress }: ShrinkOp
   await fewer(() => best.faults, (faults) => ({ ...best, faults }), better);
   await fewer(() => best.actions, (actions) => ({ ...best, actions }), better);
   await fewer(() => best.orders, (orders) => ({ ...best, orders }), better);
+  if (best.builtIn !== undefined) await fewer(() => best.builtIn!.commands, (commands) => ({ ...best, builtIn: { ...best.builtIn!, commands } }), better);
   if (best.broken !== undefined) {
     for (const what of ["masters", "agents", "frameworks"] as const) {
       await fewer<unknown>(() => best.broken![what], (those) => ({ ...best, broken: { ...best.broken!, [what]: those } }), better);
@@ -53,7 +54,7 @@ async function fewer<T>(items: () => readonly T[], withItems: (items: readonly T
 
 const smallerClusters: readonly ((plan: Plan) => Plan | undefined)[] = [
   (plan) => (plan.frameworks.length > 1 ? { ...plan, frameworks: plan.frameworks.slice(0, -1), actions: plan.actions.filter(({ framework }) => framework < plan.frameworks.length - 1) } : undefined),
-  (plan) => (plan.agents > 1 ? { ...plan, agents: plan.agents - 1 } : undefined),
+  (plan) => (plan.agents > 1 && plan.builtIn === undefined ? { ...plan, agents: plan.agents - 1 } : undefined),
   (plan) => (plan.masters > 1 ? { ...plan, masters: plan.masters - 1 } : undefined),
   (plan) => halved(plan, "jobs"),
   (plan) => halved(plan, "services"),

@@ -33,6 +33,8 @@ export class SimStoreServer extends MemoryStoreServer {
   readonly inconsistencies = new Set<string>();
   /** It holds what it should not, and nothing of that counts. */
   mistaken = false;
+  /** The space that other users of etcd take. */
+  foreignBytes = 0;
   /** Called as soon as a batch has been applied, before its leader knows. */
   onCommit: () => void = () => {};
 
@@ -40,6 +42,10 @@ export class SimStoreServer extends MemoryStoreServer {
     super((task) => void time.after(chance.tailed(latencyMs), task));
     this.#write = write;
     this.#time = time;
+  }
+
+  override get usedBytes(): number {
+    return super.usedBytes + this.foreignBytes;
   }
 
   /** Takes backups until the run ends. */

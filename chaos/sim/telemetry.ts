@@ -2,10 +2,11 @@
 import type { Logger } from "../../src/telemetry/logs/logger.ts";
 import { telemetryOff } from "../../src/telemetry/off.ts";
 import type { Telemetry } from "../../src/telemetry/telemetry.ts";
+import { MesarchError } from "../../src/util/base/errors.ts";
 import type { Unrecorded } from "../history/event.ts";
 
 /** Said by a correct process in a broken world. */
-const EXPECTED = [/agents are disconnected, more than a third/, /^read-only: /, /^stalled: etcd is out of space/, /^the journal is /, /^the leader told this agent to stop \(gone\)/, /^cannot (create|resize) a volume/, /^the leader refuses this agent.*its machine is down/];
+const EXPECTED = [/agents are disconnected, more than a third/, /^read-only: /, /^launches are refused until etcd has free space/, /^stalled: etcd is out of space/, /^the journal is /, /^the leader told this agent to stop \(gone\)/, /^cannot (create|resize) a volume/, /^the leader refuses this agent.*its machine is down/];
 
 /** Branches that a campaign must reach, by the line that tells of them. */
 export const loggedMarks: Readonly<Record<string, RegExp>> = {
@@ -45,6 +46,8 @@ export function silentTelemetry(name: string, write: (event: Unrecorded) => void
       line(message, epoch);
       if (EXPECTED.some((expected) => expected.test(message))) return;
       const error = fields?.error;
+      // A built-in framework gives up its term when its store is full.
+      if (name.startsWith("framework/") && error instanceof MesarchError && error.code === "exhausted") return mark("framework's store full");
       const detail = error instanceof Error ? (error.stack ?? error.message) : JSON.stringify(fields ?? {});
       write({ actor: name, kind: "observe", op: "complaint", value: { of: name, message: `${message}: ${detail}` } });
     },

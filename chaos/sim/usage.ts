@@ -2,8 +2,9 @@
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
+import { type PlanKind, planOfSeed } from "./built-in/plan.ts";
 import { allFlawKinds } from "./judge.ts";
-import { drawPlan, type Plan, tasksOnly } from "./plan.ts";
+import { drawPlan, type Plan } from "./plan.ts";
 
 export const USAGE = `usage:
   npm run sim -- --seeds N [--seed-base N] [--jobs N] [--minutes N] [--json FILE] [--quick] [--only KIND,...]
@@ -12,6 +13,7 @@ export const USAGE = `usage:
   npm run sim -- --plan FILE [--trace]
       one run, with --trace event for event; with --seeds: this plan again and again, with the chances of each seed
   --tasks-only leaves reservations, volumes, quota and maintenance out of the plans that seeds draw
+  --frameworks runs services and cron in every seed, instead of in every fourth from 256 on
 
 Exit code 0: all is well. 1: a seed is red, or the simulation failed. 2: usage.`;
 
@@ -30,7 +32,7 @@ export interface Campaign {
   readonly durationMs: number;
   /** For all of them; else each draws its own. */
   readonly plan: Plan | undefined;
-  readonly isTasksOnly: boolean;
+  readonly planKind: PlanKind;
   readonly json: string | undefined;
   /** Tell of a red seed without making it small. */
   readonly quick: boolean;
@@ -57,6 +59,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
       json: { type: "string" },
       quick: { type: "boolean", default: false },
       only: { type: "string" },
+      frameworks: { type: "boolean", default: false },
       "tasks-only": { type: "boolean", default: false },
       help: { type: "boolean", short: "h", default: false },
     },
@@ -64,14 +67,12 @@ export function parseSimulation(args: readonly string[]): Simulation {
   if (values.help) return { kind: "help" };
   const asked = [values.seeds ?? values.plan, values.seed].filter((value) => value !== undefined).length;
   if (asked !== 1) throw new Error("one of --seeds, --seed and --plan is needed");
+  if (values.frameworks && (values["tasks-only"] || values.plan !== undefined)) throw new Error("--frameworks cannot be combined with --tasks-only or --plan");
   const durationMs = whole("minutes", values.minutes, LEAST_MINUTES) * 60_000;
   const plan = values.plan === undefined ? undefined : readPlan(values.plan);
   if (plan !== undefined && values.seeds === undefined) return { kind: "one", plan, trace: values.trace };
-  const isTasksOnly = values["tasks-only"];
-  if (values.seed !== undefined) {
-    const drawn = drawPlan(whole("seed", values.seed, 0), durationMs);
-    return { kind: "one", plan: isTasksOnly ? tasksOnly(drawn) : drawn, trace: values.trace };
-  }
+  const planKind = values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
+  if (values.seed !== undefined) return { kind: "one", plan: planOfSeed(whole("seed", values.seed, 0), planKind, durationMs), trace: values.trace };
   return {
     kind: "many",
     base: whole("seed-base", values["seed-base"], 0),
@@ -79,7 +80,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
     jobs: whole("jobs", values.jobs, 1),
     durationMs,
     plan,
-    isTasksOnly,
+    planKind,
     json: values.json,
     quick: values.quick,
     only: values.only === undefined ? allFlawKinds : new Set(values.only.split(",").map(flawKind)),

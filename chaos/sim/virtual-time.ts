@@ -141,7 +141,7 @@ function before(a: Entry, b: Entry): boolean {
 }
 
 /** The wall clock when a run begins; any will do. */
-const WALL_START = 1_700_000_000_000;
+export const WALL_START = 1_700_000_000_000;
 
 /**
  * A process on a host: what reaches it, time included, reaches it only while it lives, and waits while it is frozen.

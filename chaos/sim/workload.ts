@@ -58,8 +58,13 @@ const FALLS_ILL_MS = 30_000;
 
 /** Commands are `run <ms>`, which ends by itself, and `serve`, which does not. */
 export function lengthOf(command: string): number | undefined {
-  const ms = /^run (\d+)$/.exec(command)?.[1];
+  const ms = /^run (\d+)( \d+)?$/.exec(command)?.[1];
   return ms === undefined ? undefined : Number(ms);
+}
+
+/** The command `run MS STATUS` exits with that status. */
+export function exitStatusOf(command: string): number {
+  return Number(command.split(" ")[2] ?? 0);
 }
 
 export class Workload {

@@ -1,0 +1,84 @@
+/** I47 and I48: the services framework destroys only the volumes, and starts only the versions, that its users' changes allow. */
+import type { EventOf } from "../history/event.ts";
+import type { Evidence } from "./evidence.ts";
+import { undoneAt } from "./lost-writes.ts";
+import { Tally, type Verdict } from "./verdict.ts";
+
+type Process = EventOf<"serviceProcess">;
+
+/** The times are Infinity for what never happened. */
+type Change = EventOf<"serviceChange"> & { readonly storedAt: number; readonly deployedAt: number };
+
+export function serviceChanges(evidence: Evidence): readonly Verdict[] {
+  const timeOf = (op: "serviceChangeStored" | "serviceDeployed", change: number): number =>
+    evidence.of(op).find(({ value }) => value.change === change)?.t ?? Infinity;
+  const changes = evidence.of("serviceChange").map((event): Change => {
+    const { change } = event.value;
+    return { ...event, storedAt: timeOf("serviceChangeStored", change), deployedAt: timeOf("serviceDeployed", change) };
+  });
+  return [volumes(evidence, changes), versions(evidence, changes)];
+}
+
+/** I47. Tested: volumes that an instance has written to. */
+function volumes(evidence: Evidence, changes: readonly Change[]): Verdict {
+  const tally = new Tally("I47");
+  const written = new Set(evidence.of("serviceProcess").flatMap(({ value }) => volumeOf(evidence, value.task) ?? []));
+  tally.tested(written.size);
+  for (const removal of evidence.of("volumeRemoved")) {
+    const volume = volumeOf(evidence, removal.value.writers[0]!) ?? "";
+    if (!written.has(volume)) continue;
+    // Restoring a service withdraws its removal, even if a restore of etcd brings the removal back.
+    const reclaimed = changes.findLast(({ value, storedAt }) => value.volumes.includes(volume) && storedAt < removal.t);
+    const requests = evidence.of("volumesReleased").filter(({ seq, value }) => value.volumes.includes(volume) && seq > (reclaimed?.seq ?? -1));
+    if (requests.some(({ t, value }) => t + value.retentionMs <= removal.t)) continue;
+    tally.violated(
+      `volume ${volume} was destroyed ${requests.length > 0 ? "before its retention had ended" : "without a request"}`,
+      removal,
+      ...requests,
+    );
+  }
+  return tally.verdict();
+}
+
+/** I48. Tested: starts. Each is judged at the time of its launch, because an agent may start a task much later. */
+function versions(evidence: Evidence, all: readonly Change[]): Verdict {
+  const tally = new Tally("I48");
+  for (const process of evidence.of("serviceProcess")) {
+    const { task, service, release } = process.value;
+    const launchedAt = evidence.attempts(task)[0]?.invokedAt ?? process.t;
+    const changes = all.filter(({ t, value }) => value.service === service && t <= launchedAt);
+    if (changes.length === 0) continue;
+    tally.tested();
+    const problem = launchProblem(evidence, process, changes, launchedAt);
+    if (problem !== undefined) tally.violated(`${task} started release ${release}, although ${problem}`, process, changes.at(-1));
+  }
+  return tally.verdict();
+}
+
+/**
+ * For example, release 1 runs in index 0. Release 2 is stored, and the response to release 3 is lost. Both 2 and 3 may then be current.
+ * Release 1 may start as a fallback in index 0, until one of them is deployed or has used the volume of that index.
+ */
+function launchProblem(evidence: Evidence, process: Process, changes: readonly Change[], launchedAt: number): string | undefined {
+  const { task, service, release, index } = process.value;
+  const holds = (sentAt: number, confirmedAt: number): boolean => confirmedAt < launchedAt && launchedAt < undoneAt(evidence, sentAt, confirmedAt);
+  const lastStored = changes.findLastIndex(({ t, storedAt }) => holds(t, storedAt));
+  const current = changes.slice(Math.max(0, lastStored));
+  if (current.some(({ value }) => value.release === release)) return undefined;
+  if (current.every(({ value }) => value.leaves === release)) return "a rollback had left it";
+
+  const since = changes.slice(changes.findLastIndex(({ value }) => value.release === release) + 1);
+  if (since.some(({ t, value, storedAt }) => value.release === undefined && holds(t, storedAt))) return "its service had been stopped since";
+  if (since.some(({ t, deployedAt }) => holds(t, deployedAt))) return "a later release had been deployed";
+
+  const earlier = evidence.of("serviceProcess").filter(({ t, value }) => t < launchedAt && value.service === service && value.index === index);
+  if (!earlier.some(({ value }) => value.release === release)) return `it is not current, and never ran in index ${index}`;
+  const volume = volumeOf(evidence, task);
+  const writer = earlier.findLast(({ value }) => volume !== undefined && volumeOf(evidence, value.task) === volume);
+  if (writer !== undefined && writer.value.release !== release && holds(0, writer.t)) return `release ${writer.value.release} had used its volume`;
+  return undefined;
+}
+
+function volumeOf({ registry }: Evidence, task: string): string | undefined {
+  return registry.byTask.get(task)?.[0]?.versions.find(({ row }) => row?.volumes !== undefined)?.row?.volumes?.[0];
+}

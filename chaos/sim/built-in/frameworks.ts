@@ -1,0 +1,80 @@
+/** Services and cron in a simulated cluster, from their start to their teardown. */
+import { Evidence } from "../../checkers/evidence.ts";
+import type { SimCluster } from "../cluster.ts";
+import { healAt } from "../plan.ts";
+import type { OperatorsWorld } from "../watchers.ts";
+import { CronWorkload } from "./cron-workload.ts";
+import type { Instance, Instances } from "./instances.ts";
+import type { BuiltInPlan, UserCommand } from "./plan.ts";
+import { processesOf } from "./processes.ts";
+import { ServicesWorkload } from "./services-workload.ts";
+import type { BuiltInWorkload } from "./workload.ts";
+
+const START_MS = 200;
+/** Both frameworks have an active instance by then. */
+const BEGIN_MS = 3_000;
+const POLL_MS = 5_000;
+/** After healing, a drain may last for 70 s, and an agent that only a backup has becomes unreachable after 75 s. */
+const CONVERGENCE_MS = 300_000;
+
+export class BuiltInFrameworks {
+  readonly frameworks: readonly Instances[];
+  readonly instances: readonly Instance[];
+  readonly #cluster: SimCluster;
+  readonly #plan: BuiltInPlan;
+  readonly #services: ServicesWorkload;
+  readonly #cron: CronWorkload;
+  readonly #workloads: readonly BuiltInWorkload[];
+  #stopPolling = (): void => {};
+
+  constructor(world: OperatorsWorld, cluster: SimCluster, plan: BuiltInPlan) {
+    this.#cluster = cluster;
+    this.#plan = plan;
+    this.#services = new ServicesWorkload(world, cluster, plan.volumeRetentionMs);
+    this.#cron = new CronWorkload(world, cluster.plan);
+    this.#workloads = [this.#services, this.#cron];
+    this.frameworks = this.#workloads.map(({ framework }) => framework);
+    this.instances = this.frameworks.flatMap(({ all }) => all);
+  }
+
+  start(): void {
+    const { time } = this.#cluster;
+    for (const instance of this.instances) time.after(START_MS, () => instance.start());
+    for (const workload of this.#workloads) time.after(BEGIN_MS, () => workload.begin());
+    for (const command of this.#plan.commands) time.after(command.at, () => this.#give(command));
+    time.after(BEGIN_MS + POLL_MS, () => this.#poll());
+  }
+
+  /** Runs the healed cluster until both frameworks have converged, and records the evidence. */
+  async finish(): Promise<void> {
+    const { time, plan, history, agents } = this.#cluster;
+    const deadline = healAt(plan) + CONVERGENCE_MS;
+    while (time.now < deadline && this.#workloads.some((workload) => workload.unmet().length > 0)) await time.runUntil(time.now + POLL_MS);
+    this.#stopPolling();
+    const processes = processesOf(new Evidence([...history]), agents);
+    for (const workload of this.#workloads) {
+      workload.framework.observe("wishes", { of: workload.framework.name, open: workload.unmet() });
+      workload.report(processes);
+    }
+    await time.runUntil(time.now + POLL_MS);
+  }
+
+  teardown(): void {
+    for (const instance of this.instances) instance.kill();
+    for (const framework of this.frameworks) {
+      framework.observe("disconnected", { framework: framework.name });
+      this.#cluster.commandLine.teardown(framework.name);
+    }
+  }
+
+  #give({ name, target }: UserCommand): void {
+    if (name === "runJob" || name === "killJob") this.#cron.give(name, target);
+    else this.#services.commands.give(name, target);
+  }
+
+  #poll(): void {
+    const { time, plan } = this.#cluster;
+    for (const workload of this.#workloads) workload.poll(time.now > healAt(plan));
+    this.#stopPolling = time.after(POLL_MS, () => this.#poll());
+  }
+}

@@ -1,0 +1,122 @@
+/** Adds the services and cron frameworks to a drawn plan: their users' commands, and faults of their instances. */
+import { Chance } from "../chance.ts";
+import type { Order } from "../orders.ts";
+import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
+
+export const builtInFaultNames = [
+  "killInstance",
+  "killAllInstances",
+  "killBeforeLaunch",
+  "killAfterLaunch",
+  "stopInstance",
+  "freezeInstance",
+  "cutInstance",
+  "storeNearlyFull",
+  "frameworkStoreFull",
+] as const;
+export type BuiltInFaultName = (typeof builtInFaultNames)[number];
+
+const serviceCommandNames = [
+  "update",
+  "updateBroken",
+  "scale",
+  "rollback",
+  "cancel",
+  "halt",
+  "kill",
+  "grow",
+  "remove",
+  "restore",
+  "purge",
+  "wipe",
+] as const;
+const cronCommandNames = ["runJob", "killJob"] as const;
+export type ServiceCommandName = (typeof serviceCommandNames)[number];
+export type CronCommandName = (typeof cronCommandNames)[number];
+
+export interface UserCommand {
+  readonly at: number;
+  readonly name: ServiceCommandName | CronCommandName;
+  /** Selects the service or job, and the command's arguments. */
+  readonly target: number;
+}
+
+export interface BuiltInPlan {
+  readonly volumeRetentionMs: number;
+  readonly commands: readonly UserCommand[];
+}
+
+/** `mixed` leaves it to the seed whether services and cron run. */
+export type PlanKind = "mixed" | "tasksOnly" | "builtIn";
+
+/** The tests pin lower seeds for what they do without these frameworks. */
+const FIRST_MIXED_SEED = 256;
+/** These plans have more tasks, so they get a smaller cluster, fewer heartbeats and less time. */
+const SIZE = { agents: 3, maxMasters: 2, heartbeatMs: 1_000, durationShare: 0.6 } as const;
+
+export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: number): Plan {
+  const plan = drawPlan(seed, durationMs);
+  if (kind === "tasksOnly") return tasksOnly(plan);
+  return kind === "builtIn" || (seed >= FIRST_MIXED_SEED && seed % 4 === 3) ? withBuiltIn(plan) : plan;
+}
+
+/** One small framework stays, to compete for offers. Everything is healed, because an instance waits for the agent of its volume. */
+function withBuiltIn({ broken: _broken, ...drawn }: Plan): Plan {
+  const plan = { ...drawn, durationMs: drawn.durationMs * SIZE.durationShare };
+  const { volumes: _volumes, checked: _checked, ...other } = plan.frameworks[0]!;
+  const chance = new Chance(plan.seed, "builtIn");
+  const isDuringFaults = ({ at }: { readonly at: number }): boolean => at < healAt(plan);
+  // Under all of the cluster's faults and their own, the frameworks would rarely finish a rollout.
+  const clusterFaults = plan.faults.filter(({ name }) => new Chance(plan.seed, `builtIn/keeps/${name}`).happens(0.5));
+  return {
+    ...plan,
+    agents: SIZE.agents,
+    masters: Math.min(plan.masters, SIZE.maxMasters),
+    heartbeatMs: SIZE.heartbeatMs,
+    frameworks: [{ ...other, services: 1, jobs: Math.min(other.jobs, 3) }],
+    actions: plan.actions.filter(isDuringFaults).filter(({ framework }) => framework === 0),
+    faults: byTime([...clusterFaults.filter(isDuringFaults), ...drawFaults(plan), ...drawRestore(plan)]),
+    orders: byTime([...plan.orders.filter(isDuringFaults), ...drawDrains(plan)]),
+    builtIn: { volumeRetentionMs: chance.pick([30_000, 86_400_000]), commands: byTime(drawCommands(plan)) },
+  };
+}
+
+function drawCommands(plan: Plan): UserCommand[] {
+  return [...serviceCommandNames, ...cronCommandNames].flatMap((name) => {
+    const chance = new Chance(plan.seed, `builtIn/${name}`);
+    const times = name === "update" ? drawTimes(plan, chance, 1, [12_000]) : drawTimes(plan, chance, 0.7, [20_000, 50_000]);
+    return times.map((at) => ({ at, name, target: chance.integer(0, 999) }));
+  });
+}
+
+function drawFaults(plan: Plan): Fault[] {
+  return builtInFaultNames.flatMap((name) => {
+    const chance = new Chance(plan.seed, `builtIn/${name}`);
+    const times = drawTimes(plan, chance, name === "frameworkStoreFull" ? 0.1 : 0.4, [25_000, 70_000]);
+    return times.map((at) => ({ at, name, target: chance.integer(0, 9), forMs: Math.round(chance.tailed(chance.pick([2_000, 8_000, 15_000]))) }));
+  });
+}
+
+function drawRestore(plan: Plan): Fault[] {
+  const chance = new Chance(plan.seed, "builtIn/restoreBackup");
+  if (!chance.happens(0.25) || plan.faults.some(({ name }) => name === "mistakeBackup")) return [];
+  return [{ at: chance.integer(3 * QUIET_MS, healAt(plan) - 1), name: "restoreBackup", target: chance.integer(0, 3), forMs: 2_000 }];
+}
+
+function drawDrains(plan: Plan): Order[] {
+  const chance = new Chance(plan.seed, "builtIn/drain");
+  return drawTimes(plan, chance, 0.3, [70_000]).map((at) => ({ at, name: "drain", target: chance.integer(0, 99), forMs: 20_000, safe: true }));
+}
+
+/** Returns no times, except in the given share of the seeds. */
+function drawTimes(plan: Plan, chance: Chance, share: number, intervalsMs: readonly number[]): number[] {
+  if (!chance.happens(share)) return [];
+  const intervalMs = chance.pick(intervalsMs);
+  const times: number[] = [];
+  for (let at = QUIET_MS + chance.between(0, intervalMs); at < healAt(plan); at += chance.between(0.3, 1.7) * intervalMs) times.push(Math.floor(at));
+  return times;
+}
+
+function byTime<T extends { readonly at: number }>(items: readonly T[]): T[] {
+  return items.toSorted((a, b) => a.at - b.at);
+}

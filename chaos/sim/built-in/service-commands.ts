@@ -1,0 +1,135 @@
+/** A user's commands to the services framework. Each records which releases may start, and which volumes may be destroyed. */
+import type { Services } from "../../../src/frameworks/services/services.ts";
+import type { ChangeResult, ServicesEvent, VolumeView } from "../../../src/frameworks/services/views.ts";
+import type { Instances } from "./instances.ts";
+import type { ServiceCommandName } from "./plan.ts";
+import { BROKEN, definitionOf, SERVICES, type SimService } from "./service-definitions.ts";
+
+type Handler = (services: Services, target: number) => Promise<unknown> | undefined;
+
+const FORCE = { force: true, owner: { principal: "" } };
+const UNBOUNDED = SERVICES.filter(({ capacity }) => capacity === undefined);
+const STATEFUL = SERVICES.filter(({ hasVolume }) => hasVolume);
+/** A crashing release would make a service lose its capacity without the framework's fault. */
+const BREAKABLE = SERVICES.filter(({ capacity, hasCheck }) => capacity === undefined || hasCheck);
+const DATABASE = "/db";
+
+export class ServiceCommands {
+  /** The size of the volumes in new releases. */
+  volumeMb = 8;
+  readonly #framework: Instances<Services>;
+  /** The change that began each deployment of a new release. */
+  readonly #updates = new Map<string | undefined, number>();
+  #changes = 0;
+
+  readonly #handlers: Readonly<Record<ServiceCommandName, Handler>> = {
+    update: (services, target) => this.update(services, pick(SERVICES, target)!),
+    updateBroken: (services, target) => this.update(services, pick(BREAKABLE, target)!, BROKEN),
+    grow: (services, target) => {
+      this.volumeMb += 1;
+      return this.update(services, pick(STATEFUL, target)!);
+    },
+    scale: (services, target) => {
+      const { id } = pick(UNBOUNDED, target)!;
+      return this.#change(services, id, () => services.scale(id, target % 3, FORCE));
+    },
+    rollback: (services, target) => {
+      const { id } = pick(SERVICES, target)!;
+      return this.#change(services, id, () => services.rollback(id, undefined, FORCE), true);
+    },
+    cancel: (services, target) => {
+      const deployment = pick(services.queries.deployments(), target);
+      return deployment && this.#change(services, deployment.services[0]!.id, () => services.cancelDeployment(deployment.id), true);
+    },
+    halt: (services, target) => services.endDeployment(pick(services.queries.deployments(), target)?.id ?? ""),
+    kill: (services, target) => {
+      const instances = UNBOUNDED.flatMap(({ id }) => services.queries.instances(id));
+      return services.kill([pick(instances, target)?.taskId ?? ""]);
+    },
+    remove: (services, target) => {
+      const id = target % 3 === 0 ? "/web" : DATABASE;
+      return this.#change(services, id, () => services.remove(id, FORCE));
+    },
+    restore: (services, target) => {
+      const removal = pick(services.queries.removals(DATABASE), target);
+      return removal && this.#change(services, DATABASE, () => services.restore(DATABASE, removal.version));
+    },
+    purge: (services, target) => {
+      const version = pick(services.queries.removals(DATABASE), target)?.version ?? "";
+      this.#release(services.queries.removal(DATABASE, version)?.volumes ?? [], 0);
+      return services.purge(DATABASE, version);
+    },
+    wipe: (services, target) => {
+      const volume = pick(services.queries.volumes(DATABASE), target);
+      return volume && this.wipe(services, DATABASE, volume);
+    },
+  };
+
+  constructor(framework: Instances<Services>) {
+    this.#framework = framework;
+  }
+
+  give(name: ServiceCommandName, target: number): void {
+    this.#framework.newest.request(async (services) => {
+      const pending = this.#handlers[name](services, target);
+      if (pending === undefined) return;
+      await pending;
+      this.#framework.observe("mark", { name: `services: ${name}` });
+    });
+  }
+
+  /** Applies a new release, and resolves with its name. */
+  async update(services: Services, service: SimService, suffix: string = ""): Promise<string> {
+    const change = this.#changes + 1;
+    const release = `${change}${suffix}`;
+    const { deploymentId } = await this.#change(services, service.id, () => services.apply(definitionOf(service, release, this.volumeMb), FORCE));
+    this.#updates.set(deploymentId, change);
+    return release;
+  }
+
+  wipe(services: Services, id: string, volume: VolumeView): Promise<void> {
+    this.#release([volume], 0);
+    return services.wipe(id, volume.persistenceId);
+  }
+
+  receive(event: ServicesEvent): void {
+    const change = event.type === "deployment" && event.change === "succeeded" ? this.#updates.get(event.deployment.id) : undefined;
+    if (change !== undefined) this.#framework.observe("serviceDeployed", { change });
+  }
+
+  /** Queries show a command's effect before it is stored, so a change is recorded even if its response is lost. */
+  async #change(services: Services, service: string, send: () => Promise<ChangeResult>, isRollback: boolean = false): Promise<ChangeResult> {
+    const { queries } = services;
+    const change = ++this.#changes;
+    const before = { release: releaseOf(services, service), volumes: queries.volumes(service) };
+    const response = send();
+    const release = releaseOf(services, service);
+    const isRemoved = queries.service(service)?.status === "removing";
+    if (isRemoved) this.#release(before.volumes, queries.volumeRetentionMs);
+    const volumes = isRemoved ? [] : queries.volumes(service).map(tokenOf);
+    this.#framework.observe("serviceChange", { change, service, release, leaves: isRollback ? before.release : undefined, volumes });
+    const result = await response;
+    this.#framework.observe("serviceChangeStored", { change });
+    return result;
+  }
+
+  #release(volumes: readonly VolumeView[], retentionMs: number): void {
+    if (volumes.length > 0) this.#framework.observe("volumesReleased", { volumes: volumes.map(tokenOf), retentionMs });
+  }
+}
+
+/** Returns undefined if no instance of the service should run. */
+function releaseOf({ queries }: Services, id: string): string | undefined {
+  const view = queries.service(id);
+  if (view === undefined || view.status === "removing" || view.app.instances === 0) return undefined;
+  return view.app.env["RELEASE"] as string;
+}
+
+/** The history names a volume by the label of its reservation. */
+function tokenOf({ persistenceId }: VolumeView): string {
+  return persistenceId.slice(0, persistenceId.lastIndexOf("-"));
+}
+
+function pick<T>(items: readonly T[], target: number): T | undefined {
+  return items[target % items.length];
+}

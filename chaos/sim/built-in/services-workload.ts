@@ -1,0 +1,131 @@
+/** Runs the services framework, and compares it with the hosts once the cluster is healed. */
+import { Services, servicesInfo } from "../../../src/frameworks/services/services.ts";
+import { AgentRecord } from "../../../src/wire/gen/mesarch/v1/registry.ts";
+import type { SimCluster } from "../cluster.ts";
+import type { OperatorsWorld } from "../watchers.ts";
+import { Instances } from "./instances.ts";
+import type { TaskProcess } from "./processes.ts";
+import { ServiceCommands } from "./service-commands.ts";
+import { BROKEN, SERVICES, type SimService } from "./service-definitions.ts";
+import { type BuiltInWorkload, writeKeys } from "./workload.ts";
+
+export class ServicesWorkload implements BuiltInWorkload {
+  readonly framework: Instances<Services>;
+  readonly commands: ServiceCommands;
+  readonly #cluster: SimCluster;
+  /** The times at which each service was seen fully deployed. */
+  readonly #restTimes = new Map(SERVICES.map(({ id }) => [id, [] as number[]]));
+  readonly #restoredAt: number;
+
+  constructor(world: OperatorsWorld, cluster: SimCluster, volumeRetentionMs: number) {
+    this.#cluster = cluster;
+    this.#restoredAt = cluster.plan.faults.find(({ name }) => name === "restoreBackup")?.at ?? Infinity;
+    this.framework = new Instances(world, servicesInfo, async (term, { log, clock, random }) => {
+      const newUuid = (): string => [4, 2, 2, 2, 6].map((bytes) => random.hex(bytes)).join("-");
+      const services = await Services.start(term, { log, clock, newUuid, settings: { volumeRetentionMs } });
+      services.subscribe((event) => this.commands.receive(event));
+      return services;
+    });
+    this.commands = new ServiceCommands(this.framework);
+  }
+
+  begin(): void {
+    for (const service of SERVICES) this.framework.newest.request((services) => this.commands.update(services, service));
+  }
+
+  poll(isHealed: boolean): void {
+    if (!isHealed) writeKeys(this.framework, (services, key) => services.putSecret("", key, Uint8Array.of(1)));
+    for (const service of SERVICES) {
+      this.framework.newest.request(async (services) => {
+        if (this.#problemOf(services, service) === undefined) this.#restTimes.get(service.id)!.push(this.#cluster.time.now);
+        else if (isHealed) await this.#repair(services, service);
+      });
+    }
+  }
+
+  unmet(): string[] {
+    const { active } = this.framework.newest;
+    if (active === undefined) return ["an active instance"];
+    return [...SERVICES.flatMap((service) => this.#problemOf(active, service) ?? []), ...this.#leakedVolumes(active)];
+  }
+
+  report(processes: readonly TaskProcess[]): void {
+    const { framework } = this;
+    const queries = framework.newest.active?.queries;
+    if (queries !== undefined) framework.observe("frameworkRead", { framework: framework.name, keys: queries.secretNames("") });
+    for (const service of SERVICES) {
+      const own = processes.filter(({ environment }) => environment["MARATHON_APP_ID"] === service.id);
+      for (const { witnessed, environment, startedAt } of own) {
+        const { RELEASE: release = "", MESARCH_INSTANCE_INDEX: index } = environment;
+        const value = { ...witnessed, service: service.id, release, index: Number(index), isBroken: release.endsWith(BROKEN) };
+        framework.observe("serviceProcess", value, startedAt);
+      }
+      this.#reportCapacity(service, own);
+      const app = queries?.definition(service.id)?.app;
+      if (queries === undefined || app === undefined) continue;
+      const tasks = queries.instances(service.id).map(({ taskId }) => taskId);
+      framework.observe("serviceListed", { service: service.id, release: app.env["RELEASE"] as string, instances: app.instances, tasks });
+    }
+  }
+
+  /** The bounds hold from each time of rest until the service next loses an instance to a fault or an operator. */
+  #reportCapacity({ id, capacity }: SimService, processes: readonly TaskProcess[]): void {
+    if (capacity === undefined) return;
+    const losses = [...processes.flatMap(({ loss }) => loss ?? []), { from: this.#restoredAt, until: Infinity }];
+    let until = 0;
+    for (const time of this.#restTimes.get(id)!) {
+      if (time < until) continue;
+      until = Math.min(...losses.filter((loss) => loss.until >= time).map(({ from }) => from));
+      if (until > time) this.framework.observe("serviceCapacity", { service: id, ...capacity, ...(until < Infinity && { until }) }, time);
+    }
+  }
+
+  #problemOf({ queries }: Services, { id }: SimService): string | undefined {
+    const view = queries.service(id);
+    if (view === undefined) return `${id} does not exist`;
+    const { status, app, counts, waiting, notices = [] } = view;
+    const listed = queries.instances(id).map(({ taskId }) => taskId);
+    if (view.deploymentId !== undefined || counts.updated !== app.instances || listed.length !== app.instances) {
+      return `${id} is ${status} with ${JSON.stringify(counts)}: ${[...waiting, ...notices].map(({ message }) => message).join(", ")}`;
+    }
+    const running = new Set(this.#cluster.running.keys().filter((task) => task.startsWith(`${id.slice(1)}.`)));
+    const different = [...running.symmetricDifference(new Set(listed))];
+    if (different.length > 0) return `${id} and the hosts disagree about ${different.join(", ")}`;
+    return undefined;
+  }
+
+  /** Does only what the manual leaves to the user. The framework must finish every other rollout by itself. */
+  async #repair(services: Services, service: SimService): Promise<unknown> {
+    const { queries } = services;
+    const view = queries.service(service.id);
+    const isHalted = view?.notices?.some(({ code }) => code === "cancelled") === true;
+    if (view === undefined || isHalted || (view.app.env["RELEASE"] as string).endsWith(BROKEN)) return this.commands.update(services, service);
+    // A backup can have agents and volumes that no longer exist.
+    if (this.#restoredAt === Infinity) return;
+    const stuck = view.waiting.flatMap(({ code, indexes }) => (code === "volume" ? indexes : []));
+    const missing = queries
+      .volumes(service.id)
+      .find(({ index, persistenceId }) => stuck.includes(index) && !this.#storedVolumes().includes(persistenceId));
+    if (missing !== undefined) return this.commands.wipe(services, service.id, missing);
+    const unreachable = queries.instances(service.id).find(({ phase }) => phase === "unreachable");
+    return unreachable && services.kill([unreachable.taskId]);
+  }
+
+  /** Only a restore may leave volumes that the framework has no record of. */
+  #leakedVolumes({ queries }: Services): string[] {
+    if (this.#restoredAt !== Infinity) return [];
+    const kept = queries.removals().flatMap(({ app, version }) => queries.removal(app.id, version)!.volumes);
+    const known = new Set([...kept, ...SERVICES.flatMap(({ id }) => queries.volumes(id))].map(({ persistenceId }) => persistenceId));
+    return this.#storedVolumes().flatMap((id) => (known.has(id) ? [] : [`volume ${id} belongs to no service`]));
+  }
+
+  /** The ids of the volumes that the registry has for the agents that exist now. */
+  #storedVolumes(): string[] {
+    const { agents, server } = this.#cluster;
+    return agents.flatMap(({ id }) => {
+      const row = server.get(`a/${id}`);
+      const resources = (row && AgentRecord.decode(row.value).reservations?.resources) ?? [];
+      return resources.flatMap(({ disk }) => disk?.persistence?.id ?? []);
+    });
+  }
+}
