@@ -4,6 +4,7 @@
  */
 import * as resourceBugs from "../planted-resource-bugs.ts";
 import { agentBugs } from "./bugs/agents.ts";
+import { builtInBugs } from "./bugs/built-in.ts";
 import { clientBugs } from "./bugs/clients.ts";
 import { executorBugs } from "./bugs/executors.ts";
 import { leadershipBugs } from "./bugs/leadership.ts";
@@ -18,6 +19,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...taskBugs,
   ...executorBugs,
   ...clientBugs,
+  ...builtInBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },
   { ...resourceBugs.volumeDestroyedInUse, plan: "volumes", seeds: 5 },

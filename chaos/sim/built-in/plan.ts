@@ -76,9 +76,14 @@ function withBuiltIn({ broken: _broken, ...drawn }: Plan): Plan {
     frameworks: [{ ...other, services: 1, jobs: Math.min(other.jobs, 3) }],
     actions: plan.actions.filter(isDuringFaults).filter(({ framework }) => framework === 0),
     faults: byTime([...clusterFaults.filter(isDuringFaults), ...drawFaults(plan), ...drawRestore(plan)]),
-    orders: byTime([...plan.orders.filter(isDuringFaults), ...drawDrains(plan)]),
+    orders: byTime([...plan.orders.filter(isDuringFaults).map(withEndOfWindow), ...drawDrains(plan)]),
     builtIn: { volumeRetentionMs: chance.pick([30_000, 86_400_000]), commands: byTime(drawCommands(plan)) },
   };
+}
+
+/** Both frameworks avoid a host during its window, which the operator ends only by taking the machine down and up: for targets below 50. */
+function withEndOfWindow(order: Order): Order {
+  return order.name === "maintain" ? { ...order, target: order.target % 50 } : order;
 }
 
 function drawCommands(plan: Plan): UserCommand[] {

@@ -104,7 +104,7 @@ export class ServiceCommands {
     const before = { release: releaseOf(services, service), volumes: queries.volumes(service) };
     const response = send();
     const release = releaseOf(services, service);
-    const isRemoved = queries.service(service)?.status === "removing";
+    const isRemoved = (queries.service(service)?.status ?? "removing") === "removing";
     if (isRemoved) this.#release(before.volumes, queries.volumeRetentionMs);
     const volumes = isRemoved ? [] : queries.volumes(service).map(tokenOf);
     this.#framework.observe("serviceChange", { change, service, release, leaves: isRollback ? before.release : undefined, volumes });

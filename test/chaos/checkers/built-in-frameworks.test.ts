@@ -63,3 +63,41 @@ test("I37, I38: two instances in one term, or a confirmed change that is lost, i
   accepted(t, read("a", "unconfirmed"), "I38");
   rejected(t, read("unconfirmed"), "I38", /confirmed a, which cron no longer has/);
 });
+
+test("I45: a retry without an entry needs mayHaveRetried, and still starts only once", (t) => {
+  const job = (attempts: readonly number[], mayHaveRetried?: true): History => {
+    const history = calm();
+    for (const attempt of attempts) history.observe("cronProcess", "witness/run", { task: "run", job: "j", dueAt: 1_000, attempt, status: 1 });
+    const entries = [{ dueAt: 1_000, attempt: 1, trigger: "schedule", outcome: "failed", mayHaveRetried }];
+    return history.observe("cronHistory", "operator/cron", { job: "j", dueTimes: [1_000], entries });
+  };
+  accepted(t, job([1, 2], true), "I45");
+  rejected(t, job([1, 2]), "I45", /ran, but the history/);
+  rejected(t, job([1, 2, 2], true), "I45", /started 2 times/);
+});
+
+test("I44: bounds that end still apply before their end", (t) => {
+  const stopped = (until: number): History =>
+    instance(calm(), "old", { signalledAt: 1e9, endedAt: 1e9 }).observe("serviceCapacity", "operator/services", {
+      service: "web",
+      minReady: 1,
+      maxTotal: 2,
+      until,
+    });
+  untested(t, stopped(1e9), "I44");
+  rejected(t, stopped(1e9 + 1), "I44", /left 0 ready/);
+});
+
+test("I48: an earlier release starts only as a fallback in its own index", (t) => {
+  const change = (history: History, number: number, more = {}): History =>
+    history
+      .observe("serviceChange", "framework/services", { change: number, service: "web", release: String(number), volumes: [], ...more })
+      .observe("serviceChangeStored", "framework/services", { change: number });
+  const updated = (more = {}): History => change(instance(change(calm(), 1), "a", { index: 0 }), 2, more);
+  const restarted = (history: History, index = 0): History => instance(history, "b", { index });
+  accepted(t, restarted(updated()), "I48");
+  rejected(t, restarted(updated(), 1), "I48", /never ran in index 1/);
+  rejected(t, restarted(updated({ leaves: "1" })), "I48", /a rollback had left it/);
+  rejected(t, restarted(updated({ release: undefined })), "I48", /had been stopped/);
+  rejected(t, restarted(updated().observe("serviceDeployed", "framework/services", { change: 2 })), "I48", /had been deployed/);
+});

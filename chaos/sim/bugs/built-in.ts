@@ -1,0 +1,38 @@
+/** Bugs that only seeds with the services and cron frameworks show. */
+import type { SourceBug } from "../../plant-bug.ts";
+import type { PlantedBug } from "./planted-bug.ts";
+import { frameworkBugs } from "../../real/frameworks/planted-bugs.ts";
+
+const bugs: readonly SourceBug[] = [
+  {
+    name: "built-in: a standby takes over without a new term",
+    file: "src/core/master/stores/instances.ts",
+    find: "term: (before?.term ?? 0) + 1,",
+    replace: "term: before?.term ?? 1,",
+    breaks: ["I37"],
+  },
+  {
+    name: "built-in: the volumes of a removed service are not kept",
+    file: "src/frameworks/services/machine/volume-resources.ts",
+    find: "record.isRetired === true || disk?.persistence === undefined",
+    replace: "true",
+    breaks: ["I47"],
+  },
+  {
+    name: "built-in: a failed rollout falls back to a version that was replaced before",
+    file: "src/frameworks/services/machine/converge.ts",
+    find: "? undefined : proven[0],",
+    replace: "? undefined : proven.at(-1),",
+    breaks: ["I48"],
+  },
+  {
+    name: "built-in: services does not ask safe drains to wait for it",
+    file: "src/frameworks/services/services.ts",
+    find: '"mesarch.moves_tasks": "true"',
+    replace: "",
+    breaks: ["I46"],
+  },
+  ...frameworkBugs.map((bug) => ({ ...bug, name: `built-in: ${bug.name}` })),
+];
+
+export const builtInBugs: readonly PlantedBug[] = bugs.map((bug) => ({ ...bug, needsFrameworks: true, seeds: 40 }));

@@ -1,0 +1,28 @@
+/** Fixed seeds in which the services and cron frameworks run against the real masters and agents. */
+import test from "ava";
+import { planOfSeed } from "../../../chaos/sim/built-in/plan.ts";
+import { judge } from "../../../chaos/sim/judge.ts";
+
+/** 6 fills the frameworks' stores, 8 has most kinds of commands, 10 drains agents, and 17 restores etcd. */
+const SEEDS = [17, 6, 8, 10];
+const digests = new Map();
+
+for (const seed of SEEDS) {
+  test.serial(`services and cron keep all invariants and converge in seed ${seed}`, async (t) => {
+    const { flaws, tested, digest } = await judge(planOfSeed(seed, "builtIn"));
+    digests.set(seed, digest);
+    t.deepEqual(flaws, []);
+    for (const invariant of ["I37", "I38", "I43", "I45", "I47", "I48"]) t.true(tested[invariant] > 0, invariant);
+  });
+}
+
+test.serial("a seed with services and cron gives the same history twice", async (t) => {
+  const run = async () => (await judge(planOfSeed(SEEDS[0], "builtIn"))).digest;
+  t.is(await run(), digests.get(SEEDS[0]) ?? (await run()));
+});
+
+test("a quarter of the seeds have services and cron, but none that was pinned without them", (t) => {
+  const hasThem = (seed) => planOfSeed(seed).builtIn !== undefined;
+  t.is(Array.from({ length: 40 }, (_, index) => 1e6 + index).filter(hasThem).length, 10);
+  t.deepEqual([3, 211, 239, 545810552, 303362042, 712898646, 708094849].filter(hasThem), []);
+});
