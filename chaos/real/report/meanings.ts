@@ -49,4 +49,6 @@ export const meanings: Readonly<Record<string, string>> = {
   I44: "An update keeps its minimum and maximum capacity",
   I45: "No run of a cron job is repeated or silently skipped",
   I46: "Every leader carries out a drain",
+  I47: "No volume of a service is destroyed without a request",
+  I48: "No version of a service starts that should not",
 };
