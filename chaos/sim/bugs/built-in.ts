@@ -32,6 +32,13 @@ const bugs: readonly SourceBug[] = [
     replace: "",
     breaks: ["I46"],
   },
+  {
+    name: "built-in: a launch that arrived is answered as never started",
+    file: "src/core/master/tasks/reconcile.ts",
+    find: "if (known !== undefined) return answerKnown(",
+    replace: "if (known !== undefined && origin === undefined) return answerKnown(",
+    breaks: ["I45"],
+  },
   ...frameworkBugs.map((bug) => ({ ...bug, name: `built-in: ${bug.name}` })),
 ];
 
