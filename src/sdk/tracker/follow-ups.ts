@@ -1,11 +1,12 @@
 /** A tracker's timed work: it repeats kills and reconciliations until they are answered, and keeps the other delays. */
 import { Deadlines } from "../../core/deadlines.ts";
+import { backoffMs } from "../../util/base/backoff.ts";
 import type { TaskReference } from "../scheduler/calls.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Entry } from "./task-table.ts";
 import type { UnconfirmedLaunches } from "./unconfirmed-launches.ts";
 
-const MAX_RETRY_DOUBLINGS = 4;
+const MAX_RETRY_FACTOR = 16;
 /** One `take` reconciles at most this many tasks, which keeps it short. */
 const RECONCILE_BATCH = 500;
 /** Further batches wait until the replies to an implicit reconciliation have paused this long, because it answers most of them. */
@@ -38,7 +39,7 @@ export class FollowUps {
 
   scheduleCheck(entry: Entry): void {
     this.#deadlines.clear(entry.serial);
-    this.#delays.set(entry.serial, this.#retryMs * 2 ** Math.min(entry.retries, MAX_RETRY_DOUBLINGS));
+    this.#delays.set(entry.serial, backoffMs(entry.retries, this.#retryMs, this.#retryMs * MAX_RETRY_FACTOR));
   }
 
   cancelChecks(entry: Entry): void {

@@ -1,4 +1,5 @@
 /** The life of a tracked task after its launch: status updates, kills, relaunches and its end. */
+import { backoffMs } from "../../util/base/backoff.ts";
 import { TaskState, type TaskStatus, TaskStatus_Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import { isFinal, isStale, needsAcknowledgement, outcomeOf, showsStart } from "./outcomes.ts";
 import { type Entry, NO_LAUNCH } from "./task-table.ts";
@@ -59,7 +60,7 @@ function applyFinalUpdate(state: TrackerState, entry: Entry, status: TaskStatus)
   entry.retries = 0;
   if (task.attempt <= IMMEDIATE_RELAUNCHES) return enqueue(state, entry);
   entry.isBackingOff = true;
-  state.followUps.delay(entry.serial, Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** (task.attempt - IMMEDIATE_RELAUNCHES - 1)));
+  state.followUps.delay(entry.serial, backoffMs(task.attempt - IMMEDIATE_RELAUNCHES - 1, FIRST_BACKOFF_MS, MAX_BACKOFF_MS));
 }
 
 export function enqueue(state: TrackerState, entry: Entry): void {

@@ -1,4 +1,5 @@
 /** The life of a run, from its trigger to its last attempt. */
+import { backoffMs } from "../../../util/base/backoff.ts";
 import { epsilonMsOf } from "../jobs/job.ts";
 import { record, recordWithoutRun } from "./history.ts";
 import { busyParentOf, childrenOf, hasStartingChild, isYielding, wakeChildren } from "./parents.ts";
@@ -111,8 +112,7 @@ export function relaunch(state: State, active: ActiveRun): void {
   const { run } = active;
   clearLaunch(state, active);
   run.drops = (run.drops ?? 0) + 1;
-  if (run.drops > IMMEDIATE_RELAUNCHES)
-    active.readyAt = state.now.monotonic + Math.min(MAX_BACKOFF_MS, 2 ** (run.drops - IMMEDIATE_RELAUNCHES) * 250);
+  if (run.drops > IMMEDIATE_RELAUNCHES) active.readyAt = state.now.monotonic + backoffMs(run.drops - IMMEDIATE_RELAUNCHES, 250, MAX_BACKOFF_MS);
   state.events.push("launch_dropped");
   reviewRun(state, active);
 }

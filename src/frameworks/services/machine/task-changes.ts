@@ -1,5 +1,6 @@
 /** Applies what the task tracker reports to the instances. */
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Arrival, TaskStatus_Reason } from "../../../sdk/index.ts";
+import { backoffMs } from "../../../util/base/backoff.ts";
 import { isCheckPassed } from "../launch/checks.ts";
 import { isLoopbackOnly } from "../launch/loopback.ts";
 import { healthOf, stateName } from "./instance-view.ts";
@@ -14,7 +15,7 @@ const MAX_MESSAGE_LENGTH = 1_000;
 /** A failover drops the launches that are in flight, so a few drops in a row are retried without a delay. */
 const IMMEDIATE_DROPS = 3;
 /** Keeps a service without a backoff from occupying the masters. */
-const MIN_DELAY_SECONDS = 0.25;
+const MIN_DELAY_MS = 250;
 /** Any other state shows that the task had its volume, and may have written to it while no framework was listening. */
 const MAY_NOT_HAVE_LAUNCHED: ReadonlySet<TaskState | undefined> = new Set([
   undefined,
@@ -97,9 +98,9 @@ function fail(state: State, { service, record, status, wasReady }: Instance, tas
   const isDropped = startedAt === undefined && (isForgotten || taskState === TaskState.TASK_DROPPED || taskState === TaskState.TASK_UNKNOWN);
   const isImmediate = failures <= (isDropped ? IMMEDIATE_DROPS : 1);
   const { backoffSeconds, backoffFactor, maxLaunchDelaySeconds } = currentVersion(service).app;
-  const grown = backoffSeconds === 0 ? 0 : backoffSeconds * backoffFactor ** (failures - 2);
-  const delaySeconds = isImmediate ? 0 : Math.max(MIN_DELAY_SECONDS, Math.min(maxLaunchDelaySeconds, grown));
-  service.backoffs.set(key, { failures, until: state.now + delaySeconds * 1_000 });
+  const grownMs = backoffMs(failures - 2, backoffSeconds * 1_000, maxLaunchDelaySeconds * 1_000, backoffFactor);
+  const delayMs = isImmediate ? 0 : Math.max(MIN_DELAY_MS, grownMs);
+  service.backoffs.set(key, { failures, until: state.now + delayMs });
   if (isDropped && isImmediate) return;
   const [agentId, host, message] = [launch?.agentId ?? "", launch?.host ?? "", status?.message ?? ""];
   service.lastFailure = { taskId, index, state: stateName(taskState), message, agentId, host, version, at: state.now };
