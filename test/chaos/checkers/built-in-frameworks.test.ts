@@ -101,3 +101,17 @@ test("I48: an earlier release starts only as a fallback in its own index", (t) =
   rejected(t, restarted(updated({ release: undefined })), "I48", /had been stopped/);
   rejected(t, restarted(updated().observe("serviceDeployed", "framework/services", { change: 2 })), "I48", /had been deployed/);
 });
+
+test("I37: a call that succeeds after a later term has begun is a violation", (t) => {
+  const history = calm().observe("frameworkUnfenced", "framework/cron", { framework: "cron", term: 1, call: "launch" });
+  rejected(t, history, "I37", /a launch of cron in term 1 succeeded after a later term had begun/);
+});
+
+test("I37: the number of a term repeats only in another generation", (t) => {
+  const terms = (generation: number): History =>
+    calm()
+      .observe("frameworkTerm", "framework/cron-1", { framework: "cron", term: 1, generation: 1 })
+      .observe("frameworkTerm", "framework/cron-2", { framework: "cron", term: 1, generation });
+  untested(t, terms(2), "I37");
+  rejected(t, terms(1), "I37", /active in term 1/);
+});
