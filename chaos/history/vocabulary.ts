@@ -82,6 +82,11 @@ const observations: Readonly<Record<ObservationName, true>> = {
   serviceListed: true,
   cronProcess: true,
   cronHistory: true,
+  frameworkUnfenced: true,
+  serviceChange: true,
+  serviceChangeStored: true,
+  serviceDeployed: true,
+  volumesReleased: true,
 };
 
 const outcomes: Readonly<Record<Outcome, true>> = { invoke: true, ok: true, fail: true, unknown: true };

@@ -1,5 +1,5 @@
 /**
- * What a test needs from its host. A missing prerequisite is a string that completes "needs …", and one that is met is undefined.
+ * The prerequisites of tests. A missing prerequisite is a string that completes "needs …", and one that is met is undefined.
  * Combine them with `??`, and pass the result to `test.skipIf`, which reports it (scripts/runner/skip-reasons.ts).
  */
 import type { ExecutionContext } from "ava";

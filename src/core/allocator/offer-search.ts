@@ -26,7 +26,7 @@ export class OfferSearch {
   /** The number of passes so far, which rotates the order of the agents. */
   #passes: number = 0;
   #pass: Pass | undefined;
-  /** What the current call may still spend. */
+  /** The remaining budget of the current call. */
   #budget: number = 0;
 
   constructor(state: AllocatorState) {

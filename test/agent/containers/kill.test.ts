@@ -72,7 +72,7 @@ for (const shell of ["/bin/sh", "/bin/bash"]) {
     await using host = await ProcessHost.make({ shell });
     await using containers = await host.open();
     const runs = new ObservedRuns(containers);
-    const ends = [];
+    const ends: Promise<{ kind: string }>[] = [];
     for (let round = 0; round < 60; round += 1) {
       const spec = host.shell("exec sleep 1000");
       const started = containers.start(spec);

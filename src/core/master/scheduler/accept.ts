@@ -16,7 +16,7 @@ import { type Subscription, type MasterState, type Offer, confirmedStream } from
 import { oncePerStep } from "../state/in-steps.ts";
 import type { Tx } from "../step/tx.ts";
 
-/** What is still to be done of an ACCEPT, and with which offers. */
+/** The remaining items of an ACCEPT, and their offers. */
 interface AcceptRest {
   readonly items: readonly AcceptItem[];
   readonly offerIds: readonly OfferID[];
