@@ -54,6 +54,7 @@ const USABLE_SHARE_OF_STORE = 0.8;
 /** Well below a session's limit of pending calls. */
 const MAX_CALLS_IN_FLIGHT = 5_000;
 const RESPONSE_RETRY_MS = 1_000;
+const USAGE_REFRESH_MS = 5_000;
 
 /** Returns a function for long loops to await: it lets the event loop run whenever a turn's time is used up. */
 export function pacer(clock: Clock): () => Promise<void> | undefined {
@@ -76,6 +77,7 @@ export class MachineRunner<Event> {
   #isStopped = false;
   #scheduledFlush: Promise<boolean> | undefined;
   #cancelTimer: () => void = () => {};
+  #cancelUsageRefresh: (() => void) | undefined;
   /** The calls of each batch are sent after those of the one before. */
   #sending: Promise<void> = Promise.resolve();
   #callsInFlight = 0;
@@ -114,8 +116,8 @@ export class MachineRunner<Event> {
     if (this.#pipeline.pendingBytes > MAX_PENDING_BYTES) {
       throw new MesarchError("exhausted", "too many changes are waiting to be stored", { remedy: "Check the masters and etcd, and try again." });
     }
-    const { bytes, maxBytes } = this.#term.store.usage;
-    if (needsSpace && bytes + this.#pipeline.pendingBytes > maxBytes * USABLE_SHARE_OF_STORE) {
+    if (needsSpace && this.isStoreFullerThan(USABLE_SHARE_OF_STORE)) {
+      this.#refreshUsageWhileFull();
       throw new MesarchError("exhausted", "the framework's store is nearly full", { remedy: "Remove definitions that are no longer needed." });
     }
     let result: T;
@@ -141,6 +143,22 @@ export class MachineRunner<Event> {
       return this.#flushNow();
     });
     return this.#scheduledFlush;
+  }
+
+  /** Includes the writes that are not stored yet. */
+  isStoreFullerThan(share: number): boolean {
+    const { bytes, maxBytes } = this.#term.store.usage;
+    return bytes + this.#pipeline.pendingBytes > maxBytes * share;
+  }
+
+  /** The store's limit rises when other stores shrink, but the masters report it only in the response to a call. Any key will do. */
+  #refreshUsageWhileFull(): void {
+    if (this.#isStopped || this.#cancelUsageRefresh !== undefined || !this.isStoreFullerThan(USABLE_SHARE_OF_STORE)) return;
+    const repeat = (): void => {
+      this.#cancelUsageRefresh = undefined;
+      this.#refreshUsageWhileFull();
+    };
+    this.#cancelUsageRefresh = this.#options.clock.after(USAGE_REFRESH_MS, () => void this.#term.store.get("usage").then(repeat, repeat));
   }
 
   async #readEvents(): Promise<void> {
@@ -169,6 +187,7 @@ export class MachineRunner<Event> {
       await this.#pipeline.write([]);
       if (calls.length > 0) this.#sending = this.#sending.then(() => this.#sendAll(calls));
       for (const event of events) this.#options.onEvent(event);
+      this.#refreshUsageWhileFull();
       return true;
     } catch (error) {
       this.#stop({ error });
@@ -216,6 +235,7 @@ export class MachineRunner<Event> {
   #stop(failure?: { readonly error: unknown }): void {
     this.#isStopped = true;
     this.#cancelTimer();
+    this.#cancelUsageRefresh?.();
     if (failure === undefined || this.#term.signal.aborted) this.#stopped.resolve();
     else this.#stopped.reject(failure.error);
   }

@@ -1,6 +1,6 @@
 /** Runs the services machine during one term. It knows no transport and checks no permissions: the APIs on top of it do. */
 import { randomUUID } from "node:crypto";
-import { type Clock, systemClock, type Term } from "../../sdk/index.ts";
+import { type Clock, type SchedulerEvent, systemClock, type Term } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { loadStore } from "../common/load-store.ts";
 import { MachineRunner, type Output } from "../common/machine-runner.ts";
@@ -36,6 +36,9 @@ export interface ServicesOptions {
   /** Returns a random UUID. For tests and simulations. */
   readonly newUuid?: (() => string) | undefined;
 }
+
+/** Launches wait above this share. A write that does not fit would end the term, and the next term would repeat it. */
+const FULL_SHARE_OF_STORE = 0.95;
 
 export const servicesInfo: Omit<Framework, "start"> = {
   name: "services",
@@ -89,7 +92,7 @@ export class Services {
     this.queries = machine.queries;
     this.#runner = new MachineRunner(
       term,
-      { handle: (event) => machine.handle(event, now()), callFailed: (call, error) => machine.callFailed(call, error), take: () => this.#take() },
+      { handle: (event) => this.#handle(event), callFailed: (call, error) => machine.callFailed(call, error), take: () => this.#take() },
       { name: "services", log: options.log, clock: this.#clock, onEvent: (event) => this.#publish(event) },
     );
     this.done = this.#runner.done;
@@ -176,6 +179,11 @@ export class Services {
 
   #command<T>(run: (state: State) => T, needsSpace: boolean = false): Promise<T> {
     return this.#runner.command(() => this.#machine.command(this.#now(), run), needsSpace);
+  }
+
+  #handle(event: SchedulerEvent): void {
+    this.#machine.isStoreFull = this.#runner.isStoreFullerThan(FULL_SHARE_OF_STORE);
+    this.#machine.handle(event, this.#now());
   }
 
   #take(): Output<ServicesEvent> {

@@ -1,9 +1,11 @@
 /** The shell around the machine, with a store in memory and a session that records its calls. */
 import { EventEmitter, on } from "node:events";
+import { setImmediate } from "node:timers/promises";
 import test, { type ExecutionContext } from "ava";
 import { Services } from "../../../src/frameworks/services/services.ts";
-import { MemoryStore, MesarchError, scalarResource, type SchedulerEvent, type SchedulerSession } from "../../../src/sdk/index.ts";
+import { type Clock, MemoryStore, MesarchError, scalarResource, type SchedulerEvent, type SchedulerSession } from "../../../src/sdk/index.ts";
 import { eventually } from "../../support/eventually.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { definitions } from "./definitions.ts";
 
 const OWNER = { owner: { principal: "" } };
@@ -21,7 +23,7 @@ class GatedStore extends MemoryStore {
   }
 }
 
-async function start(t: ExecutionContext, store: GatedStore = new GatedStore()) {
+async function start(t: ExecutionContext, store: GatedStore = new GatedStore(), clock?: Clock) {
   const [term, emitter] = [new AbortController(), new EventEmitter()];
   t.teardown(() => term.abort());
   const calls: string[] = [];
@@ -39,7 +41,7 @@ async function start(t: ExecutionContext, store: GatedStore = new GatedStore()) 
   } as unknown as SchedulerSession;
   const services = await Services.start(
     { number: 1, generation: 0, session, store, signal: term.signal },
-    { log: { warn: (text) => void warnings.push(text) } },
+    { log: { warn: (text) => void warnings.push(text) }, clock },
   );
   const resources = [scalarResource("cpus", 4), scalarResource("mem", 1_024)];
   const offer = (): boolean =>
@@ -86,6 +88,47 @@ test("a nearly full store refuses new definitions, and still allows removal", as
   await t.throwsAsync(services.apply(web({ id: "more" }), OWNER), { code: "exhausted" });
   await services.remove("/web", { force: true });
   t.deepEqual(services.queries.serviceIds(), []);
+});
+
+test("launches wait while the store is full, and the framework keeps its term", async (t) => {
+  const { services, store, calls, offer } = await start(t, new GatedStore({ maxBytes: 100_000 }));
+  await services.apply(web(), OWNER);
+  await store.write([{ key: "filler", value: "x".repeat(99_700 - store.usage.bytes) }]);
+  offer();
+  await Promise.race([services.done, eventually("the offer is declined", () => calls.includes("decline"))]);
+  t.regex(services.queries.service("/web")!.waiting[0]!.message, /store is full/);
+  await store.write([{ key: "filler", value: null }]);
+  offer();
+  await eventually("the launch is sent", () => calls.includes("accept"));
+});
+
+test("an idle framework notices that its store may grow again", async (t) => {
+  let maxBytes = 1;
+  /** Like the real store, it learns its limit only from a response. */
+  class SharedStore extends GatedStore {
+    #maxBytes = maxBytes;
+
+    override get usage(): MemoryStore["usage"] {
+      return { ...super.usage, maxBytes: this.#maxBytes };
+    }
+
+    override get(key: string): ReturnType<MemoryStore["get"]> {
+      this.#maxBytes = maxBytes;
+      return super.get(key);
+    }
+  }
+  const clock = new ManualClock();
+  const advance = async (ms: number): Promise<void> => {
+    await setImmediate();
+    clock.advance(ms);
+    await setImmediate();
+  };
+  const [{ services }] = await Promise.all([start(t, new SharedStore(), clock), advance(0)]);
+  await advance(5_000);
+  await t.throwsAsync(services.apply(web(), OWNER), { code: "exhausted" });
+  maxBytes = 100_000;
+  await advance(5_000);
+  await t.notThrowsAsync(services.apply(web(), OWNER));
 });
 
 test("a role that the masters refuse does not hold up other roles", async (t) => {

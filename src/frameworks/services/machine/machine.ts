@@ -68,6 +68,10 @@ export class ServicesMachine {
     return this.#state.unconfirmed.size === 0;
   }
 
+  set isStoreFull(isFull: boolean) {
+    this.#state.isStoreFull = isFull;
+  }
+
   /** Runs one of the functions of commands.ts or secrets.ts. */
   command<T>(now: number, run: (state: State) => T): T {
     this.#state.now = now;

@@ -19,6 +19,7 @@ export function placementOf(state: State, service: Service, runVersion: string):
 function judge(state: State, service: Service, runVersion: string, app: App, offer: Offer, spend: Spend): true | string {
   const availability = regionRefusal(offer, state.region, app.constraints) ?? checkAvailability(state, offer);
   if (availability !== true) return availability;
+  if (state.isStoreFull) return "the framework's store is full; remove or scale down services, or see `mesarch store list`";
   const refusal = state.usage.launchRefusal(service.record.owner.principal, state.settings);
   if (refusal !== undefined) return refusal;
   const spreads = spreadsOf(service, runVersion, app);

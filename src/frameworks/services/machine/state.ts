@@ -122,6 +122,8 @@ export class State {
   readonly settings: Settings;
   /** Milliseconds since 1970. It never goes back. */
   now: number = 0;
+  /** New instances wait while this is set. */
+  isStoreFull: boolean = false;
   /** The region of the masters. */
   region: string | undefined;
   readonly tracker = new TaskTracker({ orphans: "report" });
