@@ -60,6 +60,8 @@ export class RoleCycle {
       const won = await Promise.race([compete, follow]);
       if (won === undefined || candidacy.fence === undefined) return;
       following.abort();
+      // `resign` found a standby, so this leadership would end without a handover.
+      if (stopping.aborted) return await candidacy.withdraw();
       // A batch that is newer than the election is another leader's, so this leadership ended before the store responded (2.8).
       if (follower.headModRevision > won.revision) {
         candidacy.recordLostKey();

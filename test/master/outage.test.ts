@@ -193,3 +193,27 @@ test("5.6 a handover does not hide the lost lease of the next leader", async (t)
   await masters.run(2_000);
   t.like((await history(masters))[0], { cause: "expiry", master: "m3", previousMaster: "m2" });
 });
+
+test("5.6 a master that steps down and gets its turn back from a standby records a handover", async (t) => {
+  await using masters = await started(["m1", "m2"]);
+  preventElection(masters, "m2");
+  stepDown(masters);
+  await masters.run(1_000);
+  void masters.node("m2").master.stop();
+  await masters.run(6_000);
+  t.like((await history(masters))[0], { cause: "handover", master: "m1", previousMaster: "m1" });
+});
+
+test("5.6 a standby that is stopped during its election does not turn a handover into an expiry", async (t) => {
+  await using masters = await started(["m1", "m2", "m3"]);
+  const { store, master } = masters.node("m2");
+  const [promote, remove] = [store.promote.bind(store), store.remove.bind(store)];
+  const removal = Promise.withResolvers<void>();
+  store.remove = (...args) => removal.promise.then(() => remove(...args));
+  store.promote = (...args) => promote(...args).finally(() => void master.stop());
+  stepDown(masters);
+  await masters.run(50);
+  removal.resolve();
+  await masters.run(6_000);
+  t.like((await history(masters))[0], { cause: "handover", master: "m3", previousMaster: "m1" });
+});

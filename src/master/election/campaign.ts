@@ -260,6 +260,14 @@ export class Campaign {
       this.#sign = undefined;
     }
     this.#first = first;
+    if (this.#leader !== undefined && this.#leader.key !== first?.key && this.#isHealthyStandby(this.#leader)) this.#leader = first;
+  }
+
+  /** A campaign that begins between two leaders takes a standby for the leader. If that one leaves the queue, no lease has expired. */
+  #isHealthyStandby(candidate: KnownCandidate): boolean {
+    const { watchtower, report } = this.#options;
+    if (this.#trouble !== undefined || this.#sign !== undefined) return false;
+    return watchtower.verdictOn(candidate) === "alive" && !report.isLastLeader(candidate) && !watchtower.hasHandedOver(candidate);
   }
 
   #victory(revision: number): Victory {
