@@ -110,6 +110,7 @@ export class ApiClient {
         material: own && { key: own.key, cert: own.chain, ca: own.authorities },
         principal,
         signal,
+        isReplaced: () => replaced.signal.aborted,
       });
       const bytes = await readMessage(response, MAX_REPLY_BYTES).catch((cause: unknown) => {
         throw new MesarchError("unavailable", `the API at ${url} did not complete its reply`, { cause });

@@ -21,13 +21,18 @@ export interface OutgoingRequest {
   /** The principal that the server's certificate must have. */
   readonly principal: string;
   readonly signal: AbortSignal | undefined;
+  /** Polled until the connection is established, so that a long attempt to reach a frozen instance ends at its takeover. */
+  readonly isReplaced?: () => boolean;
 }
+
+const TAKEOVER_POLL_MS = 250;
 
 /** The request was not sent, so it is safe to repeat. */
 export class NotConnected extends MesarchError {}
 
 /** Resolves when the head of the response has arrived. Rejects with `NotConnected`, with "unavailable", or with the signal's reason. */
-export async function sendRequest({ base, method, target, headers, body, material, principal, signal }: OutgoingRequest): Promise<IncomingMessage> {
+export async function sendRequest(outgoing: OutgoingRequest): Promise<IncomingMessage> {
+  const { base, method, target, headers, body, material, principal, signal, isReplaced } = outgoing;
   const url = URL.parse(base);
   if (url === null || !["http:", "https:"].includes(url.protocol))
     throw new MesarchError("invalid", `the framework's address is not an HTTP URL: ${base}`);
@@ -48,11 +53,15 @@ export async function sendRequest({ base, method, target, headers, body, materia
     socket.once(isSecure ? "secureConnect" : "connect", () => (isConnected = true));
   });
   request.once("response", resolve).on("error", (cause) => {
+    if (!isConnected && isReplaced?.()) return reject(new NotConnected("unavailable", `the API at ${base} was replaced`, { cause }));
     const type = isConnected ? MesarchError : NotConnected;
     reject(signal?.aborted ? signal.reason : new type("unavailable", `the API at ${base}: ${cause.message}`, { cause }));
   });
   request.end(body);
-  return promise;
+  const poll = setInterval(() => {
+    if (!isConnected && isReplaced?.()) request.destroy(new Error("the connection attempt was cancelled"));
+  }, TAKEOVER_POLL_MS);
+  return promise.finally(() => clearInterval(poll));
 }
 
 export function isFramework(certificate: PeerCertificate, principal: string): boolean {

@@ -203,15 +203,26 @@ class RequestHandler {
     }
   }
 
-  async #forward(base: string, target: string, { method, headers, body, signal }: ApiRequest, credentials: UserCredentials): Promise<ApiResponse> {
+  async #forward(base: string, target: string, request: ApiRequest, credentials: UserCredentials): Promise<ApiResponse> {
+    const { method, headers, body, signal } = request;
     const identity = this.#identity;
     if (identity !== undefined && !base.startsWith("https:")) throw new MesarchError("unavailable", "the active instance does not use TLS yet");
     const passed = Object.fromEntries(FORWARDED_REQUEST_HEADERS.flatMap((name) => (name in headers ? [[name, headers[name]]] : [])));
     const principal = identity?.identity?.grant?.principal ?? "";
-    const options = { base, method, target, body, signal, principal, material: identity?.material() };
+    const isReplaced = (): boolean => !this.#forwardsTo(base, request);
+    const options = { base, method, target, body, signal, isReplaced, principal, material: identity?.material() };
     const response = await sendRequest({ ...options, headers: { ...passed, ...forwardedHeaders(credentials) } });
     const { connection: _connection, "transfer-encoding": _encoding, "keep-alive": _keepAlive, ...returned } = response.headers;
     return { status: response.statusCode!, headers: returned, body: response };
+  }
+
+  #forwardsTo(base: string, request: ApiRequest): boolean {
+    try {
+      return this.#options.forwardTo?.(request) === base;
+    } catch {
+      // The client gets this error when it retries.
+      return false;
+    }
   }
 
   #errorResponse(error: unknown, signal: AbortSignal): ApiResponse {

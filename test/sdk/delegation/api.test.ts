@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { get } from "node:http";
-import { connect } from "node:net";
+import { type AddressInfo, connect, createServer } from "node:net";
 import test from "ava";
+import { NotConnected, sendRequest } from "../../../src/sdk/delegation/api-connection.ts";
 import { ApiClient, serveApi } from "../../../src/sdk/index.ts";
 import { errorChain } from "../../../src/util/base/errors.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -41,4 +42,13 @@ test("an error of the API is printed with its status, and keeps the reply as its
   const error = await t.throwsAsync(client.call({ path: "/" }), { code: "not_found" });
   t.deepEqual(errorChain(error), ["no such job", "the API responded with status 404"]);
   t.like(error.cause, { status: 404 });
+});
+
+test("a takeover ends the attempt to connect to a frozen instance, and the request may be repeated", async (t) => {
+  await using frozen = createServer((socket) => socket.on("error", () => {}).resume());
+  await once(frozen.listen(0, "127.0.0.1"), "listening");
+  const base = `https://127.0.0.1:${(frozen.address() as AddressInfo).port}`;
+  const sending = sendRequest({ base, method: "POST", target: "/", headers: {}, material: {} as never, principal: "", isReplaced: () => true });
+  const error = await t.throwsAsync(sending, { instanceOf: NotConnected, message: /was replaced/ });
+  t.like(error.cause, { message: "the connection attempt was cancelled" });
 });
