@@ -50,7 +50,7 @@ const LEASE_SECONDS = 3_600;
 /** Nor may a stall mute the leader. A `RawAgent` answers no pings, and has to stay registered however long its test takes. */
 const LONG_TIMEOUTS = {
   leaseTtlSeconds: LEASE_SECONDS,
-  muteAfterMs: LEASE_SECONDS * 1_000,
+  stallAfterMs: LEASE_SECONDS * 1_000,
   machine: { ...defaultMasterOptions.machine, agentPingTimeoutMs: LEASE_SECONDS * 1_000 },
 };
 

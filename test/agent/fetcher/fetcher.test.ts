@@ -1,4 +1,4 @@
-import { appendFile, chmod, lstat, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { appendFile, chmod, lstat, mkdir, mkdtemp, readdir, readFile, rm, statfs, writeFile } from "node:fs/promises";
 import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
@@ -200,11 +200,13 @@ test.skipIf(Downloads.missing)("a fetch that makes no progress times out even if
 
 test.skipIf(Host.missingSmallDisk)("a download is aborted before it fills the disk", async (t) => {
   await using disk = await SmallDisk.mount(8);
-  await using w = await FetchWorld.make({}, disk.directory);
-  const fetching = w.fetch([{ value: w.server.url("slow") }]);
+  await using w = await FetchWorld.make({ stallMs: 3_600_000 }, disk.directory);
+  const aborted = t.throwsAsync(w.fetch([{ value: w.server.url("slow") }]), { message: /almost full/, code: "exhausted" });
   await w.server.slow.next();
-  await disk.fill();
-  await t.throwsAsync(fetching, { message: /almost full/, code: "exhausted" });
+  // Half of the reserve stays free, because curl may not have written its first bytes yet.
+  const { bavail, bsize } = await statfs(disk.directory);
+  await writeFile(join(disk.directory, "ballast"), Buffer.alloc(bavail * bsize - 40 * 1024));
+  await aborted;
   await t.throwsAsync(w.fetch([{ value: w.server.url("slow") }]), { message: /almost full/ });
 });
 
