@@ -13,7 +13,8 @@ const MAX_OUTPUT_BYTES = 64 * 1024;
 export async function runCredentialHelper({ name, server }: HelperCall, signal: AbortSignal): Promise<Checked<Credentials | undefined>> {
   const program = `docker-credential-${name}`;
   const options = { timeoutMs: TIMEOUT_MS, cwd: "/", env: userEnvironment(), input: server, maxOutputBytes: MAX_OUTPUT_BYTES, signal };
-  const result = await runProgram(program, ["get"], options).then(({ stdout }) => parseOutput(stdout), interpretFailure);
+  // A helper may ask for a passphrase.
+  const result = await runProgram(program, ["get"], { ...options, inForeground: true }).then(({ stdout }) => parseOutput(stdout), interpretFailure);
   return result.ok ? result : refuse(`the credential helper ${program} ${result.error}`);
 }
 

@@ -41,7 +41,7 @@ export async function findEtcd(path?: string, env: NodeJS.ProcessEnv = process.e
 async function inspect(path: string): Promise<EtcdBinary> {
   let text: string;
   try {
-    text = (await runProgram(path, ["--version"], { timeoutMs: scaled(10_000), env: userEnvironment() })).stdout;
+    text = (await runProgram(path, ["--version"], { timeoutMs: scaled(10_000), env: userEnvironment(), inForeground: true })).stdout;
   } catch (cause) {
     throw new Error(`${path} --version failed; set MESARCH_ETCD to an etcd program`, { cause });
   }

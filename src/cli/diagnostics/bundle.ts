@@ -128,7 +128,8 @@ function logSources({ daemons: { master, agent } }: Examination): Sources {
 
 async function readJournal(): Promise<string> {
   const args = ["--no-pager", "--quiet", "--output=short-iso-precise", `--lines=${MAX_JOURNAL_LINES}`, ...UNITS.map((unit) => `--unit=${unit}`)];
-  return (await runProgram("journalctl", args, { timeoutMs: 20_000, env: userEnvironment(), maxOutputBytes: 4 * MAX_LOG_BYTES })).stdout;
+  const options = { timeoutMs: 20_000, env: userEnvironment(), maxOutputBytes: 4 * MAX_LOG_BYTES, inForeground: true };
+  return (await runProgram("journalctl", args, options)).stdout;
 }
 
 /** The first line is dropped if it is cut, because the rest of a credential would not be recognized. */

@@ -11,7 +11,7 @@ const TIMEOUT_MS = 3_600_000;
 export async function runHostCommand(program: string, args: readonly string[]): Promise<string> {
   try {
     const env = { ...userEnvironment(), PATH: searchPath() };
-    return (await runProgram(program, args, { timeoutMs: TIMEOUT_MS, env })).stdout;
+    return (await runProgram(program, args, { timeoutMs: TIMEOUT_MS, env, inForeground: true })).stdout;
   } catch (error) {
     const reason = (error as NodeJS.ErrnoException).code === "ENOENT" ? "the program is not installed" : failureReason(error);
     throw new MesarchError("internal", `${[program, ...args].join(" ")} failed: ${reason}`);

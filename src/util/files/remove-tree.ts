@@ -21,7 +21,8 @@ export async function removeTree(path: string): Promise<void> {
   if (mount !== undefined) {
     throw new MesarchError("conflict", `${path} was not removed, because ${mount} is mounted`, { remedy: `Run: umount '${mount}'` });
   }
-  await runProgram("rm", ["-rf", ...(isLinux ? ["--one-file-system"] : []), "--", path], { timeoutMs: BULK_TIMEOUT_MS, env: { PATH: searchPath() } });
+  const options = { timeoutMs: BULK_TIMEOUT_MS, env: { PATH: searchPath() }, inForeground: true };
+  await runProgram("rm", ["-rf", ...(isLinux ? ["--one-file-system"] : []), "--", path], options);
 }
 
 /** A mount point at or below `path`, if there is any. Rejects where mounts cannot be seen. */

@@ -31,6 +31,11 @@ export interface ProgramOptions {
   readonly acceptsAnyStatus?: boolean;
   /** Leaves the program running if the call ends early. For a program that enforces its own time limit. */
   readonly neverKills?: boolean;
+  /**
+   * Keeps the program in this process's group, so that Ctrl-C reaches it and it can prompt on the terminal.
+   * A limit or an abort then kills only the program, and not its children.
+   */
+  readonly inForeground?: boolean;
   readonly signal?: AbortSignal | undefined;
   readonly clock?: Clock;
 }
@@ -106,7 +111,7 @@ export async function runProgram(program: string, args: readonly string[], optio
   } finally {
     cancelTimeout();
     stopListening();
-    if (!neverKills) killGroup(child);
+    if (!neverKills) kill(child, options);
     for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe?.destroy();
     child.unref();
   }
@@ -128,10 +133,10 @@ export function runProgramSync(
   });
 }
 
-/** Starts the program in a process group of its own. The pipes are missing if this process has run out of file descriptors. */
-function start(program: string, args: readonly string[], { env, cwd, input, descriptor }: ProgramOptions): ChildProcess {
+/** The pipes are missing if this process has run out of file descriptors. */
+function start(program: string, args: readonly string[], { env, cwd, input, descriptor, inForeground }: ProgramOptions): ChildProcess {
   const stdio: StdioOptions = [input === undefined ? "ignore" : "pipe", "pipe", "pipe", descriptor ?? "ignore"];
-  const child = spawn(program, args, { env: { PATH: SYSTEM_PATH, ...env }, cwd, stdio, detached: true });
+  const child = spawn(program, args, { env: { PATH: SYSTEM_PATH, ...env }, cwd, stdio, detached: !inForeground });
   // The program may exit without reading its input.
   child.stdin?.on("error", () => {}).end(input);
   return child;
@@ -152,10 +157,10 @@ function captureOutput(child: ChildProcess, maxBytes: number, onOverflow: () => 
 }
 
 /** Does nothing once the program has exited, because its id may then belong to another process. */
-function killGroup({ pid, exitCode, signalCode }: ChildProcess): void {
+function kill({ pid, exitCode, signalCode }: ChildProcess, { inForeground }: ProgramOptions): void {
   if (pid === undefined || exitCode !== null || signalCode !== null) return;
   try {
-    process.kill(-pid, "SIGKILL");
+    process.kill(inForeground ? pid : -pid, "SIGKILL");
   } catch {
     // A setuid program may not be signalled.
   }

@@ -5,10 +5,12 @@ import { join } from "node:path";
 import { inspect } from "node:util";
 import test from "ava";
 import { exists } from "../../../src/agent/containers/host/process-table.ts";
+import { runHostCommand } from "../../../src/cli/host/programs.ts";
 import { SYSTEM_PATH } from "../../../src/util/programs/environment.ts";
 import { failureReason, runProgram, runProgramSync, TOOL_TIMEOUT_MS } from "../../../src/util/programs/run-program.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { Linux } from "../../support/prerequisites.ts";
 
 const timeoutMs = TOOL_TIMEOUT_MS;
 const shell = (script: string, options = {}) => runProgram("sh", ["-c", script], { timeoutMs, ...options });
@@ -92,4 +94,18 @@ test("a program that leaves a daemon holding its pipes succeeds at the timeout",
 
 test("a synchronous run times out, too", (t) => {
   t.throws(() => runProgramSync("sleep", ["1000"], { timeoutMs: 20 }), { code: "ETIMEDOUT" });
+});
+
+test.skipIf(Linux.missing)("a host command shares the process group and session of its caller, so Ctrl-C reaches it", async (t) => {
+  const groupAndSession = (stat: string) => stat.split(") ").at(-1)!.split(" ").slice(2, 4);
+  t.deepEqual(groupAndSession(await runHostCommand("cat", ["/proc/self/stat"])), groupAndSession(readFileSync("/proc/self/stat", "utf8")));
+});
+
+test("a timeout kills a program in the foreground", async (t) => {
+  const [cwd, clock] = [workDirectory(t), new ManualClock()];
+  const running = shell(`echo $$ > pid; ${HOLD}`, { cwd, clock, inForeground: true });
+  const pid = await eventually("the program starts", () => Number(readFileSync(join(cwd, "pid"), "utf8")) || undefined);
+  clock.advance(timeoutMs);
+  t.is((await t.throwsAsync(running)).failure, "timeout");
+  await eventually("the program exits", () => !exists(pid));
 });

@@ -8,7 +8,7 @@ export async function runDiskScript(script: string, variables: Readonly<Record<s
   const env = { ...variables, PATH: path, LC_ALL: "C" };
   try {
     // Even mounting and unmounting take longer with more data: they replay a journal, or write the cache back.
-    return (await runProgram("/bin/sh", ["-ec", script], { timeoutMs: BULK_TIMEOUT_MS, cwd: "/", env })).stdout;
+    return (await runProgram("/bin/sh", ["-ec", script], { timeoutMs: BULK_TIMEOUT_MS, cwd: "/", env, inForeground: true })).stdout;
   } catch (cause) {
     const report = failureReason(cause);
     const reason = printable(report.split("\n").at(-1)!);

@@ -14,7 +14,7 @@ export async function transferSandbox(sandbox: string, owner: Account, isRestric
   const before = await stat(sandbox).catch(() => undefined);
   if (before === undefined || (before.uid === owner.uid && before.gid === owner.gid)) return;
   const args = ["-R", "-h", ...(isRestricted ? [`--from=+${before.uid}`] : []), "--", `${owner.uid}:${owner.gid}`, sandbox];
-  await runProgram("chown", args, { timeoutMs: BULK_TIMEOUT_MS, signal }).catch((cause: unknown) => {
+  await runProgram("chown", args, { timeoutMs: BULK_TIMEOUT_MS, signal, inForeground: true }).catch((cause: unknown) => {
     signal?.throwIfAborted();
     const why = failureReason(cause).split("\n").at(-1)!;
     throw new MesarchError("unavailable", `the sandbox cannot be given to uid ${owner.uid}: ${printable(why)}`, { cause });
