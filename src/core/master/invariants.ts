@@ -185,9 +185,11 @@ function checkAllocator(state: MasterState, report: Report): void {
 /** 6.1: an order without word on a live session is said again some time. */
 function checkOrders(state: MasterState, report: Report): void {
   for (const task of state.tables.tasks.values()) {
-    if (task.latestState !== TaskState.TASK_STAGING || confirmedStream(state, task.agentId) === undefined) continue;
-    // A launch in the backlog is sent when the agent has read the earlier ones.
-    const watched = state.deadlines.has(`launch/${task.launchId}`) || confirmedStream(state, task.agentId)!.backlog.has(task.launchId);
+    const stream = confirmedStream(state, task.agentId);
+    if (task.latestState !== TaskState.TASK_STAGING || stream === undefined) continue;
+    // A launch in the backlog is sent when the agent has read the earlier ones, which can take several steps.
+    const isQueued = stream.backlog.has(task.launchId) && (stream.unread >= limits.deliveryBytes || !state.unfinished.isEmpty);
+    const watched = state.deadlines.has(`launch/${task.launchId}`) || isQueued;
     const isOrdered = isToBeKilled(state.tables, task) || isDeliverable(state.tables, task, state.epoch.generation);
     report("6.1 an order without word is watched", watched || !isOrdered, task.launchId);
   }

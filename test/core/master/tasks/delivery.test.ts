@@ -1,4 +1,6 @@
 import test from "ava";
+import { violations } from "../../../../src/core/master/invariants.ts";
+import { confirmedStream } from "../../../../src/core/master/state/state.ts";
 import { MasterMessage } from "../../../../src/wire/gen/mesarch/v1/agents.ts";
 import { TaskState } from "../../../../src/wire/gen/mesos/v1/mesos.ts";
 import { Scenario } from "../kit/scenario.ts";
@@ -198,4 +200,21 @@ test("8.14 to older agents it is said each time, and launches go as fast as they
     s.step({ kind: "agentRead", session: agent.session });
   }
   t.true(agent.received("launch").every(({ framework }) => framework !== undefined));
+});
+
+test("6.1 the invariant accepts a launch without a timer only while it waits for the agent to read", (t) => {
+  const { s, agent } = missed(100, 1);
+  agent.report({ listed: true });
+  const rejected = () => new Set(violations(s.state).flatMap(({ invariant, detail }) => (invariant.startsWith("6.1") ? [detail] : [])));
+  const stream = confirmedStream(s.state, agent.id)!;
+  const [lost, ...queued] = stream.backlog;
+  t.true(queued.length > 0);
+  for (const launchId of stream.backlog) s.state.deadlines.clear(`launch/${launchId}`);
+  t.deepEqual(rejected(), new Set());
+  const sent = agent.received("launch")[0].launchId;
+  s.state.deadlines.clear(`launch/${sent}`);
+  stream.backlog.delete(lost);
+  t.deepEqual(rejected(), new Set([sent, lost]));
+  stream.unread = 0;
+  t.deepEqual(rejected(), new Set([sent, lost, ...queued]));
 });
