@@ -82,13 +82,13 @@ export function acknowledgeCall(agentId: string, taskId: string, uuid: Uint8Arra
   return { kind: "ACKNOWLEDGE", body: { acknowledge }, repeatable: true, independent: true };
 }
 
-/** `agentId` narrows the question to one agent. */
 /** The first offer of the ACCEPT that launched a task, and the framework that received the offer. */
 export interface LaunchOrigin {
   readonly offerId: string;
   readonly frameworkId: string;
 }
 
+/** `agentId` narrows the question to one agent. */
 export interface TaskReference {
   readonly taskId: string;
   readonly agentId?: string | undefined;
