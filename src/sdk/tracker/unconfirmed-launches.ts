@@ -1,12 +1,11 @@
 /** The launches that are not known to have reached a master. The tracker names their offers when it reconciles them (10.10). */
 import { parseIssuedId } from "../../core/model/ids.ts";
+import { showsNoRecord } from "../../core/model/reconciliation.ts";
 import { type Offer, TaskState, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { LaunchOrigin, TaskReference } from "../scheduler/calls.ts";
 import type { TrackedTask } from "./types.ts";
 
-/** Masters up to release e87e5cc9 send exactly this for a task of a registered agent that has neither a row nor a history entry. */
-const RELEASED_NO_RECORD = "Reconciliation: Task is unknown to the agent";
-/** Half of the ended tasks that those masters remember for a framework. */
+/** Half of the ended tasks that masters up to release e87e5cc9 remember for a framework. */
 const SAFELY_REMEMBERED_TASKS = 500;
 
 interface Launch {
@@ -63,8 +62,7 @@ export class UnconfirmedLaunches {
     if (status.reason === Reason.REASON_INVALID_OFFERS && generationOf(origin) < this.#generation) {
       return { ...status, state: TaskState.TASK_UNKNOWN, message: "The cluster was restored since the launch, so the task may have started" };
     }
-    const hasNoRecord = status.state === TaskState.TASK_GONE && status.message === RELEASED_NO_RECORD;
-    if (!hasNoRecord || !this.#wouldBeRemembered(taskId, origin)) return status;
+    if (!showsNoRecord(status) || !this.#wouldBeRemembered(taskId, origin)) return status;
     return { ...status, state: TaskState.TASK_DROPPED, message: "The launch never reached a master" };
   }
 

@@ -52,3 +52,21 @@ test("I45 an attempt that ended before a restore may have had retries, unless it
     t.is(cluster.starts.length, 1);
   }
 });
+
+test("a run ends if its agent loses the task after it has reported a failure to the master", (t) => {
+  const cluster = new SimulatedCluster();
+  const { onLaunch } = cluster;
+  cluster.endOf = () => TaskState.TASK_FAILED;
+  cluster.onLaunch = (task) => {
+    onLaunch.call(cluster, task);
+    // The repeated TASK_RUNNING update has TASK_FAILED as its latest state.
+    task.agent.hear({ body: { $case: "resendUpdates", value: {} } });
+    task.agent.receive();
+    task.agent.held.clear();
+    task.unacknowledged.length = 0;
+    task.agent.connect();
+  };
+  cluster.apply({ name: "a", schedule: "R1//PT1H" });
+  cluster.pass(10 * MINUTE);
+  t.like(cluster.history("a"), [{ outcome: "failed", message: "The agent reported TASK_FAILED" }]);
+});

@@ -1,4 +1,5 @@
 /** Applies the status updates of tasks to their runs. */
+import { repeatsStoredState } from "../../../core/model/reconciliation.ts";
 import { exitStatus, type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason as Reason, taskStateName } from "../../../sdk/index.ts";
 import { parseTaskId } from "./launches.ts";
 import { addRun, type AttemptResult, endAttempt, relaunch, reviewRun } from "./runs.ts";
@@ -12,7 +13,7 @@ export function screenUpdate(state: State, status: TaskStatus): boolean {
   if (active === undefined) return true;
   const hasFailed = status.state === TaskState.TASK_FAILED || status.state === TaskState.TASK_KILLED;
   // The agent's own update follows, with the exit status and the reason that this answer lacks.
-  if (hasFailed && status.reason === Reason.REASON_RECONCILIATION) {
+  if (hasFailed && repeatsStoredState(status)) {
     active.awaitsDetailsUntil ??= state.now.monotonic + state.settings.reconcileWaitMs;
     if (state.now.monotonic < active.awaitsDetailsUntil) return false;
   }
