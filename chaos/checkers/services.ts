@@ -45,13 +45,15 @@ function capacities(evidence: Evidence, processes: ReadonlyMap<string, readonly 
     const { service, minReady, maxTotal, until = Infinity } = capacity.value;
     const all = processes.get(service) ?? [];
     for (const process of all) {
-      const { task, signalledAt } = process.value;
+      const { task, signalledAt, isBroken } = process.value;
       if (process.t > capacity.t && process.t < Math.min(restoredAt, until)) {
         tally.tested();
         const running = all.filter((other) => runsAt(other, process.t));
         if (running.length > maxTotal) tally.violated(`${task} is one of ${running.length} instances, but ${maxTotal} are allowed`, ...running);
       }
       if (signalledAt === undefined || signalledAt < capacity.t || signalledAt >= until) continue;
+      // A broken instance was never ready, so stopping it takes no capacity away.
+      if (isBroken) continue;
       // An instance on an unreachable agent is not ready, so it may be stopped. The kill arrives when the agent returns.
       if (outages.some(({ t }) => t > process.t && t < signalledAt)) continue;
       tally.tested();

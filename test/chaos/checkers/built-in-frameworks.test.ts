@@ -88,6 +88,15 @@ test("I44: bounds that end still apply before their end", (t) => {
   rejected(t, stopped(1e9 + 1), "I44", /left 0 ready/);
 });
 
+test("I44: below the minimum, only a broken instance may be stopped", (t) => {
+  const stopped = (isBroken: boolean): History => {
+    const history = calm().observe("serviceCapacity", "operator/services", { service: "web", minReady: 2, maxTotal: 3 });
+    return instance(instance(history, "kept"), "stopped", { isBroken, signalledAt: 1e9, endedAt: 1e9 });
+  };
+  accepted(t, stopped(true), "I44");
+  rejected(t, stopped(false), "I44", /left 1 ready instances instead of 2/);
+});
+
 test("I48: an earlier release starts only as a fallback in its own index", (t) => {
   const change = (history: History, number: number, more = {}): History =>
     history
