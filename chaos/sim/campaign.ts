@@ -18,8 +18,8 @@ export interface CampaignOptions {
 
 export type Order = { readonly seed: number } & Pick<CampaignOptions, "durationMs" | "plan" | "planKind">;
 
-/** Of so many seeds one is run twice: both times it has to be the same run, event for event. */
-const TWICE_EVERY = 20;
+/** One in this many seeds runs twice, and must give the same history. The number is odd, to include seeds with services and cron. */
+const TWICE_EVERY = 21;
 
 /** A run makes much that dies young: with room for it, collecting takes a third of the time. */
 const YOUNG_HEAP = "--max-semi-space-size=64";
