@@ -3,6 +3,7 @@ import type { EventOf } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
 import { undoneAt } from "./lost-writes.ts";
 import { Tally, type Verdict } from "./verdict.ts";
+import { volumeOf } from "./volumes.ts";
 
 type Process = EventOf<"serviceProcess">;
 
@@ -77,8 +78,4 @@ function launchProblem(evidence: Evidence, process: Process, changes: readonly C
   const writer = earlier.findLast(({ value }) => volume !== undefined && volumeOf(evidence, value.task) === volume);
   if (writer !== undefined && writer.value.release !== release && holds(0, writer.t)) return `release ${writer.value.release} had used its volume`;
   return undefined;
-}
-
-function volumeOf({ registry }: Evidence, task: string): string | undefined {
-  return registry.byTask.get(task)?.[0]?.versions.find(({ row }) => row?.volumes !== undefined)?.row?.volumes?.[0];
 }

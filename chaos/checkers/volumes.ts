@@ -20,7 +20,7 @@ export function volumes(evidence: Evidence, options: CheckOptions): readonly Ver
   return [tally.verdict()];
 }
 
-function volumeOf({ registry }: Evidence, task: string): string | undefined {
+export function volumeOf({ registry }: Evidence, task: string): string | undefined {
   return registry.byTask.get(task)?.[0]?.versions.find(({ row }) => row?.volumes !== undefined)?.row?.volumes?.[0];
 }
 

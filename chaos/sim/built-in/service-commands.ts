@@ -78,13 +78,12 @@ export class ServiceCommands {
     });
   }
 
-  /** Applies a new release, and resolves with its name. */
-  async update(services: Services, service: SimService, suffix: string = ""): Promise<string> {
+  /** Applies a new release. */
+  async update(services: Services, service: SimService, suffix: string = ""): Promise<void> {
     const change = this.#changes + 1;
     const release = `${change}${suffix}`;
     const { deploymentId } = await this.#change(services, service.id, () => services.apply(definitionOf(service, release, this.volumeMb), FORCE));
     this.#updates.set(deploymentId, change);
-    return release;
   }
 
   wipe(services: Services, id: string, volume: VolumeView): Promise<void> {
