@@ -30,6 +30,8 @@ const bugs: readonly SourceBug[] = [
     file: "src/frameworks/services/services.ts",
     find: '"mesarch.moves_tasks": "true"',
     replace: "",
+    // Otherwise the master refuses the drain.
+    also: [{ file: "src/core/master/operator/commands/drain.ts", find: "movesTasks(tables, id)", replace: "true" }],
     breaks: ["I46"],
   },
   {
@@ -42,4 +44,17 @@ const bugs: readonly SourceBug[] = [
   ...frameworkBugs.map((bug) => ({ ...bug, name: `built-in: ${bug.name}` })),
 ];
 
-export const builtInBugs: readonly PlantedBug[] = bugs.map((bug) => ({ ...bug, needsFrameworks: true, seeds: 40 }));
+/** For the bugs that seed 1 does not show. */
+const FIRST_SEEDS: Readonly<Record<string, number>> = {
+  "built-in: services does not ask safe drains to wait for it": 10,
+  "built-in: services: a takeover forgets to kill the instances that were stopping": 5,
+  "built-in: cron: due times that pass during an outage are not recorded": 2,
+  "built-in: cron: runs that were due since a restored backup are repeated": 17,
+};
+
+export const builtInBugs: readonly PlantedBug[] = bugs.map((bug) => ({
+  ...bug,
+  needsFrameworks: true,
+  firstSeed: FIRST_SEEDS[bug.name] ?? 1,
+  seeds: 40,
+}));
