@@ -1,5 +1,6 @@
 /** Applies what the task tracker reports to the instances. */
-import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Arrival, TaskStatus_Reason } from "../../../sdk/index.ts";
+import { showsNoRecord } from "../../../core/model/reconciliation.ts";
+import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason } from "../../../sdk/index.ts";
 import { backoffMs } from "../../../util/base/backoff.ts";
 import { isCheckPassed } from "../launch/checks.ts";
 import { isLoopbackOnly } from "../launch/loopback.ts";
@@ -31,10 +32,19 @@ export function applyTaskChange(state: State, change: TaskChange): void {
   if (change.type !== "updated" && change.type !== "ended") return;
   const instance = state.instances.get(change.task.key);
   if (instance === undefined) return change.type === "ended" ? forgetOrphan(state, change.task.key) : undefined;
-  const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state);
+  const hasLaunched = !MAY_NOT_HAVE_LAUNCHED.has(change.status?.state) && !wasNeverSent(state, instance, change.status);
   if (change.task.hasStarted || hasLaunched) confirmVolume(state, instance);
   if (change.type === "updated") update(state, instance, change.status);
   else end(state, instance, change.status, change.error);
+}
+
+/**
+ * Decides a launch that the master answers with "unknown" (10.10). The master forgets a task that ran only after its updates were
+ * acknowledged, and the volume is stored as confirmed before that. After a restore, load.ts confirms the volume instead.
+ */
+function wasNeverSent({ settings }: State, { record: { origin } }: Instance, status: TaskStatus | undefined): boolean {
+  const isSameFramework = origin === undefined || origin.frameworkId === settings.term?.frameworkId;
+  return isSameFramework && status !== undefined && showsNoRecord(status);
 }
 
 function update(state: State, instance: Instance, status: TaskStatus): void {
@@ -80,7 +90,7 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const hasFailed =
     record.stopReason === "reserving" ? service.volumes.get(record.index)?.isConfirmed !== true : (record.stopReason ?? "unhealthy") === "unhealthy";
   const wasIntended = !hasFailed || status?.reason === TaskStatus_Reason.REASON_AGENT_DRAINING;
-  const isForgotten = taskState === TaskState.TASK_GONE && status?.arrival === TaskStatus_Arrival.ARRIVAL_UNKNOWN;
+  const isForgotten = status !== undefined && showsNoRecord(status);
   if (!wasIntended) fail(state, instance, taskState, isForgotten);
   forgetInstance(state, instance);
 }
