@@ -20,7 +20,7 @@ function world(done: string[]): World {
   const daemon = { prefix: [] as string[], resume: () => done.push("resumed"), start: () => done.push("started") };
   const firewall = { healAll: async () => void done.push("links healed") };
   const complain = (of: string, message: string) => done.push(`${of}: ${message}`);
-  return { cluster: { network: { firewall }, agents: [], etcd: { members: [] }, daemons: [daemon] }, complain } as unknown as World;
+  return { cluster: { network: { firewall }, agents: [], etcd: { members: [] }, daemons: [daemon], endStarvation: () => {} }, complain } as unknown as World;
 }
 
 function nemesisOn(done: string[], signal = new AbortController().signal) {
