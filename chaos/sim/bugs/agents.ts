@@ -57,6 +57,7 @@ export const agentBugs: readonly PlantedBug[] = [
     replace: "",
     breaks: ["I21"],
     seeds: 20,
+    firstSeed: 4,
   },
   {
     name: "an agent out of service that comes back is in service",
@@ -73,6 +74,7 @@ export const agentBugs: readonly PlantedBug[] = [
     replace: "",
     breaks: ["I29", "end"],
     seeds: 20,
+    firstSeed: 6,
   },
   {
     name: "a restored row is ahead of what its framework hears next",
@@ -80,8 +82,8 @@ export const agentBugs: readonly PlantedBug[] = [
     find: "further(row.state as TaskState, toldSoFar(held))",
     replace: "held.state as TaskState",
     breaks: ["I7", "I18"],
-    seeds: 10,
-    firstSeed: 21,
+    seeds: 40,
+    firstSeed: 25,
     plan: "restored-row",
   },
   {

@@ -14,8 +14,8 @@ export const executorBugs: readonly PlantedBug[] = [
     find: "task.given = has.has(taskId) || latestUpdate(task) !== undefined;",
     replace: "task.given = has.has(taskId);",
     breaks: ["I8", "I12"],
-    seeds: 10,
-    firstSeed: 54,
+    seeds: 40,
+    firstSeed: 59,
   },
   {
     name: "a group goes on without one of its tasks",
@@ -70,7 +70,7 @@ export const executorBugs: readonly PlantedBug[] = [
     replace: "",
     breaks: ["I35"],
     seeds: 20,
-    firstSeed: 28,
+    plan: "health-checks",
   },
   {
     name: "a group waits for a task that was killed before its agent heard of it",

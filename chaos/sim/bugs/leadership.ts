@@ -9,6 +9,7 @@ export const leadershipBugs: readonly PlantedBug[] = [
     replace: 'case "deposed":\n        break;',
     breaks: ["I3", "I4", "I24"],
     seeds: 20,
+    firstSeed: 5,
   },
   {
     name: "answers before the commit",
@@ -103,7 +104,7 @@ export const leadershipBugs: readonly PlantedBug[] = [
     replace: "return undefined;",
     breaks: ["I3", "I6", "I24"],
     seeds: 20,
-    firstSeed: 38,
+    plan: "crossed-quota",
   },
   {
     name: "a vote counts however old it is",
