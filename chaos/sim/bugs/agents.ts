@@ -66,6 +66,7 @@ export const agentBugs: readonly PlantedBug[] = [
     replace: 'standing: { $case: "in", value: true },\n    deactivated: false,',
     breaks: ["I3"],
     seeds: 20,
+    firstSeed: 18,
   },
   {
     name: "masters do not name one another to agents",

@@ -17,6 +17,7 @@ export const clientBugs: readonly PlantedBug[] = [
     replace: "subscribeCall({ ...this.#presence(this.#framework), suppressedRoles: [] })",
     breaks: ["complaints"],
     seeds: 20,
+    firstSeed: 5,
   },
   {
     name: "a session leaves its own leader when it hears that it leads anew",
@@ -49,6 +50,7 @@ export const clientBugs: readonly PlantedBug[] = [
     replace: "",
     breaks: ["I32"],
     seeds: 20,
+    firstSeed: 5,
   },
   {
     name: "subscribers of Mesos' API are told of a task that was over for them",
