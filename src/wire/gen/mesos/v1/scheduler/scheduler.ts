@@ -44,6 +44,7 @@ export interface Event {
   updateOperationStatus?: Event_UpdateOperationStatus | undefined;
   message?: Event_Message | undefined;
   failure?: Event_Failure | undefined;
+  hosts?: Event_Hosts | undefined;
   error?: Event_Error | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -61,6 +62,8 @@ export const Event_Type = {
   FAILURE: 6,
   ERROR: 7,
   HEARTBEAT: 8,
+  /** HOSTS - mesarch's own. Sent only after `Subscribe.watch_hosts`. */
+  HOSTS: 1000,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -79,6 +82,7 @@ export namespace Event_Type {
   export type FAILURE = typeof Event_Type.FAILURE;
   export type ERROR = typeof Event_Type.ERROR;
   export type HEARTBEAT = typeof Event_Type.HEARTBEAT;
+  export type HOSTS = typeof Event_Type.HOSTS;
   export type UNRECOGNIZED = typeof Event_Type.UNRECOGNIZED;
 }
 
@@ -139,6 +143,51 @@ export interface Event_Failure {
 
 export interface Event_Error {
   message?: string | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Changes in what the leader knows about the hosts of registered agents. None of them ends a task. */
+export interface Event_Hosts {
+  hosts: Event_Hosts_Host[];
+  /** Set once in a subscription: every registered agent that it has not named so far is responding. */
+  complete?: boolean | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export const Event_Hosts_State = {
+  UNKNOWN: 0,
+  /** RESPONDING - The trouble that was reported is over. */
+  RESPONDING: 1,
+  /** UNCONFIRMED - This leader has not heard from the agent yet. What an earlier leader reported may still be true. */
+  UNCONFIRMED: 2,
+  /** SILENT - Neither the agent nor the kernel of its host answers. */
+  SILENT: 3,
+  /** OVERDUE - The agent has exceeded the ping timeout, but is not marked unreachable yet. Its host may be running. */
+  OVERDUE: 4,
+  /** REMOVED - The agent was marked unreachable or gone, which the updates of its tasks have reported. */
+  REMOVED: 5,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type Event_Hosts_State = typeof Event_Hosts_State[keyof typeof Event_Hosts_State];
+
+export namespace Event_Hosts_State {
+  export type UNKNOWN = typeof Event_Hosts_State.UNKNOWN;
+  export type RESPONDING = typeof Event_Hosts_State.RESPONDING;
+  export type UNCONFIRMED = typeof Event_Hosts_State.UNCONFIRMED;
+  export type SILENT = typeof Event_Hosts_State.SILENT;
+  export type OVERDUE = typeof Event_Hosts_State.OVERDUE;
+  export type REMOVED = typeof Event_Hosts_State.REMOVED;
+  export type UNRECOGNIZED = typeof Event_Hosts_State.UNRECOGNIZED;
+}
+
+export interface Event_Hosts_Host {
+  agentId?: AgentID | undefined;
+  state?:
+    | Event_Hosts_State
+    | undefined;
+  /** How long this leader has considered it SILENT or OVERDUE. */
+  seconds?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -340,7 +389,11 @@ export namespace Call_Type {
 export interface Call_Subscribe {
   frameworkInfo?: FrameworkInfo | undefined;
   suppressedRoles: string[];
-  offerConstraints?: OfferConstraints | undefined;
+  offerConstraints?:
+    | OfferConstraints
+    | undefined;
+  /** mesarch's own: asks for HOSTS events in this subscription. */
+  watchHosts?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -483,6 +536,7 @@ function createBaseEvent(): Event {
     updateOperationStatus: undefined,
     message: undefined,
     failure: undefined,
+    hosts: undefined,
     error: undefined,
   };
 }
@@ -520,6 +574,9 @@ export const Event: MessageFns<Event, "mesos.v1.scheduler.Event"> = {
     }
     if (message.failure !== undefined) {
       Event_Failure.encode(message.failure, writer.uint32(58).fork()).join();
+    }
+    if (message.hosts !== undefined) {
+      Event_Hosts.encode(message.hosts, writer.uint32(8002).fork()).join();
     }
     if (message.error !== undefined) {
       Event_Error.encode(message.error, writer.uint32(66).fork()).join();
@@ -586,6 +643,11 @@ export const Event: MessageFns<Event, "mesos.v1.scheduler.Event"> = {
             message.failure = Event_Failure.decode(reader, reader.uint32());
             continue;
           }
+          case 1000: {
+            if (tag !== 8002) break;
+            message.hosts = Event_Hosts.decode(reader, reader.uint32());
+            continue;
+          }
           case 8: {
             if (tag !== 66) break;
             message.error = Event_Error.decode(reader, reader.uint32());
@@ -634,6 +696,9 @@ export const Event: MessageFns<Event, "mesos.v1.scheduler.Event"> = {
       : undefined;
     message.failure = (object.failure !== undefined && object.failure !== null)
       ? Event_Failure.fromPartial(object.failure)
+      : undefined;
+    message.hosts = (object.hosts !== undefined && object.hosts !== null)
+      ? Event_Hosts.fromPartial(object.hosts)
       : undefined;
     message.error = (object.error !== undefined && object.error !== null)
       ? Event_Error.fromPartial(object.error)
@@ -1198,6 +1263,131 @@ export const Event_Error: MessageFns<Event_Error, "mesos.v1.scheduler.Event.Erro
   fromPartial(object: DeepPartial<Event_Error>): Event_Error {
     const message = createBaseEvent_Error();
     message.message = object.message ?? undefined;
+    return message;
+  },
+};
+
+function createBaseEvent_Hosts(): Event_Hosts {
+  return { hosts: [], complete: undefined };
+}
+
+export const Event_Hosts: MessageFns<Event_Hosts, "mesos.v1.scheduler.Event.Hosts"> = {
+  $type: "mesos.v1.scheduler.Event.Hosts" as const,
+
+  encode(message: Event_Hosts, writer: Writer = new Writer()): Writer {
+    for (const v of message.hosts) {
+      Event_Hosts_Host.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.complete !== undefined) {
+      writer.uint32(16).bool(message.complete);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Event_Hosts {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseEvent_Hosts();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.hosts = appended(message.hosts, Event_Hosts_Host.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.complete = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Event_Hosts>): Event_Hosts {
+    return Event_Hosts.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Event_Hosts>): Event_Hosts {
+    const message = createBaseEvent_Hosts();
+    message.hosts = object.hosts?.map((e) => Event_Hosts_Host.fromPartial(e)) || [];
+    message.complete = object.complete ?? undefined;
+    return message;
+  },
+};
+
+function createBaseEvent_Hosts_Host(): Event_Hosts_Host {
+  return { agentId: undefined, state: undefined, seconds: undefined };
+}
+
+export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.Event.Hosts.Host"> = {
+  $type: "mesos.v1.scheduler.Event.Hosts.Host" as const,
+
+  encode(message: Event_Hosts_Host, writer: Writer = new Writer()): Writer {
+    if (message.agentId !== undefined) {
+      AgentID.encode(message.agentId, writer.uint32(10).fork()).join();
+    }
+    if (message.state !== undefined) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.seconds !== undefined) {
+      writer.uint32(25).double(message.seconds);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Event_Hosts_Host {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseEvent_Hosts_Host();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.agentId = AgentID.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) break;
+            message.seconds = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Event_Hosts_Host>): Event_Hosts_Host {
+    return Event_Hosts_Host.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Event_Hosts_Host>): Event_Hosts_Host {
+    const message = createBaseEvent_Hosts_Host();
+    message.agentId = (object.agentId !== undefined && object.agentId !== null)
+      ? AgentID.fromPartial(object.agentId)
+      : undefined;
+    message.state = object.state ?? undefined;
+    message.seconds = object.seconds ?? undefined;
     return message;
   },
 };
@@ -2334,7 +2524,12 @@ export const Call: MessageFns<Call, "mesos.v1.scheduler.Call"> = {
 };
 
 function createBaseCall_Subscribe(): Call_Subscribe {
-  return { frameworkInfo: undefined, suppressedRoles: [], offerConstraints: undefined };
+  return {
+    frameworkInfo: undefined,
+    suppressedRoles: [],
+    offerConstraints: undefined,
+    watchHosts: undefined,
+  };
 }
 
 export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call.Subscribe"> = {
@@ -2349,6 +2544,9 @@ export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call
     }
     if (message.offerConstraints !== undefined) {
       OfferConstraints.encode(message.offerConstraints, writer.uint32(26).fork()).join();
+    }
+    if (message.watchHosts !== undefined) {
+      writer.uint32(8000).bool(message.watchHosts);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2377,6 +2575,11 @@ export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call
             message.offerConstraints = OfferConstraints.decode(reader, reader.uint32());
             continue;
           }
+          case 1000: {
+            if (tag !== 8000) break;
+            message.watchHosts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2399,6 +2602,7 @@ export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call
     message.offerConstraints = (object.offerConstraints !== undefined && object.offerConstraints !== null)
       ? OfferConstraints.fromPartial(object.offerConstraints)
       : undefined;
+    message.watchHosts = object.watchHosts ?? undefined;
     return message;
   },
 };
