@@ -6,6 +6,8 @@ import { alternateRuns, type Both } from "./side-by-side.ts";
 /** Each round measures the other checkout, this one twice, and the other one again. */
 export async function compare(name: string, rounds: number, measure: (isBaseline: boolean) => Promise<Findings>): Promise<Findings> {
   const runs = await alternateRuns(rounds, (side) => measure(side === "off"));
+  const failure = [...runs.off, ...runs.on].find((run) => run.failure !== undefined)?.failure;
+  if (failure !== undefined) throw new Error(failure);
   const names = Object.keys(runs.on[0]!.figures ?? {});
   if (names.length === 0) throw new Error(`${name} has no figures that can be compared`);
   const valuesOf = (findings: readonly Findings[], figure: string): number[] => findings.map(({ figures }) => figures![figure]!);

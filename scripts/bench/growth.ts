@@ -12,21 +12,23 @@ const SIZES = [100, 1_000, 10_000];
 const LIVES_PER_SECOND = 200;
 const WARM_UP_MS = 4_000;
 const LIVES_MS = 6_000;
-/** Pings are spread evenly over their interval, so a part of it is enough. */
-const REST_MS = 6_000;
+/** One interval of the pings. */
+const REST_MS = 15_000;
 const SETTLE_MS = 2_000;
 const PAGES = 400;
 
-export const growth: Benchmark = (context) => {
+export const growth: Benchmark = async (context) => {
   const findings = new PartialFindings("growth", context.progress);
   const conditions = [
     `growth: ${sceneConditions}`,
     `growth: the leader's processor time, all threads; ${LIVES_PER_SECOND} task lives a second; pages of ${PAGE_ROWS} tasks or agents, one at a time; ` +
       "both without the cost at rest; a confirmed agent is the successor's time from a SIGKILL until all are confirmed, divided by their number",
   ];
-  return findings.collect(conditions, async () => {
+  const found = await findings.collect(conditions, async () => {
     for (const agents of context.agents ?? SIZES) await measure(context, agents, findings);
   });
+  const costs = Object.entries(found.report["growth"] as Record<string, number>).filter(([key]) => !key.endsWith("_changes"));
+  return { ...found, figures: Object.fromEntries(costs) };
 };
 
 async function measure(context: BenchmarkContext, agents: number, findings: PartialFindings): Promise<void> {

@@ -91,7 +91,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
 };
 
 /** The benchmarks that have figures for `--against`. */
-const COMPARABLE = ["crash", "handover", "launches", "lives", "everyday", "processes", "idle", "reregister", "memory"];
+const COMPARABLE = ["crash", "handover", "launches", "lives", "everyday", "processes", "idle", "reregister", "memory", "growth"];
 
 /** Enough to see where the time goes. */
 const PROFILED_ROUNDS = 3;

@@ -133,7 +133,8 @@ class SimulatedAgent {
         ...defaultAgentTimings,
         info: { hostname: `${hive.name}-${number}`, port: 5051, resources: resources.toMesos(), attributes: [] },
         resources,
-        address: "127.0.0.1:0",
+        // The leader checks hosts by connecting to this address. A refusal shows that the host is alive.
+        address: "127.0.0.1:1",
         ip: "127.0.0.1",
         bootId: hive.bootId,
         incarnation: { starts: 1, nonce: systemRandom.hex(8) },
