@@ -158,7 +158,16 @@ tests:
           values: "50x60",
         }
       - { series: 'mesarch_heap_limit_bytes{job="mesarch",instance="m1"}', values: "1000x60" }
+      - { series: 'mesarch_hosts_silent{job="mesarch",instance="m1"}', values: "3x60" }
     alert_rule_test:
+      - { eval_time: 0m, alertname: MesarchHostsSilent }
+      - eval_time: 2m
+        alertname: MesarchHostsSilent
+        exp_alerts:
+          - exp_labels: { job: mesarch, severity: warning }
+            exp_annotations:
+              summary: 3 hosts are silent; services replace their instances
+              runbook_url: "docs/troubleshooting.md#lost-agents"
       - eval_time: 9m
         alertname: MesarchAgentsUnreachable
         exp_alerts:

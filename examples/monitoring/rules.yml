@@ -56,6 +56,13 @@ groups:
         annotations:
           summary: "etcd takes {{ $value | humanizeDuration }} for one write in a hundred"
           runbook_url: docs/troubleshooting.md#slow-etcd
+      - alert: MesarchHostsSilent
+        expr: max by (job) (mesarch_hosts_silent) > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} hosts are silent; services replace their instances"
+          runbook_url: docs/troubleshooting.md#lost-agents
       - alert: MesarchAgentsUnreachable
         expr: max by (job) (mesarch_agents{state="unreachable"}) > 0
         for: 5m

@@ -28,6 +28,7 @@ const MASTER_FOLDERS = [
   "state",
   "outbound",
   "offers",
+  "hosts",
   "operations",
   "executors",
   "tasks",
@@ -63,7 +64,7 @@ export const layers: readonly Layer[] = [
   { path: "core/registry", imports: PURE },
   { path: "core/validation", imports: PURE, types: ["core/interfaces"] },
   { path: "core/views", imports: [...PURE, "core/authorization", "core/registry"] },
-  ...MASTER_FOLDERS.map((path, index) => ({ path, imports: [...MASTER_MACHINE, ...MASTER_FOLDERS.slice(0, index)] })),
+  ...MASTER_FOLDERS.map((path, index) => ({ path, imports: [...MASTER_MACHINE, ...MASTER_FOLDERS.slice(0, index)], types: ["core/interfaces"] })),
   { path: "core/master", imports: [...MASTER_MACHINE, ...MASTER_FOLDERS], types: ["core/interfaces"] },
   { path: "core/agent", imports: MACHINE, types: ["core/interfaces"] },
 

@@ -41,10 +41,14 @@ import { TaskSites } from "../api/task-sites.ts";
 import { taskSite } from "../core/views/task-site.ts";
 import { RevocationFeed } from "../api/revocation-feed.ts";
 import type { MasterCondition } from "./reporting/readiness.ts";
+import type { HostProber } from "../core/interfaces/host-prober.ts";
+import { HostProbes } from "./leading/host-probes.ts";
 
 export interface MasterDeps {
   readonly store: Store;
   readonly peers: PeerLinks;
+  /** If absent, hosts are not checked for silence (5.8). */
+  readonly hostProber?: HostProber | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly telemetry: Telemetry;
@@ -84,6 +88,7 @@ export class Master implements AsyncDisposable {
   readonly #candidacy: Candidacy;
   readonly #roles: RoleCycle;
   readonly #report: MasterReport;
+  readonly #hostProbes: HostProbes | undefined;
   readonly #numbers = new Numbers();
   readonly #stopping = new AbortController();
   #authorities: Authorities | undefined;
@@ -104,6 +109,8 @@ export class Master implements AsyncDisposable {
     this.revocations = new RevocationFeed(clock);
     this.agents = new AgentSessions(this.#numbers, policy, this.revocations, clock);
     this.views = new LeaderViews(options.name, clock, policy);
+    const addressOf = (agentId: string): string | undefined => this.#follower.tables.agents.get(agentId)?.address;
+    this.#hostProbes = deps.hostProber && new HostProbes({ prober: deps.hostProber, clock, incarnation: this.#incarnation, addressOf });
     this.#watchtower = new Watchtower({
       self: { master: options.name, incarnation: this.#incarnation, address: options.address },
       links: peers,
@@ -118,6 +125,7 @@ export class Master implements AsyncDisposable {
       },
       onPeer: (beat, record) => {
         this.#report.peer(beat);
+        this.#hostProbes?.onHeartbeat(beat);
         this.#announcer.onHeartbeat(beat, record);
       },
       onUnreadable: (key) =>
@@ -129,7 +137,7 @@ export class Master implements AsyncDisposable {
       follower: this.#follower,
       watchtower: this.#watchtower,
       leadership: () => this.#roles.leadership?.loop,
-      reach: () => ({ agents: this.agents.connected, clients: this.views.watching }),
+      reach: () => ({ agents: this.#agentsReached(), clients: this.views.watching }),
       etcdMembers: deps.etcdMembers,
     });
     this.operators = new OperatorCalls(
@@ -175,6 +183,7 @@ export class Master implements AsyncDisposable {
       lease: this.#lease,
       report: this.#report,
       announcer: this.#announcer,
+      hostProbes: this.#hostProbes,
       stopping: this.#stopping.signal,
     };
     this.#candidacy = new Candidacy({ ...parts, own, views: this.views });
@@ -212,6 +221,7 @@ export class Master implements AsyncDisposable {
         leaderRevision: () => this.#report.leaderRevision(),
       }),
     );
+    this.#scope.defer(() => this.#hostProbes?.cancel());
     this.#scope.defer(() => this.views.close());
     this.#scope.defer(() => this.#watchtower[Symbol.asyncDispose]());
     this.#scope.run((signal) => this.#live(signal));
@@ -272,6 +282,12 @@ export class Master implements AsyncDisposable {
     await warmUp(this.#options, this.#deps.random, both.signal);
   }
 
+  /** A stream over a cut link stays open for up to 30 s, but probes show the cut sooner (2.16). */
+  #agentsReached(): number {
+    const cutOff = this.#roles.leadership?.loop.machine.state.hosts.cutOff.size ?? 0;
+    return Math.max(0, this.agents.connected - cutOff);
+  }
+
   #ownState(): OwnState {
     const now = this.#deps.clock.now();
     const loop = this.#roles.leadership?.loop;
@@ -283,7 +299,8 @@ export class Master implements AsyncDisposable {
       leading: loop === undefined ? undefined : { ...loop.epoch },
       foldedRevision: loop?.committer.revision ?? this.#follower.revision,
       stuckMs: Math.round(loop?.committer.stuckMs(now) ?? 0),
-      agentsConnected: this.agents.connected,
+      agentsConnected: this.#agentsReached(),
+      hostProbes: this.#hostProbes?.list(),
       handingOver: this.#roles.leadership?.isReleased ?? false,
       clusterId: this.#follower.tables.meta?.clusterId ?? "",
       address: this.#options.address,

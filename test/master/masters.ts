@@ -46,6 +46,8 @@ export class Masters implements AsyncDisposable {
   readonly nodes = new Map<string, Node>();
   /** Of the masters added from here on. */
   seal: TaskSeal | undefined;
+  /** Returns the prober of a master by its name. Without one, hosts are not checked. */
+  hostProber = undefined;
   #seed = 1;
 
   /** Starts masters by name, in this order in the queue. */
@@ -63,7 +65,7 @@ export class Masters implements AsyncDisposable {
     const process = new SimProcess(this.#schedule, `master/${name}`, name);
     const master = new Master(
       { ...defaultMasterOptions, warmUpRounds: 0, name, address, ...options },
-      { store, peers: this.linksOf(process, address), clock: this.clock, random: seededRandom(this.#seed++), telemetry, seal: this.seal },
+      { store, peers: this.linksOf(process, address), clock: this.clock, random: seededRandom(this.#seed++), telemetry, seal: this.seal, hostProber: this.hostProber?.(name) },
     );
     const node = { name, address, master, store, telemetry, process };
     this.nodes.set(name, node);

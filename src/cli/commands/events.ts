@@ -91,7 +91,7 @@ function words(news: Change): string {
   }
   if (news.type === "agent") {
     const agent = agentRow(news.agent);
-    return `${at}${agent.id}  ${[agent.state, ...agent.maintenance].join(", ")}  ${agent.hostname}`;
+    return `${at}${agent.id}  ${[agent.silence || agent.state, ...agent.maintenance].join(", ")}  ${agent.hostname}`;
   }
   if (news.type === "framework") {
     const framework = frameworkRow(news.framework);

@@ -81,6 +81,7 @@ export function screen(status: Status, pc: Colors): string {
       "Agents",
       `${status.agentsIn} registered, ${status.agentsConnected} connected, ${status.agentsConfirmed} confirmed, ${status.agentsUnreachable} unreachable`,
     ],
+    ...silenceLines(status.agentsSilent),
     ...versionLines(status.versions),
     ["Frameworks", `${status.frameworksActive} active, ${status.frameworksKnown} known`],
     ["Tasks", tasks.length === 0 ? "none" : printable(tasks.join(", "))],
@@ -91,4 +92,8 @@ export function screen(status: Status, pc: Colors): string {
     ...status.warnings.map((warning): [string, string] => ["Warning", pc.yellow(printable(warning))]),
   ];
   return lines.map(([name, value]) => `${pc.bold(name.padEnd(11))} ${value}\n`).join("");
+}
+
+function silenceLines(count: number = 0): [string, string][] {
+  return count === 0 ? [] : [["Silent hosts", `${count}; \`mesarch agent list\` names them`]];
 }

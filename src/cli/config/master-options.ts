@@ -83,12 +83,19 @@ export const masterOptions = {
     group: election,
   }),
 
-  agentPingInterval: duration({ doc: "Interval of pings to each agent", default: "15s", min: 100, max: hour, group: agents }),
+  agentPingInterval: duration({ doc: "Longest interval of pings to each agent", default: "15s", min: 100, max: hour, group: agents }),
   agentPingTimeout: duration({
     doc: "Time without any message from an agent, measured by one leader, after which the agent is unreachable",
     default: "75s",
     min: 500,
     max: 24 * hour,
+    group: agents,
+  }),
+  hostCheckInterval: duration({
+    doc: "Interval of the checks that find a silent host. It grows in proportion beyond 500 agents; 0 turns the checks off",
+    default: "1s",
+    min: 0,
+    max: 60_000,
     group: agents,
   }),
   unreachablePerMinute: decimal({
@@ -212,6 +219,7 @@ export function checkMaster(config: MasterConfig): string[] {
       `agent-ping-timeout (${formatDuration(config.agentPingTimeout)}) must be at least twice agent-ping-interval (${formatDuration(config.agentPingInterval)})`,
     );
   }
+  if (config.hostCheckInterval > 0 && config.hostCheckInterval < 100) problems.push("host-check-interval must be at least 100ms, or 0 to turn the checks off");
   if (config.grpcPort !== 0 && config.grpcPort === config.httpPort) problems.push(`grpc-port and http-port must differ, and both are ${config.grpcPort}`);
   if (config.zk !== undefined && config.httpPort === 0) problems.push("zk is set, but http-port is 0: clients that find a master in ZooKeeper use its HTTP API");
   if (config.zkCa !== undefined && config.zk === undefined) problems.push("zk-ca is set, but zk is not");

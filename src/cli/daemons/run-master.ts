@@ -131,6 +131,7 @@ async function processOptions(config: MasterConfig, reloadContext: ReloadContext
       rateLimits: config.rateLimits === undefined ? undefined : await rateLimitsOf(config.rateLimits),
       machine: {
         ...defaultMasterSettings,
+        hostCheckIntervalMs: config.hostCheckInterval,
         agentPingIntervalMs: config.agentPingInterval,
         agentPingTimeoutMs: config.agentPingTimeout,
         schedulerHeartbeatMs: config.schedulerHeartbeat,

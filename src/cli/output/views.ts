@@ -30,6 +30,8 @@ export interface AgentRow {
   readonly address: string;
   /** confirmed | connected | away | unreachable | gone */
   readonly state: string;
+  /** silent | overdue; empty: neither. */
+  readonly silence: string;
   readonly active: boolean;
   /** Any of: scheduled, down, draining, drained. */
   readonly maintenance: readonly string[];
@@ -59,6 +61,7 @@ export function agentRow(view: AgentView): AgentRow {
     hostname: record?.info?.hostname ?? "",
     address: record?.address ?? "",
     state,
+    silence: view.silence ?? "",
     active: record?.deactivated !== true,
     maintenance: [machineState, drainState].filter((each) => each !== undefined),
     tasks,
@@ -78,7 +81,7 @@ export const agents: Kind<AgentRow> = {
   columns: [
     { header: "ID", value: (row) => row.id },
     { header: "HOST", value: (row) => row.hostname },
-    { header: "STATE", value: (row) => [row.state, ...(row.active ? [] : ["inactive"]), ...row.maintenance].join(", ") },
+    { header: "STATE", value: (row) => [row.silence || row.state, ...(row.active ? [] : ["inactive"]), ...row.maintenance].join(", ") },
     { header: "TASKS", value: (row) => row.tasks, align: "right" },
     { header: "CPUS", value: (row) => `${amount(row.used, "cpus")}/${amount(row.total, "cpus")}`, align: "right" },
     { header: "MEM", value: (row) => `${amount(row.used, "mem")}/${amount(row.total, "mem")}`, align: "right" },

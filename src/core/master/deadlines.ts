@@ -20,6 +20,8 @@ import * as storeDeletion from "./stores/deletion.ts";
 import type { MasterState } from "./state/state.ts";
 import type { Tx } from "./step/tx.ts";
 import * as updates from "./tasks/updates.ts";
+import * as hostChecks from "./hosts/checks.ts";
+import * as hostWatchers from "./hosts/watchers.ts";
 
 /** Deadlines handled in one step; the rest follow in the next, between other inputs. */
 const AT_ONCE = 256;
@@ -36,6 +38,8 @@ const table: { readonly [K in ClusterDeadline | OwnedDeadline]: Handler } = {
   feedback: feedback.resendDue,
   framework: lifetime.due,
   heartbeat: frameworks.heartbeat,
+  hostEvents: hostWatchers.due,
+  hosts: hostChecks.due,
   launch: delivery.launchOverdue,
   maintenance: maintenance.due,
   maintenanceSweep: maintenance.sweep,

@@ -49,6 +49,8 @@ import type { Input } from "./step/input.ts";
 import type { Compatibility, Leadership, MasterSettings } from "./step/settings.ts";
 import type { MasterState } from "./state/state.ts";
 import { type Step, Tx } from "./step/tx.ts";
+import { probed } from "./hosts/probes.ts";
+import { Hosts } from "./state/hosts.ts";
 
 export type Handler<K extends Input["kind"]> = (state: MasterState, tx: Tx, input: Extract<Input, { kind: K }>) => void;
 
@@ -72,6 +74,8 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   agentMessage: messages.fromExecutor,
   agentRead: delivery.read,
   agentClosed: agents.closed,
+  hostProbed: probed,
+  outreached: liveness.outreached,
   operator: operator.call,
   mesosOrder: mesosCall,
   rowsWanted: answers.begin,
@@ -152,7 +156,8 @@ export class MasterMachine {
       agents: new AgentStreams(),
       listening: new ListeningTime(now),
       pacing: { withOrders: new FairQueue(), others: new FairQueue(), led: new Set(), offersPausedUntil: now },
-      pings: new Pings(),
+      pings: new Pings(settings.hostCheckIntervalMs > 0),
+      hosts: new Hosts(),
       losses: [],
       unaccounted: new UnaccountedTasks(),
       endingsTold: new ReportedEndings(),
@@ -164,6 +169,7 @@ export class MasterMachine {
       newcomers: new Map(),
       idleBytes: new Map(),
       stalled: false,
+      isOutreached: false,
       readOnly: "",
       nearlyFull: "",
     };

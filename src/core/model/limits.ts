@@ -142,6 +142,8 @@ export const limits = Object.freeze({
   deliveryBytes: 4 * 1024 * 1024,
   /** Agents told `lead` and not yet confirmed (5.3). */
   unconfirmedAgents: 500,
+  /** Connection attempts to hosts that a master makes at one time. Each takes a file descriptor, and a place in heartbeats (5.8). */
+  hostProbes: 256,
   /** Outstanding offers of one framework, and how many of them operators are shown with it: it is one message. */
   offersPerFramework: 10_000,
   offersShown: 1_000,

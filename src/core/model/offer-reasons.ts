@@ -9,6 +9,7 @@ const offerReasons: Readonly<Record<string, string>> = {
   eligible: "nothing prevents an offer: the agent will be offered on this framework's turn",
   unknownAgent: "the agent is not connected",
   agentInactive: "the agent is not connected, or deactivated",
+  silent: "its host is silent",
   machineDown: "its machine is down for maintenance",
   draining: "the agent is draining",
   drained: "the agent is drained, and has not been activated again",

@@ -12,6 +12,13 @@ export interface LiveOffer {
   readonly resources: Resources;
 }
 
+/** `overdue`: the agent has exceeded the ping timeout, although its host may be running (5.8). */
+export interface Silence {
+  readonly kind: "silent" | "overdue";
+  /** Monotonic milliseconds. */
+  readonly since: number;
+}
+
 /** Times are monotonic milliseconds. */
 export interface LiveFacts {
   readonly epoch: Epoch;
@@ -27,6 +34,7 @@ export interface LiveFacts {
     readonly acceptingAnyIssuer: ReadonlySet<string>;
     isLost(agentId: string): boolean;
   };
+  readonly hosts: { readonly silences: ReadonlyMap<string, Silence> };
   readonly subscriptions: { readonly byFramework: ReadonlyMap<string, LiveSubscription> };
   readonly offers: ReadonlyMap<string, LiveOffer>;
   readonly offersByAgent: ReadonlyMap<string, ReadonlySet<string>>;

@@ -42,6 +42,7 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
   const total = totalOf(record);
   const index = tables.agentIndex(id);
   const stream = live?.agents.confirmed.get(id);
+  const silence = record.standing?.$case === "in" ? live?.hosts.silences.get(id)?.kind : undefined;
   const drainState = drainStateOf(record);
   const machine = record.standing?.$case === "goneAt" ? undefined : tables.maintenance.schedule.ofAgent(record)?.machine;
   return {
@@ -54,6 +55,7 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
     offered: offered(live, live?.offersByAgent.get(id)).toMesos(),
     tasks: index.launches.size - index.executors.size,
     certificateDoubt: live?.agents.certificateWarnings.get(id),
+    ...(silence && { silence }),
     ...(drainState && { drainState }),
     ...(machine && { machineState: machine.down ? "down" : "scheduled" }),
   };
@@ -100,6 +102,7 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
     agentsConnected: live?.agents.confirmed.size ?? 0,
     agentsConfirmed: live?.agents.confirmed.size ?? 0,
     agentsUnreachable: tables.agents.standings.get("unreachableAt") ?? 0,
+    agentsSilent: live?.hosts.silences.size,
     frameworksActive,
     frameworksKnown: tables.frameworks.present.size,
     versions: { masters: {}, agents: Object.fromEntries(tables.agents.versions.entries().take(MAX_VERSIONS)) },

@@ -30,6 +30,7 @@ import { tuneHeap } from "./tune-heap.ts";
 import { useAuthority } from "./use-authority.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { masterReadiness } from "../reporting/readiness.ts";
+import { TcpHostProber } from "../../api/host/tcp-host-prober.ts";
 
 export interface MasterProcessOptions {
   readonly master: Omit<MasterOptions, "address"> & {
@@ -140,7 +141,7 @@ export async function startMaster(options: MasterProcessOptions, telemetry: Tele
   const uiUrl = http && `${security?.material === undefined ? "http" : "https"}://${httpText(http)}${UI_PATH}`;
   master = new Master(
     { ...options.master, address, http, uiUrl },
-    { store, peers, clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(), etcdMembers: () => store.members(), mesos, seal: security?.seal },
+    { store, peers, hostProber: new TcpHostProber(), clock: systemClock, random: systemRandom, telemetry, drills, storeTrouble: () => etcdErrors.describe(), etcdMembers: () => store.members(), mesos, seal: security?.seal },
   );
   const running = master;
   security?.useRevocations?.(() => running.revocations.current);

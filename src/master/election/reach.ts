@@ -22,7 +22,7 @@ export interface Others {
 
 /** Whether the leader is the one cut off. A row may be some seconds old, so it counts only against one who is alone. */
 export function isOutreached(own: Reach, { heard, told }: Others): boolean {
-  if (heard !== undefined && heard >= 2 && own.agents * 2 < heard) return true;
+  if (heard !== undefined && own.agents * 2 < heard) return true;
   const agents = Math.max(0, ...told.map((reach) => reach.agents));
   if (own.agents > 0) return heard === undefined && own.agents * 2 < agents;
   // Where there are no agents, frameworks and operators still need a leader.

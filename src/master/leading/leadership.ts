@@ -39,6 +39,8 @@ import { UpdateTraces } from "../reporting/task-traces.ts";
 import { startWatchdog } from "./watchdog.ts";
 import { TraceRelay } from "../reporting/trace-relay.ts";
 import type { KnownCandidate, Watchtower } from "../election/watchtower.ts";
+import { reportVerdict } from "../reporting/agent-verdicts.ts";
+import type { HostProbes } from "./host-probes.ts";
 
 /** What clients of every kind come through; they outlive leaderships. */
 export interface Doors {
@@ -64,6 +66,7 @@ export interface LeadershipDeps {
   readonly doors: Doors;
   readonly numbers: Numbers;
   readonly seal: TaskSeal | undefined;
+  readonly hostProbes: HostProbes | undefined;
 }
 
 /** The record of a failover is written when all agents are confirmed, or after this. */
@@ -115,7 +118,7 @@ export class Leadership {
           since: victory.revision,
           electedAtMs: clock.wall(),
         },
-        settings: options.machine,
+        settings: deps.hostProbes === undefined ? { ...options.machine, hostCheckIntervalMs: 0 } : options.machine,
         random,
         encoder: new RegistryWriter(deps.seal && onlyConfidentialTasks(deps.seal)),
         sealingEncoder: new RegistryWriter(deps.seal),
@@ -155,6 +158,7 @@ export class Leadership {
     const { options, clock, telemetry, store, report, follower, watchtower, doors } = this.#deps;
     const { loop } = this;
     const ended = loop.run();
+    this.#deps.hostProbes?.cancel();
     // The takeover path (5.1): agents hear `lead`, clients hear where to go, held calls are served. Nothing else here.
     const access = this.#access();
     doors.agents.begin(access);
@@ -184,6 +188,7 @@ export class Leadership {
       stopListening();
       for (const cancel of cancels) cancel();
       housekeeping.stop();
+      this.#deps.hostProbes?.cancel();
       this.#failover.close();
       this.#updates?.close();
       doors.agents.end();
@@ -297,6 +302,10 @@ export class Leadership {
       case "mesosEvent":
       case "rows":
         return doors.mesosOperator.say(output);
+      case "probeHost":
+        return void this.#probeHost(output);
+      case "agentVerdict":
+        return reportVerdict(telemetry, output);
       case "authorities":
         return doors.metaIs(output.meta);
       case "alarm":
@@ -308,6 +317,11 @@ export class Leadership {
         if (output.name === "writable") return this.#roomAgain();
         if (this.#failover.reached(output.name)) this.#writeFailover();
     }
+  }
+
+  async #probeHost({ agentId, address, timeoutMs }: Extract<Output, { kind: "probeHost" }>): Promise<void> {
+    const outcome = await this.#deps.hostProbes!.probe(agentId, address, timeoutMs);
+    this.loop.deliver({ kind: "hostProbed", agentId, outcome });
   }
 
   /** Its record is written once more: that makes the cluster clock durable, and tells until when this leader lived (5.6, 13.3). */
@@ -365,7 +379,9 @@ export class Leadership {
     const look = (): void => {
       this.#heads = [this.#heads[1], this.loop.committer.headModRevision];
       const [own, others] = [report.reach(), report.reachOfOthers()];
-      if (!isOutreached(own, others)) since = undefined;
+      const on = isOutreached(own, others);
+      if (on !== this.loop.machine.state.isOutreached) this.loop.deliver({ kind: "outreached", on });
+      if (!on) since = undefined;
       else since ??= clock.now();
       if (since !== undefined && clock.now() - since >= options.cutOffMs && report.mayHandOver()) {
         telemetry.log.warn("handing over leadership: another master reaches more than twice as many agents or, without agents, reaches clients", {

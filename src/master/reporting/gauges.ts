@@ -56,6 +56,10 @@ function observeCluster(instruments: Instruments, leadership: () => LeaderLoop |
       report(tables.agentsIn - agents.confirmed.size - unconfirmed, { state: "disconnected" });
       report(tables.agents.standings.get("unreachableAt") ?? 0, { state: "unreachable" });
     }),
+    instruments.silentHosts.observe((report) => {
+      const state = leadership()?.machine.state;
+      if (state !== undefined) report(state.hosts.silences.size);
+    }),
     instruments.quotaRoles.observe((report) => {
       const tables = leadership()?.machine.state.tables;
       if (tables === undefined) return;

@@ -120,6 +120,10 @@ export const masterMetrics = Object.freeze({
   agents: upDownCounter("mesarch.agents", "{agent}", "Agents in the cluster, reported by the leader", {
     state: ["confirmed", "unconfirmed", "disconnected", "unreachable"],
   }),
+  silentHosts: upDownCounter("mesarch.hosts.silent", "{agent}", "Registered agents that are silent or overdue, reported by the leader"),
+  agentVerdicts: counter("mesarch.hosts.verdicts", "{verdict}", "The leader's verdicts on agents and their hosts", {
+    verdict: ["silent", "overdue", "unreachable", "gone", "responding", "unchecked"],
+  }),
   tasks: upDownCounter("mesarch.tasks", "{task}", "Tasks still tracked in the registry, reported by the leader", { state: taskStates }),
   frameworks: upDownCounter("mesarch.frameworks", "{framework}", "Frameworks in the cluster, reported by the leader", { state: ["connected", "disconnected"] }),
   machines: upDownCounter("mesarch.maintenance.machines", "{machine}", "Machines in the maintenance schedule, reported by the leader", {

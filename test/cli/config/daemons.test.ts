@@ -17,6 +17,7 @@ test("the defaults of every declaration hold together", (t) => {
 test("a master's defaults are the machine's own", (t) => {
   const { values } = compile(masterOptions, {});
   t.like(defaultMasterSettings, {
+    hostCheckIntervalMs: values.hostCheckInterval,
     agentPingIntervalMs: values.agentPingInterval,
     agentPingTimeoutMs: values.agentPingTimeout,
     schedulerHeartbeatMs: values.schedulerHeartbeat,

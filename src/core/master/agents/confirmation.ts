@@ -11,6 +11,8 @@ import type { Orders } from "./settlement/settle.ts";
 import type { AgentStream, MasterState } from "../state/state.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
+import * as hostChecks from "../hosts/checks.ts";
+import { logVerdict } from "../hosts/verdicts.ts";
 
 /**
  * @param before the agent's row so far; absent for a new agent.
@@ -36,6 +38,8 @@ export function confirm(
   delivery.deliverAll(state, tx, stream, orders?.missing ?? []);
   if (returns) reconcile.tellReturn(state, tx, agentId);
   allocation.agentConfirmed(state, tx, agentId);
+  hostChecks.confirmed(state, tx, agentId);
+  if (before?.standing?.$case === "unreachableAt") logVerdict(state, tx, agentId, "responding", "the unreachable agent has registered again");
   if (row !== before) notices.agent(state, tx, agentId);
   liveness.noteConfirmed(state, tx);
   pacing.leave(state, tx, stream);

@@ -7,6 +7,7 @@ import * as pacing from "./pacing.ts";
 import type { AgentStream, MasterState } from "../state/state.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
+import * as hostChecks from "../hosts/checks.ts";
 
 export function depart(state: MasterState, tx: Tx, stream: AgentStream): void {
   pacing.leave(state, tx, stream);
@@ -18,6 +19,7 @@ export function depart(state: MasterState, tx: Tx, stream: AgentStream): void {
 function withdraw(state: MasterState, tx: Tx, agentId: string): void {
   offers.rescindAgent(state, tx, agentId);
   allocation.agentAway(state, agentId);
+  hostChecks.disconnected(state, tx, agentId);
   notices.agent(state, tx, agentId);
 }
 

@@ -18,6 +18,9 @@ import { type AgentStream, type MasterState, clusterClock, wallClock, wasLed } f
 import { masterStatus } from "../outbound/task-status.ts";
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
+import * as hostChecks from "../hosts/checks.ts";
+import { pingIntervalMs } from "../hosts/timing.ts";
+import { beginSilence, clearSuspicion, forgetHost, logVerdict } from "../hosts/verdicts.ts";
 
 const MINUTE_MS = 60_000;
 /** What a ping costs, in items of a step: it is sent at once. */
@@ -28,11 +31,16 @@ const FEW_AWAY = 2;
 /** At promotion, and when steps were undone: whoever is not watched is looked at when a full window has passed. */
 export function begin(state: MasterState, now: number): void {
   scheduleTurn(state, now);
+  hostChecks.begin(state, now);
   state.deadlines.set("sweep", now + state.settings.agentPingTimeoutMs);
 }
 
-function scheduleTurn({ deadlines, settings, pings }: MasterState, now: number): void {
-  deadlines.set("ping", pings.schedule(now, settings.agentPingIntervalMs));
+function scheduleTurn({ deadlines, settings, pings, tables }: MasterState, now: number): void {
+  deadlines.set("ping", pings.schedule(now, pingIntervalMs(settings, tables.agentsIn)));
+}
+
+export function outreached(state: MasterState, _tx: Tx, { on }: Extract<Input, { kind: "outreached" }>): void {
+  state.isOutreached = on;
 }
 
 export function pong(
@@ -44,6 +52,7 @@ export function pong(
   if (stream === undefined) return;
   stream.heardAt = state.listening.at(tx.now);
   state.agents.setWarnings(stream, { certificateDoubt, acceptsAnyIssuer });
+  if (stream.phase === "confirmed") clearSuspicion(state, tx, stream.agentId);
   identity.answered(state, tx, stream, sequence);
 }
 
@@ -57,6 +66,7 @@ export function pingDue(state: MasterState, tx: Tx): void {
   const deaf = new Map<string, AgentStream["deaf"]>();
   const ping = (next: Tx, stream: AgentStream): void => {
     if (!wasLed(stream)) return;
+    if (stream.phase === "confirmed") hostChecks.pinged(state, stream.agentId, next.now);
     if (stream.deaf === undefined) return tell(next, stream, { $case: "ping", value: { sequence } });
     // It is there, and left alone (9.5).
     stream.heardAt = listening.at(next.now);
@@ -86,12 +96,15 @@ export function silenceDue(state: MasterState, tx: Tx, agentId: string): void {
   if (row?.standing?.$case !== "in") return;
   const { agentPingTimeoutMs, agentPingIntervalMs } = state.settings;
   const left = agentPingTimeoutMs - (state.listening.at(tx.now) - state.agents.lastHeard(agentId));
-  const brake = left > 0 || state.stalled || state.readOnly !== "" ? 0 : brakeMs(state, tx);
+  const reviewAfter = (ms: number): void => state.deadlines.set(`agent/${agentId}`, tx.now + ms);
   // Not before the next millisecond: what is left may be a rounding error, and would be due at once, again and again.
-  if (left > 0 && !state.stalled) state.deadlines.set(`agent/${agentId}`, tx.now + Math.max(1, left));
-  else if (state.stalled || state.readOnly !== "") state.deadlines.set(`agent/${agentId}`, tx.now + agentPingIntervalMs);
-  else if (brake > 0) state.deadlines.set(`agent/${agentId}`, tx.now + brake);
-  else declareUnreachable(state, tx, agentId, row);
+  if (left > 0 && !state.stalled) return reviewAfter(Math.max(1, left));
+  if (state.stalled || state.isOutreached) return reviewAfter(agentPingIntervalMs);
+  const delayMs = state.readOnly === "" ? brakeMs(state, tx) : agentPingIntervalMs;
+  if (delayMs === 0) return declareUnreachable(state, tx, agentId, row);
+  reviewAfter(delayMs);
+  const obstacle = state.readOnly || "too many agents were lost at the same time";
+  beginSilence(state, tx, agentId, "overdue", `${timeoutReason(state)}; it is not marked unreachable yet, because ${obstacle}`);
 }
 
 /** Milliseconds until one more agent may be declared unreachable; 0: now. */
@@ -120,7 +133,11 @@ function brakeMs(state: MasterState, tx: Tx): number {
 function declareUnreachable(state: MasterState, tx: Tx, agentId: string, row: AgentRecord): void {
   if (!state.agents.isLost(agentId) && state.agents.lastHeard(agentId) === 0) state.tallies.agentsNotRecovered += 1;
   state.losses = [...state.losses, state.listening.at(tx.now)];
-  markUnreachable(state, tx, agentId, row, "silent for too long");
+  markUnreachable(state, tx, agentId, row, timeoutReason(state));
+}
+
+function timeoutReason({ settings }: MasterState): string {
+  return `the leader has received nothing from the agent for ${settings.agentPingTimeoutMs / 1_000} s`;
 }
 
 /** One write for the agent; what it means for each task is derived (4.1). */
@@ -133,6 +150,7 @@ export function markUnreachable(state: MasterState, tx: Tx, agentId: string, row
   };
   tx.put({ table: "agents", id: agentId, record });
   for (const stream of state.agents.claiming(agentId)) drop(state, tx, stream, reason);
+  logVerdict(state, tx, agentId, "unreachable", reason);
   tellLoss(state, tx, agentId, `Agent ${record.info?.hostname ?? agentId} is unreachable`);
   noteConfirmed(state, tx);
 }
@@ -154,6 +172,7 @@ export function tellLoss(state: MasterState, tx: Tx, agentId: string, message: s
     notices.task(state, next, record);
     mesosEvents.taskUpdated(state, next, record);
   });
+  afterwards(state, tx, (last) => forgetHost(state, last, agentId));
   feedback.agentLost(state, tx, agentId);
   frameworks.sendFailure(state, tx, agentId);
   notices.agent(state, tx, agentId);

@@ -33,6 +33,7 @@ import { MAX_AGENT_ROW_BYTES } from "../operations/commit.ts";
 import { formatError, raiseFormat } from "../state/format.ts";
 import { RESOURCES_FORMAT } from "../../registry/formats.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
+import { logVerdict } from "../hosts/verdicts.ts";
 
 type Of<K extends Input["kind"]> = Extract<Input, { kind: K }>;
 
@@ -141,6 +142,7 @@ export function markGone(state: MasterState, tx: Tx, agentId: string): boolean {
     if (wasLed(stream)) refuse(state, tx, stream, Kind.KIND_GONE, GONE);
   }
   state.deadlines.clear(`agent/${agentId}`);
+  logVerdict(state, tx, agentId, "gone", GONE);
   liveness.tellLoss(state, tx, agentId, "An operator declared the agent gone");
   liveness.noteConfirmed(state, tx);
   return true;

@@ -4,7 +4,7 @@ import * as allocation from "../offers/allocation.ts";
 import { say } from "../outbound/to-framework.ts";
 import { capabilitiesOf } from "../../model/framework-info.ts";
 import * as lifetime from "./lifetime.ts";
-import { inSteps } from "../state/in-steps.ts";
+import { afterwards, inSteps } from "../state/in-steps.ts";
 import type { Input, SubscriptionId } from "../step/input.ts";
 import * as mesosEvents from "../outbound/mesos-events.ts";
 import * as notices from "../outbound/operator-events.ts";
@@ -18,6 +18,7 @@ import { asFramework } from "../../authorization/policy.ts";
 import type { Tx } from "../step/tx.ts";
 import * as updates from "../tasks/updates.ts";
 import { reviewAffected } from "../state/review-queue.ts";
+import { addWatcher } from "../hosts/watchers.ts";
 
 /** A framework that cannot be taken now is not heard again before this. */
 const RETRY_MS = 1_000;
@@ -46,7 +47,7 @@ export function retryLater(state: MasterState, tx: Tx, id: SubscriptionId): void
 export function establish(
   state: MasterState,
   tx: Tx,
-  { subscription: id, caller }: Extract<Input, { kind: "subscribe" }>,
+  { subscription: id, caller, call }: Extract<Input, { kind: "subscribe" }>,
   admission: Extract<Admission, { kind: "admitted" }>,
 ): void {
   const { frameworkId, record, constraints } = admission;
@@ -85,6 +86,7 @@ export function establish(
   say(tx, id, { type: EventType.HEARTBEAT });
   state.deadlines.setEarlier("heartbeat", tx.now + state.settings.schedulerHeartbeatMs);
   reconcile.tellStandings(state, tx, subscription);
+  if (call.subscribe?.watchHosts === true) afterwards(state, tx, (last) => addWatcher(state, id, last.now));
   updates.resendFor(state, tx, frameworkId);
   // A new subscription has received no inverse offers yet.
   reviewAffected(state, tx, state.tables.frameworkIndex(frameworkId).agents.keys());

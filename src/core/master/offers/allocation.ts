@@ -110,10 +110,10 @@ export function agentAway(state: MasterState, agentId: string): void {
   state.allocator.removeAgent(agentId);
 }
 
-/** An agent is to get offers, or none. */
+/** An agent is to get offers, or none. A silent host gets none in either case (5.8). */
 export function agentActive(state: MasterState, agentId: string, active: boolean, now: number): void {
   if (confirmedStream(state, agentId) === undefined) return;
-  state.allocator.setAgentActive(agentId, active);
+  state.allocator.setAgentActive(agentId, active && !state.hosts.silences.has(agentId));
   request(state, now);
 }
 
@@ -137,7 +137,8 @@ function charge(state: MasterState, agentId: string): void {
   const total = totalOf(record);
   // Refused at registration.
   assert(total.ok, () => `agent ${agentId} was stored with resources that do not add up`);
-  allocator.addAgent(agentId, { total: total.value.resources, active: isOfferable(tables, record), facts: factsOf(record.info) });
+  const active = isOfferable(tables, record) && !state.hosts.silences.has(agentId);
+  allocator.addAgent(agentId, { total: total.value.resources, active, facts: factsOf(record.info) });
   for (const { frameworkId, role, used, clashing } of tables.agentIndex(agentId).holdings) {
     for (const resources of [used, ...clashing]) allocator.charge(frameworkId, role, agentId, resources);
   }

@@ -74,7 +74,7 @@ function explainAgent(state: MasterState, now: number, { frameworkId, roles, fil
   const isDown = record.standing?.$case !== "goneAt" && state.tables.maintenance.schedule.isDown(record);
   if (record.standing?.$case !== "in" && !isDown) return [];
   const unavailability = unavailabilityOf(state.tables, record);
-  const withheld = isDown ? "machineDown" : drainStateOf(record);
+  const withheld = isDown ? "machineDown" : (drainStateOf(record) ?? (state.hosts.silences.has(agentId) ? "silent" : undefined));
   const offered = new Set(
     [...(state.offersByAgent.get(agentId) ?? [])].flatMap((id) => {
       const offer = state.offers.get(id);

@@ -5,6 +5,8 @@ export type ClusterDeadline =
   | "deleteStores"
   | "encryptStores"
   | "heartbeat"
+  | "hostEvents"
+  | "hosts"
   | "maintenance"
   | "maintenanceSweep"
   | "ping"

@@ -29,6 +29,7 @@ import type { Subscriptions } from "./subscriptions.ts";
 import type { Tallies } from "./tallies.ts";
 import type { UnaccountedTasks } from "./unaccounted-tasks.ts";
 import type { Compatibility, Leadership, MasterSettings } from "../step/settings.ts";
+import type { Hosts } from "./hosts.ts";
 
 export { type AgentPhase, type AgentStream, wasLed } from "./agent-streams.ts";
 export type { Subscription } from "./subscriptions.ts";
@@ -129,6 +130,7 @@ export interface MasterState {
   /** Who is told to lead when (5.3). */
   readonly pacing: Pacing;
   readonly pings: Pings;
+  readonly hosts: Hosts;
   /** Listening times at which agents were declared unreachable in the last minute, oldest first (5.5). */
   losses: readonly number[];
   readonly unaccounted: UnaccountedTasks;
@@ -146,6 +148,8 @@ export interface MasterState {
   idleBytes: ReadonlyMap<string, number>;
 
   stalled: boolean;
+  /** Another master reaches far more agents, so this leader gives none up (2.16). */
+  isOutreached: boolean;
   /** Why writes are refused; empty while they are not. */
   readOnly: string;
   /** Why launches are refused; empty while they are not. */

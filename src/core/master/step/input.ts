@@ -16,6 +16,7 @@ import type { ClusterQuery } from "../../views/mesos/queries.ts";
 import type { SnapshotCursor } from "../../views/queries.ts";
 import type { Output } from "./output.ts";
 import type { Compatibility } from "./settings.ts";
+import type { ProbeOutcome } from "../../interfaces/host-prober.ts";
 
 /** Numbers an agent's stream to this process; never used twice. */
 export type SessionId = number;
@@ -109,6 +110,10 @@ export type Input =
   /** It has taken all that was said before `whenRead`. */
   | { readonly kind: "agentRead"; readonly session: SessionId }
   | { readonly kind: "agentClosed"; readonly session: SessionId }
+  /** The result of a `probeHost`. */
+  | { readonly kind: "hostProbed"; readonly agentId: string; readonly outcome: ProbeOutcome }
+  /** Another master reaches far more agents than this leader, or no longer does (2.16). */
+  | { readonly kind: "outreached"; readonly on: boolean }
   /** An operator's question or order, already known to be for the leader. */
   | {
       readonly kind: "operator";

@@ -32,6 +32,10 @@ export type Output =
   /** Requests an `agentRead` input once the agent has read all earlier messages. */
   | { readonly kind: "whenRead"; readonly session: SessionId }
   | { readonly kind: "closeAgent"; readonly session: SessionId; readonly reason: string }
+  /** Requests a connection attempt, and a `hostProbed` input with its outcome (5.8). */
+  | { readonly kind: "probeHost"; readonly agentId: string; readonly address: string; readonly timeoutMs: number }
+  /** For the log and the metrics. */
+  | { readonly kind: "agentVerdict"; readonly agentId: string; readonly hostname: string; readonly verdict: AgentVerdict; readonly reason: string }
   /** An event for operators. `seen` names its subject if viewing that needs a permission. */
   | { readonly kind: "notice"; readonly event: OperatorEvent; readonly seen?: ViewTarget | undefined }
   /** A page of a snapshot for one subscriber. `next` is the cursor of the next page, if there is one. */
@@ -58,6 +62,9 @@ export type Output =
   /** Starts a handover at an operator's command. It is the last message of its step. */
   | { readonly kind: "handOver"; readonly token: Token };
 
+/** `unchecked`: its port cannot be probed. */
+export type AgentVerdict = "silent" | "overdue" | "unreachable" | "gone" | "responding" | "unchecked";
+
 export type Milestone =
   | "agentsConfirmed"
   | "firstLaunch"
@@ -71,7 +78,7 @@ export type Milestone =
  * epoch was elected, which stays true. Offers and rescinds promise nothing: only a committed ACCEPT has an effect.
  */
 export function isUnfenced(output: Output): boolean {
-  if (output.kind === "milestone") return true;
+  if (output.kind === "milestone" || output.kind === "probeHost") return true;
   if (output.kind === "event") return output.event.type === Event_Type.OFFERS || output.event.type === Event_Type.RESCIND;
   // A 503 means that nothing was done.
   if (output.kind === "reply") return output.code === 503;

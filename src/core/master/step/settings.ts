@@ -4,10 +4,12 @@ import { limits } from "../../model/limits.ts";
 import type { Address, DomainInfo } from "../../../wire/gen/mesos/v1/mesos.ts";
 
 export interface MasterSettings {
-  /** Agents are pinged this often. */
+  /** Agents are pinged at least this often. */
   readonly agentPingIntervalMs: number;
   /** Silence of this length, heard by this leader, makes an agent unreachable (5.5). */
   readonly agentPingTimeoutMs: number;
+  /** How often each host of a small cluster is checked for silence; 0 means never (5.8). */
+  readonly hostCheckIntervalMs: number;
   /** HEARTBEAT events on scheduler streams; told in SUBSCRIBED. */
   readonly schedulerHeartbeatMs: number;
   /** Offers are rescinded after this; 0 means never. */
@@ -39,6 +41,7 @@ export interface MasterSettings {
 export const defaultMasterSettings: MasterSettings = Object.freeze({
   agentPingIntervalMs: 15_000,
   agentPingTimeoutMs: 75_000,
+  hostCheckIntervalMs: 1_000,
   schedulerHeartbeatMs: 15_000,
   offerTimeoutMs: 0,
   launchResendMs: 30_000,

@@ -85,9 +85,11 @@ const agentFacts = memoized((record: AgentRecord) => {
 export function agentSource(tables: Tables, filter: ViewFilter, live: LiveFacts | undefined): ListSource<AgentRecord> {
   const isIn = (record: AgentRecord): boolean => record.standing?.$case === "in";
   const isConnected = (id: string): boolean => live?.agents.confirmed.has(id) ?? true;
+  const isSilent = (id: string): boolean => live?.hosts.silences.has(id) ?? false;
   const states: Readonly<Record<string, (record: AgentRecord, id: string) => boolean>> = {
-    active: (record, id) => isIn(record) && isConnected(id) && !record.deactivated && record.drain === undefined,
+    active: (record, id) => isIn(record) && isConnected(id) && !isSilent(id) && !record.deactivated && record.drain === undefined,
     disconnected: (record, id) => isIn(record) && !isConnected(id),
+    silent: (_, id) => isSilent(id),
     deactivated: (record) => isIn(record) && record.deactivated,
     draining: (record) => drainStateOf(record) === "draining",
     drained: (record) => drainStateOf(record) === "drained",

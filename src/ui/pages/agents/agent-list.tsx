@@ -39,6 +39,7 @@ const stateFilter: Filter<Agent> = {
   label: "State",
   options: {
     active: "Active",
+    silent: "Silent",
     disconnected: "Disconnected",
     unreachable: "Unreachable",
     deactivated: "Deactivated",

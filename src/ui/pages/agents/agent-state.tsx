@@ -12,7 +12,7 @@ export function agentName({ id, record }: Agent): string {
 
 /** An agent may be in several states, such as disconnected and draining. */
 export function AgentState({
-  agent: { record, connected, drainState, machineState },
+  agent: { record, connected, drainState, machineState, silence },
 }: {
   readonly agent: Agent;
 }): JSX.Element {
@@ -21,11 +21,17 @@ export function AgentState({
   // Only a leader knows which agents are connected.
   const isUnknown = !connected && isStale.value;
   const isActive =
-    connected && drainState === undefined && !record?.deactivated && machineState !== "down";
+    connected &&
+    !silence &&
+    drainState === undefined &&
+    !record?.deactivated &&
+    machineState !== "down";
   return (
     <span class="row">
       {standing === "unreachableAt" ? (
         <Badge tone="bad">Unreachable</Badge>
+      ) : silence ? (
+        <Badge tone="bad">{silence === "overdue" ? "Overdue" : "Silent"}</Badge>
       ) : isUnknown ? (
         <Badge>Registered</Badge>
       ) : (

@@ -18,6 +18,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   unknownAgent: "Check that the agent runs and can reach the masters.",
   agentInactive: "Activate the agent, or check that it runs.",
   drained: "Activate the agent when its maintenance is over.",
+  silent: "Check the power and the network of the host.",
   machineDown: "Bring the machine up when its maintenance is over.",
   notSubscribed: "Check that the framework's scheduler runs and can reach the masters.",
   suppressed: "This is normal while it has nothing to launch.",

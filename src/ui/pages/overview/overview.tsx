@@ -185,6 +185,11 @@ function Figures({
           href={links.agents({ state: "disconnected" })}
         />
         <Exception
+          count={status.agentsSilent}
+          text="silent"
+          href={links.agents({ state: "silent" })}
+        />
+        <Exception
           count={agentsUnreachable}
           text="unreachable"
           href={links.agents({ state: "unreachable" })}

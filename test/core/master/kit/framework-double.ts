@@ -8,6 +8,7 @@ import type { AgentDouble } from "./agent-double.ts";
 import type { Scenario } from "./scenario.ts";
 
 export interface SubscribeOptions {
+  readonly watchHosts?: boolean;
   readonly suppressedRoles?: string[];
   readonly offerConstraints?: OfferConstraints;
   readonly principal?: string;
@@ -36,7 +37,7 @@ export class FrameworkDouble {
   }
 
   /** Opens a stream, again if there was one. */
-  subscribe({ suppressedRoles = [], offerConstraints, principal = "", caller = { principal } }: SubscribeOptions = {}): void {
+  subscribe({ suppressedRoles = [], offerConstraints, watchHosts, principal = "", caller = { principal } }: SubscribeOptions = {}): void {
     const { info } = this;
     this.session = this.#scenario.newSession(this);
     this.open = true;
@@ -45,7 +46,7 @@ export class FrameworkDouble {
     const call: Call = {
       type: Call_Type.SUBSCRIBE,
       ...(info.id === undefined ? {} : { frameworkId: info.id }),
-      subscribe: { frameworkInfo: info, suppressedRoles, offerConstraints },
+      subscribe: { frameworkInfo: info, suppressedRoles, offerConstraints, watchHosts },
     };
     this.#scenario.step({ kind: "subscribe", subscription: String(this.session), caller, call });
   }

@@ -67,7 +67,7 @@ export class Scenario {
 
   constructor({ settings, generation = 1, seal }: ScenarioOptions = {}) {
     this.seal = seal;
-    this.settings = { ...defaultMasterSettings, ...settings };
+    this.settings = { ...defaultMasterSettings, hostCheckIntervalMs: 0, ...settings };
     this.#generation = generation;
     this.tables.apply({ table: "meta", id: "", record: { clusterId: "c1", generation, format: 1 } });
     this.machine = this.#promote();

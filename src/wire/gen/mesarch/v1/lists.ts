@@ -23,7 +23,7 @@ export interface ListQuery {
    */
   search: string;
   /**
-   * Keeps the rows that are in any of these states. Tasks: TASK_RUNNING and so on. Agents: active, disconnected, deactivated, draining,
+   * Keeps the rows that are in any of these states. Tasks: TASK_RUNNING and so on. Agents: active, silent, disconnected, deactivated, draining,
    * drained, unreachable, gone, maintenance, reserved, volumes. Frameworks: active, disconnected, removed.
    */
   states: string[];

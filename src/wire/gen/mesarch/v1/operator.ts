@@ -348,7 +348,7 @@ export interface OfferExplanation {
     | undefined;
   /**
    * Set if the agent's machine is in the maintenance schedule, or its drain has a deadline. Maintenance withholds an offer with the
-   * reasons "machineDown", "draining" and "drained".
+   * reasons "silent", "machineDown", "draining" and "drained".
    */
   unavailability?:
     | Unavailability
@@ -428,7 +428,11 @@ export interface Status {
     | number
     | undefined;
   /** The only user that the caller may run tasks as, if --separate-users assigns it one. */
-  tenantUser?: string | undefined;
+  tenantUser?:
+    | string
+    | undefined;
+  /** Registered agents that are silent or overdue (5.8). Only the leader knows them. */
+  agentsSilent?: number | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -673,6 +677,10 @@ export interface AgentView {
     | undefined;
   /** scheduled | down. Absent: its machine is not in the maintenance schedule. */
   machineState?:
+    | string
+    | undefined;
+  /** silent | overdue (5.8). Absent: neither. */
+  silence?:
     | string
     | undefined;
   /** In the answer to a ListQuery: the `after` that continues behind this row. */
@@ -3562,6 +3570,7 @@ function createBaseStatus(): Status {
     versions: undefined,
     registryFormat: undefined,
     tenantUser: undefined,
+    agentsSilent: undefined,
   };
 }
 
@@ -3635,6 +3644,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.tenantUser !== undefined) {
       writer.uint32(1050).string(message.tenantUser);
+    }
+    if (message.agentsSilent !== undefined) {
+      writer.uint32(1056).uint32(message.agentsSilent);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3767,6 +3779,11 @@ export const Status: MessageFns<Status> = {
             message.tenantUser = reader.string();
             continue;
           }
+          case 132: {
+            if (tag !== 1056) break;
+            message.agentsSilent = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -3819,6 +3836,7 @@ export const Status: MessageFns<Status> = {
       : undefined;
     message.registryFormat = object.registryFormat ?? undefined;
     message.tenantUser = object.tenantUser ?? undefined;
+    message.agentsSilent = object.agentsSilent ?? undefined;
     return message;
   },
 };
@@ -5379,6 +5397,7 @@ function createBaseAgentView(): AgentView {
     certificateDoubt: undefined,
     drainState: undefined,
     machineState: undefined,
+    silence: undefined,
     cursor: undefined,
   };
 }
@@ -5417,6 +5436,9 @@ export const AgentView: MessageFns<AgentView> = {
     }
     if (message.machineState !== undefined) {
       writer.uint32(250).string(message.machineState);
+    }
+    if (message.silence !== undefined) {
+      writer.uint32(258).string(message.silence);
     }
     if (message.cursor !== undefined) {
       writer.uint32(882).string(message.cursor);
@@ -5488,6 +5510,11 @@ export const AgentView: MessageFns<AgentView> = {
             message.machineState = reader.string();
             continue;
           }
+          case 32: {
+            if (tag !== 258) break;
+            message.silence = reader.string();
+            continue;
+          }
           case 110: {
             if (tag !== 882) break;
             message.cursor = reader.string();
@@ -5521,6 +5548,7 @@ export const AgentView: MessageFns<AgentView> = {
     message.certificateDoubt = object.certificateDoubt ?? undefined;
     message.drainState = object.drainState ?? undefined;
     message.machineState = object.machineState ?? undefined;
+    message.silence = object.silence ?? undefined;
     message.cursor = object.cursor ?? undefined;
     return message;
   },

@@ -50,6 +50,22 @@ export interface PeerHeartbeat {
   proof: Uint8Array;
   /** The sender has seen a queue in which everybody can prove himself, and believes nobody else any more. */
   proofsOnly: boolean;
+  hostProbes?: HostProbeList | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The standbys' second opinion on hosts that do not answer the leader (5.8). */
+export interface HostProbeList {
+  /** From the leader. */
+  wanted: HostProbeList_Request[];
+  /** From a standby: the ids of the requests whose agent accepted its connection. */
+  accepted: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface HostProbeList_Request {
+  id: string;
+  agentId: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -98,6 +114,7 @@ function createBasePeerHeartbeat(): PeerHeartbeat {
     challenge: NO_BYTES,
     proof: NO_BYTES,
     proofsOnly: false,
+    hostProbes: undefined,
   };
 }
 
@@ -147,6 +164,9 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     }
     if (message.proofsOnly !== false) {
       writer.uint32(120).bool(message.proofsOnly);
+    }
+    if (message.hostProbes !== undefined) {
+      HostProbeList.encode(message.hostProbes, writer.uint32(130).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -235,6 +255,11 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
             message.proofsOnly = reader.bool();
             continue;
           }
+          case 16: {
+            if (tag !== 130) break;
+            message.hostProbes = HostProbeList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -267,6 +292,119 @@ export const PeerHeartbeat: MessageFns<PeerHeartbeat> = {
     message.challenge = object.challenge ?? NO_BYTES;
     message.proof = object.proof ?? NO_BYTES;
     message.proofsOnly = object.proofsOnly ?? false;
+    message.hostProbes = (object.hostProbes !== undefined && object.hostProbes !== null)
+      ? HostProbeList.fromPartial(object.hostProbes)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseHostProbeList(): HostProbeList {
+  return { wanted: [], accepted: [] };
+}
+
+export const HostProbeList: MessageFns<HostProbeList> = {
+  encode(message: HostProbeList, writer: Writer = new Writer()): Writer {
+    for (const v of message.wanted) {
+      HostProbeList_Request.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.accepted) {
+      writer.uint32(18).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): HostProbeList {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseHostProbeList();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.wanted = appended(message.wanted, HostProbeList_Request.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.accepted = appended(message.accepted, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<HostProbeList>): HostProbeList {
+    return HostProbeList.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HostProbeList>): HostProbeList {
+    const message = createBaseHostProbeList();
+    message.wanted = object.wanted?.map((e) => HostProbeList_Request.fromPartial(e)) || [];
+    message.accepted = object.accepted?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseHostProbeList_Request(): HostProbeList_Request {
+  return { id: "", agentId: "" };
+}
+
+export const HostProbeList_Request: MessageFns<HostProbeList_Request> = {
+  encode(message: HostProbeList_Request, writer: Writer = new Writer()): Writer {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.agentId !== "") {
+      writer.uint32(18).string(message.agentId);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): HostProbeList_Request {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseHostProbeList_Request();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.agentId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<HostProbeList_Request>): HostProbeList_Request {
+    return HostProbeList_Request.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HostProbeList_Request>): HostProbeList_Request {
+    const message = createBaseHostProbeList_Request();
+    message.id = object.id ?? "";
+    message.agentId = object.agentId ?? "";
     return message;
   },
 };

@@ -1,0 +1,59 @@
+/** Sends HOSTS events to the frameworks that asked for them (10.11). */
+import { type Event_Hosts_Host, Event_Hosts_State as HostState, Event_Type } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { inSteps } from "../state/in-steps.ts";
+import type { MasterState } from "../state/state.ts";
+import type { SubscriptionId } from "../step/input.ts";
+import type { Tx } from "../step/tx.ts";
+
+const HOSTS_PER_EVENT = 100;
+/** Changes within this time share an event. */
+const BATCH_MS = 20;
+
+export function addWatcher(state: MasterState, subscription: SubscriptionId, now: number): void {
+  state.hosts.newWatchers.add(subscription);
+  // With host checks turned off, nothing else starts the search for unconfirmed agents.
+  if (!state.deadlines.has("hosts")) state.deadlines.set("hosts", now);
+  state.deadlines.setEarlier("hostEvents", now + BATCH_MS);
+}
+
+export function noteChange(state: MasterState, agentId: string, now: number): void {
+  if (state.hosts.watchers.size === 0) return;
+  state.hosts.changed.add(agentId);
+  state.deadlines.setEarlier("hostEvents", now + BATCH_MS);
+}
+
+/** Deadline `hostEvents`. */
+export function due(state: MasterState, tx: Tx): void {
+  const { hosts, subscriptions } = state;
+  // The list is not complete before the search has ended, which sets this deadline again.
+  if (hosts.search !== "done") return;
+  for (const watcher of hosts.watchers) if (!subscriptions.byId.has(watcher)) hosts.watchers.delete(watcher);
+  if (hosts.changed.size > 0) send(state, tx, [...hosts.watchers], [...hosts.changed], false);
+  hosts.changed.clear();
+  if (hosts.newWatchers.size > 0) send(state, tx, [...hosts.newWatchers], [...hosts.unconfirmed.union(hosts.silences)], true);
+  for (const watcher of hosts.newWatchers) hosts.watchers.add(watcher);
+  hosts.newWatchers.clear();
+}
+
+/** Each event has the states at the time of its own step, so a long list never overwrites a newer change. */
+function send(state: MasterState, tx: Tx, watchers: readonly SubscriptionId[], agentIds: readonly string[], isList: boolean): void {
+  const pages = Math.max(1, Math.ceil(agentIds.length / HOSTS_PER_EVENT));
+  const events = watchers.values().flatMap((subscription) => Array.from({ length: pages }, (_, page) => ({ subscription, page })));
+  const sendPage = (next: Tx, { subscription, page }: { subscription: SubscriptionId; page: number }): void => {
+    if (!state.subscriptions.byId.has(subscription)) return;
+    const hosts = agentIds.slice(page * HOSTS_PER_EVENT, (page + 1) * HOSTS_PER_EVENT).map((id) => describe(state, id, next.now));
+    const complete = isList && page === pages - 1;
+    next.send({ kind: "event", subscription, event: { type: Event_Type.HOSTS, hosts: { hosts, ...(complete && { complete }) } } });
+  };
+  inSteps(state, tx, events, sendPage, 1 + Math.min(agentIds.length, HOSTS_PER_EVENT));
+}
+
+function describe({ hosts, tables }: MasterState, id: string, now: number): Event_Hosts_Host {
+  const agentId = { value: id };
+  const silence = hosts.silences.get(id);
+  if (silence !== undefined) {
+    return { agentId, state: silence.kind === "silent" ? HostState.SILENT : HostState.OVERDUE, seconds: (now - silence.since) / 1_000 };
+  }
+  if (hosts.unconfirmed.has(id)) return { agentId, state: HostState.UNCONFIRMED };
+  return { agentId, state: tables.agents.get(id)?.standing?.$case === "in" ? HostState.RESPONDING : HostState.REMOVED };
+}

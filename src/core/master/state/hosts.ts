@@ -1,0 +1,39 @@
+/** What a leader knows about the hosts of registered agents (5.8). None of it is stored. */
+import { Deadlines } from "../../deadlines.ts";
+import type { Silence } from "../../views/live-facts.ts";
+import type { SubscriptionId } from "../step/input.ts";
+
+export interface Probe {
+  /** In listening time. */
+  readonly startedAt: number;
+  /** A trial finds out whether the port of a responding agent can be probed at all. */
+  readonly isTrial: boolean;
+}
+
+/** Keys are agent ids, and times are monotonic milliseconds, unless a comment says otherwise. */
+export class Hosts {
+  /** When the first unanswered ping was sent, oldest first. */
+  readonly pinged: Map<string, number> = new Map();
+  /** Since when an agent has had a late pong, or no stream. */
+  readonly suspects: Map<string, number> = new Map();
+  /** Suspects that have never confirmed with this leader. */
+  readonly unconfirmed: Set<string> = new Set();
+  /** Suspects with a stream whose hosts only a standby reaches (2.16). */
+  readonly cutOff: Set<string> = new Set();
+  /** The verdicts on suspects. */
+  readonly silences: Map<string, Silence> = new Map();
+  /** Agents that answered a ping while their port did not, as behind a firewall. */
+  readonly filtered: Set<string> = new Set();
+
+  readonly nextProbes: Deadlines = new Deadlines();
+  readonly nextTrials: Deadlines = new Deadlines();
+  readonly probes: Map<string, Probe> = new Map();
+  failedTrials: number = 0;
+  /** The search for agents that have not connected since the promotion. */
+  search: "due" | "running" | "done" = "due";
+
+  /** The subscriptions that receive changes, and those that still wait for the list (10.11). */
+  readonly watchers: Set<SubscriptionId> = new Set();
+  readonly newWatchers: Set<SubscriptionId> = new Set();
+  readonly changed: Set<string> = new Set();
+}

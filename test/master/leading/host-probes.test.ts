@@ -1,0 +1,44 @@
+import test from "ava";
+import { delay } from "../../../src/util/async/abort.ts";
+import { AgentClient, confirmedAgent, Masters } from "../masters.ts";
+
+/** One agent with a stream to each of two masters. It answers no ping, and only these masters can connect to its port. */
+async function cluster(reachedBy) {
+  const masters = new Masters();
+  masters.hostProber = (name) => ({
+    connect: async (address, timeoutMs, signal) => {
+      if (address === "a:1" && reachedBy.includes(name)) return "accepted";
+      return delay(timeoutMs, signal, masters.clock).then(
+        () => "unanswered",
+        () => "unknown",
+      );
+    },
+  });
+  await masters.start(["m1", "m2"]);
+  await confirmedAgent(masters);
+  const greeting = { protocol: 1, agentId: "", incarnation: { starts: 1, nonce: "n-a" }, clusterId: "", address: "a:1" };
+  new AgentClient(masters.node("m2")).say({ session: 0, body: { $case: "greeting", value: greeting } });
+  await masters.run(12_000);
+  return masters;
+}
+
+const silences = (masters) =>
+  [...masters.nodes.values()].flatMap(({ telemetry }) => telemetry.lines.filter(({ message }) => message === "an agent's host is silent"));
+
+test("5.8 a host that no master reaches is logged as silent once, and the leader stays", async (t) => {
+  await using masters = await cluster([]);
+  t.is(silences(masters).length, 1);
+  t.deepEqual(masters.leaders(), ["m1"]);
+});
+
+test("5.8 2.16 a leader that alone is cut off from its only agent hands over while its stream is still open", async (t) => {
+  await using masters = await cluster(["m2"]);
+  t.deepEqual(silences(masters), []);
+  t.deepEqual(masters.leaders(), ["m2"]);
+});
+
+test("5.8 a hung agent causes neither a verdict nor a handover", async (t) => {
+  await using masters = await cluster(["m1", "m2"]);
+  t.deepEqual(silences(masters), []);
+  t.deepEqual(masters.leaders(), ["m1"]);
+});
