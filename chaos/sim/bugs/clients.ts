@@ -13,8 +13,8 @@ export const clientBugs: readonly PlantedBug[] = [
   {
     name: "a session forgets with its leader that it wants no offers",
     file: "src/sdk/scheduler/connection.ts",
-    find: "subscribeCall(this.#presence(this.#framework))",
-    replace: "subscribeCall({ ...this.#presence(this.#framework), suppressedRoles: [] })",
+    find: "subscribeCall(this.#presence(this.#framework),",
+    replace: "subscribeCall({ ...this.#presence(this.#framework), suppressedRoles: [] },",
     breaks: ["complaints"],
     seeds: 20,
     firstSeed: 5,

@@ -3,7 +3,10 @@ import { MesarchError } from "../../util/base/errors.ts";
 
 /** Returns the running instance with this index, or with the lowest one. It prefers one that is ready, and then one that is not being stopped. */
 export function chooseInstance(serviceId: string, instances: readonly InstanceView[], index: number | undefined): InstanceView {
-  const rank = ({ isReady, stopReason }: InstanceView): number => (isReady ? 0 : stopReason === undefined ? 1 : 2);
+  const rank = ({ isReady, stopReason, hostState }: InstanceView): number => {
+    if (hostState !== undefined) return 3;
+    return isReady ? 0 : stopReason === undefined ? 1 : 2;
+  };
   const running = instances.filter((instance) => instance.phase === "running" && (index ?? instance.index) === instance.index);
   const [chosen] = running.toSorted((a, b) => rank(a) - rank(b) || a.index - b.index);
   if (chosen !== undefined) return chosen;

@@ -81,8 +81,9 @@ export function changesText({ changes }: ChangeReport): string {
   return lines.map((line) => `${printable(line)}\n`).join("");
 }
 
-function stateOf({ phase, stopReason, isReady, healthy }: InstanceView): string {
+function stateOf({ phase, stopReason, isReady, healthy, hostState }: InstanceView): string {
   if (stopReason === "reserving") return "creating its volumes";
   if (stopReason !== undefined) return `stopping (${stopReason})`;
+  if (hostState !== undefined) return hostState === "silent" ? "host silent" : "agent overdue";
   return phase !== "running" ? phase : isReady ? "ready" : healthy === false ? "unhealthy" : "not ready";
 }

@@ -46,6 +46,7 @@ export interface Framework {
   readonly name: string;
   readonly capabilities?: readonly FrameworkCapability[];
   readonly labels?: Readonly<Record<string, string>>;
+  readonly watchHosts?: boolean;
   /** Loads the stored state. Requests wait until it resolves. */
   start(term: Term, context: FrameworkContext): Promise<ActiveFramework>;
 }

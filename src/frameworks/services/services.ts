@@ -45,6 +45,7 @@ export const servicesInfo: Omit<Framework, "start"> = {
   capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"],
   // A safe drain then never kills an instance, even while this framework is down.
   labels: { "mesarch.moves_tasks": "true" },
+  watchHosts: true,
 };
 
 /**
@@ -187,6 +188,7 @@ export class Services {
   }
 
   #take(): Output<ServicesEvent> {
+    this.#machine.isStoreFull = this.#runner.isStoreFullerThan(FULL_SHARE_OF_STORE);
     const { writes, calls, events, abandoned, wakeAt } = this.#machine.take(this.#now());
     if (this.#machine.isReconciled) this.#reconciled.resolve();
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });

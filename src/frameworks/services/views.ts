@@ -1,5 +1,5 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
-import type { Owner, TaskStateName } from "../../sdk/index.ts";
+import type { Owner, Silence, TaskStateName } from "../../sdk/index.ts";
 import type { App } from "./definitions/app.ts";
 import type { FieldChange } from "./definitions/difference.ts";
 
@@ -23,7 +23,17 @@ export interface ServiceView {
 
 /** A condition of running instances that their counts do not show. All but `min_ready` are warnings. */
 export interface Notice {
-  readonly code: "min_ready" | "not_listening" | "loopback" | "loopback_holds_rollout" | "restart_delayed" | "cancelled" | "volume_too_small";
+  readonly code:
+    | "min_ready"
+    | "not_listening"
+    | "loopback"
+    | "loopback_holds_rollout"
+    | "restart_delayed"
+    | "cancelled"
+    | "volume_too_small"
+    | "host_silent"
+    | "listed_while_silent"
+    | "surplus";
   readonly message: string;
   readonly indexes: readonly number[];
 }
@@ -63,11 +73,13 @@ export interface InstanceView {
   readonly runVersion: string;
   /** `waiting`: not launched yet, so Marathon would not list it. `unconfirmed`: the framework is reconciling it after a takeover. */
   readonly phase: "waiting" | "unconfirmed" | "staging" | "running" | "unreachable" | "ended";
-  /** Undefined while it is waiting. */
+  /** Undefined while it is waiting. TASK_UNREACHABLE also while its host is silent, unless discovery still lists it. */
   readonly state: TaskStateName | undefined;
   readonly message: string;
   readonly agentId: string;
   readonly host: string;
+  /** Set while the masters get no answer from its host or agent, until they declare the agent unreachable. */
+  readonly hostState?: Silence["state"] | undefined;
   /** The agent's IP address, if its offer had one. */
   readonly hostAddress: string | undefined;
   /** The task's own addresses, as its agent reports them. */
@@ -135,9 +147,14 @@ export interface DeploymentView {
   readonly services: readonly { readonly id: string; readonly owner: Owner; readonly action: Action; readonly isDone: boolean }[];
 }
 
+/**
+ * `status`: its task's state changed. `silence`: `state` changed because of a silent host. `health`: `healthy` changed.
+ * `readiness`: it entered or left discovery.
+ */
+export type InstanceChange = "status" | "silence" | "health" | "readiness";
+
 export type ServicesEvent =
-  /** `status`: its task's state changed. `health`: `healthy` changed. `readiness`: it entered or left discovery. */
-  | { readonly type: "instance"; readonly change: "status" | "health" | "readiness"; readonly owner: Owner; readonly instance: InstanceView }
+  | { readonly type: "instance"; readonly change: InstanceChange; readonly owner: Owner; readonly instance: InstanceView }
   | {
       readonly type: "service";
       readonly change: "defined" | "removed";

@@ -30,7 +30,8 @@ function filters(options: FilterOptions): Filters | undefined {
 /** What a framework says of itself, the same in both calls. */
 type Presence = NonNullable<Call["updateFramework"]>;
 
-export function subscribeCall(subscribe: Presence): SchedulerCall {
+export function subscribeCall(presence: Presence, watchHosts: boolean = false): SchedulerCall {
+  const subscribe = watchHosts ? { ...presence, watchHosts } : presence;
   return { kind: "SUBSCRIBE", body: { subscribe }, repeatable: true };
 }
 

@@ -1,6 +1,6 @@
 /** What a scheduler is told: the events of the Mesos v1 API, and the comings and goings of leaders. */
 import type { InverseOffer, Offer, OperationStatus, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import { Event_Type, type Event } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import { Event_Hosts_State, Event_Type, type Event, type Event_Hosts_Host } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Leader } from "../discovery/leader.ts";
 
 export type SchedulerEvent =
@@ -26,7 +26,34 @@ export type SchedulerEvent =
   /** The framework should move its tasks off these agents before `unavailability.start`. They come again after each `subscribed`. */
   | { readonly type: "inverseOffers"; readonly offers: readonly InverseOffer[] }
   | { readonly type: "inverseOfferRescinded"; readonly offerId: string }
-  | { readonly type: "operationUpdate"; readonly status: OperationStatus };
+  | { readonly type: "operationUpdate"; readonly status: OperationStatus }
+  /** Only with `watchHosts`; see `SilentHosts`. `isComplete`: every registered agent that this subscription has not named is responding. */
+  | { readonly type: "hosts"; readonly hosts: readonly HostReport[]; readonly isComplete: boolean };
+
+export interface HostReport {
+  readonly agentId: string;
+  /**
+   * - `silent`: neither the agent nor its host's kernel answers.
+   * - `overdue`: the agent has exceeded the ping timeout, but is not marked unreachable yet.
+   * - `unconfirmed`: this leader has not heard from the agent yet, so an earlier report may still be true.
+   * - `removed`: the agent was marked unreachable or gone.
+   */
+  readonly state: "responding" | "silent" | "overdue" | "unconfirmed" | "removed";
+  /** How long this leader has considered it silent or overdue. */
+  readonly seconds: number;
+}
+
+const HOST_STATES: ReadonlyMap<Event_Hosts_State | undefined, HostReport["state"]> = new Map([
+  [Event_Hosts_State.RESPONDING, "responding"],
+  [Event_Hosts_State.SILENT, "silent"],
+  [Event_Hosts_State.OVERDUE, "overdue"],
+  [Event_Hosts_State.REMOVED, "removed"],
+]);
+
+/** A state of a newer version counts as unconfirmed. */
+function hostReport({ agentId, state, seconds = 0 }: Event_Hosts_Host): HostReport {
+  return { agentId: agentId?.value ?? "", state: HOST_STATES.get(state) ?? "unconfirmed", seconds };
+}
 
 /** The event as shown to users; undefined for those the session deals with itself, and for kinds not known here. */
 export function schedulerEvent(event: Event): SchedulerEvent | undefined {
@@ -60,6 +87,8 @@ export function schedulerEvent(event: Event): SchedulerEvent | undefined {
       };
     case Event_Type.UPDATE_OPERATION_STATUS:
       return event.updateOperationStatus?.status && { type: "operationUpdate", status: event.updateOperationStatus.status };
+    case Event_Type.HOSTS:
+      return { type: "hosts", hosts: event.hosts?.hosts.map(hostReport) ?? [], isComplete: event.hosts?.complete === true };
     default:
       return undefined;
   }

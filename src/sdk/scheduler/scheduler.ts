@@ -50,6 +50,8 @@ export interface SchedulerOptions {
    * update comes once more. Default false: always call it.
    */
   readonly autoAcknowledge?: boolean;
+  /** Asks for `hosts` events, which report a silent host within seconds. Older masters and Apache Mesos send none. Default false. */
+  readonly watchHosts?: boolean | undefined;
   /** Longest wait for the first subscription, in milliseconds. Default 30,000. */
   readonly connectTimeoutMs?: number;
   /** Longest wait for the answer to a call unless it says otherwise, in milliseconds. Default 30,000. */
@@ -140,6 +142,7 @@ export function newConnection(options: SchedulerOptions, outside: Outside, insta
     masters: options.masters,
     framework: options.framework,
     autoAcknowledge: options.autoAcknowledge ?? false,
+    watchHosts: options.watchHosts,
     timeoutMs,
     maxQueuedEvents: options.maxQueuedEvents ?? 50_000,
     maxPendingCalls: options.maxPendingCalls ?? 20_000,

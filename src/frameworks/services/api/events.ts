@@ -82,6 +82,7 @@ function instanceEvents({ change, instance }: Extract<ServicesEvent, { type: "in
   if (change === "health") return [health];
   // Proxies must learn that an instance has left discovery before it is killed.
   if (stopReason !== undefined && instance.phase === "running") return [status("TASK_KILLING")];
+  if (change === "silence") return [status(state)];
   // Marathon has no event for readiness. This one makes proxies read the app again.
   const hasChecks = app !== undefined && app.healthChecks.length + app.readinessChecks.length > 0;
   return healthy !== undefined || hasChecks ? [health] : [];

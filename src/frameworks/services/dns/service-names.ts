@@ -114,7 +114,12 @@ export class ServiceNames {
   #instancesOf(id: string): DiscoveredInstance[] {
     const { queries } = this.#services;
     const mode = queries.definition(id)!.app.networks[0]?.mode ?? "host";
-    return queries.instances(id).flatMap((instance) => (["staging", "running"].includes(instance.phase) ? discovered(instance, mode) : []));
+    const launched = queries.instances(id).filter(({ phase }) => phase === "staging" || phase === "running");
+    // The name of an index also leads to instances that are not ready. It leads to a silent host only if the index has no other.
+    const responding = new Set(launched.flatMap(({ index, hostState }) => (hostState === undefined ? [index] : [])));
+    return launched
+      .filter(({ index, hostState, isReady }) => isReady || hostState === undefined || !responding.has(index))
+      .flatMap((instance) => discovered(instance, mode));
   }
 
   #idOf(name: string): string | undefined {

@@ -14,6 +14,7 @@ export function addService(state: State, record: ServiceRecord): Service {
     placements: new Map(),
     spreads: new Map(),
     healthRestarts: new Map(),
+    readyCount: 0,
     lastFailure: undefined,
   };
   state.services.set(record.id, service);

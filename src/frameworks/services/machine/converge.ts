@@ -3,14 +3,16 @@ import { isStateful } from "../definitions/app.ts";
 import { deleteService } from "./catalog.ts";
 import { awaitDependencies, leaveDeployment } from "./deployments.ts";
 import { restartUnhealthy } from "./health-restarts.ts";
-import { stopInstance } from "./instances.ts";
+import { publishListing, stopInstance } from "./instances.ts";
 import { launchInstance } from "./launches.ts";
 import { replaceOrphans } from "./orphans.ts";
 import { unplacedPeers } from "./peers.ts";
 import { transferVolumes } from "./removals.ts";
+import { queueReplacements, silentInstances } from "./replacements.ts";
 import { fallbackIndexesOf, isHalted } from "./rollout-rules.ts";
 import { type Member, type Plan, planRollout } from "./rollout.ts";
 import { backoffKey, currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
+import { resolveSurplus } from "./surplus.ts";
 
 type InstanceMember = Member & { readonly instance: Instance };
 
@@ -18,6 +20,9 @@ type InstanceMember = Member & { readonly instance: Instance };
 const LAUNCHES_PER_STEP = 100;
 
 export function converge(state: State, service: Service): void {
+  const silent = silentInstances(service);
+  for (const instance of silent) publishListing(state, instance);
+  queueReplacements(state, service, silent);
   replaceOrphans(state, service);
   if (isRemoving(service)) return remove(state, service);
   // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
@@ -25,6 +30,7 @@ export function converge(state: State, service: Service): void {
   restartUnhealthy(state, service);
   const { app, runVersion } = currentVersion(service);
   const isBlocked = awaitDependencies(state, service);
+  resolveSurplus(state, service, isBlocked || isHalted(service));
   const { stops, launches } = planOf(service, isBlocked);
   for (const [{ instance }, reason] of stops) stopInstance(state, instance, reason);
   let [wakeAt, launched] = [Infinity, 0];
@@ -65,7 +71,7 @@ function planOf(service: Service, isBlocked: boolean): Plan<InstanceMember> {
   const { indexes, proven } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
   const isPaused = isBlocked || isHalted(service);
-  const instances = [...service.instances.values()].filter(({ isLost }) => !isLost);
+  const instances = [...service.instances.values()].filter(({ isLost, record }) => !isLost && record.isReplaced !== true);
   const isProven = ({ record }: Instance): number => Number(record.runVersion === proven[0]);
   if (isPaused) instances.sort((a, b) => isProven(b) - isProven(a));
   const { stops, launches } = planRollout({

@@ -1,20 +1,23 @@
 import { TaskState, taskStateName, type TaskStateName } from "../../../sdk/index.ts";
 import { containerPortOf } from "../launch/launch.ts";
 import type { InstancePort, InstanceView } from "../views.ts";
+import { appearsUnreachable, isListed } from "./listing.ts";
 import type { Instance } from "./state.ts";
 import { persistenceId } from "./volume-resources.ts";
 
 export function instanceView(instance: Instance): InstanceView {
-  const { record, phase, status, addresses, isReady } = instance;
+  const { record, phase, status, addresses, silence } = instance;
   const { taskId, serviceId, index, version, runVersion, launch, startedAt, stopReason } = record;
   const volume = instance.service.volumes.get(index);
   const location = launch ?? volume;
+  const taskState = status?.state ?? (startedAt === undefined ? TaskState.TASK_STAGING : TaskState.TASK_RUNNING);
   return {
-    ...{ taskId, serviceId, index, version, runVersion, phase, addresses, startedAt, isReady, stopReason },
-    state: launch && stateName(status?.state ?? (startedAt === undefined ? TaskState.TASK_STAGING : TaskState.TASK_RUNNING)),
+    ...{ taskId, serviceId, index, version, runVersion, phase, addresses, startedAt, isReady: isListed(instance), stopReason },
+    state: launch && stateName(appearsUnreachable(instance) ? TaskState.TASK_UNREACHABLE : taskState),
     message: status?.message ?? "",
     agentId: location?.agentId ?? "",
     host: location?.host ?? "",
+    ...(silence && { hostState: silence.state }),
     hostAddress: location?.hostAddress,
     ports: portsOf(instance),
     stagedAt: launch?.stagedAt,

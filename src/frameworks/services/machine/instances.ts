@@ -2,8 +2,9 @@
 import { TaskState } from "../../../sdk/index.ts";
 import { isStateful } from "../definitions/app.ts";
 import { healthChecksOf } from "../launch/checks.ts";
-import type { StopReason } from "../views.ts";
+import type { InstanceChange, StopReason } from "../views.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
+import { appearsUnreachable, isListed } from "./listing.ts";
 import { uncountLocations } from "./placement.ts";
 import { type InstanceRecord, keys } from "./records.ts";
 import { availableAt } from "./rollout-rules.ts";
@@ -23,11 +24,15 @@ export function addInstance(state: State, service: Service, record: InstanceReco
     checkFailingSince: undefined,
     healthFailures: 0,
     needsRestart: false,
+    isPassing: false,
     isReady: false,
+    published: { isListed: false, appearsUnreachable: false },
     readinessSince: state.now,
     wasReady: false,
     isAvailable: false,
     unreachableSince: undefined,
+    silence: undefined,
+    returnedAt: record.isReplaced === true ? state.now : 0,
     isLost: false,
     killAt: undefined,
   };
@@ -43,7 +48,9 @@ export function forgetInstance(state: State, instance: Instance): void {
   // An unreachable task may have written to its volume without reporting its start.
   if (instance.phase === "unreachable") confirmVolume(state, instance);
   instance.phase = "ended";
+  instance.isPassing = false;
   setReady(state, instance, false);
+  publishListing(state, instance);
   service.instances.delete(record.taskId);
   state.instances.delete(record.taskId);
   state.unconfirmed.delete(instance);
@@ -65,7 +72,7 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   const earlier = instance.record.stopReason;
   // A user's reason replaces any other, because it also gives up an unreachable instance.
   if (earlier === stopReason || earlier === "removed") return;
-  const mayHaveClients = instance.wasReady || instance.phase === "unconfirmed";
+  const mayHaveClients = instance.wasReady || instance.isPassing || instance.phase === "unconfirmed";
   if (earlier === undefined) instance.killAt = state.now + (mayHaveClients ? state.settings.deregistrationMs : 0);
   updateInstance(state, instance, { stopReason });
   state.dirty.add(instance.service);
@@ -80,18 +87,27 @@ export function reviewInstance(state: State, instance: Instance): void {
     return at !== undefined && at <= state.now;
   };
   const { taskId, stopReason } = instance.record;
-  instance.needsRestart = stopReason === undefined && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(instance)));
+  updateSilence(state, instance);
+  const isSilent = instance.silence !== undefined;
+  instance.needsRestart = stopReason === undefined && !isSilent && (hasFailedPrimaryCheck(instance) || isDue(secondaryCheckDeadline(instance)));
   if (instance.needsRestart) state.dirty.add(instance.service);
-  setReady(state, instance, stopReason === undefined && isDue(readyAt(state, instance)));
+  instance.isPassing = stopReason === undefined && isDue(readyAt(state, instance));
+  setReady(state, instance, instance.isPassing && !isSilent);
+  // Whether a silent instance is listed depends on the others, so `converge` publishes that.
+  if (isSilent) state.dirty.add(instance.service);
+  else publishListing(state, instance);
   setAvailable(state, instance, isDue(availableAt(instance)));
   if (isDue(instance.killAt)) {
     instance.killAt = undefined;
     state.tracker.kill(taskId);
   }
   const { lostAt, expungeAt } = unreachableDeadlines(instance);
-  if (isDue(expungeAt)) return forgetInstance(state, instance);
-  if (isDue(lostAt) !== instance.isLost) {
-    instance.isLost = !instance.isLost;
+  const isLost = isDue(lostAt) || (instance.record.isReplaced === true && (isSilent || instance.phase === "unreachable"));
+  const holdsUpRemoval = isLost && stopReason === "removed" && instance.phase !== "unconfirmed";
+  if (isDue(expungeAt) || holdsUpRemoval) return forgetInstance(state, instance);
+  if (isLost !== instance.isLost) {
+    instance.isLost = isLost;
+    if (!isLost) instance.returnedAt = state.now;
     uncountLocations(state, instance.service);
     state.dirty.add(instance.service);
   }
@@ -99,8 +115,30 @@ export function reviewInstance(state: State, instance: Instance): void {
   else state.deadlines.set(`instance:${taskId}`, next);
 }
 
-export function emitInstance(state: State, instance: Instance, change: "status" | "health" | "readiness"): void {
+export function emitInstance(state: State, instance: Instance, change: InstanceChange): void {
   state.events.push({ type: "instance", change, owner: instance.service.record.owner, instance: instanceView(instance) });
+}
+
+/** Emits the events for a change in what discovery shows of the instance. */
+export function publishListing(state: State, instance: Instance): void {
+  const { published, phase } = instance;
+  if (published.appearsUnreachable !== appearsUnreachable(instance)) {
+    published.appearsUnreachable = !published.appearsUnreachable;
+    if (phase === "staging" || phase === "running") emitInstance(state, instance, "silence");
+  }
+  if (published.isListed === isListed(instance)) return;
+  published.isListed = !published.isListed;
+  instance.wasReady = true;
+  emitInstance(state, instance, "readiness");
+}
+
+function updateSilence(state: State, instance: Instance): void {
+  const { launch } = instance.record;
+  const silence = launch === undefined || instance.phase === "unreachable" ? undefined : state.hosts.get(launch.agentId);
+  if (silence === instance.silence) return;
+  instance.silence = silence;
+  if (silence === undefined) instance.returnedAt = state.now;
+  state.dirty.add(instance.service);
 }
 
 function setReady(state: State, instance: Instance, isReady: boolean): void {
@@ -108,10 +146,9 @@ function setReady(state: State, instance: Instance, isReady: boolean): void {
   const { service, record } = instance;
   instance.isReady = isReady;
   instance.readinessSince = state.now;
-  instance.wasReady = true;
+  service.readyCount += isReady ? 1 : -1;
   if (isReady) service.healthRestarts.delete(record.index);
   state.dirty.add(service);
-  emitInstance(state, instance, "readiness");
 }
 
 function setAvailable(state: State, instance: Instance, isAvailable: boolean): void {
@@ -137,12 +174,12 @@ function hasFailedPrimaryCheck({ app, phase, healthFailures }: Instance): boolea
 }
 
 /** The agent reports only changes of a `check`, so consecutive failures are counted by their intervals. */
-function secondaryCheckDeadline({ app, phase, record, isCheckPassed, checkFailingSince }: Instance): number | undefined {
+function secondaryCheckDeadline({ app, phase, record, isCheckPassed, checkFailingSince, returnedAt }: Instance): number | undefined {
   const { secondary } = healthChecksOf(app);
   if (secondary === undefined || secondary.maxConsecutiveFailures === 0 || phase !== "running" || isCheckPassed === true) return undefined;
   const { intervalSeconds, maxConsecutiveFailures, delaySeconds, gracePeriodSeconds } = secondary;
   const since = checkFailingSince ?? record.startedAt! + Math.max(delaySeconds, gracePeriodSeconds) * 1_000;
-  return since + maxConsecutiveFailures * intervalSeconds * 1_000;
+  return Math.max(since, returnedAt) + maxConsecutiveFailures * intervalSeconds * 1_000;
 }
 
 function unreachableDeadlines({ app, service, record, unreachableSince }: Instance): { lostAt?: number; expungeAt?: number } {

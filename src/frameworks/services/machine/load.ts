@@ -5,7 +5,7 @@ import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./catalog.ts";
 import { joinDeployment } from "./deployments.ts";
 import { addInstance, reviewInstance } from "./instances.ts";
-import type { GroupRecord, InstanceRecord, RemovalRecord, ServiceRecord, VersionRecord, VolumeRecord } from "./records.ts";
+import type { GroupRecord, InstanceRecord, RemovalRecord, ServiceRecord, SilenceRecord, VersionRecord, VolumeRecord } from "./records.ts";
 import { addRemoval, purgeRemoval, transferVolumes } from "./removals.ts";
 import { indexesRunning } from "./rollout-rules.ts";
 import { rememberSecret } from "./secrets.ts";
@@ -46,6 +46,12 @@ const loaders = {
     const service = state.services.get(key.slice(key.indexOf("/")));
     if (service !== undefined) service.lastFailure = parse<Failure>(value);
     return service?.record.owner.principal;
+  },
+  "silent/": (state, value): Loaded => {
+    const record = parse<SilenceRecord>(value);
+    state.hosts.adopt(record.agentId, record.state);
+    state.storedHosts.add(record.agentId);
+    return "";
   },
   "instance/": (state, value): Loaded => {
     const record = parse<InstanceRecord>(value);

@@ -10,7 +10,9 @@ import { finishLoading, loadEntry } from "./load.ts";
 import { killOrphans } from "./orphans.ts";
 import { Queries } from "./queries.ts";
 import { purgeRemoval } from "./removals.ts";
+import { replaceBatch } from "./replacements.ts";
 import type { Settings } from "./settings.ts";
+import { declineIfSilent, followHosts, reviewHosts } from "./silent-hosts.ts";
 import { type DeadlineKey, State } from "./state.ts";
 import { applyTaskChange } from "./task-changes.ts";
 import { isProbeAnswer, probeAgent, probeWhileWaiting, receiveProbeAnswer } from "./volume-agents.ts";
@@ -40,6 +42,7 @@ const deadlineHandlers: Readonly<Record<DeadlineKey extends `${infer Kind}:${str
   release: endRelease,
   removal: (state, key) => purgeRemoval(state, state.removals.get(key)!),
   probe: probeWhileWaiting,
+  replacements: replaceBatch,
 };
 
 /** All times are milliseconds since 1970, from a clock that never goes back. */
@@ -81,6 +84,7 @@ export class ServicesMachine {
   handle(event: SchedulerEvent, now: number): void {
     const state = this.#state;
     state.now = now;
+    followHosts(state, event);
     if (event.type === "subscribed") state.region = event.region;
     if (event.type === "subscribed") awaitRenewals(state);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
@@ -88,7 +92,7 @@ export class ServicesMachine {
     else if (event.type === "offers")
       state.tracker.handle({
         type: "offers",
-        offers: event.offers.filter((offer) => !releaseOffered(state, offer) && !prepareVolumes(state, offer)),
+        offers: event.offers.filter((offer) => !declineIfSilent(state, offer) && !releaseOffered(state, offer) && !prepareVolumes(state, offer)),
       });
     else if (event.type === "failure") probeAgent(state, event.agentId ?? "");
     else if (event.type === "update" && isProbeAnswer(event.status)) receiveProbeAnswer(state, event.status);
@@ -105,6 +109,7 @@ export class ServicesMachine {
   take(now: number): Output {
     const state = this.#state;
     state.now = now;
+    reviewHosts(state);
     this.#drainTracker();
     let budget = INSTANCES_PER_TAKE;
     for (let key; budget-- > 0 && (key = state.deadlines.takeDue(now)) !== undefined;) {
@@ -121,7 +126,8 @@ export class ServicesMachine {
     }
     answerInverseOffers(state);
     this.#drainTracker();
-    const wakeAt = state.dirty.size > 0 ? now : Math.min(state.deadlines.next() ?? Infinity, this.#trackerWakeAt ?? Infinity);
+    const hasWork = state.dirty.size > 0 || state.changedHosts.size > 0;
+    const wakeAt = hasWork ? now : Math.min(state.deadlines.next() ?? Infinity, state.hosts.expiresAt ?? Infinity, this.#trackerWakeAt ?? Infinity);
     const output = {
       writes: state.writes,
       calls: state.calls,

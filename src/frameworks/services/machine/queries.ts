@@ -5,11 +5,13 @@ import type { DeploymentView, GroupView, InstanceCounts, InstanceView, RemovalVi
 import { blockerOf, deploymentView } from "./deployments.ts";
 import { type DetailedImpact, drainImpact, servicesOn } from "./drain-impact.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
+import { appearsUnreachable, isListed } from "./listing.ts";
 import { noticesOf } from "./notices.ts";
 import { unplacedPeers } from "./peers.ts";
 import { checkAvailability } from "./placement.ts";
 import { keys, type RemovalRecord } from "./records.ts";
 import { removalView } from "./removals.ts";
+import { silenceNotices } from "./silence-notices.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
 import { volumesOf } from "./storage-changes.ts";
 import { volumeProblem } from "./volume-waits.ts";
@@ -46,7 +48,7 @@ export class Queries {
       counts,
       waiting,
       lastFailure,
-      notices: noticesOf(service),
+      notices: [...silenceNotices(this.#state, service), ...noticesOf(service)],
     };
   }
 
@@ -79,7 +81,7 @@ export class Queries {
   /** The instances that discovery lists. Undefined if there is no such service. */
   readyInstances(id: string): InstanceView[] | undefined {
     const service = this.#state.services.get(id);
-    return service && [...service.instances.values()].filter(({ isReady }) => isReady).map(instanceView);
+    return service && [...service.instances.values()].filter(isListed).map(instanceView);
   }
 
   /** The root `/` always exists. */
@@ -160,8 +162,8 @@ export class Queries {
     const { services, deployments, instances } = this.#state;
     yield ["service", "defined", services.size];
     yield ["deployment", "active", deployments.size];
-    const byState = { waiting: 0, unconfirmed: 0, staging: 0, running: 0, unreachable: 0, ended: 0, ready: 0 };
-    for (const { phase, isReady } of instances.values()) byState[isReady ? "ready" : phase] += 1;
+    const byState = { waiting: 0, unconfirmed: 0, staging: 0, running: 0, unreachable: 0, ended: 0, ready: 0, silent: 0 };
+    for (const { phase, isReady, silence } of instances.values()) byState[isReady ? "ready" : silence === undefined ? phase : "silent"] += 1;
     for (const [state, count] of Object.entries(byState)) if (state !== "ended") yield ["instance", state, count];
   }
 }
@@ -177,7 +179,8 @@ function countsOf(service: Service): InstanceCounts {
   const { runVersion } = currentVersion(service);
   const counts = { staged: 0, running: 0, healthy: 0, unhealthy: 0, ready: 0, updated: 0, unreachable: 0, stopping: 0 };
   for (const instance of service.instances.values()) {
-    const { phase, isReady, record } = instance;
+    const { isReady, record } = instance;
+    const phase = appearsUnreachable(instance) ? "unreachable" : instance.phase;
     const health = phase === "running" ? healthOf(instance) : undefined;
     if (phase === "staging") counts.staged += 1;
     if (phase === "running" || phase === "unreachable") counts[phase] += 1;

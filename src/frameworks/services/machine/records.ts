@@ -9,10 +9,11 @@
  *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
  *     volume/<token>             VolumeRecord, written before the resources are reserved
  *     instance/<task id>         InstanceRecord, written before the task is launched
+ *     silent/<agent id>          SilenceRecord, while a host with instances is silent; release e87e5cc9 ignores it
  *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     secret/<owner>/<name>      the value, encrypted
  */
-import type { LaunchOrigin, Owner } from "../../../sdk/index.ts";
+import type { LaunchOrigin, Owner, Silence } from "../../../sdk/index.ts";
 import type { App, Group } from "../definitions/app.ts";
 import type { Action, StopReason } from "../views.ts";
 
@@ -105,8 +106,15 @@ export interface InstanceRecord {
   readonly stopReason?: StopReason | undefined;
   /** Its agent is being drained. */
   readonly isDisplaced?: boolean | undefined;
+  /** Its host went silent, so its index gets another instance. This is stored before that instance. */
+  readonly isReplaced?: boolean | undefined;
   /** Undefined unless its agent has reported where it answers. */
   readonly isLoopbackOnly?: boolean | undefined;
+}
+
+export interface SilenceRecord {
+  readonly agentId: string;
+  readonly state: Silence["state"];
 }
 
 /** The reservation and the persistent volumes of one index of a stateful service. */
@@ -149,6 +157,7 @@ export const keys = {
   removal: (id: string, version: string): string => `removed${id}@${version}`,
   volume: (token: string): string => `volume/${token}`,
   instance: (taskId: string): string => `instance/${taskId}`,
+  silence: (agentId: string): string => `silent/${agentId}`,
   failure: (id: string): string => `failure${id}`,
   secret: (principal: string, name: string): string => `secret/${encodeURIComponent(principal)}/${name}`,
 };

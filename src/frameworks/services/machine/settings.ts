@@ -15,6 +15,12 @@ export interface Settings {
   readonly deregistrationMs: number;
   /** An instance that has run this long resets the backoff of its index. */
   readonly stableMs: number;
+  /** An instance is replaced when its host has been silent for this long. */
+  readonly silenceMs: number;
+  /** The rate of those replacements. It is higher in a large cluster; see replacements.ts. */
+  readonly replacementsPerSecond: number;
+  /** An instance and its replacement both run until the silent host has been back for this long. */
+  readonly hostStableMs: number;
   /** Instances leave an agent this long before its maintenance window. */
   readonly maintenanceLeadMs: number;
   /** How long the volumes of a removed service are kept. */
@@ -38,6 +44,9 @@ export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   minReadyMs: 10_000,
   deregistrationMs: 2_000,
   stableMs: 30_000,
+  silenceMs: 10_000,
+  replacementsPerSecond: 20,
+  hostStableMs: 30_000,
   maintenanceLeadMs: 300_000,
   volumeRetentionMs: 86_400_000,
   keptVersions: 10,

@@ -1,5 +1,5 @@
 /** The state of the services machine, and the output that its handlers collect. */
-import { Deadlines, type PipelineChange, type Placement, TaskTracker, type TaskStatus } from "../../../sdk/index.ts";
+import { Deadlines, type PipelineChange, type Placement, type Silence, SilentHosts, TaskTracker, type TaskStatus } from "../../../sdk/index.ts";
 import { ConstraintChecker } from "../../common/constraints.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import { Roles } from "../../common/roles.ts";
@@ -16,6 +16,7 @@ import {
   type VersionRecord,
   type VolumeRecord,
 } from "./records.ts";
+import { ReplacementQueue } from "./replacement-queue.ts";
 import type { Settings } from "./settings.ts";
 import { Usage } from "./usage.ts";
 
@@ -43,6 +44,8 @@ export interface Service extends VolumeHolder {
   readonly spreads: Map<string, Map<string, Counter<string>>>;
   /** By index: when its instance was stopped for failing checks, as long as no replacement has been ready. */
   readonly healthRestarts: Map<number, number>;
+  /** The number of instances with `isReady`. */
+  readyCount: number;
   lastFailure: Failure | undefined;
 }
 
@@ -70,14 +73,23 @@ export interface Instance {
   healthMessage?: string | undefined;
   /** A health check has reached its limit of failures. */
   needsRestart: boolean;
+  /** By its last status, it could serve clients. */
+  isPassing: boolean;
+  /** It is passing, and its host is not silent. For discovery, see listing.ts. */
   isReady: boolean;
+  /** The results of listing.ts that events have last reported. */
+  readonly published: { isListed: boolean; appearsUnreachable: boolean };
   /** When `isReady` last changed, or when this term learned of the instance. */
   readinessSince: number;
   wasReady: boolean;
   /** It is ready, and meets the rules of the rollout. */
   isAvailable: boolean;
   unreachableSince: number | undefined;
-  /** It has been unreachable for so long that it is replaced. */
+  /** Set while its host is silent or its agent overdue, until it is unreachable. */
+  silence: Silence | undefined;
+  /** When it last stopped being silent or lost, or 0. If it is replaced, a takeover sets this too. */
+  returnedAt: number;
+  /** It has been unreachable or silent for so long that it is replaced. */
   isLost: boolean;
   /** When it is killed, if it is being stopped and has not been killed yet. */
   killAt: number | undefined;
@@ -114,7 +126,7 @@ export interface Release {
   absentSince: number | undefined;
 }
 
-export type DeadlineKey = `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphans"}:${string}`;
+export type DeadlineKey = `${"instance" | "service" | "vacate" | "stay" | "release" | "removal" | "probe" | "orphans" | "replacements"}:${string}`;
 
 const utf8 = new TextEncoder();
 
@@ -162,6 +174,12 @@ export class State {
   readonly dependents = new Map<string, Set<string>>();
   readonly inverseOffers = new InverseOffers();
   readonly vacatedAgents = new Set<string>();
+  readonly hosts: SilentHosts = new SilentHosts();
+  /** The agents whose entry in `hosts` has not been applied to their instances yet. */
+  readonly changedHosts = new Set<string>();
+  /** The agents that have a `SilenceRecord`. */
+  readonly storedHosts = new Set<string>();
+  readonly replacements: ReplacementQueue = new ReplacementQueue();
   readonly roles: Roles = new Roles();
   /** The services whose instances must be compared with their definitions. */
   readonly dirty = new Set<Service>();

@@ -87,6 +87,7 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const taskState = status?.state ?? TaskState.TASK_ERROR;
   const cause = record.stopReason === "unhealthy" ? healthFailureOf(instance) : error instanceof Error ? error.message : status?.message;
   instance.status = { state: taskState, message: cause?.slice(0, MAX_MESSAGE_LENGTH) };
+  instance.silence = undefined;
   const hasFailed =
     record.stopReason === "reserving" ? service.volumes.get(record.index)?.isConfirmed !== true : (record.stopReason ?? "unhealthy") === "unhealthy";
   const wasIntended = !hasFailed || status?.reason === TaskStatus_Reason.REASON_AGENT_DRAINING;

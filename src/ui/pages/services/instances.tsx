@@ -10,8 +10,10 @@ import { Time } from "../../components/time.tsx";
 import { formatEnum, NONE } from "../../format.ts";
 import { links } from "../../links.ts";
 
-function stateOf({ phase, isReady, stopReason }: InstanceView): readonly [string, Tone] {
+function stateOf({ phase, isReady, stopReason, hostState }: InstanceView): readonly [string, Tone] {
   if (stopReason !== undefined && phase !== "ended") return ["Stopping", "neutral"];
+  if (hostState !== undefined)
+    return [hostState === "silent" ? "Host silent" : "Agent overdue", "warn"];
   if (phase === "running") return isReady ? ["Ready", "good"] : ["Not ready", "info"];
   return [
     formatEnum(phase),
@@ -49,8 +51,8 @@ export function Instances({
     },
     {
       header: "Health",
-      cell: ({ healthy }) =>
-        healthy === undefined ? (
+      cell: ({ healthy, hostState }) =>
+        healthy === undefined || hostState !== undefined ? (
           NONE
         ) : (
           <Badge tone={healthy ? "good" : "bad"}>{healthy ? "Healthy" : "Unhealthy"}</Badge>

@@ -79,7 +79,7 @@ function Details({ service }: Props): JSX.Element {
       {waiting.length > 0 && <WhyWaiting service={service} />}
       {service.notices?.map(({ code, message, indexes }) => (
         <Notice
-          key={code}
+          key={message}
           tone={code === "min_ready" ? "info" : "warn"}
           title={formatCount(indexes.length, "instance")}
         >
@@ -106,7 +106,8 @@ function Rollout({ service: { app, counts, instances, runVersion, version } }: P
   const active = instances.filter(({ phase }) => phase !== "ended");
   const current = active.filter((instance) => instance.runVersion === runVersion);
   const starting = current.filter(
-    ({ phase, isReady, stopReason }) => phase !== "waiting" && !isReady && !stopReason,
+    ({ phase, isReady, stopReason, hostState }) =>
+      phase !== "waiting" && !isReady && !stopReason && !hostState,
   ).length;
   const parts = [
     { tone: "good", title: "up to date", count: counts.updated },
