@@ -99,7 +99,8 @@ function memberOf(instance: Instance, target: string, isPaused: boolean): Instan
     runVersion,
     isLaunched: launch !== undefined,
     isReady: isDisplaced ? instance.isReady : instance.isAvailable,
-    mayRecover: !isDisplaced && instance.phase === "running" && instance.service.record.proven.includes(runVersion),
+    mayRecover: !isDisplaced && instance.phase === "running" && (instance.wasReady || instance.service.record.proven.includes(runVersion)),
+    isOutOfContact: instance.phase === "unreachable" || instance.silence !== undefined,
     isStopping: stopReason !== undefined,
     isDisplaced,
   };

@@ -88,6 +88,8 @@ export interface Location {
   readonly agentId: string;
   readonly host: string;
   readonly hostAddress?: string | undefined;
+  /** Empty if the agent has no zone. Release e87e5cc9 does not store it. */
+  readonly zone?: string | undefined;
   /** The agent's values for the fields that the service's constraints name. */
   readonly fields: Readonly<Record<string, string>>;
 }

@@ -36,33 +36,43 @@ export function resolveSurplus(state: State, service: Service, isPaused: boolean
       if (!isLost || exclusivityOf(service) !== undefined) setReplaced(state, instance, false);
     } else if (!isLost) pairs.push([instance, replacement]);
   }
-  let lackingRoom = state.isStoreFull ? 0 : [...byIndex.values()].filter(lacksRoom).length;
+  const isRoomNeeded = byIndex.values().some((instances) => lacksRoom(state, instances));
   for (const [original, replacement] of pairs) {
-    if (holdsIndex(replacement) && stopOneOf(state, original, replacement, lackingRoom > 0)) lackingRoom -= 1;
+    if (!holdsIndex(replacement)) continue;
+    const surplus = surplusOf(state, original, replacement, isRoomNeeded);
+    if (surplus === undefined) {
+      state.deadlines.setEarlier(`service:${service.record.id}`, Math.max(stableAt(state, original), state.now + RECHECK_MS));
+      continue;
+    }
+    stopInstance(state, surplus, "duplicate");
+    setReplaced(state, original, false);
   }
 }
 
-/** Returns whether it stopped one. */
-function stopOneOf(state: State, original: Instance, replacement: Instance, isRoomNeeded: boolean): boolean {
-  const { service } = original;
+/** Returns the one that may stop now, if any. */
+function surplusOf(state: State, original: Instance, replacement: Instance, isRoomNeeded: boolean): Instance | undefined {
+  const { readyCount, record } = original.service;
   const [kept, surplus] = replacement.isReady ? [replacement, original] : [original, replacement];
-  const hasEnough = service.readyCount - Number(surplus.isReady) >= service.record.indexes.length;
-  if (!kept.isReady || !(hasEnough || isRoomNeeded)) return false;
-  const stopAt = original.returnedAt + state.settings.hostStableMs * (hasEnough ? 1 : YIELD_FACTOR);
+  if (state.now < stableAt(state, original)) return undefined;
   // After a failover, an instance can look ready although its host was lost together with the leader.
-  if (state.now < stopAt || !state.hosts.isResponding(kept.record.launch!.agentId)) {
-    state.deadlines.setEarlier(`service:${service.record.id}`, state.now < stopAt ? stopAt : state.now + RECHECK_MS);
-    return false;
-  }
-  stopInstance(state, surplus, "duplicate");
-  setReplaced(state, original, false);
-  return true;
+  if (!kept.isReady || !state.hosts.isResponding(kept.record.launch!.agentId)) return undefined;
+  if (readyCount - Number(surplus.isReady) >= record.indexes.length) return surplus;
+  return isRoomNeeded && isLongAgo(state, original.returnedAt) ? surplus : undefined;
+}
+
+function stableAt({ settings }: State, { returnedAt }: Instance): number {
+  return returnedAt + settings.hostStableMs;
 }
 
 function holdsIndex({ record, isLost }: Instance): boolean {
   return record.launch !== undefined && record.stopReason === undefined && record.isReplaced !== true && !isLost;
 }
 
-function lacksRoom(instancesOfIndex: readonly Instance[]): boolean {
-  return instancesOfIndex.some(({ phase }) => phase === "waiting") && !instancesOfIndex.some(holdsIndex);
+function lacksRoom(state: State, instancesOfIndex: readonly Instance[]): boolean {
+  if (state.isStoreFull || instancesOfIndex.some(holdsIndex)) return false;
+  return instancesOfIndex.some(({ phase, readinessSince }) => phase === "waiting" && isLongAgo(state, readinessSince));
+}
+
+function isLongAgo({ now, settings }: State, at: number): boolean {
+  return now - at >= settings.hostStableMs * YIELD_FACTOR;
 }
