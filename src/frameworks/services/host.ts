@@ -41,6 +41,9 @@ function servicesFramework(discovery: Discovery, dnsPort: number, volumeRetentio
       const services = await Services.start(term, { log, count, principal, settings: { dnsServer, volumeRetentionMs } });
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
+      services.subscribe(({ change }) => {
+        if (change === "silence") discovery.invalidate();
+      });
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
       const context = { services, names, url, principal, signal, frameworkId: session.frameworkId };
       return { done: services.done, counts: () => services.queries.counts(), handle: (request) => handleRequest(context, request) };

@@ -16,16 +16,22 @@ export class Discovery {
   /** Only names that exist are kept, so that queries for other names evict nothing. */
   readonly #cache = new Map<string, { readonly at: number; readonly entry: NameEntry }>();
   readonly #requests = new Map<string, Promise<NameEntry>>();
+  #invalidatedAt: number = -Infinity;
 
   constructor(askActive: (name: string) => Promise<NameEntry>) {
     this.#askActive = askActive;
+  }
+
+  /** The cached answers are no longer fresh. They are kept for the time in which no instance is active. */
+  invalidate(): void {
+    this.#invalidatedAt = performance.now();
   }
 
   /** Rejects if there is neither an active instance nor an earlier answer. */
   async lookUp(name: string): Promise<NameEntry> {
     if (!/^[a-z0-9][a-z0-9.-]*$/.test(name)) return {};
     const cached = this.#cache.get(name);
-    if (cached !== undefined && performance.now() - cached.at < FRESH_MS) return cached.entry;
+    if (cached !== undefined && cached.at > Math.max(this.#invalidatedAt, performance.now() - FRESH_MS)) return cached.entry;
     if (this.names !== undefined) return this.#remember(name, this.names.lookUp(name));
     const request = this.#request(name, cached !== undefined);
     return cached === undefined ? request : Promise.race([request.catch(() => cached.entry), sleep(WAIT_MS, cached.entry)]);

@@ -104,3 +104,13 @@ test("a standby answers from its last lookup while no instance is active", async
   await t.throwsAsync(discovery.lookUp("large"));
   t.deepEqual(await discovery.lookUp("../secrets"), {});
 });
+
+test("an invalidated answer is looked up again, but still serves while no instance is active", async (t) => {
+  const entries = [{ instances: SERVICES["web.shop"] }, { instances: [] }];
+  const discovery = new Discovery(async () => entries.shift() ?? Promise.reject(new Error("unavailable")));
+  await discovery.lookUp("web.shop");
+  for (let round = 0; round < 2; round++) {
+    discovery.invalidate();
+    t.deepEqual(await discovery.lookUp("web.shop"), { instances: [] });
+  }
+});
