@@ -33,6 +33,8 @@ export class CallSender {
   #stream: CallStream | undefined;
   /** Sent on this stream, in order, and not answered yet. */
   readonly #underWay = new Set<PendingCall>();
+  /** The ACCEPTs among them. */
+  readonly #accepts = new Set<PendingCall>();
   /** Sent besides, as they are independent. */
   readonly #aside = new Set<PendingCall>();
   /** How many may be under way in order. */
@@ -69,7 +71,7 @@ export class CallSender {
   add(call: PendingCall): void {
     if (this.#stream === undefined) return call.trace?.event("waiting for a leader");
     if (call.independent && !this.#isSuspicious()) this.#send(call, this.#aside);
-    else if (this.#isFree()) this.#send(call, this.#underWay);
+    else if (this.#isFree() && !this.#couldOvertake(call)) this.#send(call, this.#underWay);
     else this.#waiting.push(call);
   }
 
@@ -87,6 +89,7 @@ export class CallSender {
       return;
     }
     this.#underWay.delete(call);
+    this.#accepts.delete(call);
     if (code === 503) this.#refused = Math.min(this.#refused, number);
     else if (number < this.#refused || call.kind === "ACCEPT") {
       this.#window += 1;
@@ -98,6 +101,7 @@ export class CallSender {
   /** To be called when a call has its outcome or was given up. */
   settled(call: PendingCall): void {
     this.#aside.delete(call);
+    this.#accepts.delete(call);
     if (this.#underWay.delete(call)) this.#goOn();
   }
 
@@ -106,6 +110,7 @@ export class CallSender {
     const suspects = [...this.#underWay, ...this.#aside];
     this.#stream = undefined;
     this.#underWay.clear();
+    this.#accepts.clear();
     this.#aside.clear();
     this.#waiting.clear();
     this.#refused = Infinity;
@@ -148,6 +153,11 @@ export class CallSender {
     return !isHeld && this.#underWay.size < this.#window;
   }
 
+  /** If the ACCEPT gets a 503, the master would answer these calls with TASK_GONE for a task that is yet to be launched. */
+  #couldOvertake({ kind }: PendingCall): boolean {
+    return this.#accepts.size > 0 && (kind === "KILL" || kind === "RECONCILE");
+  }
+
   #goOn(): void {
     if (this.#stream === undefined || this.#cancelPause !== undefined) return;
     if (this.#refused < Infinity) {
@@ -156,6 +166,7 @@ export class CallSender {
       return;
     }
     while (this.#waiting.length > 0 && this.#underWay.size < this.#window) {
+      if (this.#couldOvertake(this.#waiting.peek()!)) return;
       const call = this.#waiting.shift()!;
       if (this.#pending.get(call.number) === call) this.#send(call, this.#underWay);
     }
@@ -184,6 +195,7 @@ export class CallSender {
     call.sent = true;
     call.cancelPause = undefined;
     among.add(call);
+    if (call.kind === "ACCEPT") this.#accepts.add(call);
     this.#stream.send(call.bytes, call.independent);
   }
 

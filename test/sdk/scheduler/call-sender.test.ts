@@ -81,7 +81,7 @@ test("10.8 an ACCEPT that was answered is not sent again behind a refused call: 
   open();
   call();
   call(false, undefined, "ACCEPT");
-  call();
+  call(false, undefined, "REVIVE");
   t.deepEqual(sent(), [1, 2, 3]);
   answer(1, 503);
   answer(2);
@@ -93,6 +93,22 @@ test("10.8 an ACCEPT that was answered is not sent again behind a refused call: 
   answer(1);
   t.deepEqual(sent(), [3]);
 });
+
+for (const kind of ["KILL", "RECONCILE"]) {
+  test(`10.8 a ${kind} is not sent until the ACCEPT before it has taken effect`, (t) => {
+    const { open, call, sent, answer, clock } = sending();
+    open();
+    call(false, undefined, "ACCEPT");
+    call(false, undefined, kind);
+    const killOfAnotherTask = call(true);
+    t.deepEqual(sent(), [1, killOfAnotherTask]);
+    answer(1, 503);
+    clock.advance(1_000);
+    t.deepEqual(sent(), [1]);
+    answer(1);
+    t.deepEqual(sent(), [2]);
+  });
+}
 
 test("10.8 while one is refused the others wait, but not acknowledgements", async (t) => {
   const { open, call, sent, answer, clock, outcomes } = sending();
