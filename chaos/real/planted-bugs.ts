@@ -28,7 +28,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: ["I6", "I7", "I12", "I13"],
     run: ["--workload", "images", "--nemesis", "kill-agent", "--time", "20", "--seed", "1"],
   },
-  { ...resourceBugs.operationAppliedTwice, run: onVolumes("kill-leader", 20) },
+  { ...resourceBugs.operationAppliedTwice, run: onVolumes("kill-leader", 60) },
   { ...resourceBugs.volumeDestroyedInUse, run: onVolumes("kill-leader", 40) },
   { ...resourceBugs.limitForgotten, run: onVolumes("kill-leader", 20) },
   {
