@@ -13,6 +13,10 @@ import { Evidence } from "./evidence.ts";
 import { executors } from "./executors.ts";
 import { frameworkTerms } from "./framework-terms.ts";
 import { frameworks } from "./frameworks.ts";
+import { hostDetection } from "./hosts/detection.ts";
+import { discovery } from "./hosts/discovery.ts";
+import { replacements } from "./hosts/replacements.ts";
+import { spread } from "./hosts/spread.ts";
 import { ids } from "./ids.ts";
 import { isolation } from "./isolation.ts";
 import { kills } from "./kills.ts";
@@ -70,6 +74,10 @@ const CHECKERS: readonly Checker[] = [
   services,
   serviceChanges,
   cron,
+  hostDetection,
+  discovery,
+  replacements,
+  spread,
   core,
   bounds,
   coverage,
@@ -104,6 +112,14 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I46",
   "I47",
   "I48",
+  "I49",
+  "I50",
+  "I51",
+  "I52",
+  "I53",
+  "I54",
+  "I55",
+  "I56",
 ]);
 
 /** Violated, or not put to the test though it was expected to be. */

@@ -1,6 +1,9 @@
 /** I43 and I44: the services framework neither duplicates nor forgets an instance, and updates keep within their capacities. */
 import type { EventOf } from "../history/event.ts";
 import type { Evidence } from "./evidence.ts";
+import { instancesOf } from "./hosts/instances.ts";
+import { Periods } from "./hosts/periods.ts";
+import { HostTimeline } from "./hosts/timeline.ts";
 import { Tally, type Verdict } from "./verdict.ts";
 
 type Process = EventOf<"serviceProcess">;
@@ -42,13 +45,14 @@ function capacities(evidence: Evidence, processes: ReadonlyMap<string, readonly 
   const restoredAt = evidence.of("restored")[0]?.t ?? Infinity;
   const outages = evidence.of("commit").filter(({ value }) => value.rows.some((row) => row.table === "agent" && row.standing === "unreachable"));
   for (const capacity of evidence.of("serviceCapacity")) {
-    const { service, minReady, maxTotal, until = Infinity } = capacity.value;
+    const { service, minReady, maxTotal, replacesEarly, until = Infinity } = capacity.value;
     const all = processes.get(service) ?? [];
+    const replaced = replacesEarly === true ? replacementTimes(evidence, service) : undefined;
     for (const process of all) {
       const { task, signalledAt, isBroken } = process.value;
       if (process.t > capacity.t && process.t < Math.min(restoredAt, until)) {
         tally.tested();
-        const running = all.filter((other) => runsAt(other, process.t));
+        const running = all.filter((other) => runsAt(other, process.t) && process.t < (replaced?.get(other.value.task) ?? Infinity));
         if (running.length > maxTotal) tally.violated(`${task} is one of ${running.length} instances, but ${maxTotal} are allowed`, ...running);
       }
       if (signalledAt === undefined || signalledAt < capacity.t || signalledAt >= until) continue;
@@ -62,6 +66,17 @@ function capacities(evidence: Evidence, processes: ReadonlyMap<string, readonly 
     }
   }
   return tally.verdict();
+}
+
+/** By task: from this time on it may run beside a replacement, because its host had been silent for long enough or was unreachable. */
+function replacementTimes(evidence: Evidence, service: string): Map<string, number> {
+  const timeline = new HostTimeline(evidence);
+  return new Map(
+    instancesOf(evidence, service).map(({ task, host, launchedAt, unreachableAt }) => {
+      const [first] = timeline.replaceable(host).and(Periods.between(launchedAt, unreachableAt)).all;
+      return [task, first?.[0] ?? unreachableAt];
+    }),
+  );
 }
 
 function runsAt({ t, value }: Process, time: number): boolean {

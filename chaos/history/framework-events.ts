@@ -31,7 +31,14 @@ export interface FrameworkObservations {
   /** All keys at the end of the run. */
   readonly frameworkRead: { readonly framework: string; readonly keys: readonly string[] };
   /** The service is deployed, and its instances never fail by themselves. These bounds hold from now on, or up to `until`. */
-  readonly serviceCapacity: { readonly service: string; readonly minReady: number; readonly maxTotal: number; readonly until?: number };
+  readonly serviceCapacity: {
+    readonly service: string;
+    readonly minReady: number;
+    readonly maxTotal: number;
+    readonly until?: number;
+    /** An instance on a silent or unreachable host may have a replacement beyond `maxTotal`. */
+    readonly replacesEarly?: true;
+  };
   /** A process of a broken release never becomes ready. */
   readonly serviceProcess: WitnessedProcess & {
     readonly service: string;

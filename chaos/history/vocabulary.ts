@@ -87,6 +87,13 @@ const observations: Readonly<Record<ObservationName, true>> = {
   serviceChangeStored: true,
   serviceDeployed: true,
   volumesReleased: true,
+  hostReachability: true,
+  hostSilent: true,
+  hostReport: true,
+  hostEpisodes: true,
+  serviceSteady: true,
+  serviceDiscovery: true,
+  servicePlacement: true,
 };
 
 const outcomes: Readonly<Record<Outcome, true>> = { invoke: true, ok: true, fail: true, unknown: true };

@@ -6,7 +6,7 @@ import { Resources } from "../../src/core/model/resources/resources.ts";
 import { stateName } from "../../src/core/model/task-state.ts";
 import type { TaskStateName } from "../../src/sdk/index.ts";
 import type { JournalRecord, TaskAccepted } from "../../src/wire/gen/mesarch/v1/checkpoint.ts";
-import { AgentInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
+import { AgentInfo, type DomainInfo, TaskState } from "../../src/wire/gen/mesos/v1/mesos.ts";
 import type { Unrecorded } from "../history/event.ts";
 import { reservedAmountsOf } from "../history/reservations.ts";
 import { Chance } from "./chance.ts";
@@ -41,6 +41,7 @@ export class AgentHost {
   readonly host: SimHost;
   readonly #world: AgentsWorld;
   readonly #resources: Resources;
+  readonly #domain: DomainInfo | undefined;
   readonly #tasks = new Map<string, string>();
   /** The last one of each task. */
   readonly #launches = new Map<string, string>();
@@ -61,10 +62,11 @@ export class AgentHost {
   /** The epoch it has answered last, or had stored when it started. */
   #obeyed: Epoch = NO_EPOCH;
 
-  constructor(world: AgentsWorld, name: string, resources: string) {
+  constructor(world: AgentsWorld, name: string, resources: string, zone?: string) {
     const { seed, time, write, syncMs } = world;
     this.#world = world;
     this.name = name;
+    this.#domain = zone === undefined ? undefined : { faultDomain: { region: { name: "r1" }, zone: { name: zone } } };
     this.#told = world.masters.slice(0, world.told);
     this.disk = new SimDisk(time, new Chance(seed, `disk/${name}`), syncMs);
     this.#volumes = new SimVolumes(name, this.disk, new Chance(seed, `volumes/${name}`), write);
@@ -97,6 +99,8 @@ export class AgentHost {
     const { seed, time, network } = this.#world;
     const process = new SimProcess(time, `agent/${this.name}`, this.name);
     this.#process = process;
+    const address = `${this.name}:6051`;
+    network.listen(address, process, (wire) => wire.close());
     const checkpoint = this.disk.open(process, (records) => this.#appended(records));
     this.#obeyed = checkpoint.epoch;
     const random = new Chance(seed, `agent/${this.name}/${this.#starts}`).random;
@@ -105,9 +109,9 @@ export class AgentHost {
     void Agent.start(
       {
         ...defaultAgentTimings,
-        info: AgentInfo.fromPartial({ hostname: this.name, port: 5051, resources: this.#resources.toMesos() }),
+        info: AgentInfo.fromPartial({ hostname: this.name, port: 5051, resources: this.#resources.toMesos(), domain: this.#domain }),
         resources: this.#resources,
-        address: `${this.name}:6051`,
+        address,
         ip: "10.0.0.1",
         bootId: `${this.name}.${this.#boots}`,
         incarnation: { starts: checkpoint.starts, nonce: random.hex(8) },

@@ -9,6 +9,8 @@ import { BuiltInFrameworks } from "./built-in/frameworks.ts";
 import { Chance } from "./chance.ts";
 import { CommandLine } from "./command-line.ts";
 import { SimFramework } from "./frameworks.ts";
+import { zoneOf } from "./hosts/plan.ts";
+import { ReachabilityRecorder } from "./hosts/reachability.ts";
 import { MasterNode } from "./masters.ts";
 import { Meddling } from "./meddling.ts";
 import { Network } from "./network.ts";
@@ -40,12 +42,14 @@ export class SimCluster {
   readonly watchers: readonly Watcher[];
   readonly commandLine: CommandLine;
   readonly history: HistoryEvent[] = [];
+  readonly #reachability: ReachabilityRecorder | undefined;
   readonly write = (event: Unrecorded): void => {
     const { revision, epoch, op } = event;
     // Who can be read now has its revisions from the store as it is now, whoever wrote last.
     const at = revision === undefined ? {} : { revision: this.server.revisions.of(revision, op === "read" ? undefined : epoch) };
     this.history.push({ ...event, ...at, seq: this.history.length, t: event.t ?? this.time.now } as HistoryEvent);
     this.meddling.saw(event);
+    if (op === "fault") this.#reachability?.sample();
   };
 
   constructor(plan: Plan) {
@@ -65,17 +69,18 @@ export class SimCluster {
       historyPerFramework: plan.historySlots ?? defaultMasterSettings.historyPerFramework,
     };
     const initialFormat = plan.oldFormat === true ? FIRST_FORMAT : defaultMasterOptions.initialFormat;
-    const mastersWorld = { seed, time, network, server, write, options: { ...(plan.smallBatches && SMALL_BATCHES), machine, initialFormat, heartbeatMs, compactAfterMs: COMPACT_AFTER_MS, canaryMs: Math.max(defaultMasterOptions.canaryMs, 4 * heartbeatMs), suspicion: { ...defaultSuspicionSettings, silenceMs: 4 * heartbeatMs } }, storeMs: storeMs / 2, abandonedLands: plan.abandonedLands };
+    const mastersWorld = { seed, time, network, server, write, options: { ...(plan.smallBatches && SMALL_BATCHES), machine, initialFormat, heartbeatMs, compactAfterMs: COMPACT_AFTER_MS, canaryMs: Math.max(defaultMasterOptions.canaryMs, 4 * heartbeatMs), suspicion: { ...defaultSuspicionSettings, silenceMs: 4 * heartbeatMs } }, storeMs: storeMs / 2, abandonedLands: plan.abandonedLands, hostChecks: plan.hostChecks };
     this.masters = Array.from({ length: plan.masters }, (_, i) => new MasterNode(mastersWorld, `m${i + 1}`));
     const addresses = this.masters.map(({ address }) => address);
     const agentsWorld = { seed, time, network, masters: addresses, told: plan.told ?? plan.masters, write, syncMs: plan.syncMs };
     const needsMore = plan.frameworks.some(({ inExecutors, grouped, volumes }) => (inExecutors ?? grouped ?? volumes) !== undefined);
     const resources = plan.builtIn !== undefined ? WITH_BUILT_IN : needsMore ? WITH_EXECUTORS : AGENT_RESOURCES;
-    this.agents = Array.from({ length: plan.agents }, (_, i) => new AgentHost(agentsWorld, `a${i + 1}`, resources));
+    this.agents = Array.from({ length: plan.agents }, (_, i) => new AgentHost(agentsWorld, `a${i + 1}`, resources, zoneOf(plan, i)));
     const clientsWorld = { seed, time, network, masters: addresses, write };
     this.frameworks = plan.frameworks.map((framework) => new SimFramework({ ...clientsWorld, healAt: healAt(plan) }, framework));
     this.watchers = [new Watcher(clientsWorld, "w1", true), new Watcher(clientsWorld, "w2", false)];
     this.commandLine = new CommandLine(clientsWorld, this);
+    this.#reachability = plan.hostChecks && new ReachabilityRecorder(this);
     this.builtIn = plan.builtIn && new BuiltInFrameworks(clientsWorld, this, plan.builtIn);
   }
 
@@ -86,6 +91,7 @@ export class SimCluster {
     this.frameworks.forEach((framework) => this.time.after(200, () => framework.start()));
     for (const watcher of this.watchers) this.time.after(300, () => watcher.start());
     this.builtIn?.start();
+    this.#reachability?.start();
   }
 
   /** Who believes to lead, first of all who really does. */

@@ -254,6 +254,7 @@ export const strikes: { readonly [K in FaultName]: Strike } = {
     return leader && cut(cluster, both(agentOf(cluster, fault).name, leader.name));
   },
   cutAgentFromAll: (cluster, fault) => cut(cluster, cluster.masters.flatMap(({ name }) => both(agentOf(cluster, fault).name, name))),
+  cutAgentOneWay: (cluster, fault) => cut(cluster, cluster.masters.map(({ name }) => both(agentOf(cluster, fault).name, name)[fault.forMs % 2]!)),
   cutOneWay: (cluster, fault) => {
     const others = [...cluster.agents.map(({ name }) => name), ...cluster.frameworks.map(({ name }) => name), ...cluster.masters.map(({ name }) => name)];
     const master = masterOf(cluster, fault);

@@ -12,6 +12,7 @@ import { recordingContacts } from "../history/agent-contacts.ts";
 import type { Unrecorded } from "../history/event.ts";
 import type { Link } from "../twins/memory-store.ts";
 import { Chance } from "./chance.ts";
+import { SimHostProber } from "./hosts/prober.ts";
 import { Multiplex, type StreamEnd } from "./multiplex.ts";
 import type { Network, Wire } from "./network.ts";
 import { serveCalls, serveEvents } from "./operator-door.ts";
@@ -29,6 +30,7 @@ export interface MastersWorld {
   readonly options: Partial<MasterOptions>;
   readonly storeMs: number;
   readonly abandonedLands: number;
+  readonly hostChecks?: true | undefined;
 }
 
 /** Doors of one master; the port says which. */
@@ -87,7 +89,7 @@ export class MasterNode {
     if (this.#retired) return;
     this.#wanted = true;
     if (this.process !== undefined) return;
-    const { seed, time, network, server, write, options, storeMs, abandonedLands } = this.#world;
+    const { seed, time, network, server, write, options, storeMs, abandonedLands, hostChecks } = this.#world;
     this.#starts += 1;
     const life = `master/${this.name}/${this.#starts}`;
     const process = new SimProcess(time, `master/${this.name}`, this.name);
@@ -97,7 +99,7 @@ export class MasterNode {
     const peers = new SimPeerLinks(network, process, this.address, (peer) => doorOf(peer, "peers"), new Chance(seed, `peers/${life}`).random);
     const master = new Master(
       { ...defaultMasterOptions, warmUpRounds: 0, ...options, name: this.name, address: this.address },
-      { store, peers, clock: process.clock, random, telemetry: silentTelemetry(`master/${this.name}`, write, (message, epoch) => this.#heard(message, epoch)) },
+      { store, peers, ...(hostChecks && { hostProber: new SimHostProber(network, process) }), clock: process.clock, random, telemetry: silentTelemetry(`master/${this.name}`, write, (message, epoch) => this.#heard(message, epoch)) },
     );
     this.#process = process;
     this.#store = store;

@@ -55,7 +55,7 @@ export const faultNames = [
   "lowerStoreLimit",
 ] as const;
 
-export type FaultName = (typeof faultNames)[number] | BuiltInFaultName;
+export type FaultName = (typeof faultNames)[number] | BuiltInFaultName | "cutAgentOneWay";
 
 /** What frameworks do to their executors. */
 const dealingNames = ["shutdown", "message", "killUnheard"] as const;
@@ -105,6 +105,10 @@ export interface Plan {
   readonly orders: readonly Order[];
   /** What is not healed with the rest; nothing if not said. */
   readonly broken?: Broken;
+  /** The masters check for silent hosts (5.8). */
+  readonly hostChecks?: true;
+  /** The number of zones. Only plans with host episodes have it, and they run other services: see `hosts/plan.ts`. */
+  readonly zones?: number;
   /** Set if the services and cron frameworks run. */
   readonly builtIn?: BuiltInPlan;
 }

@@ -58,9 +58,9 @@ async function find(bug: PlantedBug, jobs: number): Promise<Found> {
   return { flaw, seconds: (performance.now() - startedAt) / 1_000 };
 }
 
-function simulate(tree: string, { seeds, firstSeed = 1, minutes, plan, needsFrameworks, breaks }: PlantedBug, jobs: number): Promise<string> {
+function simulate(tree: string, { seeds, firstSeed = 1, minutes, plan, flag, breaks }: PlantedBug, jobs: number): Promise<string> {
   return new Promise((resolve, reject) => {
-    const args = ["--disable-warning=ExperimentalWarning", "chaos/sim/main.ts", "--seeds", String(seeds), "--seed-base", String(firstSeed), "--jobs", String(jobs), "--quick", "--only", breaks.join(), ...(minutes === undefined ? [] : ["--minutes", String(minutes)]), ...(plan === undefined ? [needsFrameworks ? "--frameworks" : "--tasks-only"] : ["--plan", `chaos/sim/plans/${plan}.json`])];
+    const args = ["--disable-warning=ExperimentalWarning", "chaos/sim/main.ts", "--seeds", String(seeds), "--seed-base", String(firstSeed), "--jobs", String(jobs), "--quick", "--only", breaks.join(), ...(minutes === undefined ? [] : ["--minutes", String(minutes)]), ...(plan === undefined ? [flag ?? "--tasks-only"] : ["--plan", `chaos/sim/plans/${plan}.json`])];
     const child = spawn(process.execPath, args, { cwd: tree, stdio: ["ignore", "pipe", "pipe"] });
     let output = "";
     child.stdout.setEncoding("utf8").on("data", (text: string) => (output += text));

@@ -55,7 +55,7 @@ async function fewer<T>(items: () => readonly T[], withItems: (items: readonly T
 const smallerClusters: readonly ((plan: Plan) => Plan | undefined)[] = [
   (plan) => (plan.frameworks.length > 1 ? { ...plan, frameworks: plan.frameworks.slice(0, -1), actions: plan.actions.filter(({ framework }) => framework < plan.frameworks.length - 1) } : undefined),
   (plan) => (plan.agents > 1 && plan.builtIn === undefined ? { ...plan, agents: plan.agents - 1 } : undefined),
-  (plan) => (plan.masters > 1 ? { ...plan, masters: plan.masters - 1 } : undefined),
+  (plan) => (plan.masters > 1 && plan.zones === undefined ? { ...plan, masters: plan.masters - 1 } : undefined),
   (plan) => halved(plan, "jobs"),
   (plan) => halved(plan, "services"),
 ];

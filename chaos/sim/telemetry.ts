@@ -8,6 +8,8 @@ import type { Unrecorded } from "../history/event.ts";
 /** Said by a correct process in a broken world. */
 const EXPECTED = [/agents are disconnected, more than a third/, /^read-only: /, /^launches are refused until etcd has free space/, /^stalled: etcd is out of space/, /^the journal is /, /^the leader told this agent to stop \(gone\)/, /^cannot (create|resize) a volume/, /^the leader refuses this agent.*its machine is down/];
 
+const SILENT_HOST = /^an agent's host is silent/;
+
 /** Branches that a campaign must reach, by the line that tells of them. */
 export const loggedMarks: Readonly<Record<string, RegExp>> = {
   "mute leader": /^stalled: etcd does not answer/,
@@ -24,6 +26,7 @@ export const loggedMarks: Readonly<Record<string, RegExp>> = {
   "candidate key left behind": /^the candidate key could not be deleted/,
   "lease expired": /^the lease of this master's candidate keys expired/,
   "too many agents away to give any up": /agents are disconnected, more than a third/,
+  "overdue agent": /^an agent has exceeded the ping timeout/,
   "journal stalled": /^the journal is stalled/,
   "journal takes everything again": /^the journal is writable again/,
 };
@@ -41,7 +44,11 @@ export function silentTelemetry(name: string, write: (event: Unrecorded) => void
     level: "info",
     debug: () => {},
     info: (message) => line(message, epoch),
-    warn: (message) => line(message, epoch),
+    warn: (message, fields) => {
+      line(message, epoch);
+      if (!SILENT_HOST.test(message)) return;
+      write({ actor: name, kind: "observe", op: "hostSilent", value: { master: name.replace("master/", ""), agent: fields?.["agent"] as string } });
+    },
     error: (message, fields) => {
       line(message, epoch);
       if (EXPECTED.some((expected) => expected.test(message))) return;

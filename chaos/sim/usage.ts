@@ -14,6 +14,7 @@ export const USAGE = `usage:
       one run, with --trace event for event; with --seeds: this plan again and again, with the chances of each seed
   --tasks-only leaves reservations, volumes, quota and maintenance out of the plans that seeds draw
   --frameworks runs services and cron in every seed, instead of in every fourth from 256 on
+  --hosts loses hosts and zones under running services in every seed, instead of in every eighth from 256 on
 
 Exit code 0: all is well. 1: a seed is red, or the simulation failed. 2: usage.`;
 
@@ -60,6 +61,7 @@ export function parseSimulation(args: readonly string[]): Simulation {
       quick: { type: "boolean", default: false },
       only: { type: "string" },
       frameworks: { type: "boolean", default: false },
+      hosts: { type: "boolean", default: false },
       "tasks-only": { type: "boolean", default: false },
       help: { type: "boolean", short: "h", default: false },
     },
@@ -68,10 +70,11 @@ export function parseSimulation(args: readonly string[]): Simulation {
   const asked = [values.seeds ?? values.plan, values.seed].filter((value) => value !== undefined).length;
   if (asked !== 1) throw new Error("one of --seeds, --seed and --plan is needed");
   if (values.frameworks && (values["tasks-only"] || values.plan !== undefined)) throw new Error("--frameworks cannot be combined with --tasks-only or --plan");
+  if (values.hosts && (values.frameworks || values["tasks-only"] || values.plan !== undefined)) throw new Error("--hosts cannot be combined with --frameworks, --tasks-only or --plan");
   const durationMs = whole("minutes", values.minutes, LEAST_MINUTES) * 60_000;
   const plan = values.plan === undefined ? undefined : readPlan(values.plan);
   if (plan !== undefined && values.seeds === undefined) return { kind: "one", plan, trace: values.trace };
-  const planKind = values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
+  const planKind = values.hosts ? "hosts" : values.frameworks ? "builtIn" : values["tasks-only"] ? "tasksOnly" : "mixed";
   if (values.seed !== undefined) return { kind: "one", plan: planOfSeed(whole("seed", values.seed, 0), planKind, durationMs), trace: values.trace };
   return {
     kind: "many",

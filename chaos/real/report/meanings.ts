@@ -51,4 +51,12 @@ export const meanings: Readonly<Record<string, string>> = {
   I46: "Every leader carries out a drain",
   I47: "No volume of a service is destroyed without a request",
   I48: "No version of a service starts that should not",
+  I49: "A host that is down is reported in time, and so is its return",
+  I50: "A host that a master can reach is never declared silent",
+  I51: "A leader that is cut off from its agents hands over",
+  I52: "Discovery follows silent hosts, and is never emptied by them",
+  I53: "Instances on a host that is down are replaced in time",
+  I54: "No replacement is premature, repeated or forbidden",
+  I55: "Silence never reduces a service's instances",
+  I56: "Instances are spread over zones and hosts",
 };

@@ -54,7 +54,7 @@ const FIRST_SEEDS: Readonly<Record<string, number>> = {
 
 export const builtInBugs: readonly PlantedBug[] = bugs.map((bug) => ({
   ...bug,
-  needsFrameworks: true,
+  flag: "--frameworks",
   firstSeed: FIRST_SEEDS[bug.name] ?? 1,
   seeds: 40,
 }));

@@ -18,6 +18,16 @@ export const builtInStrikes: Readonly<Record<BuiltInFaultName, Strike>> = {
     for (const instance of all) instance.kill();
     return { targets: [`framework/${name}`], undo: () => all.forEach((instance) => instance.start()) };
   },
+  loseInstanceHost: (cluster, fault) => {
+    const { newest, name } = frameworkOf(cluster, fault);
+    cluster.network.darken(newest.host);
+    newest.kill();
+    const undo = (): void => {
+      cluster.network.light(newest.host);
+      newest.start();
+    };
+    return { targets: [`framework/${name}`], undo };
+  },
   freezeInstance: (cluster, fault) => {
     const { newest, name } = frameworkOf(cluster, fault);
     const { process } = newest;

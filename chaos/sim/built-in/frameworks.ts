@@ -1,12 +1,14 @@
 /** Services and cron in a simulated cluster, from their start to their teardown. */
 import { Evidence } from "../../checkers/evidence.ts";
 import type { SimCluster } from "../cluster.ts";
+import { HOST_SERVICES, HostServices } from "../hosts/services.ts";
 import { healAt } from "../plan.ts";
 import type { OperatorsWorld } from "../watchers.ts";
 import { CronWorkload } from "./cron-workload.ts";
 import type { Instance, Instances } from "./instances.ts";
 import type { BuiltInPlan, UserCommand } from "./plan.ts";
 import { processesOf } from "./processes.ts";
+import { SERVICES } from "./service-definitions.ts";
 import { ServicesWorkload } from "./services-workload.ts";
 import type { BuiltInWorkload } from "./workload.ts";
 
@@ -23,6 +25,7 @@ export class BuiltInFrameworks {
   readonly #cluster: SimCluster;
   readonly #plan: BuiltInPlan;
   readonly #services: ServicesWorkload;
+  readonly #hostServices: HostServices | undefined;
   readonly #cron: CronWorkload;
   readonly #workloads: readonly BuiltInWorkload[];
   #stopPolling = (): void => {};
@@ -30,7 +33,9 @@ export class BuiltInFrameworks {
   constructor(world: OperatorsWorld, cluster: SimCluster, plan: BuiltInPlan) {
     this.#cluster = cluster;
     this.#plan = plan;
-    this.#services = new ServicesWorkload(world, cluster, plan.volumeRetentionMs);
+    const hasEpisodes = cluster.plan.zones !== undefined;
+    this.#services = new ServicesWorkload(world, cluster, hasEpisodes ? HOST_SERVICES : SERVICES, plan.volumeRetentionMs);
+    this.#hostServices = hasEpisodes ? new HostServices(cluster, this.#services) : undefined;
     this.#cron = new CronWorkload(world, cluster.plan);
     this.#workloads = [this.#services, this.#cron];
     this.frameworks = this.#workloads.map(({ framework }) => framework);
@@ -43,6 +48,7 @@ export class BuiltInFrameworks {
     for (const workload of this.#workloads) time.after(BEGIN_MS, () => workload.begin());
     for (const command of this.#plan.commands) time.after(command.at, () => this.#give(command));
     time.after(BEGIN_MS + POLL_MS, () => this.#poll());
+    this.#hostServices?.start();
   }
 
   /** Runs the healed cluster until both frameworks have converged, and records the evidence. */
@@ -51,6 +57,7 @@ export class BuiltInFrameworks {
     const deadline = healAt(plan) + CONVERGENCE_MS;
     while (time.now < deadline && this.#workloads.some((workload) => workload.unmet().length > 0)) await time.runUntil(time.now + POLL_MS);
     this.#stopPolling();
+    await this.#hostServices?.finish();
     const processes = processesOf(new Evidence([...history]), agents);
     for (const workload of this.#workloads) {
       workload.framework.observe("wishes", { of: workload.framework.name, open: workload.unmet() });

@@ -116,7 +116,10 @@ export class Instance<Active extends Running = Running> {
       asks: () => recorder.invoke(`framework/${name}`, "subscribe", subscription),
     });
     const framework = { ...info, id: name, user: "root", failoverTimeoutSeconds: FAILOVER_TIMEOUT_S };
-    this.#campaign = new Campaign({ masters: world.masters, address: this.host, framework, clock }, { transport, random });
+    this.#campaign = new Campaign(
+      { masters: world.masters, address: this.host, framework, clock, watchHosts: info.watchHosts },
+      { transport, random },
+    );
     for await (const term of this.#campaign) {
       this.term = term;
       const value = { framework: name, term: term.number, generation: term.generation };

@@ -1,5 +1,6 @@
 /** Adds the services and cron frameworks to a drawn plan: their users' commands, and faults of their instances. */
 import { Chance } from "../chance.ts";
+import { withHostEpisodes } from "../hosts/plan.ts";
 import type { Order } from "../orders.ts";
 import { drawPlan, type Fault, healAt, type Plan, QUIET_MS, tasksOnly } from "../plan.ts";
 
@@ -14,7 +15,7 @@ export const builtInFaultNames = [
   "storeNearlyFull",
   "frameworkStoreFull",
 ] as const;
-export type BuiltInFaultName = (typeof builtInFaultNames)[number];
+export type BuiltInFaultName = (typeof builtInFaultNames)[number] | "loseInstanceHost";
 
 const serviceCommandNames = [
   "update",
@@ -46,8 +47,8 @@ export interface BuiltInPlan {
   readonly commands: readonly UserCommand[];
 }
 
-/** `mixed` leaves it to the seed whether services and cron run. */
-export type PlanKind = "mixed" | "tasksOnly" | "builtIn";
+/** `mixed` leaves it to the seed whether services and cron run, and whether hosts are checked. */
+export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts";
 
 /** The tests pin lower seeds for what they do without these frameworks. */
 const FIRST_MIXED_SEED = 256;
@@ -57,7 +58,10 @@ const SIZE = { agents: 3, maxMasters: 2, heartbeatMs: 1_000, durationShare: 0.6 
 export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: number): Plan {
   const plan = drawPlan(seed, durationMs);
   if (kind === "tasksOnly") return tasksOnly(plan);
-  return kind === "builtIn" || (seed >= FIRST_MIXED_SEED && seed % 4 === 3) ? withBuiltIn(plan) : plan;
+  const isMixed = kind === "mixed" && seed >= FIRST_MIXED_SEED;
+  if (kind === "hosts" || (isMixed && seed % 8 === 5)) return withHostEpisodes(plan);
+  if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);
+  return isMixed && seed % 2 === 0 ? { ...plan, hostChecks: true } : plan;
 }
 
 /** One small framework stays, to compete for offers. Everything is healed, because an instance waits for the agent of its volume. */
@@ -70,12 +74,13 @@ function withBuiltIn({ broken: _broken, ...drawn }: Plan): Plan {
   const clusterFaults = plan.faults.filter(({ name }) => new Chance(plan.seed, `builtIn/keeps/${name}`).happens(0.5));
   return {
     ...plan,
+    hostChecks: true,
     agents: SIZE.agents,
     masters: Math.min(plan.masters, SIZE.maxMasters),
     heartbeatMs: SIZE.heartbeatMs,
     frameworks: [{ ...other, services: 1, jobs: Math.min(other.jobs, 3) }],
     actions: plan.actions.filter(isDuringFaults).filter(({ framework }) => framework === 0),
-    faults: byTime([...clusterFaults.filter(isDuringFaults), ...drawFaults(plan), ...drawRestore(plan)]),
+    faults: byTime([...clusterFaults.filter(isDuringFaults), ...drawFaults(plan), ...drawRestore(plan), ...drawPartitions(plan)]),
     orders: byTime([...plan.orders.filter(isDuringFaults).map(withEndOfWindow), ...drawDrains(plan)]),
     builtIn: { volumeRetentionMs: chance.pick([30_000, 86_400_000]), commands: byTime(drawCommands(plan)) },
   };
@@ -100,6 +105,13 @@ function drawFaults(plan: Plan): Fault[] {
     const times = drawTimes(plan, chance, name === "frameworkStoreFull" ? 0.1 : 0.4, [25_000, 70_000]);
     return times.map((at) => ({ at, name, target: chance.integer(0, 9), forMs: Math.round(chance.tailed(chance.pick([2_000, 8_000, 15_000]))) }));
   });
+}
+
+/** These last long enough for early replacements, which then meet rollouts, drains and restores. */
+function drawPartitions(plan: Plan): Fault[] {
+  const chance = new Chance(plan.seed, "builtIn/partition");
+  const times = drawTimes(plan, chance, 0.3, [50_000]);
+  return times.map((at) => ({ at, name: "cutAgentFromAll", target: chance.integer(0, 9), forMs: chance.integer(12_000, 30_000) }));
 }
 
 function drawRestore(plan: Plan): Fault[] {

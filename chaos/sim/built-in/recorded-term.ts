@@ -110,6 +110,10 @@ class SessionRecorder {
     else if (event.type === "rescinded") for (const offer of event.offerIds) this.#observe("rescind", { framework, offer });
     else if (event.type === "update") this.#observe("update", updateOf(framework, event.status));
     else if (event.type === "failure") this.#observe("failure", { framework, agent: event.agentId ?? "" });
+    else if (event.type === "hosts") {
+      const states = Object.fromEntries(event.hosts.map(({ agentId, state }) => [agentId, state]));
+      this.#observe("hostReport", { framework, states, complete: event.isComplete });
+    }
   }
 
   #observe<K extends ObservationName>(op: K, value: EventOf<K>["value"]): void {

@@ -18,12 +18,13 @@ export class ServiceCommands {
   /** The size of the volumes in new releases. */
   volumeMb = 8;
   readonly #framework: Instances<Services>;
+  readonly #updatable: readonly SimService[];
   /** The change that began each deployment of a new release. */
   readonly #updates = new Map<string | undefined, number>();
   #changes = 0;
 
   readonly #handlers: Readonly<Record<ServiceCommandName, Handler>> = {
-    update: (services, target) => this.update(services, pick(SERVICES, target)!),
+    update: (services, target) => this.update(services, pick(this.#updatable, target)!),
     updateBroken: (services, target) => this.update(services, pick(BREAKABLE, target)!, BROKEN),
     grow: (services, target) => {
       this.volumeMb += 1;
@@ -65,7 +66,8 @@ export class ServiceCommands {
     },
   };
 
-  constructor(framework: Instances<Services>) {
+  constructor(framework: Instances<Services>, services: readonly SimService[]) {
+    this.#updatable = services.filter(({ steady }) => steady === undefined);
     this.#framework = framework;
   }
 

@@ -7,7 +7,9 @@ export interface SimService {
   readonly instances: number;
   readonly fields: object;
   /** Written out, not computed by the framework's own code. A service with it is never scaled, killed or removed. */
-  readonly capacity?: { readonly minReady: number; readonly maxTotal: number };
+  readonly capacity?: { readonly minReady: number; readonly maxTotal: number; readonly replacesEarly?: true };
+  /** The service is not changed during the faults. Only a replaceable one may get early replacements. */
+  readonly steady?: "replaceable" | "exclusive";
   readonly hasVolume?: true;
   /** A broken release then fails its health check. Otherwise it exits before it is ready. */
   readonly hasCheck?: true;

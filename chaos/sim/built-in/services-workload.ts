@@ -6,36 +6,47 @@ import type { OperatorsWorld } from "../watchers.ts";
 import { Instances } from "./instances.ts";
 import type { TaskProcess } from "./processes.ts";
 import { ServiceCommands } from "./service-commands.ts";
-import { BROKEN, SERVICES, type SimService } from "./service-definitions.ts";
+import { BROKEN, type SimService } from "./service-definitions.ts";
 import { type BuiltInWorkload, writeKeys } from "./workload.ts";
+
+/** Scaled down, so that a small cluster reaches the limit. */
+const REPLACEMENTS_PER_SECOND = 2;
 
 export class ServicesWorkload implements BuiltInWorkload {
   readonly framework: Instances<Services>;
   readonly commands: ServiceCommands;
   readonly #cluster: SimCluster;
+  readonly #services: readonly SimService[];
   /** The times at which each service was seen fully deployed. */
-  readonly #restTimes = new Map(SERVICES.map(({ id }) => [id, [] as number[]]));
+  readonly #restTimes: ReadonlyMap<string, number[]>;
   readonly #restoredAt: number;
 
-  constructor(world: OperatorsWorld, cluster: SimCluster, volumeRetentionMs: number) {
+  constructor(world: OperatorsWorld, cluster: SimCluster, definitions: readonly SimService[], volumeRetentionMs: number) {
+    this.#services = definitions;
+    this.#restTimes = new Map(definitions.map(({ id }) => [id, []]));
     this.#cluster = cluster;
     this.#restoredAt = cluster.plan.faults.find(({ name }) => name === "restoreBackup")?.at ?? Infinity;
     this.framework = new Instances(world, servicesInfo, async (term, { log, clock, random }) => {
       const newUuid = (): string => [4, 2, 2, 2, 6].map((bytes) => random.hex(bytes)).join("-");
-      const services = await Services.start(term, { log, clock, newUuid, settings: { volumeRetentionMs } });
+      const services = await Services.start(term, {
+        log,
+        clock,
+        newUuid,
+        settings: { volumeRetentionMs, replacementsPerSecond: REPLACEMENTS_PER_SECOND },
+      });
       services.subscribe((event) => this.commands.receive(event));
       return services;
     });
-    this.commands = new ServiceCommands(this.framework);
+    this.commands = new ServiceCommands(this.framework, definitions);
   }
 
   begin(): void {
-    for (const service of SERVICES) this.framework.newest.request((services) => this.commands.update(services, service));
+    for (const service of this.#services) this.framework.newest.request((services) => this.commands.update(services, service));
   }
 
   poll(isHealed: boolean): void {
     if (!isHealed) writeKeys(this.framework, (services, key) => services.putSecret("", key, Uint8Array.of(1)));
-    for (const service of SERVICES) {
+    for (const service of this.#services) {
       this.framework.newest.request(async (services) => {
         if (this.#problemOf(services, service) === undefined) this.#restTimes.get(service.id)!.push(this.#cluster.time.now);
         else if (isHealed) await this.#repair(services, service);
@@ -46,14 +57,14 @@ export class ServicesWorkload implements BuiltInWorkload {
   unmet(): string[] {
     const { active } = this.framework.newest;
     if (active === undefined) return ["an active instance"];
-    return [...SERVICES.flatMap((service) => this.#problemOf(active, service) ?? []), ...this.#leakedVolumes(active)];
+    return [...this.#services.flatMap((service) => this.#problemOf(active, service) ?? []), ...this.#leakedVolumes(active)];
   }
 
   report(processes: readonly TaskProcess[]): void {
     const { framework } = this;
     const queries = framework.newest.active?.queries;
     if (queries !== undefined) framework.observe("frameworkRead", { framework: framework.name, keys: queries.secretNames("") });
-    for (const service of SERVICES) {
+    for (const service of this.#services) {
       const own = processes.filter(({ environment }) => environment["MARATHON_APP_ID"] === service.id);
       for (const { witnessed, environment, startedAt } of own) {
         const { RELEASE: release = "", MESARCH_INSTANCE_INDEX: index } = environment;
@@ -115,7 +126,7 @@ export class ServicesWorkload implements BuiltInWorkload {
   #leakedVolumes({ queries }: Services): string[] {
     if (this.#restoredAt !== Infinity) return [];
     const kept = queries.removals().flatMap(({ app, version }) => queries.removal(app.id, version)!.volumes);
-    const known = new Set([...kept, ...SERVICES.flatMap(({ id }) => queries.volumes(id))].map(({ persistenceId }) => persistenceId));
+    const known = new Set([...kept, ...this.#services.flatMap(({ id }) => queries.volumes(id))].map(({ persistenceId }) => persistenceId));
     return this.#storedVolumes().flatMap((id) => (known.has(id) ? [] : [`volume ${id} belongs to no service`]));
   }
 

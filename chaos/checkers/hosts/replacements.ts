@@ -1,0 +1,74 @@
+/** I53 to I55: instances on silent hosts are replaced in time, only where that is allowed, and without a loss of capacity. */
+import type { EventOf } from "../../history/event.ts";
+import type { Evidence } from "../evidence.ts";
+import { Tally, type Verdict } from "../verdict.ts";
+import { instancesOf, type InstanceTimeline } from "./instances.ts";
+import { Periods } from "./periods.ts";
+import { checkRule, DECISION_MS, HostTimeline } from "./timeline.ts";
+
+type Service = EventOf<"serviceSteady">["value"] & { readonly all: readonly InstanceTimeline[] };
+
+/** From the loss of a host to the start of the replacements. */
+const REPLACEMENT_DEADLINE_MS = 20_000;
+
+export function replacements(evidence: Evidence): readonly Verdict[] {
+  const timeline = new HostTimeline(evidence);
+  const services = evidence.of("serviceSteady").map(({ value }) => ({ ...value, all: instancesOf(evidence, value.service) }));
+  return [deadlines(timeline, services), launches(timeline, services), stops(timeline, services)];
+}
+
+/** I53. Tested: periods in which some hosts stayed down, and all others stayed healthy. */
+function deadlines(timeline: HostTimeline, services: readonly Service[]): Verdict {
+  const tally = new Tally("I53");
+  const down = timeline.hosts.map((host) => timeline.due(timeline.down(host), REPLACEMENT_DEADLINE_MS));
+  const healthy = timeline.hosts.map((host) => timeline.due(timeline.healthy(host), REPLACEMENT_DEADLINE_MS));
+  const unchanged = Periods.atLeast(timeline.hosts.length, [...down, ...healthy]);
+  const during = unchanged.and(Periods.any(down)).and(Periods.any(healthy));
+  for (const { service, instances, all } of services.filter(({ isExclusive }) => !isExclusive)) {
+    const usable = all.map(({ host, running }) => running.without(timeline.down(host)));
+    checkRule(tally, { during, must: Periods.atLeast(instances, usable) }, `${service} has fewer than ${instances} instances on healthy hosts`);
+  }
+  return tally.verdict();
+}
+
+/** I54. Tested: launches. */
+function launches(timeline: HostTimeline, services: readonly Service[]): Verdict {
+  const tally = new Tally("I54");
+  for (const { service, instances, isExclusive, all } of services) {
+    for (const { task, launchedAt, event } of all.filter((instance) => timeline.episodes.has(instance.launchedAt))) {
+      tally.tested();
+      const others = all.filter((other) => other.task !== task && other.live.has(launchedAt) && other.unreachableAt > launchedAt);
+      const counted = others.filter(({ host }) => isExclusive || !timeline.replaceable(host).has(launchedAt));
+      if (counted.length >= instances) tally.violated(`${task} was launched, although no instance of ${service} could be replaced yet`, event);
+      // However often a link flaps, each instance behind it is replaced once.
+      const launched = all.filter((other) => other.launchedAt <= launchedAt);
+      const affected = launched.filter((other) => affectedAt(timeline, other) <= launchedAt).length;
+      const added = launched.length - instances;
+      if (added > affected) tally.violated(`${service} has launched ${added} replacements for ${affected} instances`, event);
+    }
+  }
+  return tally.verdict();
+}
+
+/** When the instance was first on a silent host, or was lost without a kill. */
+function affectedAt(timeline: HostTimeline, { host, live, killedAt }: InstanceTimeline): number {
+  const endedAt = live.all[0]?.[1] ?? Infinity;
+  const silentAt = timeline.suspected(host).and(live).all[0]?.[0] ?? Infinity;
+  return Math.min(silentAt, endedAt < killedAt ? endedAt : Infinity);
+}
+
+/** I55. Tested: kills. An instance that was unreachable is subject to `unreachableStrategy` instead. */
+function stops(timeline: HostTimeline, services: readonly Service[]): Verdict {
+  const tally = new Tally("I55");
+  for (const { service, instances, all } of services) {
+    for (const { task, killedAt, unreachableAt, listed, event } of all) {
+      if (!timeline.episodes.has(killedAt) || unreachableAt <= killedAt) continue;
+      tally.tested();
+      const others = all.filter((other) => other.task !== task && other.killedAt > killedAt);
+      const wasReady = listed.all.length > 0;
+      const remaining = others.filter((other) => (wasReady ? other.listed : other.live).extended(DECISION_MS).has(killedAt));
+      if (remaining.length < instances) tally.violated(`stopping ${task} left ${service} with ${remaining.length} of ${instances} instances`, event);
+    }
+  }
+  return tally.verdict();
+}

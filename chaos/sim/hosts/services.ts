@@ -1,0 +1,97 @@
+/** The services of plans with host episodes, and what is recorded about their discovery and placement. */
+import type { Services } from "../../../src/frameworks/services/services.ts";
+import type { SimService } from "../built-in/service-definitions.ts";
+import type { ServicesWorkload } from "../built-in/services-workload.ts";
+import type { SimCluster } from "../cluster.ts";
+import { zoneOf } from "./plan.ts";
+
+const SPREAD = "/spread";
+
+/** The user updates only the first one. */
+export const HOST_SERVICES: readonly SimService[] = [
+  {
+    id: "/rolling",
+    instances: 2,
+    fields: { upgradeStrategy: { minimumHealthCapacity: 1, maximumOverCapacity: 0.5 } },
+    capacity: { minReady: 2, maxTotal: 3, replacesEarly: true },
+  },
+  { id: SPREAD, instances: 3, fields: {}, steady: "replaceable" },
+  { id: "/slow", instances: 1, fields: { minReadySeconds: 6 }, steady: "replaceable" },
+  { id: "/no-surplus", instances: 2, fields: { upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 } }, steady: "exclusive" },
+  { id: "/disabled", instances: 2, fields: { unreachableStrategy: "disabled" }, steady: "exclusive" },
+  { id: "/delayed", instances: 2, fields: { unreachableStrategy: { inactiveAfterSeconds: 5, expungeAfterSeconds: 60 } }, steady: "exclusive" },
+  { id: "/volume", instances: 1, fields: {}, hasVolume: true, steady: "exclusive" },
+];
+
+const SAMPLE_MS = 100;
+/** The services are deployed by then, and no fault has begun. */
+const DEPLOYED_MS = 14_000;
+const ROLLOUT_TIMEOUT_MS = 60_000;
+
+const CHANGES: Readonly<Record<string, (services: Services) => Promise<unknown>>> = {
+  "a restart": (services) => services.restart(SPREAD),
+  "scaling up": (services) => services.scale(SPREAD, 5),
+  "scaling down": (services) => services.scale(SPREAD, 2),
+};
+
+export class HostServices {
+  readonly #cluster: SimCluster;
+  readonly #workload: ServicesWorkload;
+  /** The last value of each service, as JSON. */
+  readonly #recorded = new Map<string, string>();
+  #stopSampling = (): void => {};
+
+  constructor(cluster: SimCluster, workload: ServicesWorkload) {
+    this.#cluster = cluster;
+    this.#workload = workload;
+  }
+
+  start(): void {
+    const { framework } = this.#workload;
+    this.#cluster.time.after(DEPLOYED_MS, () => {
+      this.#recordPlacement("its creation");
+      framework.observe("hostEpisodes", { on: true });
+      for (const { id: service, instances, steady } of HOST_SERVICES) {
+        if (steady !== undefined) framework.observe("serviceSteady", { service, instances, isExclusive: steady === "exclusive" });
+      }
+      this.#sampleDiscovery();
+    });
+  }
+
+  /** Changes a service in the healed cluster, and records where its instances run after each change. */
+  async finish(): Promise<void> {
+    const { time } = this.#cluster;
+    const { framework } = this.#workload;
+    this.#stopSampling();
+    framework.observe("hostEpisodes", { on: false });
+    for (const [name, change] of Object.entries(CHANGES)) {
+      framework.newest.request(change);
+      const deadline = time.now + ROLLOUT_TIMEOUT_MS;
+      do await time.runUntil(time.now + 1_000);
+      while (time.now < deadline && this.#workload.unmet().length > 0);
+      this.#recordPlacement(name);
+    }
+  }
+
+  #sampleDiscovery(): void {
+    this.#stopSampling = this.#cluster.time.after(SAMPLE_MS, () => this.#sampleDiscovery());
+    const { framework } = this.#workload;
+    const { active } = framework.newest;
+    if (active === undefined) return;
+    for (const { id: service } of HOST_SERVICES) {
+      const tasks = active.queries.readyInstances(service)!.map(({ taskId }) => taskId);
+      const json = JSON.stringify(tasks);
+      if (this.#recorded.get(service) !== json) framework.observe("serviceDiscovery", { service, tasks });
+      this.#recorded.set(service, json);
+    }
+  }
+
+  #recordPlacement(after: string): void {
+    const { agents, plan } = this.#cluster;
+    const hosts = agents.map(({ name, host }, index) => {
+      const instances = [...host.running.keys()].filter((task) => task.startsWith(`${SPREAD.slice(1)}.`)).length;
+      return { host: name, zone: zoneOf(plan, index)!, instances };
+    });
+    this.#workload.framework.observe("servicePlacement", { service: SPREAD, after, hosts });
+  }
+}

@@ -1,0 +1,180 @@
+import test from "ava";
+import { Story } from "../history-builder.ts";
+import { rejected, verdictOn } from "../verdicts.ts";
+
+const MASTERS = ["m1", "m2"];
+
+/** Two masters and the agents s1 to s3. The service has `web.a` on s1, and `web.b` on s2. */
+class Hosts extends Story {
+  constructor({ isExclusive = false } = {}) {
+    super();
+    this.leads("m1", "1-5").subscribes("services");
+    for (const agent of ["s1", "s2", "s3"]) this.joins(agent).reach(agent, MASTERS);
+    this.instance("a", "s1").instance("b", "s2").lists("a", "b").after(5_000);
+    this.record("hostEpisodes", { on: true }).record("serviceSteady", { service: "/web", instances: 2, isExclusive }).after(5_000);
+  }
+
+  record(op, value) {
+    return this.observe(op, "framework/services", value);
+  }
+
+  reach(agent, reachedBy, isAgentRunning = true) {
+    return this.record("hostReachability", { host: `h-${agent}`, reachedBy, isAgentRunning });
+  }
+
+  reports(states, complete = false) {
+    return this.record("hostReport", { framework: "services", states, complete });
+  }
+
+  loses(agent, delayMs = 2_000) {
+    this.reach(agent, []).after(delayMs);
+    return this.reports({ [agent]: "silent" });
+  }
+
+  regains(agent) {
+    return this.reach(agent, MASTERS).reports({ [agent]: "responding" });
+  }
+
+  instance(name, agent) {
+    const task = `web.${name}`;
+    return this.running(task, { framework: "services", agent }).record("serviceProcess", { task, service: "/web", release: "1", isBroken: false });
+  }
+
+  lists(...names) {
+    return this.record("serviceDiscovery", { service: "/web", tasks: names.map((name) => `web.${name}`) });
+  }
+}
+
+/** The histories are partial, so only the named invariant is checked. */
+function assertions(t, invariant) {
+  const finished = (history) => history.after(30_000).record("hostEpisodes", { on: false });
+  return {
+    accepts: (history) => t.like(verdictOn(finished(history).events, invariant), { outcome: "held", violations: 0 }),
+    rejects: (history, problem) => rejected(t, finished(history), invariant, problem),
+  };
+}
+
+test("I49: a lost host must be reported within 3 s, or within 10 s if the leader was lost too", (t) => {
+  const { accepts, rejects } = assertions(t, "I49");
+  accepts(new Hosts().loses("s1", 2_900));
+  rejects(new Hosts().fault("loseAgentHost", "host/h-s1").loses("s1", 3_100), /h-s1 is down, but not reported/);
+  accepts(new Hosts().fault("loseMasterHost", "master/m1").loses("s1", 9_900));
+  rejects(new Hosts().fault("loseMasterHost", "master/m1").loses("s1", 10_100), /not reported/);
+  const withoutEtcd = () => new Hosts().reach("s1", []).fault("storeWithoutQuorum", "etcd").after(20_000).over("storeWithoutQuorum");
+  accepts(withoutEtcd().loses("s1"));
+  rejects(withoutEtcd(), /not reported/);
+});
+
+test("I49: a host that can send but not receive must be reported within 10 s", (t) => {
+  const { accepts, rejects } = assertions(t, "I49");
+  const oneWay = (ms) => new Hosts().record("hostReachability", { host: "h-s1", reachedBy: [], canSend: true, isAgentRunning: true }).after(ms);
+  accepts(oneWay(9_900).reports({ s1: "silent" }));
+  rejects(oneWay(10_100).reports({ s1: "silent" }), /not reported/);
+});
+
+test("I49: a host's return must be reported, by name or by a new complete list", (t) => {
+  const { accepts, rejects } = assertions(t, "I49");
+  const returned = () => new Hosts().loses("s1").reach("s1", MASTERS);
+  accepts(returned().reports({ s1: "responding" }));
+  accepts(returned().subscribed("services").reports({}, true));
+  rejects(returned(), /still reported/);
+  rejects(returned().subscribed("services").reports({ s1: "unconfirmed" }, true), /still reported/);
+});
+
+test("I49: an agent beyond the ping timeout must be overdue or unreachable", (t) => {
+  const { accepts, rejects } = assertions(t, "I49");
+  const stopped = () => new Hosts().reach("s1", MASTERS, false).after(76_000);
+  accepts(stopped().reports({ s1: "overdue" }));
+  accepts(stopped().cutOff("s1"));
+  rejects(stopped(), /exceeded the ping timeout/);
+});
+
+test("I50: a host that a master can reach must not be declared silent", (t) => {
+  const { accepts, rejects } = assertions(t, "I50");
+  const declared = (history, ms = 2_000) => history.after(ms).record("hostSilent", { master: "m1", agent: "s1" });
+  accepts(declared(new Hosts().reach("s1", [])));
+  accepts(declared(new Hosts().reach("s1", []).after(2_000).reach("s1", MASTERS), 200));
+  rejects(declared(new Hosts().reach("s1", MASTERS, false)), /m1 could reach it/);
+  rejects(declared(new Hosts().reach("s1", ["m2"])), /m2 could reach it/);
+  accepts(declared(new Hosts().fault("cutMasterFromPeers", "m1>m2").reach("s1", ["m2"])));
+  rejects(declared(new Hosts().fault("cutMasterFromPeers", "m1>m2")), /m1 could reach it/);
+});
+
+test("I51: a leader that reaches fewer than half of a standby's agents must hand over", (t) => {
+  const { accepts, rejects } = assertions(t, "I51");
+  const cutOff = () => new Hosts().reach("s1", ["m2"]).reach("s2", ["m2"]).after(10_000);
+  accepts(cutOff().failsOver("m2", "1-50"));
+  accepts(cutOff().reach("s2", []));
+  rejects(cutOff(), /m1 is cut off/);
+  rejects(cutOff().reach("s2", []).reach("s3", []), /m1 is cut off/);
+});
+
+test("I52: discovery must drop a silent instance, restore it, and keep the last ones", (t) => {
+  const { accepts, rejects } = assertions(t, "I52");
+  const dropped = () => new Hosts().loses("s1").lists("b").after(5_000);
+  rejects(new Hosts().loses("s1"), /web.a is listed, although h-s1 is silent/);
+  accepts(dropped().regains("s1").lists("a", "b"));
+  rejects(dropped().regains("s1"), /web.a is not listed, although h-s1 responds/);
+  accepts(dropped().loses("s2").lists("a", "b"));
+  rejects(dropped().loses("s2").lists(), /has no responding instance/);
+  accepts(new Hosts().lists("b").after(2_000).killed("web.a"));
+  rejects(new Hosts().lists("b").after(4_000).killed("web.a"), /web.a is not listed/);
+});
+
+test("I53: a replacement must run within 20 s", (t) => {
+  const { accepts, rejects } = assertions(t, "I53");
+  accepts(new Hosts().loses("s1").after(17_000).instance("c", "s3"));
+  rejects(new Hosts().loses("s1").after(19_000).instance("c", "s3"), /fewer than 2 instances/);
+});
+
+test("I54: a replacement needs 10 s of silence, or an unreachable agent if its service is exclusive", (t) => {
+  const { accepts, rejects } = assertions(t, "I54");
+  const silent = (ms, options) => new Hosts(options).loses("s1").after(ms);
+  accepts(silent(10_000).instance("c", "s3"));
+  rejects(silent(8_000).instance("c", "s3"), /web.c was launched/);
+  const reportedLate = (ms) => new Hosts().record("hostSilent", { master: "m1", agent: "s1" }).loses("s1", ms);
+  accepts(reportedLate(10_000).instance("c", "s3"));
+  rejects(reportedLate(8_000).instance("c", "s3"), /web.c was launched/);
+  rejects(silent(6_000).regains("s1").loses("s1").after(6_000).instance("c", "s3"), /web.c was launched/);
+  rejects(silent(75_000, { isExclusive: true }).instance("c", "s3"), /web.c was launched/);
+  accepts(silent(75_000, { isExclusive: true }).toldByMaster("web.a", "TASK_UNREACHABLE").instance("c", "s3"));
+});
+
+test("I54: an instance behind a flapping link must be replaced only once", (t) => {
+  const { accepts, rejects } = assertions(t, "I54");
+  const flapped = () => new Hosts().loses("s1").after(10_000).instance("c", "s3").regains("s1");
+  rejects(flapped().killed("web.c").loses("s1").after(10_000).instance("d", "s3"), /2 replacements for 1 instances/);
+  accepts(flapped().killed("web.a").loses("s3").after(10_000).instance("d", "s1"));
+});
+
+test("I55: an instance may be stopped only if enough others are ready", (t) => {
+  const { accepts, rejects } = assertions(t, "I55");
+  const silent = () => new Hosts().loses("s1").lists("b").after(10_000);
+  const returned = () => silent().instance("c", "s3").regains("s1").lists("a", "b");
+  accepts(returned().lists("b", "c").killed("web.a"));
+  accepts(returned().killed("web.c"));
+  rejects(returned().killed("web.a"), /with 1 of 2 instances/);
+  rejects(silent().killed("web.a"), /with 1 of 2 instances/);
+});
+
+test("I56: instances must be even among zones, and among the hosts of a zone", (t) => {
+  const { accepts, rejects } = assertions(t, "I56");
+  const placed = (...counts) => {
+    const hosts = counts.map((instances, index) => ({ host: `h${index}`, zone: index < 2 ? "z1" : "z2", instances }));
+    return new Hosts().record("servicePlacement", { service: "/web", after: "a restart", hosts });
+  };
+  accepts(placed(1, 1, 1, 0));
+  rejects(placed(1, 1, 0, 0), /the zones have 2, 0/);
+  rejects(placed(2, 0, 1, 0), /the hosts of z1 have 2, 0/);
+});
+
+test("I44: only an instance that may be replaced early is left out of the maximum", (t) => {
+  const { accepts, rejects } = assertions(t, "I44");
+  const replaced = (ms, replacesEarly) =>
+    new Hosts().record("serviceCapacity", { service: "/web", minReady: 1, maxTotal: 2, replacesEarly }).loses("s1").after(ms).instance("c", "s3");
+  accepts(replaced(10_000, true));
+  rejects(replaced(10_000, undefined), /web.c is one of 3/);
+  rejects(replaced(8_000, true), /web.c is one of 3/);
+  rejects(replaced(10_000, true).instance("d", "s3"), /web.d is one of 3/);
+  rejects(replaced(10_000, true).regains("s1").after(5_000).instance("d", "s1"), /web.d is one of 3/);
+});
