@@ -19,6 +19,7 @@ import { traceCall, type TraceHeaders } from "../tracing.ts";
 import type { OperatorOptions, ReadOptions, Request, Succession } from "./options.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 import { AttemptTimeouts } from "../../util/async/attempt-timeouts.ts";
+import { startTimeout } from "../../util/async/timeout.ts";
 
 type Answer = NonNullable<OperatorResponse["answer"]>;
 type AnswerCase = Answer["$case"];
@@ -28,6 +29,8 @@ type AnswerValue<C extends AnswerCase> = Extract<Answer, { $case: C }>["value"];
 const ATTEMPT_MS = 5_000;
 /** The limit doubles up to this while attempts time out, so that a slow leader can finish one. */
 const MAX_ATTEMPT_MS = 40_000;
+/** After a handover, the former leader's last responses may arrive just after the announcement of its successor. */
+const LAST_RESPONSE_MS = 250;
 
 type Ask<T> = (address: string, signal: AbortSignal, timeoutMs: number) => Promise<T>;
 
@@ -41,6 +44,8 @@ export class OperatorConnection implements Disposable {
   readonly clock: Clock;
   readonly #trace: TraceHeaders | undefined;
   #turn: number = 0;
+  /** The leadership whose latest attempt got no response. */
+  #unresponsive: Leader | undefined;
 
   constructor(options: OperatorOptions) {
     const own = ownCredentials(objectOf("options", options));
@@ -80,16 +85,19 @@ export class OperatorConnection implements Disposable {
     try {
       for (;;) {
         const address = options.allowStale ? this.#anyMaster() : (await this.tracker.next(NO_EPOCH, signal, false)).address;
-        const epoch = this.tracker.leader?.epoch ?? NO_EPOCH;
+        const { leader } = this.tracker;
+        const epoch = leader?.epoch ?? NO_EPOCH;
         const attempt = timeouts.begin(address);
-        // A longer attempt must not delay a failover, so a new leader ends it.
         const superseded = new AbortController();
-        const stopWatching = this.tracker.onLeader(() => attempt.timeoutMs > ATTEMPT_MS && superseded.abort());
+        const stopWatching = this.#onSuperseded(address, () => superseded.abort());
         using either = anySignal([signal, superseded.signal]);
         try {
-          return await ask(address, either.signal, attempt.timeoutMs);
+          const response = await ask(address, either.signal, attempt.timeoutMs);
+          if (address === leader?.address) this.#unresponsive = undefined;
+          return response;
         } catch (error) {
           if (superseded.signal.aborted && !signal.aborted) continue;
+          if (address === leader?.address) this.#unresponsive = signal.aborted || isWorthRepeating(error) ? leader : undefined;
           attempt.end({ timedOut: (error as { cause?: ServiceError } | undefined)?.cause?.code === status.DEADLINE_EXCEEDED });
           // An attempt that the deadline cut short explains less than the one before it.
           last = signal.aborted ? (last ?? error) : error;
@@ -108,6 +116,18 @@ export class OperatorConnection implements Disposable {
         cause: last === signal.reason ? undefined : last,
       });
     }
+  }
+
+  /** Calls back shortly after another master has become the leader: a host without power closes no connection. Returns the cancel function. */
+  #onSuperseded(address: string, callback: () => void): () => void {
+    let cancelTimeout: (() => void) | undefined;
+    const stopWatching = this.tracker.onLeader((leader) => {
+      if (leader.address !== address) cancelTimeout ??= startTimeout(LAST_RESPONSE_MS, callback, this.clock);
+    });
+    return () => {
+      stopWatching();
+      cancelTimeout?.();
+    };
   }
 
   #note(tasks: readonly TaskView[]): void {
@@ -168,10 +188,10 @@ export class OperatorConnection implements Disposable {
     }
   }
 
-  /** The leader if there is one, else each master in turn. */
+  /** Returns the leader while it responds, and otherwise each master in turn. */
   #anyMaster(): string {
     const { leader, addresses } = this.tracker;
-    return leader !== undefined && this.#turn === 0 ? leader.address : addresses[this.#turn++ % addresses.length]!;
+    return leader !== undefined && leader !== this.#unresponsive ? leader.address : addresses[this.#turn++ % addresses.length]!;
   }
 
   #call(address: string, request: Request, options: ReadOptions): Promise<OperatorResponse> {
