@@ -1,6 +1,7 @@
 /**
  * Hosts for tests that run `mesarch setup` and `mesarch join` as root. Each has its own network, processes, name, /etc, /var, /run
- * and /root, so this machine's files, users and systemd are out of its reach.
+ * and /root, so this machine's files, users and systemd are out of its reach. The hosts share a switch, and have no route to any
+ * other network.
  */
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -9,11 +10,12 @@ import { join } from "node:path";
 // This extends PATH, which the modules of chaos/real read when they are loaded.
 import { missingProgram } from "./host-programs.ts";
 import { Belongings } from "../../chaos/real/belongings.ts";
-import { makeNamespaces, namespaces } from "../../chaos/real/cluster/namespaces.ts";
-import type { Network } from "../../chaos/real/cluster/network.ts";
+import { makeNamespaces, type NamespacePlan, namespaces } from "../../chaos/real/cluster/namespaces.ts";
+import { run } from "../../chaos/real/host/tools.ts";
 import { findEtcd } from "../../src/cli/dev/etcd-binary.ts";
 import { mesarch } from "./mesarch-process.ts";
 import { missingUnless, Root } from "./prerequisites.ts";
+import { type Remote, RemoteModule } from "./remote-module.ts";
 
 const checkout = join(import.meta.dirname, "../..");
 const NAMESPACES = ["--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
@@ -69,32 +71,56 @@ export class IsolatedHost {
   /** The directory of this machine that holds the host's /etc, /var and /root. */
   readonly disk: string;
   readonly #enter: readonly string[];
+  readonly #switch: string;
+  readonly #modules: RemoteModule[] = [];
   #init: ChildProcess | undefined;
 
-  constructor(name: string, network: Network, directory: string) {
+  constructor(name: string, plan: NamespacePlan, directory: string) {
+    const network = namespaces(plan);
     this.name = name;
     this.address = network.host(name);
     this.disk = join(directory, name);
     this.#enter = network.enter(name);
+    this.#switch = `${plan.prefix}-switch`;
     mkdirSync(this.disk, { recursive: true });
   }
 
   async boot(): Promise<void> {
+    await this.setLink("up");
     const program = [...mesarch.slice(0, -1), `/run/checkout/${mesarch.at(-1)}`].join(" ");
     const args = [this.disk, checkout, this.name, process.execPath, realpathSync((await findEtcd()).path), program];
     const [nsenter, ...rest] = [...this.#enter, "unshare", ...NAMESPACES, "sh", "-ec", `umask 022; ${BOOT}`, "sh", ...args];
-    this.#init = spawn(nsenter, rest, { stdio: ["pipe", "pipe", "inherit"] });
+    this.#init = spawn(nsenter!, rest, { stdio: ["pipe", "pipe", "inherit"] });
     const [line] = await Promise.race([once(this.#init.stdout!, "data"), once(this.#init, "exit")]);
     if (String(line).trim() !== "booted") throw new Error(`${this.name} did not boot`);
   }
 
-  /** Ends all of the host's processes at the same moment. The files stay. */
+  /** While the link is down, packets vanish without an error, as behind a dead switch. */
+  async setLink(state: "up" | "down"): Promise<void> {
+    await run("ip", ["-netns", this.#switch, "link", "set", `port-${this.name}`, ...(state === "up" ? ["master", "br0"] : ["nomaster"])]);
+  }
+
+  /** Like `powerOff`, but the host's peers see neither closed nor refused connections. */
+  async cutPower(): Promise<void> {
+    await this.setLink("down");
+    await this.powerOff();
+  }
+
+  /** Ends all of the host's processes at the same moment. The files stay, and the kernel keeps answering. */
   async powerOff(): Promise<void> {
+    await Promise.all(this.#modules.splice(0).map((module) => module.end("SIGKILL")));
     const init = this.#init;
     this.#init = undefined;
     if (init === undefined || init.exitCode !== null) return;
     init.stdin!.end();
     await once(init, "exit");
+  }
+
+  /** Loads a module in the host's network, until the host is powered off. It sees this machine's files, not the host's. */
+  load<Module>(url: string): Remote<Module> {
+    const module = new RemoteModule(this.#enter, url);
+    this.#modules.push(module);
+    return module.functions<Module>();
   }
 
   /** Writes a file by its path on the host. */
@@ -131,7 +157,7 @@ export async function isolatedHosts(count: number): Promise<{ hosts: IsolatedHos
   const belongings = Belongings.open();
   const plan = { prefix: `hosts-${process.pid}`, nodes: Array.from({ length: count }, (_, index) => `h${index + 1}`) };
   await makeNamespaces(plan, belongings);
-  const hosts = plan.nodes.map((name) => new IsolatedHost(name, namespaces(plan), belongings.directory));
+  const hosts = plan.nodes.map((name) => new IsolatedHost(name, plan, belongings.directory));
   await Promise.all(hosts.map((host) => host.boot()));
   return {
     hosts,

@@ -1,0 +1,48 @@
+/** Calls the exported functions of a module that runs in another process, such as one in a network namespace. */
+import { LocalProcess } from "../../src/cli/dev/local-process.ts";
+
+export type Remote<Module> = {
+  readonly [Name in keyof Module]: Module[Name] extends (...args: infer Args) => infer Result ? (...args: Args) => Promise<Awaited<Result>> : never;
+};
+
+const SERVE = `
+  const loaded = import(process.argv[1]);
+  process.on("disconnect", () => process.exit());
+  process.on("message", ({ id, name, args }) =>
+    loaded.then((functions) => functions[name](...args)).then(
+      (result) => process.send({ id, result }),
+      (error) => process.send({ id, error: String(error) }),
+    ));`;
+
+export class RemoteModule extends LocalProcess {
+  readonly #calls = new Map<number, PromiseWithResolvers<unknown>>();
+  #lastId = 0;
+
+  /** `wrapper` is a command that takes Node's command line as its last arguments. */
+  constructor(wrapper: readonly string[], url: string) {
+    super();
+    const command = [...wrapper, process.execPath, "--disable-warning=ExperimentalWarning", "--eval", SERVE, url];
+    const child = this.spawn({ command, env: { NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] }, channel: true });
+    for (const output of [child.stdout!, child.stderr!]) output.pipe(process.stderr);
+    child.on("message", ({ id, result, error }: { id: number; result?: unknown; error?: string }) => {
+      if (error === undefined) this.#calls.get(id)!.resolve(result);
+      else this.#calls.get(id)!.reject(new Error(error));
+      this.#calls.delete(id);
+    });
+  }
+
+  functions<Module>(): Remote<Module> {
+    // With a function named `then`, the proxy would be taken for a promise.
+    const get = (_: object, name: string): unknown => (name === "then" ? undefined : (...args: unknown[]) => this.#call(name, args));
+    return new Proxy({}, { get }) as Remote<Module>;
+  }
+
+  #call(name: string, args: readonly unknown[]): Promise<unknown> {
+    const id = ++this.#lastId;
+    const call = Promise.withResolvers<unknown>();
+    this.#calls.set(id, call);
+    this.send({ id, name, args });
+    void this.exited.then(() => call.reject(new Error(`the process exited before ${name} returned`)));
+    return call.promise;
+  }
+}
