@@ -15,7 +15,7 @@ const services = fc.record({
   constraints: fc.constantFrom([], [["hostname", "UNIQUE"]]),
   healthChecks: fc.constantFrom([], [{ protocol: "TCP" }]),
   upgradeStrategy: fc.record({ minimumHealthCapacity: fc.constantFrom(0, 0.5, 1), maximumOverCapacity: fc.constantFrom(0, 0.2, 1, 1) }),
-  unreachableStrategy: fc.record({ expungeAfterSeconds: fc.constantFrom(0, 600) }),
+  unreachableStrategy: fc.constantFrom({}, { expungeAfterSeconds: 600 }, { inactiveAfterSeconds: 1, expungeAfterSeconds: 600 }),
 });
 
 /** Performs the steps, repairs everything, and checks that exactly the defined instances are left. */

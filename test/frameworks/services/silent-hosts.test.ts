@@ -220,6 +220,16 @@ test("a host that has rebooted does not cost the replacement, even if that is no
   t.deepEqual([live(cluster), cluster.tasks.size], [agents(1, 2), 3]);
 });
 
+test("an unreachable instance that returns for a moment after a reboot does not cost its replacement", (t) => {
+  const cluster = running(1, 1, { unreachableStrategy: { inactiveAfterSeconds: 5, expungeAfterSeconds: 60 } });
+  cluster.declareUnreachable("agent0");
+  cluster.run(10 * SECOND);
+  cluster.reconnect("agent0");
+  cluster.report(taskOn(cluster, "agent0"), { state: TaskState.TASK_GONE });
+  cluster.run(10 * SECOND);
+  t.deepEqual([cluster.listed(), cluster.tasks.size], [agents(1), 2]);
+});
+
 for (const expungeAfterSeconds of [0, 600]) {
   test(`an instance is not replaced again when it becomes unreachable, with expungeAfterSeconds ${expungeAfterSeconds}`, (t) => {
     const cluster = replaced({ unreachableStrategy: { inactiveAfterSeconds: 0, expungeAfterSeconds } });

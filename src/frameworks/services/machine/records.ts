@@ -108,7 +108,7 @@ export interface InstanceRecord {
   readonly stopReason?: StopReason | undefined;
   /** Its agent is being drained. */
   readonly isDisplaced?: boolean | undefined;
-  /** Its host went silent, so its index gets another instance. This is stored before that instance. */
+  /** Its index gets another instance, because its host went silent. Also set when a lost instance returns; see surplus.ts. */
   readonly isReplaced?: boolean | undefined;
   /** Undefined unless its agent has reported where it answers. */
   readonly isLoopbackOnly?: boolean | undefined;

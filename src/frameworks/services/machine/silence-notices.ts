@@ -25,6 +25,7 @@ export function silenceNotices(state: State, service: Service): Notice[] {
   });
   for (const [message, instances] of byMessage) add("host_silent", instances, message);
   add("listed_while_silent", silent.filter(isListed), "still in discovery, because no instance on another host is ready");
+  if (exclusivityOf(service) !== undefined) return notices;
   add(
     "surplus",
     [...service.instances.values()].filter(({ record, isLost }) => record.isReplaced === true && !isLost),

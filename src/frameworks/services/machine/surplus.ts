@@ -1,5 +1,5 @@
 /**
- * Brings an index back to one instance after a replacement for a silent host.
+ * Brings an index back to one instance after a replacement for a silent or unreachable host.
  *
  * For example, A is replaced by B, and A's host returns. If B has not been launched, A takes its index back. Otherwise both run until
  * A's host has been stable for a while, so that a flapping link needs no second replacement. Then A stops, or B if only A is ready.
@@ -11,6 +11,8 @@ import { currentVersion, type Instance, type Service, type State } from "./state
 
 /** After this many times `hostStableMs`, a surplus instance gives up its room for an index that has found none. */
 const YIELD_FACTOR = 10;
+/** Replaces `hostStableMs` for a service that avoids duplicates. It covers the reports of a host that has rebooted. */
+const EXCLUSIVE_HOLD_MS = 2_000;
 const RECHECK_MS = 1_000;
 
 /** @param isPaused whether the rollout is paused, so that versions do not matter. */
@@ -28,11 +30,11 @@ export function resolveSurplus(state: State, service: Service, isPaused: boolean
     const holders = byIndex.get(record.index)!.filter(holdsIndex);
     const replacement = holders.find((each) => isPaused || each.record.runVersion === record.runVersion);
     const isUpdated = record.runVersion !== runVersion && holders.some((each) => each.isAvailable && each.record.runVersion === runVersion);
-    if (record.stopReason !== undefined) {
-      if (!isLost || exclusivityOf(service) !== undefined) setReplaced(state, instance, false);
-    } else if (!indexes.has(record.index)) stopInstance(state, instance, "scaled");
-    else if (isUpdated && !isPaused) stopInstance(state, instance, "updated");
-    else if (replacement === undefined) {
+    const isStopping = record.stopReason !== undefined;
+    if (!isStopping && !indexes.has(record.index)) stopInstance(state, instance, "scaled");
+    else if (!isStopping && isUpdated && !isPaused) stopInstance(state, instance, "updated");
+    else if (isStopping || replacement === undefined) {
+      // The definition may have changed, and forbid a replacement by now.
       if (!isLost || exclusivityOf(service) !== undefined) setReplaced(state, instance, false);
     } else if (!isLost) pairs.push([instance, replacement]);
   }
@@ -55,13 +57,15 @@ function surplusOf(state: State, original: Instance, replacement: Instance, isRo
   const [kept, surplus] = replacement.isReady ? [replacement, original] : [original, replacement];
   if (state.now < stableAt(state, original)) return undefined;
   // After a failover, an instance can look ready although its host was lost together with the leader.
-  if (!kept.isReady || !state.hosts.isResponding(kept.record.launch!.agentId)) return undefined;
+  if (!state.hosts.isResponding(kept.record.launch!.agentId)) return undefined;
+  if (exclusivityOf(original.service) !== undefined) return surplus;
+  if (!kept.isReady) return undefined;
   if (readyCount - Number(surplus.isReady) >= record.indexes.length) return surplus;
   return isRoomNeeded && isLongAgo(state, original.returnedAt) ? surplus : undefined;
 }
 
-function stableAt({ settings }: State, { returnedAt }: Instance): number {
-  return returnedAt + settings.hostStableMs;
+function stableAt({ settings }: State, { service, returnedAt }: Instance): number {
+  return returnedAt + (exclusivityOf(service) === undefined ? settings.hostStableMs : EXCLUSIVE_HOLD_MS);
 }
 
 function holdsIndex({ record, isLost }: Instance): boolean {

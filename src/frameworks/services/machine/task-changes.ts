@@ -53,6 +53,8 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
   const isUnreachable = status.state === TaskState.TASK_UNREACHABLE;
   if (status.state === TaskState.TASK_RUNNING && instance.record.startedAt === undefined)
     updateInstance(state, instance, { startedAt: state.now, origin: undefined });
+  // A host that has rebooted reports its tasks as running just before it reports them as gone, so surplus.ts decides which instance stays.
+  if (instance.phase === "unreachable" && instance.isLost && !isUnreachable) updateInstance(state, instance, { isReplaced: true });
   instance.phase = isUnreachable ? "unreachable" : instance.record.startedAt === undefined ? "staging" : "running";
   instance.status = { state: status.state, message: status.message?.slice(0, MAX_MESSAGE_LENGTH) };
   instance.unreachableSince = isUnreachable
