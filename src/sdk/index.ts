@@ -59,6 +59,7 @@ export { storeLimits } from "../core/model/store-limits.ts";
 export { TaskTracker } from "./tracker/task-tracker.ts";
 export { makeCall, TrackerDriver, type TrackerDriverOptions } from "./tracker/tracker-driver.ts";
 export { type Allocation, OfferPool, ResourceRequest } from "./tracker/offer-pool.ts";
+export { zoneOf } from "./tracker/spread/known-agents.ts";
 export type * from "./tracker/types.ts";
 export { OperatorClient, type OperationFilter, type OperatorOptions, type ReadOptions, type Succession, type TaskFilter } from "./operator/operator.ts";
 export type { EventOptions, OperatorNews } from "./operator/operator-events.ts";

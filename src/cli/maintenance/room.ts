@@ -28,10 +28,14 @@ export class Room {
   /** Places `count` replacements by first fit, and returns whether all of them fit. Later calls have that much less room. */
   place({ role, amounts, constraints }: Replacement, count: number): boolean {
     const needs = Object.entries(amounts).map(([name, amount]) => [name, Math.round(amount * 1_000)] as const);
-    const rules = constraints.map((constraint) => ({ constraint, spread: new Map(constraint.spread) }));
+    const rules = constraints.map((constraint) => ({
+      constraint,
+      spread: new Map(constraint.spread),
+      instances: constraint.spread.reduce((sum, [, remaining]) => sum + remaining, count),
+    }));
     const fits = ({ offer, free, taken }: Candidate): boolean =>
       needs.every(([name, amount]) => amount === 0 || free.usableBy(role).scalar(name) - (taken.get(name) ?? 0) >= amount) &&
-      rules.every(({ constraint, spread }) => isSatisfied(constraint, fieldOf(offer, constraint.field), spread));
+      rules.every(({ constraint, spread, instances }) => isSatisfied(constraint, fieldOf(offer, constraint.field), spread, instances));
     for (let placed = 0; placed < count; placed++) {
       const chosen = this.#candidates.find(fits);
       if (chosen === undefined) return false;

@@ -1,5 +1,5 @@
 /** The placement constraints of Marathon and Chronos. */
-import { type Offer, type Pattern, readPattern, type Spend } from "../../sdk/index.ts";
+import { type AgentTraits, type Offer, type Pattern, readPattern, type Spend } from "../../sdk/index.ts";
 
 export interface Constraint {
   /** `@hostname`, `@region`, `@zone`, `hostname`, or the name of an agent attribute. */
@@ -9,14 +9,14 @@ export interface Constraint {
 }
 
 /** How many of the service's instances have each value of a field. */
-export type Spread = ReadonlyMap<string, number>;
+type ValueCounts = ReadonlyMap<string, number>;
 
 /** The total size and length of the patterns that are kept compiled. They take about 15 MiB at most. */
 const MAX_CACHED_SIZE = 100_000;
 /** Estimated microseconds: for each character or state of a pattern that is compiled, and for each comparison. */
 const COMPILE_COST = 0.2;
 const COMPARISON_COST = 0.025;
-const NO_SPREAD: Spread = new Map();
+const NO_SPREAD: ValueCounts = new Map();
 
 /** Each machine has its own, so that the costs that it reports depend only on that machine's inputs. */
 export class ConstraintChecker {
@@ -25,13 +25,19 @@ export class ConstraintChecker {
   #cachedSize: number = 0;
 
   /** Returns the first constraint that the offer's agent does not meet. `spreads` is keyed by field. */
-  violated(constraints: readonly Constraint[], offer: Offer, spend: Spend, spreads?: ReadonlyMap<string, Spread>): Constraint | undefined {
+  violated(
+    constraints: readonly Constraint[],
+    offer: Offer,
+    spend: Spend,
+    spreads?: ReadonlyMap<string, ValueCounts>,
+    instances: number = 0,
+  ): Constraint | undefined {
     return constraints.find((constraint) => {
       const { field, operator } = constraint;
       const value = fieldOf(offer, field);
       const spread = spreads?.get(field) ?? NO_SPREAD;
       spend(COMPARISON_COST * (10 + offer.attributes.length + (operator === "GROUP_BY" ? spread.size : 0)));
-      return !isSatisfied(constraint, value, spread, (pattern, text) => this.#matches(pattern, text, spend));
+      return !isSatisfied(constraint, value, spread, instances, (pattern, text) => this.#matches(pattern, text, spend));
     });
   }
 
@@ -56,9 +62,13 @@ export class ConstraintChecker {
   }
 }
 
+export function isHostField(field: string): boolean {
+  return field === "hostname" || field === "@hostname";
+}
+
 /** Returns undefined if the agent does not have this field. */
-export function fieldOf(offer: Offer, field: string): string | undefined {
-  if (field === "hostname" || field === "@hostname") return offer.hostname;
+export function fieldOf(offer: AgentTraits, field: string): string | undefined {
+  if (isHostField(field)) return offer.hostname;
   if (field === "@region") return offer.domain?.faultDomain?.region?.name;
   if (field === "@zone") return offer.domain?.faultDomain?.zone?.name;
   const { text, scalar, ranges, set } = offer.attributes.find(({ name }) => name === field) ?? {};
@@ -67,11 +77,15 @@ export function fieldOf(offer: Offer, field: string): string | undefined {
   return set === undefined ? text?.value : `{${set.item.toSorted().join(",")}}`;
 }
 
-/** @param value the agent's value of the constraint's field. */
+/**
+ * @param value the agent's value of the constraint's field.
+ * @param instances how many the service should have.
+ */
 export function isSatisfied(
   constraint: Constraint,
   value: string | undefined,
-  spread: Spread,
+  spread: ValueCounts,
+  instances: number = 0,
   matches: (pattern: string, text: string) => boolean = matchesUncached,
 ): boolean {
   const { operator, value: given } = constraint;
@@ -83,8 +97,7 @@ export function isSatisfied(
     case "MAX_PER":
       return here < Number(given);
     case "GROUP_BY":
-      // Until the expected number of values is in use, each instance must have a new one.
-      return here === 0 || (spread.size >= Number(given ?? 1) && spread.values().every((count) => count >= here));
+      return hasRoomInGroup(here, spread, Math.max(spread.size, Number(given ?? 1)), instances);
     case "CLUSTER":
       return given === undefined ? spread.size === 0 || here > 0 : isSameValue(value, given);
     case "IS":
@@ -99,6 +112,16 @@ export function isSatisfied(
 
 export function describeConstraint({ field, operator, value }: Constraint): string {
   return [field, operator, value].filter((part) => part !== undefined).join(":");
+}
+
+/** For example, 7 instances in 3 groups have a share of 2, and one group may have a third. If a group is missing, 5 instances run. */
+function hasRoomInGroup(here: number, spread: ValueCounts, groups: number, instances: number): boolean {
+  const share = Math.floor(instances / groups);
+  if (here === 0 || here < share) return true;
+  const counts = [...spread.values()];
+  if (here === share && counts.filter((count) => count > share).length < instances % groups) return true;
+  // Instances that are stopping can fill all shares.
+  return counts.length === groups && counts.every((count) => count >= here);
 }
 
 /** An agent's attribute `1.0` is the scalar 1. */

@@ -2,7 +2,7 @@ import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import { invalidArgument, objectOf } from "../arguments.ts";
 import type { DeepPartial } from "../messages.ts";
 import { ResourceRequest } from "./offer-pool.ts";
-import type { DesiredTask } from "./types.ts";
+import type { DesiredTask, Spread } from "./types.ts";
 
 /** A validated `DesiredTask`. */
 export interface Demand {
@@ -11,7 +11,12 @@ export interface Demand {
   readonly executor: { readonly id: string; readonly request: ResourceRequest } | undefined;
   /** Equal for tasks that fit the same offers. */
   readonly signature: string;
+  /** Equal for tasks with the same `placement` and `spread` objects. */
+  readonly rules: string;
 }
+
+const serials = new WeakMap<object, number>();
+let lastSerial = 0;
 
 export function demandOf(task: DesiredTask | DeepPartial<TaskInfo>): Demand {
   const desired = desiredOf(task);
@@ -21,7 +26,13 @@ export function demandOf(task: DesiredTask | DeepPartial<TaskInfo>): Demand {
     request: new ResourceRequest(desired.executor.resources ?? []),
   };
   const signature = JSON.stringify([desired.role, request.signature, executor?.id, executor?.request.signature]);
-  return { desired, request, executor, signature };
+  return { desired, request, executor, signature, rules: `${serialOf(desired.placement)} ${serialOf(desired.spread)}` };
+}
+
+function serialOf(rule: object | undefined): number {
+  if (!rule) return 0;
+  if (!serials.has(rule)) serials.set(rule, ++lastSerial);
+  return serials.get(rule)!;
 }
 
 function desiredOf(task: DesiredTask | DeepPartial<TaskInfo>): DesiredTask {
@@ -31,5 +42,12 @@ function desiredOf(task: DesiredTask | DeepPartial<TaskInfo>): DesiredTask {
     return { key: taskId?.value ?? "", resources, executor, agentId: agentId?.value, build: () => given };
   }
   if (typeof given.build !== "function") throw invalidArgument("build", "a function", given.build);
+  if (given.spread !== undefined) checkSpread(given.spread);
   return given as DesiredTask;
+}
+
+function checkSpread(spread: Spread): void {
+  const { placed, zoneOf } = objectOf("spread", spread);
+  if (typeof placed !== "function") throw invalidArgument("spread.placed", "a function", placed);
+  if (zoneOf !== undefined && typeof zoneOf !== "function") throw invalidArgument("spread.zoneOf", "a function", zoneOf);
 }

@@ -3,7 +3,8 @@ import type { Offer } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Demand } from "./demand.ts";
 import { endTask } from "./lifecycle.ts";
 import { type BuiltLaunch, OfferPlan } from "./offer-plan.ts";
-import type { Allocation } from "./offer-pool.ts";
+import { type Allocation, offeredRole } from "./offer-pool.ts";
+import { siteOf } from "./spread/spreading.ts";
 import type { TrackerState } from "./tracker-state.ts";
 import { originOf } from "./unconfirmed-launches.ts";
 
@@ -13,13 +14,19 @@ const IDLE_REFUSE_SECONDS = 3_600;
 export function useOffer(state: TrackerState, offer: Offer): void {
   const offerId = offer.id?.value ?? "";
   state.offerFlow.noteOffer();
-  if (state.waiting.size === 0) return void state.outbox.calls.push({ type: "decline", offerId, refuseSeconds: IDLE_REFUSE_SECONDS });
+  const agents = state.spreading.isInUse ? state.spreading.agents : undefined;
+  if (state.waiting.size === 0) {
+    agents?.noteAnswer(offer, offeredRole(offer), true);
+    return void state.outbox.calls.push({ type: "decline", offerId, refuseSeconds: IDLE_REFUSE_SECONDS });
+  }
+  agents?.noteOffer(offer, offeredRole(offer));
   const plan: OfferPlan = new OfferPlan(offer, state.nextPort);
   try {
     state.waiting.place(plan, (demand, allocation) => launch(state, plan, demand, allocation));
   } finally {
     // Even if a placement function throws, the tasks that were placed before it must be launched.
     answerOffer(state, offerId, plan);
+    agents?.noteAnswer(offer, plan.pool.role, plan.isRestUnwanted);
   }
 }
 
@@ -48,6 +55,7 @@ function launch(state: TrackerState, plan: OfferPlan, demand: Demand, allocation
   const { agentId, hostname = "" } = plan.offer;
   const site = { agentId: agentId?.value ?? "", hostname, ports: allocation.ports, origin: originOf(plan.offer) };
   entry.task = { ...entry.task, phase: "launched", attempt, taskId, ...site };
+  if (demand.desired.spread !== undefined) entry.task = { ...entry.task, zone: siteOf(demand.desired.spread, plan.offer).zone };
   state.unconfirmed.add(taskId);
   state.table.byTaskId.set(taskId, entry);
   plan.add(demand, allocation, built, entry.task);

@@ -55,7 +55,7 @@ function applyFinalUpdate(state: TrackerState, entry: Entry, status: TaskStatus)
   state.outbox.report(entry, { type: "relaunching", task, status });
   state.followUps.cancelChecks(entry);
   state.table.forgetLaunch(entry);
-  entry.task = { ...task, phase: "waiting", ...NO_LAUNCH };
+  entry.task = { ...task, phase: "waiting", ...NO_LAUNCH, ...(task.zone !== undefined && { zone: undefined }) };
   entry.launchError = undefined;
   entry.retries = 0;
   if (task.attempt <= IMMEDIATE_RELAUNCHES) return enqueue(state, entry);

@@ -49,6 +49,11 @@ export class OfferPlan {
     return this.planned.length < MAX_TASKS && this.#bytes + this.#largest <= limits.callWords && this.budgetLeft > 0;
   }
 
+  /** Whether no waiting task can use the rest of the offer. */
+  get isRestUnwanted(): boolean {
+    return this.hasRoom && this.#pauseSeconds === Infinity;
+  }
+
   get spent(): number {
     return this.#spent;
   }
@@ -65,7 +70,7 @@ export class OfferPlan {
     if (desired.owner !== undefined) this.spend(FAILED_BUILD_COST);
   }
 
-  /** Asks for the agent's next offer after this long, because some tasks were not compared with this one. */
+  /** Asks for the agent's next offer after this long, because some tasks were not compared with this one, or passed it over. */
   resumeAfter(seconds: number): void {
     this.#pauseSeconds = Math.min(this.#pauseSeconds, seconds);
   }
@@ -73,7 +78,7 @@ export class OfferPlan {
   /** Returns the filter for the rest of the offer. `usual` applies if all waiting tasks were compared with it. */
   refuseSeconds(usual: number): number {
     if (!this.hasRoom && this.planned.length > 0) return 0;
-    if (this.hasRoom && this.#pauseSeconds === Infinity) return usual;
+    if (this.isRestUnwanted) return usual;
     return Math.min(usual * MAX_SHARE_OF_FILTER, this.#pauseSeconds === Infinity ? EXHAUSTED_PAUSE_SECONDS : this.#pauseSeconds);
   }
 

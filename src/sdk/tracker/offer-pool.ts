@@ -60,7 +60,7 @@ export class OfferPool {
   /** @param firstPort free ports are assigned upwards from this one, and then from the lowest. */
   constructor(offer: Offer, firstPort: number = 0) {
     const offered = objectOf("offer", offer).resources;
-    this.role = offer.allocationInfo?.role ?? offered[0]?.allocationInfo?.role;
+    this.role = offeredRole(offer);
     this.#form = { ...formOf(offered), allocationRole: this.role };
     this.#left = { resources: readable(offered) };
     this.#nextPort = firstPort;
@@ -96,6 +96,10 @@ export class OfferPool {
       },
     };
   }
+}
+
+export function offeredRole({ allocationInfo, resources }: Offer): string | undefined {
+  return allocationInfo?.role ?? resources[0]?.allocationInfo?.role;
 }
 
 interface Remainder {

@@ -1,14 +1,16 @@
 /**
  * The waiting tasks of one owner, indexed so that an offer is compared once with each kind of task, not with each task:
  *
- *     group: same role and resources  ->  queue: same placement function  ->  tasks, oldest first
+ *     group: same role and resources  ->  queue: same placement and spread  ->  tasks, oldest first
  */
 import type { Offer } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { Demand } from "./demand.ts";
 import type { OfferPlan } from "./offer-plan.ts";
 import type { Allocation } from "./offer-pool.ts";
 import { SearchProgress } from "./search-progress.ts";
-import type { Placement, RejectedOffer, Spend, WaitReason } from "./types.ts";
+import { OfferChoice } from "./spread/offer-choice.ts";
+import type { Spreading } from "./spread/spreading.ts";
+import type { RejectedOffer, Spend, WaitReason } from "./types.ts";
 
 /** Called for a task that fits. */
 export type Launch = (demand: Demand, allocation: Allocation) => void;
@@ -25,11 +27,14 @@ interface Rejections {
 interface Queue extends Rejections {
   readonly group: Group;
   readonly tasks: Set<Demand>;
+  readonly choice: OfferChoice | undefined;
   position: number;
 }
 
 interface Group extends Rejections {
-  readonly queues: Map<Placement | undefined, Queue>;
+  readonly queues: Map<string, Queue>;
+  /** Like `last`, without the offers for other roles. */
+  lastInRole?: Rejections["last"];
 }
 
 /** Why an offer for the right role did not fit a group or a queue. */
@@ -49,6 +54,9 @@ interface Turn {
 
 export class OwnerTasks {
   readonly #hasBudget: boolean;
+  readonly #spreading: Spreading;
+  /** The spread queues that an offer has recently fitted. They need to know which agents are not worth waiting for. */
+  readonly #choosing: Set<Queue> = new Set();
   readonly #groups: Map<string, Group> = new Map();
   /** In the order of their positions. A queue that has launched a task moves to the end, so that none starves. */
   readonly #queues: Set<Queue> = new Set();
@@ -57,7 +65,8 @@ export class OwnerTasks {
   readonly #rejectedOffers: Map<string, { readonly offer: Offer; readonly reasons: Reasons }> = new Map();
   #serial: number = 0;
 
-  constructor(hasBudget: boolean) {
+  constructor(hasBudget: boolean, spreading: Spreading) {
+    this.#spreading = spreading;
     this.#hasBudget = hasBudget;
   }
 
@@ -67,9 +76,10 @@ export class OwnerTasks {
 
   add(demand: Demand): void {
     const group = this.#groups.get(demand.signature) ?? { counts: new Map(), queues: new Map() };
-    const queue = this.#queueOf(demand) ?? { counts: new Map(), group, tasks: new Set(), position: ++this.#serial };
+    const queue = this.#queueOf(demand) ?? this.#newQueue(group, demand);
+    if (demand.desired.spread !== undefined) this.#spreading.noteTask(demand.desired.spread);
     this.#groups.set(demand.signature, group);
-    group.queues.set(demand.desired.placement, queue);
+    group.queues.set(demand.rules, queue);
     this.#queues.add(queue);
     queue.tasks.add(demand);
   }
@@ -80,7 +90,8 @@ export class OwnerTasks {
     if (queue?.tasks.delete(demand) !== true) return false;
     if (queue.tasks.size > 0) return true;
     this.#queues.delete(queue);
-    queue.group.queues.delete(demand.desired.placement);
+    this.#choosing.delete(queue);
+    queue.group.queues.delete(demand.rules);
     if (queue.group.queues.size === 0) this.#groups.delete(demand.signature);
     return true;
   }
@@ -89,7 +100,9 @@ export class OwnerTasks {
   reason(demand: Demand): WaitReason | undefined {
     const [group, queue] = [this.#groups.get(demand.signature), this.#queueOf(demand)];
     const rejected = Object.fromEntries([...(group?.counts ?? []), ...(queue?.counts ?? [])]);
-    const last = (queue?.last?.serial ?? 0) > (group?.last?.serial ?? 0) ? queue?.last : group?.last;
+    // An offer that is passed over goes to the framework's other roles, which would hide the reason that matters.
+    const ofGroup = queue?.choice === undefined ? group?.last : group?.lastInRole;
+    const last = ((queue?.last?.serial ?? 0) > (ofGroup?.serial ?? 0) ? queue?.last : ofGroup) ?? group?.last;
     return last && { code: last.code, message: last.message, rejected };
   }
 
@@ -116,6 +129,16 @@ export class OwnerTasks {
     if (turn.reasons.size > 0) this.#rememberOffer(turn, source);
   }
 
+  #newQueue(group: Group, { desired: { spread, agentId } }: Demand): Queue {
+    const choice = spread === undefined || agentId !== undefined ? undefined : new OfferChoice(this.#spreading, spread);
+    return { counts: new Map(), group, tasks: new Set(), choice, position: ++this.#serial };
+  }
+
+  #noteIfUnsuitable({ plan, reasons }: Turn, queue: Queue): void {
+    if (!reasons.has(queue) && !reasons.has(queue.group)) return;
+    if (!queue.choice!.noteUnsuitable(plan.offer)) this.#choosing.delete(queue);
+  }
+
   #rememberOffer({ plan: { offer }, reasons }: Turn, source: string): void {
     const offers = this.#rejectedOffers;
     offers.delete(source);
@@ -128,11 +151,12 @@ export class OwnerTasks {
     const { plan, rejected, served } = turn;
     this.#progress.beginOffer();
     for (const queue of this.#progress.order(source, this.#queues)) {
-      if (rejected.size === this.#groups.size) break;
+      if (rejected.size === this.#groups.size && this.#choosing.size === 0) break;
       if (!plan.hasRoom || !this.#progress.hasCredit) return queue;
       const spentBefore = plan.spent;
       turn.spend(COSTS.queue);
       if (!rejected.has(queue.group)) this.#placeQueue(turn, queue);
+      if (this.#choosing.has(queue)) this.#noteIfUnsuitable(turn, queue);
       this.#progress.spend(plan.spent - spentBefore, served.has(queue));
     }
     return undefined;
@@ -149,6 +173,11 @@ export class OwnerTasks {
       if (verdict !== true) {
         turn.reasons.set(queue, "placement");
         return this.#reject(queue, "placement", "placement", `${plan.offer.hostname ?? ""}: ${verdict || "rejected by the placement rule"}`);
+      }
+      if (queue.choice !== undefined) this.#choosing.add(queue);
+      if (queue.choice?.accepts(plan, queue.tasks.size, spend) === false) {
+        queue.last = { serial: ++this.#serial, code: "placement", message: "an offer was passed over for a less crowded zone or host" };
+        return;
       }
       // The allocation of another task of the group cannot be reused, because its ports may be in another order.
       turn.launch(demand, allocation ?? this.#match(turn, queue.group, demand)!);
@@ -171,14 +200,16 @@ export class OwnerTasks {
     if (typeof allocation === "string") {
       reasons.set(group, allocation);
       rejected.add(group);
-      return void this.#reject(group, "resources", allocation, `not enough ${allocation} in the offer of ${host}`);
+      this.#reject(group, "resources", allocation, `not enough ${allocation} in the offer of ${host}`);
+      group.lastInRole = group.last;
+      return undefined;
     }
     fitting.add(group);
     return allocation;
   }
 
-  #queueOf({ signature, desired }: Demand): Queue | undefined {
-    return this.#groups.get(signature)?.queues.get(desired.placement);
+  #queueOf({ signature, rules }: Demand): Queue | undefined {
+    return this.#groups.get(signature)?.queues.get(rules);
   }
 
   #reject(target: Rejections, code: WaitReason["code"], counter: string, message: string): void {

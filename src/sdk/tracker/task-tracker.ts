@@ -75,7 +75,7 @@ export class TaskTracker {
    */
   adopt(task: DesiredTask | string, launch: StoredLaunch): void {
     const demand = typeof task === "string" ? undefined : demandOf(task);
-    const { agentId = "", hostname = "", ports = [], attempt = 1, hasStarted = false } = objectOf("launch", launch);
+    const { agentId = "", hostname = "", zone, ports = [], attempt = 1, hasStarted = false } = objectOf("launch", launch);
     const taskId = idOf("task", launch.taskId);
     const known = this.#state.table.byTaskId.get(taskId);
     if (known !== undefined && known.isUnwanted !== true) throw new MesarchError("conflict", `task ${taskId} is already tracked`);
@@ -83,7 +83,7 @@ export class TaskTracker {
     const phase = known?.task.phase ?? "launched";
     const origin = isLaunchOrigin(launch.origin) ? launch.origin : undefined;
     const entry = this.#state.table.register(
-      { key, phase, attempt, taskId, agentId, hostname, ports, hasStarted, origin, status: undefined },
+      { key, phase, attempt, taskId, agentId, hostname, ports, hasStarted, origin, status: undefined, ...(zone !== undefined && { zone }) },
       demand,
     );
     if (known !== undefined) {
@@ -170,16 +170,21 @@ export class TaskTracker {
    * @param now monotonic milliseconds.
    */
   take(now: number): TrackerOutput {
-    const { followUps, offerFlow, outbox, waiting } = this.#state;
-    const wakeAt = this.#isConnected ? followUps.advance(now, (key) => this.#due(key)) : undefined;
+    const { followUps, offerFlow, outbox, spreading, waiting } = this.#state;
+    const followUpAt = this.#isConnected ? followUps.advance(now, (key) => this.#due(key)) : undefined;
+    if (spreading.advance(now)) offerFlow.requestOffers();
     const call = offerFlow.nextCall(waiting.size > 0);
     if (call !== undefined) outbox.calls.push(call);
+    if (call?.type === "revive") spreading.agents.noteRevive();
+    const spreadAt = waiting.size > 0 ? spreading.wakeAt : undefined;
+    const wakeAt = spreadAt === undefined ? followUpAt : Math.min(spreadAt, followUpAt ?? Infinity);
     return { changes: outbox.changes.splice(0), calls: outbox.calls.splice(0), wakeAt };
   }
 
   #subscribed({ frameworkId, leader }: Extract<SchedulerEvent, { type: "subscribed" }>): void {
     this.#state.unconfirmed.subscribed(frameworkId, leader?.epoch?.generation ?? -1);
     this.#isConnected = true;
+    this.#state.spreading.agents.noteSubscription();
     // The offers of the previous subscription are gone.
     this.#failedCalls = this.#failedCalls.filter(({ type }) => type === "revive");
     this.#repeatFailedCalls();

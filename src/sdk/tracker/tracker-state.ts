@@ -1,6 +1,7 @@
 import { FollowUps } from "./follow-ups.ts";
 import { OfferFlow } from "./offer-flow.ts";
 import { Outbox } from "./outbox.ts";
+import { Spreading } from "./spread/spreading.ts";
 import { TaskTable } from "./task-table.ts";
 import type { TaskTrackerOptions } from "./types.ts";
 import { UnconfirmedLaunches } from "./unconfirmed-launches.ts";
@@ -10,7 +11,8 @@ import { WaitingTasks } from "./waiting-tasks.ts";
 export class TrackerState {
   readonly options: Required<TaskTrackerOptions>;
   readonly table: TaskTable = new TaskTable();
-  readonly waiting: WaitingTasks = new WaitingTasks();
+  readonly spreading: Spreading = new Spreading();
+  readonly waiting: WaitingTasks = new WaitingTasks(this.spreading);
   readonly unconfirmed: UnconfirmedLaunches = new UnconfirmedLaunches();
   readonly outbox: Outbox = new Outbox();
   readonly followUps: FollowUps;

@@ -22,6 +22,30 @@ export type Placement = (offer: Offer, planned: readonly TrackedTask[], spend: S
 /** Takes an estimate, not a measurement, so that the tracker's decisions stay repeatable. */
 export type Spend = (microseconds: number) => void;
 
+/** The part of an offer that describes its agent. */
+export type AgentTraits = Pick<Offer, "hostname" | "attributes" | "domain">;
+
+/** Tasks that share this object prefer the zone with the fewest of them, and in it the host with the fewest. */
+export interface Spread {
+  /** Lists the tasks that count. It is called after tasks were added, and about once in a round of offers while they wait. */
+  readonly placed: () => Iterable<PlacedTask>;
+  /** Groups agents in another way, such as by rack. Default: the function `zoneOf`. */
+  readonly zoneOf?: ((agent: AgentTraits) => string) | undefined;
+  /** Compares hosts first, and zones only among equally good hosts. Default false. */
+  readonly hostsFirst?: boolean | undefined;
+}
+
+/** A `TrackedTask` has this form. */
+export interface PlacedTask {
+  /** If it is empty, the task does not count. */
+  readonly hostname: string;
+  /** Default: the zone in the last offer of `agentId`. */
+  readonly zone?: string | undefined;
+  readonly agentId?: string | undefined;
+  /** It will be replaced soon, so it only decides between agents that are otherwise equally good. */
+  readonly isLeaving?: boolean | undefined;
+}
+
 /** A task that should be launched once. `placement` and `build` may read the tracker, but must not change it. */
 export interface DesiredTask {
   /** Identifies it in the tracker. It stays the same when the task is launched again with a new task id. */
@@ -48,6 +72,8 @@ export interface DesiredTask {
   readonly buildCost?: number | undefined;
   /** Called when the resources fit. Give similar tasks the same function object: one rejection then covers all of them. */
   readonly placement?: Placement | undefined;
+  /** Chooses among the offers that fit, which can take a second or two. It has no effect with `agentId`. Default: the first is used. */
+  readonly spread?: Spread | undefined;
   /**
    * Creates the task, directly after `placement` has accepted. The tracker sets its agent, and replaces its resources with those
    * that were taken. If it has no task id, the key is used; a relaunch gets a suffix unless it has a new id.
@@ -79,6 +105,7 @@ export interface StoredLaunch {
   readonly taskId: string;
   readonly agentId?: string | undefined;
   readonly hostname?: string | undefined;
+  readonly zone?: string | undefined;
   readonly ports?: readonly number[] | undefined;
   readonly attempt?: number | undefined;
   /** Whether an update has shown that it started. */
@@ -96,6 +123,8 @@ export interface TrackedTask {
   readonly taskId: string;
   readonly agentId: string;
   readonly hostname: string;
+  /** Only a task with a `spread` has it. */
+  readonly zone?: string | undefined;
   readonly ports: readonly number[];
   readonly hasStarted: boolean;
   readonly origin?: LaunchOrigin | undefined;

@@ -2,6 +2,7 @@
 import type { Demand } from "./demand.ts";
 import type { OfferPlan } from "./offer-plan.ts";
 import { type Launch, OwnerTasks } from "./owner-tasks.ts";
+import type { Spreading } from "./spread/spreading.ts";
 import type { RejectedOffer, WaitReason } from "./types.ts";
 
 /** In the order of their turns. */
@@ -9,7 +10,12 @@ type Owners = Map<string | undefined, OwnerTasks>;
 
 export class WaitingTasks {
   readonly #byAgent: Map<string, Owners> = new Map();
+  readonly #spreading: Spreading;
   #size: number = 0;
+
+  constructor(spreading: Spreading) {
+    this.#spreading = spreading;
+  }
 
   get size(): number {
     return this.#size;
@@ -18,7 +24,7 @@ export class WaitingTasks {
   add(demand: Demand): void {
     const { agentId = "", owner } = demand.desired;
     const owners: Owners = this.#byAgent.get(agentId) ?? new Map();
-    const tasks = owners.get(owner) ?? new OwnerTasks(owner !== undefined);
+    const tasks = owners.get(owner) ?? new OwnerTasks(owner !== undefined, this.#spreading);
     this.#byAgent.set(agentId, owners.set(owner, tasks));
     tasks.add(demand);
     this.#size += 1;

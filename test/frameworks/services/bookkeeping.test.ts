@@ -35,6 +35,9 @@ test("the counts follow the instances, which are unconfirmed after a takeover un
   cluster.run(0);
   cluster.command((state) => commands.kill(state, [killed.id], false));
   cluster.run(0);
+  // The replacement passes over the first offer of a host that has instances.
+  cluster.skip(50);
+  cluster.run(0);
   const { isReconciled, queries } = cluster.machine;
   t.true(isReconciled);
   t.like(cluster.service(), { status: "degraded", counts: { staged: 1, running: 3, healthy: 2, unhealthy: 1, ready: 1, updated: 1, stopping: 1 } });

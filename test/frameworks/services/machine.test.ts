@@ -257,14 +257,14 @@ const RACKS = [{ attributes: { rack: "r1" } }, { attributes: { rack: "r1" } }, {
 for (const [constraint, expected] of [
   [["hostname", "UNIQUE"], "0123"],
   [["rack", "UNIQUE"], "02"],
-  [["rack", "MAX_PER", "2"], "0022"],
+  [["rack", "MAX_PER", "2"], "0122"],
   [["rack", "CLUSTER", "r2"], "222222"],
-  [["rack", "CLUSTER"], "000000"],
+  [["rack", "CLUSTER"], "000111"],
   [["@hostname", "IS", "agent1"], "111111"],
-  [["hostname", "LIKE", "agent[23]"], "222222"],
+  [["hostname", "LIKE", "agent[23]"], "222333"],
   [["hostname", "LIKE", "agent"], ""],
   [["rack", "UNLIKE", "r.*"], "333333"],
-  [["rack", "GROUP_BY", "2"], "000222"],
+  [["rack", "GROUP_BY", "2"], "011222"],
 ] as const) {
   test(`the constraint ${constraint.join(":")} places six instances on the agents "${expected}"`, (t) => {
     t.is(
@@ -386,7 +386,7 @@ test("draining moves instances before it stops them, across a takeover", (t) => 
   cluster.run(0);
   const seen = watchCapacity(cluster);
   cluster.run(MINUTE);
-  t.deepEqual([seen, hosts(cluster)], [{ fewest: 4, most: 5 }, Array<string>(4).fill("agent1")]);
+  t.deepEqual([seen, hosts(cluster)], [{ fewest: 4, most: 5 }, ["agent1", "agent1", "agent2", "agent2"]]);
 });
 
 test("a drain that leaves no room keeps the instance, and cancelling it restores the normal state", (t) => {

@@ -219,3 +219,21 @@ test("a drain names a failing rollout as the reason why instances cannot move", 
   deploy(cluster, "sick", 2);
   t.like(cluster.machine.queries.drainImpact("/web", new Set(["agent0"])), { cause: "rollout" });
 });
+
+for (const hasWorked of [false, true]) {
+  test(`an old instance that is briefly unreachable survives a rollout that ${hasWorked ? "breaks halfway" : "never works"}`, (t) => {
+    const fields = { unreachableStrategy: "disabled", upgradeStrategy: { minimumHealthCapacity: 1, maximumOverCapacity: 0 } };
+    const cluster = running(3, fields);
+    deploy(cluster, "sick", 3, fields, SECOND);
+    if (hasWorked) cluster.report(live(cluster, "sick")[0], { healthy: true });
+    cluster.run(20 * SECOND);
+    const old = live(cluster, "v1").map(({ id }) => id);
+    for (const agent of cluster.agents) {
+      for (const isReachable of [false, true]) {
+        cluster.setReachable(agent, isReachable);
+        cluster.run(15 * SECOND);
+      }
+    }
+    t.deepEqual([live(cluster, "v1").map(({ id }) => id), cluster.service().counts.ready], [old, 3]);
+  });
+}

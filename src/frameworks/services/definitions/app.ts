@@ -42,11 +42,13 @@ export interface App {
   readonly killSelection: "YOUNGEST_FIRST" | "OLDEST_FIRST";
   readonly unreachableStrategy: "disabled" | { readonly inactiveAfterSeconds: number; readonly expungeAfterSeconds: number };
   readonly taskKillGracePeriodSeconds?: number | undefined;
-  /** Marathon has none of these three. Without `startOrder`, instances start in parallel. */
+  /** Marathon has none of these four. Without `startOrder`, instances start in parallel. */
   readonly templates?: readonly Template[] | undefined;
   readonly startOrder?: "SEQUENTIAL" | undefined;
   /** How long a new instance must stay ready before it counts in an update. */
   readonly minReadySeconds?: number | undefined;
+  /** Instances prefer different zones and hosts unless this is set. The default is not stored, so older definitions stay equal. */
+  readonly spread?: false | undefined;
 }
 
 export type Limit = number | "unlimited";

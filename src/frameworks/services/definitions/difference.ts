@@ -41,6 +41,7 @@ function launchedPart(app: App): object {
     upgradeStrategy,
     startOrder,
     minReadySeconds,
+    spread,
     killSelection,
     unreachableStrategy,
     backoffSeconds,

@@ -69,6 +69,7 @@ function readFields(fields: Fields, base: string): App {
     templates: readTemplates(fields.nonEmpty("templates"), container?.docker !== undefined),
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
+    spread: fields.get("spread")?.boolean() === false ? false : undefined,
   };
   checkRoles(fields, app);
   if (hasVolumes && app.killSelection === "OLDEST_FIRST") {

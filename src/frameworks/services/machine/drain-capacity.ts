@@ -1,5 +1,5 @@
 /** Decides which instances a service can give up for maintenance. */
-import type { Constraint } from "../../common/constraints.ts";
+import { type Constraint, isHostField } from "../../common/constraints.ts";
 import { isStateful } from "../definitions/app.ts";
 import { Counter } from "./indexes.ts";
 import type { Location } from "./records.ts";
@@ -52,5 +52,5 @@ export function isNeededOn(service: Service, volume: Location): boolean {
 }
 
 function isPinnedTo({ field, operator, value }: Constraint, host: string): boolean {
-  return (field === "hostname" || field === "@hostname") && value === host && ["IS", "EQUALS", "CLUSTER", "LIKE"].includes(operator);
+  return isHostField(field) && value === host && ["IS", "EQUALS", "CLUSTER", "LIKE"].includes(operator);
 }

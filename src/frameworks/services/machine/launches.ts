@@ -22,6 +22,7 @@ import type { VolumeRecord } from "./records.ts";
 import { needsGrowth } from "./reservation-plan.ts";
 import { needRole } from "./roles.ts";
 import { readSecret } from "./secrets.ts";
+import { spreadOf } from "./spread.ts";
 import { currentVersion, type Instance, type Service, type State, updateInstance } from "./state.ts";
 import { newTaskId } from "./task-ids.ts";
 import { awaitAgent } from "./volume-agents.ts";
@@ -31,7 +32,7 @@ import { saveVolume } from "./volumes.ts";
 /** Estimated microseconds to render one character of a template. */
 const TEMPLATE_COST = 0.1;
 
-type Requirements = Pick<DesiredTask, "resources" | "ports" | "agentId" | "placement" | "build">;
+type Requirements = Pick<DesiredTask, "resources" | "ports" | "agentId" | "placement" | "spread" | "build">;
 
 /** With `reservesOnly`, the task creates the volumes of a new index, and exits without running the service. */
 export function launchInstance(state: State, service: Service, index: number, runVersion: string, reservesOnly: boolean): void {
@@ -68,6 +69,7 @@ function stateless(state: State, instance: Instance): Requirements {
   return {
     resources: scalarsOf(app).map((resource) => restricted(app, resource)),
     placement: placementOf(state, service, record.runVersion),
+    spread: spreadOf(instance),
     build: (context) => {
       const task = place(state, instance, context);
       countLocation(service, record.runVersion, instance.record.launch!);
@@ -108,7 +110,7 @@ function withNewVolume(state: State, instance: Instance, reservesOnly: boolean):
     return { operations: createOperations(volume, app), task: { ...task, resources } };
   };
   const resources = [...scalars, ...onRootDisk].map((resource) => ({ ...resource, role: "*" }));
-  return { resources, placement: placementOf(state, service, record.runVersion), build };
+  return { resources, placement: placementOf(state, service, record.runVersion), spread: spreadOf(instance), build };
 }
 
 function portsByKey(app: App, taken: readonly number[]): Record<string, number> {

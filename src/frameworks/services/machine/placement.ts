@@ -1,7 +1,7 @@
 /** Decides whether an agent may get an instance. */
-import type { Offer, Placement, Spend } from "../../../sdk/index.ts";
+import { type Offer, type Placement, type Spend, zoneOf } from "../../../sdk/index.ts";
 import { type App, isStateful } from "../definitions/app.ts";
-import { describeConstraint, fieldOf } from "../../common/constraints.ts";
+import { describeConstraint, fieldOf, isHostField } from "../../common/constraints.ts";
 import { regionRefusal } from "../../common/regions.ts";
 import { chooseDisks } from "./disks.ts";
 import { Counter } from "./indexes.ts";
@@ -23,7 +23,7 @@ function judge(state: State, service: Service, runVersion: string, app: App, off
   const refusal = state.usage.launchRefusal(service.record.owner.principal, state.settings);
   if (refusal !== undefined) return refusal;
   const spreads = spreadsOf(service, runVersion, app);
-  const violated = state.constraints.violated(app.constraints, offer, spend, spreads);
+  const violated = state.constraints.violated(app.constraints, offer, spend, spreads, service.record.indexes.length);
   if (violated !== undefined) return `it does not meet the constraint ${describeConstraint(violated)}`;
   return !isStateful(app) || chooseDisks(app, offer) !== undefined || "it has no free disk of the volume's type and size";
 }
@@ -41,11 +41,17 @@ export function millisecondsOf(time: { readonly nanoseconds?: bigint | undefined
 
 export function locationOf(app: App, offer: Offer): Location {
   const fields = app.constraints.map(({ field }) => [field, fieldOf(offer, field)]).filter(([, value]) => value !== undefined);
-  return { agentId: offer.agentId?.value ?? "", host: offer.hostname ?? "", hostAddress: offer.url?.address?.ip, fields: Object.fromEntries(fields) };
+  return {
+    agentId: offer.agentId?.value ?? "",
+    host: offer.hostname ?? "",
+    hostAddress: offer.url?.address?.ip,
+    zone: zoneOf(offer),
+    fields: Object.fromEntries(fields),
+  };
 }
 
 export function valueAt({ host, fields }: Location, field: string): string | undefined {
-  if (field === "hostname" || field === "@hostname") return host;
+  if (isHostField(field)) return host;
   return Object.hasOwn(fields, field) ? fields[field] : undefined;
 }
 

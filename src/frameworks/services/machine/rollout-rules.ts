@@ -26,7 +26,7 @@ export function rulesFor(state: State, service: Service, { app, runVersion, inde
   } else if (proven === undefined || indexes.length === 0) return { fallbackIndexes: [] };
 
   const old = startedInstances(service).filter(({ record }) => record.runVersion !== runVersion);
-  const working = old.filter(({ isReady, phase }) => isReady || phase === "unconfirmed");
+  const working = old.filter(({ isPassing, phase }) => isPassing || phase === "unconfirmed");
   const inherited = left === proven ? [] : (earlier.fallbackIndexes ?? []);
   const fallback = new Set(runVersion === left ? inherited : [...inherited, ...indexesRunning(service, proven)]);
   const defaultMs = working.length > 0 || (earlier.minReadyMs ?? 0) > 0 ? state.settings.minReadyMs : 0;

@@ -9,6 +9,8 @@ export interface Member {
   readonly isReady: boolean;
   /** It runs a version that has worked, so it may become ready again. */
   readonly mayRecover: boolean;
+  /** Its agent is unreachable or its host is silent. Stopping it would free nothing until it returns, when it may be needed. */
+  readonly isOutOfContact: boolean;
   readonly isStopping: boolean;
   readonly isDisplaced: boolean;
 }
@@ -82,9 +84,10 @@ class Planner<M extends Member> {
       open.filter(({ outdated }) => outdated?.isReady === true).reverse(),
     ];
     // If checks fail for a common cause, the minimum capacity is kept running, so that it is back when the cause is gone.
-    const recoverable = failed.filter(({ outdated }) => outdated?.mayRecover === true);
+    const reachable = failed.filter(({ outdated }) => outdated?.isOutOfContact !== true);
+    const recoverable = reachable.filter(({ outdated }) => outdated?.mayRecover === true);
     const spared = new Set(recoverable.slice(0, Math.max(0, this.#minReady - ready - restoring.size)));
-    for (const slot of failed) if (!this.#canMoveFirst(slot) && !spared.has(slot)) this.#stopOutdated(slot);
+    for (const slot of reachable) if (!this.#canMoveFirst(slot) && !spared.has(slot)) this.#stopOutdated(slot);
     const spare = Math.max(0, ready - this.#minReady);
     for (const slot of working.filter((each) => !this.#canMoveFirst(each)).slice(0, spare)) this.#stopOutdated(slot);
     // Indexes that have nothing left take the room before those that still have their old instance.

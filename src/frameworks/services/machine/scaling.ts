@@ -1,7 +1,8 @@
 /** Chooses the indexes that a service keeps or gets when it is scaled. */
 import { type App, isStateful } from "../definitions/app.ts";
 import { Counter } from "./indexes.ts";
-import { valueAt } from "./placement.ts";
+import type { Location } from "./records.ts";
+import { groupingOf, zoneAt } from "./spread.ts";
 import type { Instance, Service } from "./state.ts";
 
 /** New indexes are the lowest free ones, so a stateful service returns to its volumes. `dropped` are given up first. */
@@ -16,7 +17,7 @@ export function indexesFor(service: Service | undefined, app: App, dropped: read
     .sort((a, b) => a - b);
 }
 
-/** Orders indexes so that those to keep come first: ready ones, then those that keep GROUP_BY balanced, then by `killSelection`. */
+/** Orders indexes so that those to keep come first: ready ones, then those that keep the spread, then by `killSelection`. */
 function byWorth(service: Service, app: App, indexes: readonly number[]): number[] {
   const best = new Map<number, Instance>();
   for (const instance of service.instances.values()) {
@@ -27,18 +28,26 @@ function byWorth(service: Service, app: App, indexes: readonly number[]): number
   const stagedAt = (index: number): number => best.get(index)?.record.launch?.stagedAt ?? 0;
   const byProgress = (a: number, b: number): number => progressOf(best.get(b)) - progressOf(best.get(a));
   const ordered = indexes.toSorted((a, b) => byProgress(a, b) || sign * (stagedAt(a) - stagedAt(b)) || a - b);
-  const field = app.constraints.find(({ operator }) => operator === "GROUP_BY")?.field;
-  if (field === undefined) return ordered;
-  const seen = new Counter<string | undefined>();
-  const rankInGroup = (index: number): number => {
-    const launch = best.get(index)?.record.launch;
-    return seen.add(launch && valueAt(launch, field), 1);
-  };
-  const ranks = new Map(ordered.map((index) => [index, rankInGroup(index)]));
-  return ordered.sort((a, b) => byProgress(a, b) || ranks.get(a)! - ranks.get(b)!);
+  const grouping = groupingOf(app);
+  // OLDEST_FIRST is never a default, so it outranks the default spread.
+  if (grouping === undefined && (app.spread === false || app.killSelection === "OLDEST_FIRST")) return ordered;
+  const hostOf = ({ host }: Location): string => host;
+  const zoneOf = (location: Location): string | undefined => zoneAt(location, grouping);
+  // Each pass moves the first instance of every place before the second of any. The sort is stable, so the last pass matters most.
+  for (const placeOf of grouping?.hostsFirst === true ? [hostOf, zoneOf, hostOf] : [hostOf, zoneOf]) {
+    const seen = new Counter<string | undefined>();
+    const rankInPlace = (index: number): number => {
+      const launch = best.get(index)?.record.launch;
+      return seen.add(launch && placeOf(launch), 1);
+    };
+    const ranks = new Map(ordered.map((index) => [index, rankInPlace(index)]));
+    ordered.sort((a, b) => byProgress(a, b) || ranks.get(a)! - ranks.get(b)!);
+  }
+  return ordered;
 }
 
 function progressOf(instance: Instance | undefined): number {
   if (instance === undefined) return -1;
+  if (instance.isLost || instance.silence !== undefined) return 0;
   return instance.isReady ? 3 : { running: 2, unconfirmed: 2, staging: 1, waiting: 0, unreachable: 0, ended: 0 }[instance.phase];
 }

@@ -1,0 +1,143 @@
+import test from "ava";
+import * as commands from "../../../src/frameworks/services/machine/commands.ts";
+import { SimulatedCluster } from "./driver.ts";
+
+const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } };
+const SECOND = 1_000;
+
+/** One agent for each letter. */
+const agentsIn = (values: string, attribute: string = "zone") => [...values].map((value) => ({ attributes: { [attribute]: value } }));
+
+function running(fields: object, agents: ConstructorParameters<typeof SimulatedCluster>[0] = 3): SimulatedCluster {
+  const cluster = new SimulatedCluster(agents);
+  change(cluster, fields);
+  return cluster;
+}
+
+function change(cluster: SimulatedCluster, fields: object, ms: number = 5 * SECOND): void {
+  cluster.apply(fields);
+  cluster.run(ms);
+}
+
+/** One digit for each agent: its number of tasks. */
+function layout(cluster: SimulatedCluster, id?: string): string {
+  return cluster.agents.map((agent) => cluster.liveTasks(id).filter((task) => task.agent === agent).length).join("");
+}
+
+for (const [title, fields, agents, expected] of [
+  ["instances go to different hosts", { instances: 3 }, 3, "111"],
+  ["instances go to different zones first", { instances: 3 }, agentsIn("aabbc"), "10101"],
+  ["new volumes are spread", { instances: 4, ...VOLUME }, agentsIn("aab"), "112"],
+  ["volumes that are created in sequence are spread", { instances: 2, startOrder: "SEQUENTIAL", ...VOLUME }, agentsIn("aab"), "101"],
+  ["spread: false takes the first offer", { instances: 3, spread: false }, 3, "300"],
+  ["constraints outrank the spread", { instances: 4, constraints: [["hostname", "UNIQUE"]] }, agentsIn("aaab"), "1111"],
+  ["GROUP_BY needs no number", { instances: 6, spread: false, constraints: [["rack", "GROUP_BY"]] }, agentsIn("aabc", "rack"), "1122"],
+  ["GROUP_BY on hosts outranks zones", { instances: 4, constraints: [["hostname", "GROUP_BY"]] }, agentsIn("aaab"), "1111"],
+] as const) {
+  test(title, (t) => void t.is(layout(running(fields, agents)), expected));
+}
+
+test("with GROUP_BY, a missing zone costs only its own share, which starts when the zone appears", (t) => {
+  const cluster = running({ instances: 10, constraints: [["zone", "GROUP_BY", 3]] }, agentsIn("ab"));
+  t.regex(layout(cluster), /^(43|34)$/);
+  cluster.addAgent(agentsIn("c")[0]);
+  cluster.run(SECOND);
+  t.regex(layout(cluster), /^(43|34)3$/);
+});
+
+test("with GROUP_BY and no number, the remaining zones take over the instances of a lost one", (t) => {
+  const cluster = running({ instances: 6, constraints: [["zone", "GROUP_BY"]] }, agentsIn("abc"));
+  cluster.markGone(cluster.agents[0]);
+  cluster.run(2 * SECOND);
+  t.is(layout(cluster), "033");
+});
+
+test("services of several roles that are deployed together are each spread", (t) => {
+  const apps = Array.from({ length: 40 }, (_, index) => ({
+    id: `/s${index}`,
+    cmd: "serve",
+    cpus: 0.01,
+    mem: 1,
+    instances: 4,
+    role: `r${index % 2}`,
+  }));
+  const cluster = running({ id: "/", apps }, agentsIn("aab"));
+  t.deepEqual(new Set(apps.map(({ id }) => layout(cluster, id))), new Set(["112"]));
+});
+
+for (const [minimumHealthCapacity, maximumOverCapacity] of [
+  [1, 1],
+  [1, 0],
+  [0.6, 0],
+]) {
+  test(`an update with the capacities ${minimumHealthCapacity} and ${maximumOverCapacity} keeps the spread throughout`, (t) => {
+    const fields = { instances: 3, minReadySeconds: 0, upgradeStrategy: { minimumHealthCapacity, maximumOverCapacity } };
+    const cluster = running(fields);
+    let fewestHosts = 3;
+    cluster.onStep = () => {
+      const hosts = new Set(cluster.instances().flatMap(({ isReady, host }) => (isReady ? [host] : [])));
+      fewestHosts = Math.min(fewestHosts, hosts.size);
+    };
+    change(cluster, { ...fields, cmd: "next" }, 20 * SECOND);
+    t.deepEqual([layout(cluster), cluster.tasks.size, fewestHosts], ["111", 6, Math.ceil(3 * minimumHealthCapacity)]);
+  });
+}
+
+test("a restart restores the spread after a host has returned", (t) => {
+  const cluster = running({ instances: 6 });
+  for (const isReachable of [false, true]) {
+    cluster.setReachable(cluster.agents[2], isReachable);
+    cluster.run(20 * SECOND);
+  }
+  t.is(layout(cluster), "330");
+  cluster.command((state) => commands.restart(state, "/web", {}));
+  cluster.run(20 * SECOND);
+  t.is(layout(cluster), "222");
+});
+
+for (const [fields, expected] of [
+  [{}, "101"],
+  [{ spread: false }, "200"],
+  [{ killSelection: "OLDEST_FIRST" }, "002"],
+] as const) {
+  test(`scaling down with ${JSON.stringify(fields)} leaves ${expected}`, (t) => {
+    const cluster = running({ instances: 2 }, agentsIn("a"));
+    for (const [index, agent] of agentsIn("ab").entries()) {
+      cluster.addAgent(agent);
+      change(cluster, { instances: 4 + 2 * index });
+    }
+    t.is(layout(cluster), "222");
+    change(cluster, { instances: 2, ...fields });
+    t.deepEqual([layout(cluster), cluster.tasks.size], [expected, 6]);
+  });
+}
+
+test("instances that were stored without a zone keep running, and count in their agents' zones", (t) => {
+  const cluster = running({ instances: 1 }, agentsIn("aab"));
+  for (const [key, value] of cluster.store) {
+    const record = JSON.parse(Buffer.from(value).toString(), (name, field) => (name === "zone" || name === "spread" ? undefined : field));
+    cluster.store.set(key, Buffer.from(JSON.stringify(record)));
+  }
+  cluster.takeOver();
+  for (const fields of [{}, { spread: true }]) t.like(cluster.apply(fields).changes, [{ action: "none" }]);
+  change(cluster, { instances: 2 });
+  t.deepEqual([layout(cluster), cluster.tasks.size], ["101", 2]);
+});
+
+test("an instance that keeps failing on the emptiest host starts on another", (t) => {
+  const cluster = new SimulatedCluster(3);
+  cluster.apply({ instances: 3 });
+  for (let second = 0; second < 15; second++) {
+    cluster.run(SECOND);
+    for (const task of cluster.liveTasks()) if (task.agent === cluster.agents[2]) cluster.crash(task);
+  }
+  t.is(cluster.service().counts.ready, 3);
+});
+
+test("a single agent gets all instances after 50 ms, although the master's shortest filter lasts a second", (t) => {
+  const cluster = new SimulatedCluster(1);
+  change(cluster, { instances: 5 }, 0);
+  cluster.skip(50);
+  cluster.run(0);
+  t.is(layout(cluster), "5");
+});
