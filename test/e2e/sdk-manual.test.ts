@@ -52,6 +52,10 @@ test.serial("the placement example gets a port", async (t) => {
   t.regex(await runProgram("Ports and placement"), /^web has port 31\d{3}\n$/);
 });
 
+test.serial("the spread example places its three tasks", async (t) => {
+  t.regex(await runProgram("Spreading tasks"), /^([abc] is on \S+\n){3}$/);
+});
+
 test.serial("the test that uses mesarch/testing passes", async (t) => {
   t.regex(await runProgram("Testing a framework"), /pass 1\n.*fail 0\n/);
 });

@@ -42,7 +42,7 @@ function desiredOf(task: DesiredTask | DeepPartial<TaskInfo>): DesiredTask {
     return { key: taskId?.value ?? "", resources, executor, agentId: agentId?.value, build: () => given };
   }
   if (typeof given.build !== "function") throw invalidArgument("build", "a function", given.build);
-  if (given.spread !== undefined) checkSpread(given.spread);
+  if ("spread" in given && given.spread !== undefined) checkSpread(given.spread);
   return given as DesiredTask;
 }
 

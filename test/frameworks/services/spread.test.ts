@@ -6,7 +6,7 @@ const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { s
 const SECOND = 1_000;
 
 /** One agent for each letter. */
-const agentsIn = (values: string, attribute: string = "zone") => [...values].map((value) => ({ attributes: { [attribute]: value } }));
+const agentsIn = (values: string, attribute: string = "zone") => values.split("").map((value) => ({ attributes: { [attribute]: value } }));
 
 function running(fields: object, agents: ConstructorParameters<typeof SimulatedCluster>[0] = 3): SimulatedCluster {
   const cluster = new SimulatedCluster(agents);

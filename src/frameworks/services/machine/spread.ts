@@ -60,12 +60,16 @@ function placedVolumes({ record, volumes }: Service, grouping: Grouping | undefi
 
 /** Instances of other versions break ties until their own replacements exist, so that the spread also holds during an update. */
 function* placedInstances({ instances }: Service, runVersion: string, grouping: Grouping | undefined): Generator<PlacedTask> {
-  const staying = [...instances.values()].filter(({ record, isLost }) => !isLost && record.stopReason === undefined && record.isDisplaced !== true);
+  const staying = [...instances.values()].filter(isStaying);
   const replaced = new Set(staying.filter(({ record }) => record.runVersion === runVersion).map(({ record }) => record.index));
   for (const { record } of staying) {
     const isLeaving = record.runVersion !== runVersion;
     if (record.launch !== undefined && !(isLeaving && replaced.has(record.index))) yield placedAt(record.launch, grouping, isLeaving);
   }
+}
+
+function isStaying({ record, isLost }: Instance): boolean {
+  return !isLost && record.stopReason === undefined && record.isDisplaced !== true && record.isReplaced !== true;
 }
 
 function placedAt(location: Location, grouping: Grouping | undefined, isLeaving: boolean): PlacedTask {

@@ -22,7 +22,7 @@ export interface KnownAgent {
   readonly byRole: Map<string | undefined, LastOffer>;
 }
 
-interface LastOffer {
+export interface LastOffer {
   readonly serial: number;
   readonly time: Timestamp;
   readonly hasLongFilter: boolean;
@@ -52,6 +52,11 @@ export class KnownAgents {
   #newestRepeated: number = 0;
   #filterClearings: number = 0;
 
+  /** The serial number of the last offer that was answered. */
+  get offers(): number {
+    return this.#offers;
+  }
+
   get hasZones(): boolean {
     return this.byZone.size > (this.byZone.has("") ? 1 : 0);
   }
@@ -73,9 +78,12 @@ export class KnownAgents {
     this.#filterClearings += 1;
   }
 
-  noteOffer({ agentId }: Offer, role: string | undefined): void {
-    const previous = this.byId.get(agentId?.value ?? "")?.byRole.get(role);
-    this.#newestRepeated = Math.max(this.#newestRepeated, previous?.serial ?? 0);
+  previousOffer({ agentId }: Offer, role: string | undefined): LastOffer | undefined {
+    return this.byId.get(agentId?.value ?? "")?.byRole.get(role);
+  }
+
+  noteOffer(offer: Offer, role: string | undefined): void {
+    this.#newestRepeated = Math.max(this.#newestRepeated, this.previousOffer(offer, role)?.serial ?? 0);
   }
 
   noteAnswer({ agentId, hostname, attributes, domain }: Offer, role: string | undefined, hasLongFilter: boolean): void {

@@ -9,7 +9,7 @@
 import type { Offer } from "../../../wire/gen/mesos/v1/mesos.ts";
 import type { OfferPlan } from "../offer-plan.ts";
 import type { Spend, Spread } from "../types.ts";
-import { type KnownAgent, SHORT_FILTER_MS, type Timestamp } from "./known-agents.ts";
+import { type KnownAgent, type LastOffer, SHORT_FILTER_MS, type Timestamp } from "./known-agents.ts";
 import { planSlots, type Site, Slots } from "./slots.ts";
 import { type Census, RETURN_MS, siteOf, type Spreading, WAIT_MS } from "./spreading.ts";
 
@@ -22,24 +22,24 @@ const MEMORY_MS = 60_000;
 /** Estimated microseconds. */
 const COSTS = { offer: 0.5, agent: 0.2, slot: 0.5 } as const;
 
-interface Pass {
-  readonly time: Timestamp;
-  /** The serial number of the plan at that time. */
-  readonly plan: number;
+interface Plan {
+  readonly slots: Slots;
+  readonly at: number;
+  /** The number of offers that had been answered. */
+  readonly offers: number;
 }
 
 export class OfferChoice {
   readonly #spreading: Spreading;
   readonly #spread: Spread;
   readonly #added: Timestamp;
-  /** By agent id. */
-  readonly #passedOver: Map<string, Pass> = new Map();
   /** The agents whose last offer did not fit. */
   readonly #unsuitable: Set<string> = new Set();
   #firstFit: Timestamp | undefined;
+  #offersBeforeFirstFit: number | undefined;
   #lastFit: Timestamp | undefined;
   #lastLaunch: { readonly offer: Offer; readonly time: Timestamp } | undefined;
-  #plan = { serial: 0, at: -Infinity, slots: new Slots() };
+  #plan: Plan = { offers: 0, at: -Infinity, slots: new Slots() };
 
   constructor(spreading: Spreading, spread: Spread) {
     this.#spreading = spreading;
@@ -50,15 +50,15 @@ export class OfferChoice {
   /** Decides on an offer that fits. If it returns true, the caller must launch one of the `waiting` tasks. */
   accepts(offerPlan: OfferPlan, waiting: number, spend: Spend): boolean {
     const { offer } = offerPlan;
-    const { now, present } = this.#spreading.agents;
+    const { now, offers, present } = this.#spreading.agents;
     const agentId = offer.agentId?.value ?? "";
     const site = siteOf(this.#spread, offer);
     spend(COSTS.offer);
     this.#firstFit ??= present;
+    this.#offersBeforeFirstFit ??= offers;
     this.#lastFit = present;
     this.#unsuitable.delete(agentId);
     if (!this.#takeSlot(offerPlan, site, waiting, spend)) {
-      this.#passedOver.set(agentId, { time: present, plan: this.#plan.serial });
       this.#spreading.notePass(now - (this.#lastLaunch?.time ?? this.#firstFit).at);
       offerPlan.resumeAfter(SHORT_FILTER_MS / 1_000);
       return false;
@@ -75,10 +75,7 @@ export class OfferChoice {
   noteUnsuitable({ agentId }: Offer): boolean {
     const isRecent = this.#spreading.agents.now - (this.#lastFit?.at ?? -Infinity) < MEMORY_MS;
     if (isRecent) this.#unsuitable.add(agentId?.value ?? "");
-    else {
-      this.#unsuitable.clear();
-      this.#passedOver.clear();
-    }
+    else this.#unsuitable.clear();
     return isRecent;
   }
 
@@ -90,19 +87,20 @@ export class OfferChoice {
       this.#plan.slots.take(site.zone, 0);
       return true;
     }
-    const pass = this.#recentPass(offer);
+    const pass = this.#recentPass(offer, pool.role);
     // Other agents may have become free together with this one, so it gets a second task only in the next round.
     if (pass === undefined && offer === this.#lastLaunch?.offer) return false;
     // A wait must have ended a whole round ago. Otherwise, after a stall, the first agent to return would seem to be the only one.
     const cutoff = Math.min(agents.now, pass?.time.at ?? Infinity) - WAIT_MS;
     if (!agents.hasSeenRoundSince(this.#added) && this.#waitingSince > cutoff) return false;
-    const { serial, at, slots } = this.#plan;
-    if (slots.size === 0 || pass?.plan === serial || agents.now - at >= PLAN_LIFETIME_MS) {
+    const { offers, at, slots } = this.#plan;
+    const isNextRound = pass !== undefined && pass.serial > offers;
+    if (slots.size === 0 || isNextRound || agents.now - at >= PLAN_LIFETIME_MS) {
       census = this.#spreading.recentCensus(this.#spread, spend);
       const count = Math.min(waiting, MAX_SLOTS);
       const sites = [site, ...this.#expectedSites(census, count, (agent) => this.#isExpected(agent, pool.role, cutoff), spend)];
       spend(COSTS.slot * (count + sites.length));
-      this.#plan = { serial: serial + 1, at: agents.now, slots: planSlots(sites, census, count, this.#spread.hostsFirst === true) };
+      this.#plan = { offers: agents.offers, at: agents.now, slots: planSlots(sites, census, count, this.#spread.hostsFirst === true) };
     }
     return this.#plan.slots.take(site.zone, census.hosts.of(site.host));
   }
@@ -112,9 +110,12 @@ export class OfferChoice {
     return hosts.of(host) === 0 && (isOnlyZone || (zones.of(zone) === 0 && !hasUnknownZones));
   }
 
-  #recentPass({ agentId }: Offer): Pass | undefined {
-    const pass = this.#passedOver.get(agentId?.value ?? "");
-    return pass !== undefined && this.#spreading.agents.now - pass.time.at < RETURN_MS ? pass : undefined;
+  /** Returns the agent's previous offer, if that was passed over while these tasks were choosing. */
+  #recentPass(offer: Offer, role: string | undefined): LastOffer | undefined {
+    const { agents } = this.#spreading;
+    const previous = agents.previousOffer(offer, role);
+    if (previous === undefined || previous.hasLongFilter || previous.serial <= this.#offersBeforeFirstFit!) return undefined;
+    return agents.now - previous.time.at < RETURN_MS ? previous : undefined;
   }
 
   /** The wait begins with the first offer that fits. A task that has found no room for long does not risk the room that it finds. */

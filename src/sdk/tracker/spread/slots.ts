@@ -2,8 +2,8 @@
  * Divides waiting tasks among zones and hosts: each goes to the zone with the fewest tasks, and there to the host with the fewest.
  *
  * The result names no hosts, so that a task never waits for one while an equally good one is offered. A slot is a zone and the load
- * of a host in it. Example: zone a has two hosts with 1 and 0 tasks, and zone b has one with 0. Three more tasks get the slots
- * (b, 0), (a, 0) and (b, 1). Offers can fill them in any order, and the host in a that already has a task matches none.
+ * of a host in it. Example: zone A has two hosts with 1 and 0 tasks, and zone B has one with 0. Three more tasks get the slots
+ * (B, 0), (A, 0) and (B, 1). Offers can fill them in any order, and the host in A that already has a task matches none.
  */
 import { Deadlines as PriorityQueue } from "../../../core/deadlines.ts";
 
