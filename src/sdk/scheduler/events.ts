@@ -35,7 +35,7 @@ export interface HostReport {
   /**
    * - `silent`: neither the agent nor its host's kernel answers.
    * - `overdue`: the agent has exceeded the ping timeout, but is not marked unreachable yet.
-   * - `unconfirmed`: this leader has not heard from the agent yet, so an earlier report may still be true.
+   * - `unconfirmed`: the agent has not contacted this leader yet, so an earlier report may still be true.
    * - `removed`: the agent was marked unreachable or gone.
    */
   readonly state: "responding" | "silent" | "overdue" | "unconfirmed" | "removed";

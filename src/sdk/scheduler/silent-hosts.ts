@@ -20,7 +20,7 @@ const REPORT_TIMEOUT_MS = 10_000;
  */
 export class SilentHosts {
   readonly #silent = new Map<string, Silence>();
-  /** The agents that the current leader has not heard from yet. */
+  /** The agents that have not contacted the current leader yet. */
   readonly #unconfirmed = new Set<string>();
   #isComplete: boolean = false;
   #expiresAt: number | undefined;
@@ -34,7 +34,7 @@ export class SilentHosts {
     return this.#silent.get(agentId);
   }
 
-  /** False for a silent host, and also while its state is not known, as during a failover. It says nothing about an agent that was removed. */
+  /** False for a silent host, and also while its state is not known, as during a failover. It applies only to registered agents. */
   isResponding(agentId: string): boolean {
     return this.#isComplete && !this.#silent.has(agentId) && !this.#unconfirmed.has(agentId);
   }

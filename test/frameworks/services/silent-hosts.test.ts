@@ -270,7 +270,7 @@ test("under a new leader a host stays silent, but its instance is replaced only 
   t.deepEqual(cluster.listed(), agents(1, 2));
 });
 
-test("the surplus stays while a new leader has not heard from the replacement's host", (t) => {
+test("the surplus stays while the replacement's host is unconfirmed under a new leader", (t) => {
   const cluster = replaced();
   cluster.reconnect("agent0");
   cluster.failOver();
@@ -324,6 +324,23 @@ test("a safe drain does not count an instance on a silent host as capacity", (t)
   cluster.run(5 * SECOND);
   t.deepEqual(live(cluster), agents(0));
 });
+
+for (const [name, change] of Object.entries({
+  "a safe drain": (cluster) => cluster.drain(cluster.agent("agent0"), "safe", SECOND),
+  "an update": (cluster) => cluster.command((state) => commands.restart(state, "/web", {})),
+})) {
+  test(`${name} that begins during silence leaves the minimum capacity for the host's return`, (t) => {
+    const cluster = new SilentCluster(1);
+    cluster.apply({ instances: 3, upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 } });
+    cluster.run(5 * SECOND);
+    cluster.cutOff("agent0");
+    change(cluster);
+    cluster.run(5 * SECOND);
+    t.deepEqual(stopping(cluster), []);
+    cluster.reconnect("agent0");
+    t.is(cluster.service().counts.ready, 2);
+  });
+}
 
 test("with a full store, silence writes nothing, and the replacement waits", (t) => {
   const cluster = running(2, 1);
