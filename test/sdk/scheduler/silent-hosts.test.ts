@@ -26,7 +26,7 @@ test("after a failover a host stays silent unless the complete list omits it (10
   t.deepEqual([hosts.get("c"), hosts.isResponding("f")], [{ state: "silent", since: undefined }, false]);
   t.deepEqual(hosts.handle(report({}, true), 5_000), ["c"]);
   t.deepEqual(
-    [..."abcdef"].filter((id) => hosts.isResponding(id)),
+    ["a", "b", "c", "d", "e", "f"].filter((id) => hosts.isResponding(id)),
     ["c", "f"],
   );
   t.deepEqual(hosts.expire(60_000), []);
