@@ -5,13 +5,13 @@
  */
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, realpathSync, writeFileSync } from "node:fs";
+import { mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 // This extends PATH, which the modules of chaos/real read when they are loaded.
 import { missingProgram } from "./host-programs.ts";
 import { Belongings } from "../../chaos/real/belongings.ts";
 import { makeNamespaces, type NamespacePlan, namespaces } from "../../chaos/real/cluster/namespaces.ts";
-import { run } from "../../chaos/real/host/tools.ts";
+import { find, run } from "../../chaos/real/host/tools.ts";
 import { findEtcd } from "../../src/cli/dev/etcd-binary.ts";
 import { mesarch } from "./mesarch-process.ts";
 import { missingUnless, Root } from "./prerequisites.ts";
@@ -158,12 +158,19 @@ export async function isolatedHosts(count: number): Promise<{ hosts: IsolatedHos
   const plan = { prefix: `hosts-${process.pid}`, nodes: Array.from({ length: count }, (_, index) => `h${index + 1}`) };
   await makeNamespaces(plan, belongings);
   const hosts = plan.nodes.map((name) => new IsolatedHost(name, plan, belongings.directory));
+  // For an interrupted run. The hosts end by themselves, because their standard input closes.
+  const onExit = (): void => {
+    for (const name of ["switch", ...plan.nodes]) spawnSync(find("ip")!, ["netns", "delete", `${plan.prefix}-${name}`]);
+    rmSync(belongings.directory, { recursive: true, force: true, maxRetries: 5 });
+  };
+  process.once("exit", onExit);
   await Promise.all(hosts.map((host) => host.boot()));
   return {
     hosts,
     async end() {
       await Promise.all(hosts.map((host) => host.powerOff()));
       await belongings.undo();
+      process.off("exit", onExit);
     },
   };
 }
