@@ -11,6 +11,8 @@ export interface BenchmarkContext {
   readonly hasEtcdDefaults?: boolean;
   /** Repetitions of what is done in rounds; undefined: the benchmark's own number. */
   readonly rounds: number | undefined;
+  /** Set by `--quick`, for the benchmarks that have a shorter form. */
+  readonly isQuick?: boolean | undefined;
   /** Cluster sizes from `--agents`, for the benchmarks that take them. */
   readonly agents?: readonly number[] | undefined;
   /** Shows people how far it is, on standard error. */

@@ -1,9 +1,10 @@
 /**
  * Measures what mesarch promises, on this machine, with real etcd members and master processes.
  *
- *     npm run bench -- [--only crash,launches] [--rounds N] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
+ *     npm run bench -- [--only crash,launches] [--rounds N] [--quick] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]
  *
  * `--agents` sets the cluster sizes of `growth` and `reregister`, and the size of `scale`.
+ * `--quick` shortens `host-loss` to one round, and half a minute with busy cores.
  * `--against` measures the masters and agents of another, built checkout in turn with these, and prints ratios.
  * `--etcd-defaults` starts etcd without `--max-txn-ops`. With `--against`, both sides get the same etcd flags.
  * `MESARCH_BENCH_MASTER_ARGS`: options for Node, such as `--cpu-prof`, to look into a master.
@@ -88,6 +89,7 @@ const benchmarks: Readonly<Record<string, Entry>> = {
   scale: { run: scale, profile: "cpu", optional: true },
   growth: { run: growth, profile: "cpu", optional: true },
   nomad: { run: nomad, profile: "cpu", optional: true },
+  "host-loss": { run: hostLoss, profile: "cpu", optional: true },
 };
 
 /** The benchmarks that have figures for `--against`. */
@@ -100,6 +102,7 @@ const { values } = parseArgs({
   options: {
     only: { type: "string" },
     rounds: { type: "string" },
+    quick: { type: "boolean" },
     agents: { type: "string" },
     json: { type: "string" },
     profile: { type: "boolean" },
@@ -116,7 +119,7 @@ const rounds = values.rounds === undefined ? undefined : Number(values.rounds);
 const agents = values.agents?.split(",").map(Number);
 if (values.help === true || unknown.length > 0 || ![rounds ?? 1, Number(values.repeat), ...(agents ?? [])].every((count) => Number.isInteger(count) && count > 0)) {
   if (unknown.length > 0) console.error(`no such benchmark: ${unknown.join(", ")}`);
-  console.error("usage: npm run bench -- [--only NAME[,NAME]] [--rounds N] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]");
+  console.error("usage: npm run bench -- [--only NAME[,NAME]] [--rounds N] [--quick] [--agents N[,N]] [--json FILE] [--profile] [--etcd-defaults] [--against CHECKOUT [--repeat N]]");
   console.error(`benchmarks: ${available.join(", ")}`);
   process.exit(values.help === true ? 0 : 2);
 }
@@ -151,6 +154,12 @@ if (values.json !== undefined) {
 }
 process.exit(failures.length > 0 ? 1 : 0);
 
+/** It uses the tests' isolated hosts, which check for namespaces and choose between sources and build when they are loaded. */
+async function hostLoss(context: BenchmarkContext): Promise<Findings> {
+  process.env["MESARCH_E2E_DIST"] = "1";
+  return (await import("./host-loss/host-loss.ts")).hostLoss(context);
+}
+
 /** Adds the share of the cores that other programs took meanwhile, because it changes every rate and latency. */
 async function withOtherLoad(name: string, run: () => Promise<Findings>): Promise<Findings> {
   const others = (): number => busySeconds() - processorSecondsOfAll(process.pid);
@@ -167,7 +176,7 @@ async function withOtherLoad(name: string, run: () => Promise<Findings>): Promis
 /** Runs a benchmark. With `--profile`, one that misses a goal runs once more, with its masters under a profiler. */
 async function measure(name: string): Promise<Findings> {
   const { run, profile } = benchmarks[name]!;
-  const context: BenchmarkContext = { build, rounds, agents, masterArgs, hasEtcdDefaults: values["etcd-defaults"], progress: (text) => say(`${name}  ${text}`) };
+  const context: BenchmarkContext = { build, rounds, isQuick: values.quick, agents, masterArgs, hasEtcdDefaults: values["etcd-defaults"], progress: (text) => say(`${name}  ${text}`) };
   if (baseline !== undefined) {
     const ofBaseline: BenchmarkContext = { ...context, measuredBuild: baseline, progress: (text) => say(`${name}, baseline  ${text}`) };
     return compare(name, Number(values.repeat), (isBaseline) => run(isBaseline ? ofBaseline : context));

@@ -1,5 +1,5 @@
 import test from "ava";
-import { agentConfig, agentEnvironment } from "../../scripts/bench/nomad/config.ts";
+import { agentConfig, agentEnvironment, hostConfig } from "../../scripts/bench/nomad/config.ts";
 
 const servers = [11_000, 11_010, 11_020].map((port) => ({
   name: `server-${port}`,
@@ -8,6 +8,7 @@ const servers = [11_000, 11_010, 11_020].map((port) => ({
 }));
 const server = agentConfig(servers[0], servers, "/data");
 const client = agentConfig({ name: "client", role: "client", ports: { http: 12_000, rpc: 12_001, serf: 12_002 } }, servers, "/data");
+const onHost = hostConfig("h1", "10.77.31.91", ["10.77.31.91"], "/data");
 
 test("Nomad agents bind, advertise and join on loopback only", (t) => {
   t.like(server, {
@@ -24,7 +25,7 @@ test("Nomad agents bind, advertise and join on loopback only", (t) => {
 });
 
 test("Nomad agents use no update check, usage report, telemetry sink, Consul or Vault", (t) => {
-  for (const config of [server, client]) {
+  for (const config of [server, client, onHost]) {
     t.like(config, {
       disable_update_check: true,
       reporting: { license: { enabled: false } },
@@ -36,6 +37,7 @@ test("Nomad agents use no update check, usage report, telemetry sink, Consul or 
 });
 
 test("a Nomad client allows only local fingerprinters and the raw_exec driver", (t) => {
+  t.deepEqual(onHost.client.options, client.client.options);
   t.deepEqual(client.client.options, {
     "fingerprint.allowlist": "arch,cpu,host,memory,network,nomad,signal,storage",
     "driver.allowlist": "raw_exec",

@@ -1,7 +1,8 @@
-/** The configuration of Nomad agents that connect only to each other, on loopback. Written for Nomad 1.11. */
+/** The configuration of Nomad agents that connect only to each other, on loopback or on isolated hosts. Written for Nomad 1.11. */
 import { join } from "node:path";
 
 export const LOOPBACK = "127.0.0.1";
+export const HOST_PORTS = { http: 4646, rpc: 4647, serf: 4648 } as const;
 
 /** An allow list, because Nomad's other fingerprinters query Consul, Vault and the metadata services of cloud providers. */
 const FINGERPRINTERS = ["arch", "cpu", "host", "memory", "network", "nomad", "signal", "storage"];
@@ -27,6 +28,18 @@ export function agentConfig({ name, role, ports }: AgentSpec, servers: readonly 
     consul: { address: absentSocket(directory), auto_advertise: false, server_auto_join: false, client_auto_join: false },
     vault: { enabled: false },
     ...(role === "server" ? serverConfig(servers) : clientConfig(servers)),
+  };
+}
+
+/** Returns the configuration of an agent that is both server and client, on a host without an outside network. */
+export function hostConfig(name: string, ip: string, servers: readonly string[], directory: string): object {
+  const { client, ...common } = agentConfig({ name, role: "client", ports: HOST_PORTS }, [], directory) as { client: object };
+  return {
+    ...common,
+    addresses: { rpc: ip, serf: ip },
+    advertise: { http: address(HOST_PORTS.http), rpc: ip, serf: ip },
+    server: { enabled: true, bootstrap_expect: servers.length, server_join: { retry_join: servers, retry_interval: "1s" } },
+    client: { ...client, servers, network_interface: "net0" },
   };
 }
 

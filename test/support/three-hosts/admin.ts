@@ -39,7 +39,7 @@ export async function sumOfMasters(series: RegExp): Promise<number> {
   let sum = 0;
   for (const { name, httpAddress } of await operator.masters()) {
     const page = await operator.readPage("master", httpAddress!, "/metrics");
-    if (page.status !== 200) throw new Error(`${name} returned ${page.status} for its metrics`);
+    if (page.status !== 200) throw new Error(`${name} returned ${page.status} for its metrics: ${page.text}`);
     for (const line of page.text.split("\n")) if (series.test(line)) sum += Number(line.split(" ").at(-1));
   }
   return sum;

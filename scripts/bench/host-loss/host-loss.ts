@@ -1,0 +1,152 @@
+/** Measures what the client of a service sees when a host loses power, and counts false suspicions on a busy machine. */
+import { availableParallelism, devNull } from "node:os";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { eventually } from "../../../test/support/eventually.ts";
+import { Isolation } from "../../../test/support/isolated-hosts.ts";
+import { FRAMEWORKS, isOn, ThreeHosts } from "../../../test/support/three-hosts/cluster.ts";
+import { cutPower, type PowerCut } from "../../../test/support/three-hosts/power-cut.ts";
+import type { Benchmark, BenchmarkContext } from "../benchmark.ts";
+import { Child } from "../child.ts";
+import { PartialFindings } from "../partial-findings.ts";
+import { round, summarize } from "../samples.ts";
+import { findNomad, type HostLoss, loseNomadHost } from "./nomad-hosts.ts";
+
+const FULL = { rounds: 3, busyMinutes: 10 };
+const QUICK = { rounds: 1, busyMinutes: 0.5 };
+const REPLACED_GOAL_SECONDS = 20;
+const CLIENT_INTERVAL_MS = 100;
+/** The pause before a cut, in which restarted daemons finish their warm-up. */
+const SETTLE_MS = 5_000;
+const SILENCES = /^mesarch_hosts_verdicts.*verdict="silent"/;
+
+type Times = PowerCut["times"];
+
+/** The roles of the lost host. It always has etcd's leader too, because that is the member which the leading master uses. */
+interface Case {
+  readonly name: string;
+  readonly key: string;
+  readonly hasLeader: boolean;
+  readonly hasFrameworks: boolean;
+  readonly goalSeconds: number;
+}
+
+const ORDINARY: Case = { name: "an ordinary host", key: "ordinary", hasLeader: false, hasFrameworks: false, goalSeconds: 3 };
+const LEADING: readonly Case[] = [
+  { name: "with the leader", key: "leader", hasLeader: true, hasFrameworks: false, goalSeconds: 3 },
+  { name: "with the active framework", key: "framework", hasLeader: false, hasFrameworks: true, goalSeconds: 10 },
+  { name: "with both", key: "both", hasLeader: true, hasFrameworks: true, goalSeconds: 10 },
+];
+
+export const hostLoss: Benchmark = async (context) => {
+  if (Isolation.missing) return { report: {}, lines: [{ name: "host-loss", value: `skipped: needs ${Isolation.missing}` }], conditions: [] };
+  const mode = context.isQuick === true ? QUICK : FULL;
+  const rounds = context.rounds ?? mode.rounds;
+  const findings = new PartialFindings("host-loss", context.progress);
+  const conditions = [
+    "host-loss: three hosts in network namespaces, from `mesarch setup` and `join --master`, with default timing; each lost host has etcd's leader",
+    `host-loss: every ${CLIENT_INTERVAL_MS} ms the client queries all DNS servers, and calls every instance that any of them lists; goals apply to medians`,
+    "host-loss, Nomad: a server and a client on each host, with default timing; the lost host does not lead; an instance is listed without a health check",
+    "host-loss: the share of other programs includes the hosts' daemons, because processes that end in a power cut report no processor time",
+  ];
+  return findings.collect(conditions, async () => {
+    const nomad = await measureNomad(context, rounds, findings);
+    context.progress("setting up three hosts");
+    await using cluster = await ThreeHosts.start();
+    const instances = await cluster.deploy("web");
+    const hosts = cluster.hosts.filter((host) => instances.some((each) => isOn(host, each))).length;
+    const nomadHosts = nomad.map((each) => each.hosts);
+    const value = nomad.length === 0 ? String(hosts) : `${hosts}; Nomad ${nomadHosts.join(", ")}`;
+    findings.add({ name: "host-loss: hosts that 3 instances use", value, goal: "3", met: hosts === 3 }, { hosts, nomad_hosts: nomadHosts });
+
+    const ordinary = await measureCuts(cluster, context, rounds, ORDINARY);
+    addTimes(
+      findings,
+      "an ordinary host: in discovery for",
+      "unlisted",
+      column(ordinary, "unlisted"),
+      ORDINARY.goalSeconds,
+      column(nomad, "unlisted"),
+    );
+    addTimes(findings, "  replaced after", "replaced", column(ordinary, "replaced"), REPLACED_GOAL_SECONDS, column(nomad, "replaced"));
+    addTimes(findings, "  the client has errors for", "errors", column(ordinary, "lastError"), ORDINARY.goalSeconds);
+    for (const each of LEADING) {
+      const times = await measureCuts(cluster, context, rounds, each);
+      addTimes(findings, `${each.name}: errors for`, `${each.key}_errors`, column(times, "lastError"), each.goalSeconds);
+      addTimes(findings, "  replaced after", `${each.key}_replaced`, column(times, "replaced"), REPLACED_GOAL_SECONDS);
+    }
+    await countSuspicions(cluster, context, mode.busyMinutes, findings);
+  });
+};
+
+async function measureNomad({ progress }: BenchmarkContext, rounds: number, findings: PartialFindings): Promise<HostLoss[]> {
+  const program = findNomad();
+  if (program === undefined) {
+    findings.add({ name: "host-loss: Nomad", value: "skipped: no `nomad` on the PATH" }, {});
+    return [];
+  }
+  const results: HostLoss[] = [];
+  while (results.length < rounds) {
+    results.push(await loseNomadHost(program));
+    progress(`Nomad, ${results.length} of ${rounds}: ${JSON.stringify(results.at(-1))}`);
+  }
+  return results;
+}
+
+async function measureCuts(
+  cluster: ThreeHosts,
+  { progress }: BenchmarkContext,
+  rounds: number,
+  { name, hasLeader, hasFrameworks }: Case,
+): Promise<Times[]> {
+  const results: Times[] = [];
+  while (results.length < rounds) {
+    const victim = cluster.hosts[results.length % cluster.hosts.length]!;
+    const other = cluster.without(victim)[0]!;
+    await cluster.spreadTo(victim, "web");
+    for (const framework of FRAMEWORKS) await cluster.moveFramework(framework, hasFrameworks ? victim : other);
+    await cluster.untilListed("web", "three instances", ({ length }) => length === 3);
+    await cluster.moveLeader(hasLeader ? victim : other);
+    await cluster.moveEtcdLeader(victim);
+    // The random part varies the point in the cycle of pings.
+    await delay(SETTLE_MS + Math.random() * 1_000);
+    const { times } = await cutPower(cluster, victim, "web", CLIENT_INTERVAL_MS);
+    results.push(times);
+    progress(`${name}, ${results.length} of ${rounds}: ${JSON.stringify(times)}`);
+    await cluster.powerOn(victim);
+  }
+  return results;
+}
+
+async function countSuspicions(
+  cluster: ThreeHosts,
+  { build, progress }: BenchmarkContext,
+  minutes: number,
+  findings: PartialFindings,
+): Promise<void> {
+  const silences = (): Promise<number> => eventually("the masters' metrics", () => cluster.admin.sumOfMasters(SILENCES));
+  const before = await silences();
+  if (before === 0) throw new Error("the masters' metrics have not counted the last power cut");
+  progress(`keeping every core busy for ${minutes} minutes`);
+  await using loops = new AsyncDisposableStack();
+  for (let core = 0; core < availableParallelism(); core += 1) {
+    loops.use(await Child.start({ module: join(build, "scripts/bench/busy-process.js"), args: [], logFile: devNull }));
+  }
+  await delay(minutes * 60_000);
+  const count = (await silences()) - before;
+  const line = { name: `  false suspicions in ${minutes} busy minutes`, value: String(count), goal: "0", met: count === 0 };
+  findings.add(line, { false_suspicions: count, busy_minutes: minutes });
+}
+
+function column<Key extends string>(rows: readonly Readonly<Record<Key, number>>[], key: Key): number[] {
+  return rows.map((row) => row[key]);
+}
+
+function addTimes(findings: PartialFindings, name: string, key: string, own: number[], goalSeconds: number, nomad: number[] = []): void {
+  const seconds = (samples: number[]): string => `${samples.map((ms) => round(ms / 1_000)).join(", ")} s`;
+  const value = nomad.length === 0 ? seconds(own) : `${seconds(own)}; Nomad ${seconds(nomad)}`;
+  findings.add(
+    { name: `  ${name}`, value, samples: own.length, goal: `≤ ${goalSeconds} s`, met: summarize(own).p50 <= goalSeconds * 1_000 },
+    { [`${key}_ms`]: summarize(own), ...(nomad.length > 0 && { [`nomad_${key}_ms`]: summarize(nomad) }) },
+  );
+}
