@@ -1,6 +1,7 @@
 import test from "ava";
 import * as commands from "../../../src/frameworks/services/machine/commands.ts";
 import { SimulatedCluster } from "./driver.ts";
+import { SilentCluster } from "./silent-cluster.ts";
 
 const VOLUME = { container: { volumes: [{ containerPath: "data", persistent: { size: 100 } }] } };
 const SECOND = 1_000;
@@ -140,4 +141,29 @@ test("a single agent gets all instances after 50 ms, although the master's short
   cluster.skip(50);
   cluster.run(0);
   t.is(layout(cluster), "5");
+});
+
+test("scaling down gives up an instance on a silent host before one on a crowded host", (t) => {
+  const cluster = new SilentCluster(2);
+  change(cluster, { instances: 3 });
+  const lonely = `agent${layout(cluster).indexOf("1")}`;
+  cluster.cutOff(lonely);
+  change(cluster, { instances: 2 });
+  t.deepEqual([cluster.service().counts.ready, cluster.tasks.size], [2, 3]);
+});
+
+for (const constraints of [[], [["zone", "UNIQUE"]], [["zone", "GROUP_BY", 2]]]) {
+  test(`with the constraints [${constraints.join()}], an instance on a silent host is replaced in its own zone`, (t) => {
+    const cluster = new SilentCluster(agentsIn("aabb"));
+    change(cluster, { instances: 2, constraints });
+    cluster.cutOff("agent2");
+    cluster.run(15 * SECOND);
+    t.deepEqual(cluster.listed(), ["agent0", "agent3"]);
+  });
+}
+
+test("turning the spread off and on restarts nothing", (t) => {
+  const cluster = running({ instances: 3 });
+  for (const spread of [false, true]) change(cluster, { instances: 3, spread });
+  t.is(cluster.tasks.size, 3);
 });
