@@ -109,8 +109,10 @@ class Planner<M extends Member> {
     if (isBetter) slot[place] = member;
   }
 
-  #rank({ isReady, isDisplaced, isLaunched, runVersion }: M): number {
-    return (isReady ? 8 : 0) + (runVersion === this.#situation.fallback ? 4 : 0) + (isDisplaced ? 0 : 2) + (isLaunched ? 1 : 0);
+  #rank({ isReady, isOutOfContact, mayRecover, isDisplaced, isLaunched, runVersion }: M): number {
+    // An instance that worked until its host fell silent may still be serving clients.
+    const health = isReady ? 16 : isOutOfContact && mayRecover ? 8 : 0;
+    return health + (runVersion === this.#situation.fallback ? 4 : 0) + (isDisplaced ? 0 : 2) + (isLaunched ? 1 : 0);
   }
 
   /** While the target has never worked, the fallback makes up for `missing` ready instances. Returns the slots that do that. */
