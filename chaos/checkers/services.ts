@@ -43,7 +43,6 @@ function capacities(evidence: Evidence, processes: ReadonlyMap<string, readonly 
   const tally = new Tally("I44");
   // After a restore, the instances that the backup does not know run beside their replacements.
   const restoredAt = evidence.of("restored")[0]?.t ?? Infinity;
-  const outages = evidence.of("commit").filter(({ value }) => value.rows.some((row) => row.table === "agent" && row.standing === "unreachable"));
   for (const capacity of evidence.of("serviceCapacity")) {
     const { service, minReady, maxTotal, replacesEarly, until = Infinity } = capacity.value;
     const all = processes.get(service) ?? [];
@@ -58,8 +57,8 @@ function capacities(evidence: Evidence, processes: ReadonlyMap<string, readonly 
       if (signalledAt === undefined || signalledAt < capacity.t || signalledAt >= until) continue;
       // A broken instance was never ready, so stopping it takes no capacity away.
       if (isBroken) continue;
-      // An instance on an unreachable agent is not ready, so it may be stopped. The kill arrives when the agent returns.
-      if (outages.some(({ t }) => t > process.t && t < signalledAt)) continue;
+      // By default an unreachable instance is given up, and the kill arrives when its agent returns.
+      if (replacesEarly === true && evidence.updates(task).some(({ t, value }) => value.state === "TASK_UNREACHABLE" && t < signalledAt)) continue;
       tally.tested();
       const ready = all.filter((other) => other !== process && isReadyAt(other, signalledAt));
       if (ready.length < minReady) tally.violated(`stopping ${task} left ${ready.length} ready instances instead of ${minReady}`, process, ...ready);

@@ -36,7 +36,7 @@ export interface FrameworkObservations {
     readonly minReady: number;
     readonly maxTotal: number;
     readonly until?: number;
-    /** An instance on a silent or unreachable host may have a replacement beyond `maxTotal`. */
+    /** An instance on a silent host may have a replacement beyond `maxTotal`, and an unreachable one is given up. */
     readonly replacesEarly?: true;
   };
   /** A process of a broken release never becomes ready. */

@@ -7,6 +7,7 @@ import { agentBugs } from "./bugs/agents.ts";
 import { builtInBugs } from "./bugs/built-in.ts";
 import { clientBugs } from "./bugs/clients.ts";
 import { executorBugs } from "./bugs/executors.ts";
+import { hostBugs } from "./bugs/hosts.ts";
 import { leadershipBugs } from "./bugs/leadership.ts";
 import type { PlantedBug } from "./bugs/planted-bug.ts";
 import { registryBugs } from "./bugs/registry.ts";
@@ -20,6 +21,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...executorBugs,
   ...clientBugs,
   ...builtInBugs,
+  ...hostBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },
   { ...resourceBugs.volumeDestroyedInUse, plan: "volumes", seeds: 5 },

@@ -7,6 +7,8 @@ import { Periods } from "./periods.ts";
 export interface InstanceTimeline {
   readonly task: string;
   readonly host: string;
+  /** Undefined if it never started. */
+  readonly index: number | undefined;
   readonly event: HistoryEvent | undefined;
   readonly launchedAt: number;
   /** When the framework first sent a kill; Infinity if it never did. */
@@ -34,6 +36,7 @@ export function instancesOf(evidence: Evidence, service: string): InstanceTimeli
     return {
       task,
       host: evidence.hostOf(agent),
+      index: process?.value.index,
       event: process,
       launchedAt,
       killedAt,

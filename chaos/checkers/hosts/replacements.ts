@@ -37,9 +37,11 @@ function launches(timeline: HostTimeline, services: readonly Service[]): Verdict
   for (const { service, instances, isExclusive, all } of services) {
     for (const { task, launchedAt, event } of all.filter((instance) => timeline.episodes.has(instance.launchedAt))) {
       tally.tested();
-      const others = all.filter((other) => other.task !== task && other.live.has(launchedAt) && other.unreachableAt > launchedAt);
+      const others = all.filter((other) => other.task !== task && other.live.has(launchedAt) && launchedAt < givenUpAt(timeline, other));
       const counted = others.filter(({ host }) => isExclusive || !timeline.replaceable(host).has(launchedAt));
-      if (counted.length >= instances) tally.violated(`${task} was launched, although no instance of ${service} could be replaced yet`, event);
+      // A surplus instance cannot stand in for another index.
+      const indexes = new Set(counted.map((other) => other.index ?? other.task));
+      if (indexes.size >= instances) tally.violated(`${task} was launched, although no instance of ${service} could be replaced yet`, event);
       // However often a link flaps, each instance behind it is replaced once.
       const launched = all.filter((other) => other.launchedAt <= launchedAt);
       const affected = launched.filter((other) => affectedAt(timeline, other) <= launchedAt).length;
@@ -48,6 +50,12 @@ function launches(timeline: HostTimeline, services: readonly Service[]): Verdict
     }
   }
   return tally.verdict();
+}
+
+/** A stop begins when an instance on a responding host leaves discovery for the last time. I52 checks that its kill follows. */
+function givenUpAt(timeline: HostTimeline, { host, listed, unreachableAt }: InstanceTimeline): number {
+  const unlistedAt = listed.all.at(-1)?.[1] ?? Infinity;
+  return Math.min(unreachableAt, timeline.suspected(host).has(unlistedAt) ? Infinity : unlistedAt);
 }
 
 /** When the instance was first on a silent host, or was lost without a kill. */

@@ -41,12 +41,20 @@ const bugs: readonly SourceBug[] = [
     replace: "if (known !== undefined && origin === undefined) return answerKnown(",
     breaks: ["I45"],
   },
+  {
+    name: "built-in: a drain stops silent instances as if they had failed",
+    file: "src/frameworks/services/machine/rollout.ts",
+    find: "outdated?.isOutOfContact !== true",
+    replace: "true",
+    breaks: ["I44"],
+  },
   ...frameworkBugs.map((bug) => ({ ...bug, name: `built-in: ${bug.name}` })),
 ];
 
 /** For the bugs that seed 1 does not show. */
 const FIRST_SEEDS: Readonly<Record<string, number>> = {
   "built-in: services does not ask safe drains to wait for it": 10,
+  "built-in: a drain stops silent instances as if they had failed": 23,
   "built-in: services: a takeover forgets to kill the instances that were stopping": 5,
   "built-in: cron: due times that pass during an outage are not recorded": 2,
   "built-in: cron: runs that were due since a restored backup are repeated": 17,

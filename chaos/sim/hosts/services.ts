@@ -31,6 +31,12 @@ const ROLLOUT_TIMEOUT_MS = 60_000;
 const CHANGES: Readonly<Record<string, (services: Services) => Promise<unknown>>> = {
   "a restart": (services) => services.restart(SPREAD),
   "scaling up": (services) => services.scale(SPREAD, 5),
+  // The oldest instances are then on one host, so scaling down by age alone would lose the spread.
+  "replacing instances": (services) => {
+    const byHost = [...Map.groupBy(services.queries.instances(SPREAD), ({ host }) => host).values()];
+    const [_fullest, ...others] = byHost.sort((a, b) => b.length - a.length);
+    return services.kill(others.flat().map(({ taskId }) => taskId));
+  },
   "scaling down": (services) => services.scale(SPREAD, 2),
 };
 

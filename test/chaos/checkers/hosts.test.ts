@@ -10,7 +10,7 @@ class Hosts extends Story {
     super();
     this.leads("m1", "1-5").subscribes("services");
     for (const agent of ["s1", "s2", "s3"]) this.joins(agent).reach(agent, MASTERS);
-    this.instance("a", "s1").instance("b", "s2").lists("a", "b").after(5_000);
+    this.instance("a", "s1", 0).instance("b", "s2", 1).lists("a", "b").after(5_000);
     this.record("hostEpisodes", { on: true }).record("serviceSteady", { service: "/web", instances: 2, isExclusive }).after(5_000);
   }
 
@@ -35,9 +35,15 @@ class Hosts extends Story {
     return this.reach(agent, MASTERS).reports({ [agent]: "responding" });
   }
 
-  instance(name, agent) {
+  instance(name, agent, index?) {
     const task = `web.${name}`;
-    return this.running(task, { framework: "services", agent }).record("serviceProcess", { task, service: "/web", release: "1", isBroken: false });
+    return this.running(task, { framework: "services", agent }).record("serviceProcess", {
+      task,
+      index,
+      service: "/web",
+      release: "1",
+      isBroken: false,
+    });
   }
 
   lists(...names) {
@@ -147,6 +153,21 @@ test("I54: an instance behind a flapping link must be replaced only once", (t) =
   accepts(flapped().killed("web.a").loses("s3").after(10_000).instance("d", "s1"));
 });
 
+test("I54: a surplus instance does not prevent the replacement of another index", (t) => {
+  const { accepts, rejects } = assertions(t, "I54");
+  const withSurplus = () => new Hosts().loses("s1").after(10_000).instance("c", "s3", 0).regains("s1");
+  accepts(withSurplus().loses("s2").after(10_000).instance("d", "s3", 1));
+  rejects(withSurplus().loses("s3").after(10_000).instance("d", "s2", 0), /web.d was launched/);
+});
+
+test("I54: an instance that left discovery counts as stopping, unless its host was silent", (t) => {
+  const { accepts, rejects } = assertions(t, "I54");
+  const withSurplus = () => new Hosts().loses("s1").after(10_000).instance("c", "s3", 0).regains("s1").after(30_000);
+  const relaunched = (history) => history.lists("b", "c").ended("web.c", "TASK_GONE").instance("d", "s3", 0);
+  accepts(relaunched(withSurplus()));
+  rejects(relaunched(withSurplus().loses("s1")), /web.d was launched/);
+});
+
 test("I55: an instance may be stopped only if enough others are ready", (t) => {
   const { accepts, rejects } = assertions(t, "I55");
   const silent = () => new Hosts().loses("s1").lists("b").after(10_000);
@@ -177,4 +198,15 @@ test("I44: only an instance that may be replaced early is left out of the maximu
   rejects(replaced(8_000, true), /web.c is one of 3/);
   rejects(replaced(10_000, true).instance("d", "s3"), /web.d is one of 3/);
   rejects(replaced(10_000, true).regains("s1").after(5_000).instance("d", "s1"), /web.d is one of 3/);
+});
+
+test("I44: an instance may be stopped below the minimum only if it was unreachable, and its service gives those up", (t) => {
+  const { accepts, rejects } = assertions(t, "I44");
+  const stopped = (replacesEarly) => {
+    const history = new Hosts().record("serviceCapacity", { service: "/web", minReady: 3, maxTotal: 3, replacesEarly });
+    return history.record("serviceProcess", { task: "web.c", service: "/web", signalledAt: history.now + 20_000 }).cutOff("s3");
+  };
+  accepts(stopped(true).toldByMaster("web.c", "TASK_UNREACHABLE"));
+  rejects(stopped(undefined).toldByMaster("web.c", "TASK_UNREACHABLE"), /stopping web.c left 2/);
+  rejects(stopped(true), /stopping web.c left 2/);
 });

@@ -1,0 +1,49 @@
+import test from "ava";
+import { planOfSeed } from "../../../chaos/sim/built-in/plan.ts";
+import { Chance } from "../../../chaos/sim/chance.ts";
+import { SimHostProber } from "../../../chaos/sim/hosts/prober.ts";
+import { judge } from "../../../chaos/sim/judge.ts";
+import { Network } from "../../../chaos/sim/network.ts";
+import { SimProcess, VirtualTime } from "../../../chaos/sim/virtual-time.ts";
+
+/** 3 cuts the leader off, and 9 loses a host together with the leader and the active frameworks. */
+const SEEDS = [3, 9];
+
+test.serial("services keep all invariants while hosts are lost, and each invariant about hosts is tested", async (t) => {
+  const results = [];
+  for (const seed of SEEDS) results.push(await judge(planOfSeed(seed, "hosts")));
+  for (const { flaws, plan } of results) t.deepEqual(flaws, [], `seed ${plan.seed}`);
+  const untested = ["I49", "I50", "I51", "I52", "I53", "I54", "I55", "I56"].filter((name) => results.every(({ tested }) => tested[name] === 0));
+  t.deepEqual(untested, []);
+});
+
+test("an eighth of the seeds lose hosts, and the seeds of the core's planted bugs have no host checks", (t) => {
+  const seeds = Array.from({ length: 16 }, (_, index) => 1e6 + index);
+  t.is(seeds.filter((seed) => planOfSeed(seed).zones !== undefined).length, 2);
+  t.false(seeds.some((seed) => planOfSeed(seed, "tasksOnly").hostChecks));
+});
+
+test.serial("a simulated probe is answered like a TCP connection attempt", async (t) => {
+  const time = new VirtualTime(new Chance(1, "ties").random);
+  const network = new Network(time, new Chance(1, "network"), { latencyMs: 1, keepaliveMs: 30_000 });
+  const agent = new SimProcess(time, "agent", "a");
+  network.listen("a:1", agent, () => {});
+  const prober = new SimHostProber(network, new SimProcess(time, "master", "m"));
+  const probe = async (meanwhile = (_controller) => {}) => {
+    const controller = new AbortController();
+    const outcome = prober.connect("a:1", 1_250, controller.signal);
+    time.after(500, () => meanwhile(controller));
+    await time.runUntil(time.now + 2_000);
+    return outcome;
+  };
+  agent.freeze();
+  t.is(await probe(), "accepted");
+  network.cut("a", "m");
+  t.is(await probe(), "unanswered");
+  t.is(await probe((controller) => controller.abort()), "unknown");
+  t.is(await probe(() => network.healAll()), "accepted");
+  agent.kill();
+  t.is(await probe(), "refused");
+  network.darken("a");
+  t.is(await probe(), "unanswered");
+});
