@@ -1,4 +1,4 @@
-/** I49 to I51: the masters report a host that is down, and never blame a host for their own trouble. */
+/** I49 to I51: the masters report a host that is down, and never blame a host for their own faults. */
 import type { Evidence } from "../evidence.ts";
 import { type CheckOptions, PRODUCTION, Tally, type Verdict } from "../verdict.ts";
 import { Periods } from "./periods.ts";
