@@ -220,6 +220,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "security",
       "api/transport",
       "api/http",
+      "api/host/tcp-host-prober",
       "agent/checkpoint",
       "agent/containers",
       "agent/health-checks",
