@@ -72,7 +72,8 @@ function stops(timeline: HostTimeline, services: readonly Service[]): Verdict {
     for (const { task, killedAt, unreachableAt, listed, event } of all) {
       if (!timeline.episodes.has(killedAt) || unreachableAt <= killedAt) continue;
       tally.tested();
-      const others = all.filter((other) => other.task !== task && other.killedAt > killedAt);
+      // Another instance may have become unreachable, and been killed for that, since this stop was decided.
+      const others = all.filter((other) => other.task !== task && (other.killedAt > killedAt || other.unreachableAt <= other.killedAt));
       const wasReady = listed.all.length > 0;
       const remaining = others.filter((other) => (wasReady ? other.listed : other.live).extended(DECISION_MS).has(killedAt));
       if (remaining.length < instances) tally.violated(`stopping ${task} left ${service} with ${remaining.length} of ${instances} instances`, event);

@@ -174,6 +174,9 @@ test("I55: an instance may be stopped only if enough others are ready", (t) => {
   const returned = () => silent().instance("c", "s3").regains("s1").lists("a", "b");
   accepts(returned().lists("b", "c").killed("web.a"));
   accepts(returned().killed("web.c"));
+  const givenUp = () => returned().toldByMaster("web.b", "TASK_UNREACHABLE").killed("web.b").lists("c");
+  accepts(givenUp().after(1_500).killed("web.a"));
+  rejects(givenUp().after(3_000).killed("web.a"), /stopping web.a left/);
   rejects(returned().killed("web.a"), /with 1 of 2 instances/);
   rejects(silent().killed("web.a"), /with 1 of 2 instances/);
 });
