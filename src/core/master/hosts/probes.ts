@@ -66,7 +66,7 @@ export function probed(state: MasterState, tx: Tx, { agentId, outcome }: Extract
     return;
   }
   const pauseMs = Math.max(state.settings.hostCheckIntervalMs, outcome === "accepted" ? PAUSE_SHARE * (tx.now - suspectedAt) : 0);
-  hosts.nextProbes.set(agentId, outcome === "unanswered" ? tx.now : tx.now + pauseMs);
+  hosts.nextProbes.set(agentId, wasHeard || outcome === "unanswered" ? tx.now : tx.now + pauseMs);
   if (!wasHeard && isWorthProbing(state, agentId)) concludeProbe(state, tx, agentId, outcome);
 }
 

@@ -213,3 +213,14 @@ test("5.8 larger clusters are pinged less often, but never less often than witho
   const intervals = [3, 500, 1_000, 7_500, 10_000].map((agents) => pingIntervalMs(defaultMasterSettings, agents));
   t.deepEqual(intervals, [1_000, 1_000, 2_000, 15_000, 15_000]);
 });
+
+test("5.8 a probe from an earlier outage does not delay the next one", (t) => {
+  const { world, s, agent } = settled();
+  world.set(agent, "standby");
+  while (!s.state.hosts.probes.has(agent.id)) world.run(50);
+  agent.pong();
+  agent.disconnect();
+  world.set(agent, "unanswered");
+  world.run(2_900);
+  t.deepEqual(world.verdicts, ["h0 silent"]);
+});
