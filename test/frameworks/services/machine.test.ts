@@ -264,7 +264,6 @@ for (const [constraint, expected] of [
   [["hostname", "LIKE", "agent[23]"], "222333"],
   [["hostname", "LIKE", "agent"], ""],
   [["rack", "UNLIKE", "r.*"], "333333"],
-  [["rack", "GROUP_BY", "2"], "011222"],
 ] as const) {
   test(`the constraint ${constraint.join(":")} places six instances on the agents "${expected}"`, (t) => {
     t.is(
@@ -275,6 +274,11 @@ for (const [constraint, expected] of [
     );
   });
 }
+
+test("the constraint rack:GROUP_BY:2 places three instances in each rack, and uses both hosts of the first", (t) => {
+  const placed = hosts(running({ instances: 6, constraints: [["rack", "GROUP_BY", "2"]] }, RACKS));
+  t.regex(placed.join("").replaceAll("agent", ""), /^0[01]1222$/);
+});
 
 test("scaling down keeps GROUP_BY balanced", (t) => {
   const fields = { constraints: [["rack", "GROUP_BY", 2]] };
