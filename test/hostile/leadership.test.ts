@@ -22,7 +22,7 @@ test("3.7, 3.9 a step that throws half-way leaves nothing in the tables", async 
   await using masters = new Masters();
   let armed = false;
   // Read after the framework's row was put: a stand-in for any bug in the second half of a step.
-  const settings = Object.defineProperty({ ...defaultMasterSettings }, "schedulerHeartbeatMs", {
+  const settings = Object.defineProperty({ ...defaultMasterSettings, hostCheckIntervalMs: 0 }, "schedulerHeartbeatMs", {
     get: () => {
       if (armed) throw new Error("a bug");
       return 15_000;
@@ -42,7 +42,7 @@ test("3.7, 3.9 a step that throws half-way leaves nothing in the tables", async 
 test("3.9 a call whose handling throws is answered 500, so that its sender does not repeat it to the next leader", async (t) => {
   await using masters = new Masters();
   let armed = false;
-  const settings = Object.defineProperty({ ...defaultMasterSettings }, "killGraceMs", {
+  const settings = Object.defineProperty({ ...defaultMasterSettings, hostCheckIntervalMs: 0 }, "killGraceMs", {
     get: () => {
       if (armed) throw new Error("a bug");
       return 3_000;

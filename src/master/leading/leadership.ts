@@ -118,7 +118,8 @@ export class Leadership {
           since: victory.revision,
           electedAtMs: clock.wall(),
         },
-        settings: deps.hostProbes === undefined ? { ...options.machine, hostCheckIntervalMs: 0 } : options.machine,
+        settings:
+          deps.hostProbes === undefined && options.machine.hostCheckIntervalMs > 0 ? { ...options.machine, hostCheckIntervalMs: 0 } : options.machine,
         random,
         encoder: new RegistryWriter(deps.seal && onlyConfidentialTasks(deps.seal)),
         sealingEncoder: new RegistryWriter(deps.seal),

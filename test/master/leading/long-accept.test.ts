@@ -14,7 +14,7 @@ test("2.9, 10.8 an ACCEPT of many tasks leaves heartbeats their turns, and the c
   let spent = 0;
   const now = masters.clock.now.bind(masters.clock);
   masters.clock.now = () => now() + spent;
-  const machine = Object.defineProperty({ ...defaultMasterSettings }, "launchResendMs", { get: () => ((spent += 1), 30_000) });
+  const machine = Object.defineProperty({ ...defaultMasterSettings, hostCheckIntervalMs: 0 }, "launchResendMs", { get: () => ((spent += 1), 30_000) });
   await masters.start(["m1"], { machine });
   const framework = new SchedulerClient(masters.node("m1"), "f1");
   const agent = await confirmedAgent(masters);
@@ -42,7 +42,7 @@ test("2.9, 10.8 an ACCEPT of many tasks leaves heartbeats their turns, and the c
 test("3.9 when the handling of its rest throws, its sender is answered 500, and told that a part may have been done", async (t) => {
   await using masters = new Masters();
   let launches = 0;
-  const machine = Object.defineProperty({ ...defaultMasterSettings }, "launchResendMs", {
+  const machine = Object.defineProperty({ ...defaultMasterSettings, hostCheckIntervalMs: 0 }, "launchResendMs", {
     get: () => {
       launches += 1;
       if (launches === 250) throw new Error("a bug");
