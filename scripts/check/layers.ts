@@ -119,7 +119,8 @@ export const layers: readonly Layer[] = [
   },
   // The bundled frameworks reach the cluster only through the SDK's entry point (see layer-rules.ts): what they lack there, users lack too.
   { path: "frameworks/common", imports: FRAMEWORK },
-  { path: "frameworks/services", imports: [...FRAMEWORK, "frameworks/common"] },
+  { path: "frameworks/routing", imports: FRAMEWORK },
+  { path: "frameworks/services", imports: [...FRAMEWORK, "frameworks/common", "frameworks/routing"] },
   { path: "frameworks/cron", imports: [...FRAMEWORK, "frameworks/common"] },
   { path: "cli/config", imports: ["util/base", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
   { path: "cli/dev", imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "wire", "master/etcd"] },
@@ -128,7 +129,7 @@ export const layers: readonly Layer[] = [
     imports: [
       ...[...ADAPTER, ...SERVERS, "core/authorization", "core/election", "core/registry", "core/master/step", "core/agent"],
       ...["master", "master/etcd", "master/zookeeper", "master/assembly", "agent", "agent/assembly", ...AGENT_ADAPTERS],
-      ...["sdk", "frameworks/common", "frameworks/services", "frameworks/cron", "cli/config", "cli/dev"],
+      ...["sdk", "frameworks/common", "frameworks/routing", "frameworks/services", "frameworks/cron", "cli/config", "cli/dev"],
     ],
   },
   // It runs in the browser, and reaches the cluster only over HTTP.

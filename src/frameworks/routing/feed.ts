@@ -1,0 +1,43 @@
+/**
+ * The protocol by which an ingress follows the routing table: a long poll of `GET FEED_PATH?request=JSON`.
+ *
+ * Each term of the framework has a feed of its own, in which every change of an entry gets the next revision. A response has the
+ * entries that changed after the request's position. If the framework cannot continue from there, it starts a snapshot.
+ */
+import type { Certificate, IngressStatus, RoutedService } from "./table.ts";
+
+export const FEED_PATH = "/mesarch/v1/routing-table";
+/** The framework responds after this time even if nothing has changed. */
+export const POLL_MS = 5_000;
+/** For each list of a status, so that a request fits into a URL. A full `draining` list means that any backend may be draining. */
+export const MAX_REPORTED = 200;
+
+export interface FeedPosition {
+  readonly feed: string;
+  readonly revision: number;
+  /** The revision at which the reader's snapshot began. It needs no deletion from before that. */
+  readonly snapshotRevision: number;
+}
+
+export interface FeedRequest extends IngressStatus {
+  /** Identifies the process. */
+  readonly id: string;
+  readonly received?: FeedPosition | undefined;
+  /** The position of the table that is in effect. */
+  readonly applied?: FeedPosition | undefined;
+}
+
+/** An entry without a value is deleted. */
+export type FeedEntry =
+  | { readonly kind: "services"; readonly key: string; readonly value?: RoutedService | undefined }
+  | { readonly kind: "certificates"; readonly key: string; readonly value?: Certificate | undefined }
+  | { readonly kind: "challenges"; readonly key: string; readonly value?: string | undefined };
+
+export interface FeedPage {
+  /** The reader starts again from an empty table. */
+  readonly startsSnapshot: boolean;
+  readonly entries: readonly FeedEntry[];
+  readonly position: FeedPosition;
+  /** The reader now has the whole table. Until then, it keeps using its previous one. */
+  readonly isComplete: boolean;
+}

@@ -1,0 +1,91 @@
+/** Follows the routing table through takeovers of the services framework, and reports the state of one ingress. */
+import { randomUUID } from "node:crypto";
+import { type ApiClient, sameContent } from "../../sdk/index.ts";
+import { delay } from "../../util/async/abort.ts";
+import { FEED_PATH, type FeedEntry, type FeedPage, type FeedPosition, type FeedRequest, MAX_REPORTED } from "./feed.ts";
+import type { IngressStatus, RoutingTable } from "./table.ts";
+
+export interface FollowerOptions {
+  /** A client for the framework `services`. Its timeout must exceed `POLL_MS`, as the default does. */
+  readonly client: Pick<ApiClient, "call">;
+  /**
+   * Puts a complete table into effect. Calls never overlap, and are repeated after a rejection. The table is a copy, in which
+   * unchanged entries are the same objects as before. When it resolves, `status` must list the backends that it began to drain.
+   */
+  readonly apply: (table: RoutingTable) => Promise<void>;
+  /** Called several times a second. A change is reported immediately. */
+  readonly status: () => IngressStatus;
+  /** Called when a request or `apply` has failed. The follower tries again. */
+  readonly onError: (error: unknown) => void;
+  /** Called whenever the framework has confirmed that the table in effect is current. */
+  readonly onCurrent?: (() => void) | undefined;
+  readonly signal: AbortSignal;
+}
+
+type Entries = Record<FeedEntry["kind"], Map<string, unknown>>;
+
+const RETRY_MS = 500;
+/** Changes within this time are fetched together. */
+const BATCH_MS = 50;
+const STATUS_CHECK_MS = 250;
+
+/** Resolves after the signal has fired. */
+export async function followRoutingTable(options: FollowerOptions): Promise<void> {
+  const { signal } = options;
+  const id = randomUUID();
+  let entries = copyOf(undefined);
+  let received: FeedPosition | undefined;
+  let applied: FeedPosition | undefined;
+  while (!signal.aborted) {
+    let pauseMs = BATCH_MS;
+    try {
+      const page = await poll(options, { id, received, applied });
+      if (page === undefined) continue;
+      if (page.startsSnapshot) entries = copyOf(undefined);
+      for (const entry of page.entries) update(entries, entry);
+      received = page.position;
+      if (!page.isComplete) continue;
+      if (!sameContent(applied, received)) await options.apply(copyOf(entries) as RoutingTable);
+      applied = received;
+      options.onCurrent?.();
+    } catch (error) {
+      if (!signal.aborted) options.onError(error);
+      pauseMs = RETRY_MS;
+    }
+    await delay(pauseMs, signal).catch(() => {});
+  }
+}
+
+/** Returns undefined if the status changed before the framework responded. */
+async function poll(options: FollowerOptions, progress: Omit<FeedRequest, keyof IngressStatus>): Promise<FeedPage | undefined> {
+  const status = bounded(options.status());
+  const path = `${FEED_PATH}?request=${encodeURIComponent(JSON.stringify({ ...status, ...progress }))}`;
+  const outdated = new AbortController();
+  const timer = setInterval(() => {
+    if (!sameContent(status, bounded(options.status()))) outdated.abort();
+  }, STATUS_CHECK_MS);
+  try {
+    const { body } = await options.client.call({ path, signal: AbortSignal.any([options.signal, outdated.signal]) });
+    return body as FeedPage;
+  } catch (error) {
+    if (outdated.signal.aborted) return undefined;
+    throw error;
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+function bounded(status: IngressStatus): IngressStatus {
+  return { ...status, failedPorts: status.failedPorts?.slice(0, MAX_REPORTED), draining: status.draining?.slice(0, MAX_REPORTED) };
+}
+
+function update(entries: Entries, { kind, key, value }: FeedEntry): void {
+  // A newer framework may send other kinds.
+  if (!Object.hasOwn(entries, kind)) return;
+  if (value === undefined) entries[kind].delete(key);
+  else entries[kind].set(key, value);
+}
+
+function copyOf(entries: Entries | undefined): Entries {
+  return { services: new Map(entries?.services), certificates: new Map(entries?.certificates), challenges: new Map(entries?.challenges) };
+}

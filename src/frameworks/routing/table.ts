@@ -1,0 +1,65 @@
+/** The routing table, which the services framework publishes and every ingress follows. */
+
+/** On a secured cluster, only this principal may read the table, because it contains private keys. */
+export const INGRESS_PRINCIPAL = "mesarch-ingress";
+
+/** No two routes of a table have the same host and path, or the same public port. */
+export interface RoutingTable {
+  /** By service id. Only services with routes are listed. */
+  readonly services: ReadonlyMap<string, RoutedService>;
+  /** By the `host` of a route. A route with TLS has no entry until its first certificate is issued. */
+  readonly certificates: ReadonlyMap<string, Certificate>;
+  /** By token: the body of the response to `GET /.well-known/acme-challenge/TOKEN`. Both are base64url, the body with one dot. */
+  readonly challenges: ReadonlyMap<string, string>;
+}
+
+export interface RoutedService {
+  /** One for each port of the service that has routes. */
+  readonly pools: readonly Pool[];
+}
+
+export interface Pool {
+  /** Unique within the service: letters, digits, dashes and underscores. */
+  readonly name: string;
+  readonly httpRoutes: readonly HttpRoute[];
+  /** The public ports whose TCP connections go to this pool. */
+  readonly tcpPorts: readonly number[];
+  /** The instances that get new requests. One that leaves the list finishes the requests that it has. */
+  readonly backends: readonly Backend[];
+}
+
+export interface HttpRoute {
+  /** A DNS name in lower case. `*.example.com` matches one more label, unless that name has routes of its own. */
+  readonly host: string;
+  /** `/`, or a prefix of whole segments without a trailing slash. The longest prefix wins. Segments match `[\w.~-]+`. */
+  readonly path: string;
+  /** The route is served over HTTPS, and HTTP redirects to that. All routes of a host have the same value. */
+  readonly tls: boolean;
+}
+
+export interface Backend {
+  /** Identifies the instance in all pools and terms: 32 hexadecimal digits. */
+  readonly id: string;
+  /** An IPv4 or IPv6 address. */
+  readonly address: string;
+  readonly port: number;
+}
+
+/** Both are PEM that the framework has parsed and encoded again, and the key belongs to the first certificate. */
+export interface Certificate {
+  readonly chain: string;
+  readonly key: string;
+}
+
+/** The state that an ingress reports to the framework. */
+export interface IngressStatus {
+  /** The host name or IP address at which clients reach it. */
+  readonly host: string;
+  /** Undefined if it does not listen for that protocol. */
+  readonly httpPort?: number | undefined;
+  readonly httpsPort?: number | undefined;
+  /** The public ports of routes on which it cannot listen. */
+  readonly failedPorts?: readonly number[] | undefined;
+  /** The ids of backends that have left the table and still have requests or connections. Their kills wait, for a limited time. */
+  readonly draining?: readonly string[] | undefined;
+}
