@@ -21,6 +21,7 @@ import { chooseInstance } from "../services/choose-instance.ts";
 import { printServiceLogs } from "../services/logs.ts";
 import { API, call, details, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
+import { defineRouteCommands, noteRoutes } from "../services/routes.ts";
 import { changesText, services, statusText } from "../services/views.ts";
 import { confirmRemoval, defineVolumeCommands, removalNotes } from "../services/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
@@ -137,6 +138,7 @@ export const define: Define = (command, io) => {
     }),
   );
   defineVolumeCommands(command, io);
+  defineRouteCommands(command, io);
 
   defineSecrets(command.command("secret").description("store values that only your own services can use"), io);
   defineServe(command.command("serve").description("run an instance of the services framework; further instances wait as standbys"), io);
@@ -173,9 +175,10 @@ function defineChange(
           for (const warning of report.warnings) client.note(`warning: ${warning}`);
           if (isForPeople(client)) io.stdout.write(changesText(report));
           else await client.document({ kind: "ServiceChange", ...report });
-          if (flags.dryRun === true || flags.detach === true) return;
+          if (flags.dryRun === true || flags.detach === true) return noteRoutes(client, report);
           using stop = stopSignal(io);
           await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note });
+          await noteRoutes(client, report);
         },
         rolloutOptions,
       ),

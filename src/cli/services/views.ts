@@ -29,12 +29,14 @@ const instanceColumns: readonly Column<InstanceView>[] = [
 ];
 
 export function statusText(service: ServiceDetails): string {
-  const { id, status, owner, versions, instances } = service;
+  const { id, status, owner, versions, instances, routes = [] } = service;
   const lines = [
     `${id}: ${status}, ${progressOf(service)}`,
     ...(owner.principal === "" ? [] : [`owner: ${owner.principal}`]),
+    ...routes.map(({ url }) => `url: ${url}`),
     `versions: ${versions.slice(0, 5).join(", ")}${versions.length > 5 ? ", …" : ""}`,
     ...problemsOf(service),
+    ...routes.flatMap(({ url, problem }) => (problem === undefined ? [] : [`warning (${url}): ${problem.message}`])),
   ];
   return `${lines.map((line) => printable(line)).join("\n")}\n${instances.length === 0 ? "" : `\n${table(instanceColumns, instances)}`}`;
 }

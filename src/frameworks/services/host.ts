@@ -2,6 +2,7 @@
 import { ApiClient, OperatorClient } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
+import { startIssuer } from "./acme/issuer.ts";
 import { handleRequest } from "./api/api.ts";
 import { resolve, type Zones } from "./dns/answers.ts";
 import { Discovery } from "./dns/discovery.ts";
@@ -45,6 +46,7 @@ function servicesFramework(discovery: Discovery, dnsPort: number, volumeRetentio
         if (change === "silence") discovery.invalidate();
       });
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
+      startIssuer(services.routing, log, signal);
       const context = { services, names, url, principal, signal, frameworkId: session.frameworkId };
       return { done: services.done, counts: () => services.queries.counts(), handle: (request) => handleRequest(context, request) };
     },

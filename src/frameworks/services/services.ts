@@ -18,6 +18,7 @@ import { defaultSettings, type Settings } from "./machine/settings.ts";
 import type { State } from "./machine/state.ts";
 import { LINEAGE_LENGTH } from "./machine/task-ids.ts";
 import { purge, restore, wipe } from "./machine/volume-commands.ts";
+import { Routing } from "./routing.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServicesEvent } from "./views.ts";
 
 export type { ApplyOptions } from "./machine/apply.ts";
@@ -55,8 +56,10 @@ export const servicesInfo: Omit<Framework, "start"> = {
 export class Services {
   /** Shows the newest state, which includes commands that are still being stored. */
   readonly queries: Queries;
+  readonly routing: Routing;
   /** Settles when the framework has stopped: it resolves if the term has ended, and rejects after a failure. */
   readonly done: Promise<void>;
+  readonly #term: Term;
   readonly #options: ServicesOptions;
   readonly #clock: Clock;
   readonly #now: () => number;
@@ -91,6 +94,12 @@ export class Services {
     this.#options = options;
     this.#machine = machine;
     this.queries = machine.queries;
+    this.#term = term;
+    this.routing = new Routing({
+      clock: this.#clock,
+      read: (run) => machine.command(now(), run),
+      command: (run, needsSpace) => this.#command(run, needsSpace),
+    });
     this.#runner = new MachineRunner(
       term,
       { handle: (event) => this.#handle(event), callFailed: (call, error) => machine.callFailed(call, error), take: () => this.#take() },
@@ -98,6 +107,11 @@ export class Services {
     );
     this.done = this.#runner.done;
     this.#runner.start();
+  }
+
+  /** Whether it has no connection to a leading master. A standby may then have taken over. */
+  get isCutOff(): boolean {
+    return this.#term.session.leader === undefined;
   }
 
   /** Creates or updates services and groups. Applying the same definitions again changes nothing. */
@@ -191,6 +205,7 @@ export class Services {
     this.#machine.isStoreFull = this.#runner.isStoreFullerThan(FULL_SHARE_OF_STORE);
     const { writes, calls, events, abandoned, wakeAt } = this.#machine.take(this.#now());
     if (this.#machine.isReconciled) this.#reconciled.resolve();
+    this.routing.notify();
     for (const taskId of abandoned) this.#options.log.warn("a task belongs to no service, and is left running", { taskId });
     return { writes: [writes], calls, events, wakeAt: wakeAt === undefined ? undefined : this.#clock.now() + Math.ceil(wakeAt - this.#now()) };
   }

@@ -19,6 +19,40 @@ export interface ServiceView {
   readonly lastFailure: Failure | undefined;
   /** Absent in the responses of release e87e5cc9. */
   readonly notices?: readonly Notice[];
+  /** Undefined if it has none. */
+  readonly routes?: readonly RouteView[] | undefined;
+}
+
+export interface RouteView {
+  readonly serviceId: string;
+  /** Such as `https://shop.example/api` or `tcp://10.0.0.1:5432`. It has a `*` for a wildcard, or for an unknown ingress. */
+  readonly url: string;
+  readonly certificateExpiresAt?: number | undefined;
+  readonly problem?: RouteProblem | undefined;
+}
+
+export interface RouteProblem {
+  readonly code:
+    | "no_ingress"
+    | "port_unavailable"
+    | "conflict"
+    | "acme_disabled"
+    | "certificate_pending"
+    | "certificate_failed"
+    | "certificate_expiring";
+  readonly message: string;
+}
+
+export interface GrantView {
+  /** A domain, a port, or a range such as `7000-7099`. */
+  readonly target: string;
+  readonly principal: string;
+}
+
+export interface AcmeView {
+  readonly isEnabled: boolean;
+  readonly directory?: string | undefined;
+  readonly email?: string | undefined;
 }
 
 /** A condition of running instances that their counts do not show. All but `min_ready` are warnings. */
@@ -205,4 +239,6 @@ export interface ChangeOptions {
   readonly authorized?: ChangeResult | undefined;
   /** The caller, if the masters have just recorded its rights. All of its services get its default user. */
   readonly renewedOwner?: Owner | undefined;
+  /** The caller needs no grant to claim host names and public ports. */
+  readonly isAdmin?: boolean | undefined;
 }

@@ -16,7 +16,7 @@ import { app } from "./definitions.ts";
 const docker = (fields: object, container: object = {}): object => ({ container: { docker: { image: "nginx", ...fields }, ...container } });
 const MAPPINGS = [
   { containerPort: 80, name: "web-ui" },
-  { containerPort: 0, protocol: "udp,tcp", servicePort: 10_001, labels: { VIP_0: "/a:80" } },
+  { containerPort: 0, protocol: "udp,tcp", servicePort: 10_001, labels: { team: "/a:80" } },
 ];
 const SECRETS = { secrets: { token: { source: "/team/token" } } };
 

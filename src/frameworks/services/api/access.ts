@@ -61,6 +61,12 @@ export async function visibleService(context: ApiContext, user: User, name: stri
   return found;
 }
 
+/** Only admins may change the services of all owners. On a cluster without authentication, every caller may. */
+export async function isAdmin(user: User): Promise<boolean> {
+  const [mayChangeAll] = await user.may("change", [{ owner: { principal: "" } }]);
+  return mayChangeAll === true;
+}
+
 export function notFound(id: string): MesarchError {
   return new MesarchError("not_found", `App '${id.slice(0, 256)}' does not exist`);
 }
@@ -148,9 +154,10 @@ async function commandAs(
   run: (options: ChangeOptions) => Promise<ChangeResult>,
 ): Promise<ChangeResult> {
   try {
+    const rights = { isAdmin: await isAdmin(user) };
     await takeTurn();
     const launchChecks: (() => void)[] = [];
-    const planned = await run({ force: true, dryRun: true, deferLaunchCheck: (check) => void launchChecks.push(check) });
+    const planned = await run({ ...rights, force: true, dryRun: true, deferLaunchCheck: (check) => void launchChecks.push(check) });
     const named = new Set(written);
     await requireVisible(
       context,
@@ -162,7 +169,7 @@ async function commandAs(
     const redacted = await unreadableServices(user, planned);
     await takeTurn();
     // The command fails if its effects are no longer those of the dry run.
-    const result = await run({ ...options, authorized: planned, renewedOwner, deferLaunchCheck: () => {} });
+    const result = await run({ ...options, ...rights, authorized: planned, renewedOwner, deferLaunchCheck: () => {} });
     return { ...result, changes: result.changes.map((change) => (redacted.has(change.id) ? redactChange(change) : change)) };
   } catch (error) {
     throw await withoutHiddenNames(context.services.queries, user, error, written);

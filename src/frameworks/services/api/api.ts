@@ -11,6 +11,7 @@ import { groupRoutes } from "./groups.ts";
 import { nativeRoutes } from "./native.ts";
 import { pageRoutes } from "./pages.ts";
 import { queueRoutes } from "./queue.ts";
+import { routingRoutes } from "./routing.ts";
 import { taskRoutes } from "./tasks.ts";
 
 /** Clients choose the form of their requests by this version. */
@@ -29,6 +30,7 @@ const routes: Routes<ApiContext> = {
   ...queueRoutes,
   ...nativeRoutes,
   ...pageRoutes,
+  ...routingRoutes,
   "GET /v2/events": eventStream,
   "GET /v2/leader": ({ url }) => json({ leader: new URL(url).host }),
   "GET /v2/info": ({ url, frameworkId }) => {

@@ -4,7 +4,7 @@ import { describeProblem } from "../../common/documents/document.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import { resolveId } from "../definitions/ids.ts";
 import type { Services } from "../services.ts";
-import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange, ServiceView } from "../views.ts";
+import type { ChangeOptions, ChangeResult, InstanceView, RouteView, ServiceChange, ServiceView } from "../views.ts";
 import { type ApiContext, applyAs, changeAs, notFound, requireOnServices, type Visible, visibleService, visibleServices } from "./access.ts";
 import { drainImpactResponse } from "./drain-impact.ts";
 import { readBody } from "./read-body.ts";
@@ -24,6 +24,8 @@ export interface ChangeReport {
   /** How long the volumes of removed services are kept. Absent in the responses of release e87e5cc9, which destroys them. */
   readonly volumeRetentionMs?: number;
   readonly warnings: readonly string[];
+  /** The routes of the listed services. Absent for a dry run, and if there are none. */
+  readonly routes?: readonly RouteView[];
 }
 
 export const nativeRoutes: Routes<ApiContext> = {
@@ -122,5 +124,13 @@ function viewOf({ queries }: Services, { id, redact }: Visible): ServiceView | u
 function report({ services }: ApiContext, { deploymentId, version, changes, warnings }: ChangeResult, earlier: readonly string[] = []): ApiResponse {
   const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences, volumes }));
   const { volumeRetentionMs } = services.queries;
-  return json({ deploymentId, version, changes: listed, volumeRetentionMs, warnings: [...earlier, ...warnings] } satisfies ChangeReport);
+  const routes = deploymentId === undefined ? [] : changes.flatMap(({ id }) => services.queries.routes(id));
+  return json({
+    deploymentId,
+    version,
+    changes: listed,
+    volumeRetentionMs,
+    warnings: [...earlier, ...warnings],
+    ...(routes.length > 0 && { routes }),
+  } satisfies ChangeReport);
 }

@@ -1,6 +1,7 @@
 /** The normalized definition of a service, which Marathon calls an app. It is plain JSON data with all defaults filled in. */
 import type { Constraint } from "../../common/constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
+import type { Route } from "./routes.ts";
 import type { Template } from "./templates.ts";
 
 export type Labels = Readonly<Record<string, string>>;
@@ -49,6 +50,10 @@ export interface App {
   readonly minReadySeconds?: number | undefined;
   /** Instances prefer different zones and hosts unless this is set. The default is not stored, so older definitions stay equal. */
   readonly spread?: false | undefined;
+  /** If this is set, even to an empty list, the labels publish nothing. */
+  readonly routes?: readonly Route[] | undefined;
+  /** The routes that the labels of marathon-lb got when the definition was applied. Definitions from older releases have none. */
+  readonly labelRoutes?: readonly Route[] | undefined;
 }
 
 export type Limit = number | "unlimited";

@@ -42,6 +42,8 @@ function launchedPart(app: App): object {
     startOrder,
     minReadySeconds,
     spread,
+    routes,
+    labelRoutes,
     killSelection,
     unreachableStrategy,
     backoffSeconds,

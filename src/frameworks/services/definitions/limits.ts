@@ -11,6 +11,7 @@ export const limits = {
   /** Applies to each of `env`, `labels`, `args` and the Docker parameters. */
   entries: 512,
   ports: 128,
+  routes: 32,
   volumes: 32,
   secrets: 64,
   artifacts: 64,

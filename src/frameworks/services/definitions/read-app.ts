@@ -2,19 +2,21 @@
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, isStateful, type Limit, roleOf, usesHostNetwork } from "./app.ts";
 import { parentOf, readDependencies, readId, ROOT } from "./ids.ts";
+import { labelRoutesOf } from "./label-routes.ts";
 import { limits } from "./limits.ts";
 import { readChecks } from "./read-checks.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { readContainer } from "./read-container.ts";
 import { readNetworking } from "./read-networking.ts";
+import { readRoutes } from "./read-routes.ts";
 import { readLabels, readSecretName, SECONDS } from "./read-values.ts";
 import { readTemplates } from "./templates.ts";
 
 /** Marathon adds these to its responses, which people save and post again. */
 const READ_ONLY = [
   ...["version", "versionInfo", "deployments", "tasks", "taskStats", "lastTaskFailure", "readinessCheckResults"],
-  ...["tasksStaged", "tasksRunning", "tasksHealthy", "tasksUnhealthy", "owner"],
+  ...["tasksStaged", "tasksRunning", "tasksHealthy", "tasksUnhealthy", "owner", "labelRoutes"],
 ];
 const AMOUNT = { max: 1e12 } as const;
 const FRACTION = { max: 1 } as const;
@@ -26,7 +28,7 @@ export function readApp(field: Field, base: string): App {
   if (JSON.stringify(app).length > limits.definitionBytes) {
     field.refuse(`the definition is larger than ${limits.definitionBytes / 1024} KiB`, "Move large values into files, and list them in fetch.");
   }
-  return app;
+  return { ...app, labelRoutes: labelRoutesOf(app, field) };
 }
 
 function readFields(fields: Fields, base: string): App {
@@ -70,6 +72,7 @@ function readFields(fields: Fields, base: string): App {
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
+    routes: readRoutes(fields.get("routes"), { networks, ports }),
   };
   checkRoles(fields, app);
   if (hasVolumes && app.killSelection === "OLDEST_FIRST") {

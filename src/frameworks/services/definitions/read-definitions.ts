@@ -1,4 +1,5 @@
 /** Reads a document with an app, a group, or a list of them. */
+import { sameContent } from "../../../sdk/index.ts";
 import { documentOf, type DocumentNode, type Problem } from "../../common/documents/document.ts";
 import { Field } from "../../common/documents/field.ts";
 import { runToEnd, type Steps } from "../../common/steps.ts";
@@ -117,7 +118,12 @@ class DefinitionsReader {
     if (earlier !== undefined) this.rollbacks.add(earlier.id);
     const app = earlier ?? readSavedApp(field, history, (each) => readApp(this.#overlay(each, current), base));
     this.#register(field, app.id, base);
-    this.apps.push(app);
+    // A client that only edits a stored definition, such as an autoscaler, does not publish it by the labels that it already had.
+    const stored = history.versions[0]?.app;
+    const isEdit =
+      earlier === undefined && (!field.has("labels") || history.versions.some(({ version }) => Date.parse(version) === versionTime(field)));
+    const staysPrivate = isEdit && stored?.labelRoutes === undefined && sameContent(stored?.labels, app.labels);
+    this.apps.push(staysPrivate ? { ...app, labelRoutes: undefined } : app);
   }
 
   *group(field: Field, base: string): Steps<void> {

@@ -10,6 +10,7 @@ import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal
 import { type DeploymentPart, keys, type VersionRecord } from "./records.ts";
 import { transferVolumes } from "./removals.ts";
 import { isHalted, rulesFor } from "./rollout-rules.ts";
+import { indexRoutes } from "./routing/claims.ts";
 import { indexesFor } from "./scaling.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
 import { Usage } from "./usage.ts";
@@ -80,6 +81,7 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
     service.backoffs.clear();
     state.events.push({ type: "service", change: "defined", id: proposed.id, owner: service.record.owner, app: after, version });
   }
+  indexRoutes(state, service);
   joinDeployment(state, service);
   reviewInstances(state, service);
   transferVolumes(state, service);

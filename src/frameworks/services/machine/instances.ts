@@ -8,8 +8,12 @@ import { appearsUnreachable, isListed } from "./listing.ts";
 import { uncountLocations } from "./placement.ts";
 import { type InstanceRecord, keys } from "./records.ts";
 import { availableAt } from "./rollout-rules.ts";
+import { backendsChanged } from "./routing/claims.ts";
+import { beginDrain, isDraining } from "./routing/ingresses.ts";
 import { currentVersion, type Instance, type Service, type State, updateInstance, updateService } from "./state.ts";
 import { confirmVolume, retireVolume } from "./volumes.ts";
+
+const DRAIN_CHECK_MS = 250;
 
 export function addInstance(state: State, service: Service, record: InstanceRecord): Instance {
   const instance: Instance = {
@@ -77,6 +81,7 @@ export function stopInstance(state: State, instance: Instance, stopReason: StopR
   updateInstance(state, instance, { stopReason });
   state.dirty.add(instance.service);
   reviewInstance(state, instance);
+  if (earlier === undefined && mayHaveClients) beginDrain(state, instance);
 }
 
 /** Applies the changes that are due, and sets the deadline for the next one. */
@@ -97,6 +102,7 @@ export function reviewInstance(state: State, instance: Instance): void {
   if (isSilent) state.dirty.add(instance.service);
   else publishListing(state, instance);
   setAvailable(state, instance, isDue(availableAt(instance)));
+  if (isDue(instance.killAt) && isDraining(state, instance)) instance.killAt = state.now + DRAIN_CHECK_MS;
   if (isDue(instance.killAt)) {
     instance.killAt = undefined;
     state.tracker.kill(taskId);
@@ -129,6 +135,7 @@ export function publishListing(state: State, instance: Instance): void {
   if (published.isListed === isListed(instance)) return;
   published.isListed = !published.isListed;
   instance.wasReady = true;
+  backendsChanged(state, instance.service);
   emitInstance(state, instance, "readiness");
 }
 

@@ -5,9 +5,23 @@ import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./catalog.ts";
 import { joinDeployment } from "./deployments.ts";
 import { addInstance, reviewInstance } from "./instances.ts";
-import type { GroupRecord, InstanceRecord, RemovalRecord, ServiceRecord, SilenceRecord, VersionRecord, VolumeRecord } from "./records.ts";
+import type {
+  AcmeRecord,
+  CertificateRecord,
+  GrantRecord,
+  GroupRecord,
+  InstanceRecord,
+  RemovalRecord,
+  ServiceRecord,
+  SilenceRecord,
+  VersionRecord,
+  VolumeRecord,
+} from "./records.ts";
 import { addRemoval, purgeRemoval, transferVolumes } from "./removals.ts";
 import { indexesRunning } from "./rollout-rules.ts";
+import { rememberCertificate } from "./routing/acme-orders.ts";
+import { indexRoutes } from "./routing/claims.ts";
+import { beginDrain } from "./routing/ingresses.ts";
 import { rememberSecret } from "./secrets.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
 import { parseTaskId, predatesRestore } from "./task-ids.ts";
@@ -39,7 +53,10 @@ const loaders = {
     const service = state.services.get(record.app.id);
     if (service === undefined || record.version > service.record.version) return undefined;
     addVersion(state, service, record, storedBytes(record.app));
-    if (record.version === service.record.version) countCurrent(state, service, 1);
+    if (record.version === service.record.version) {
+      countCurrent(state, service, 1);
+      indexRoutes(state, service);
+    }
     return service.record.owner.principal;
   },
   "failure/": (state, value, key): Loaded => {
@@ -64,6 +81,7 @@ const loaders = {
     if (isDisplaced === true) state.vacatedAgents.add(launch!.agentId);
     if (stopReason !== undefined) instance.killAt = state.now + state.settings.deregistrationMs;
     reviewInstance(state, instance);
+    if (stopReason !== undefined) beginDrain(state, instance);
     return service.record.owner.principal;
   },
   "removed/": (state, value): Loaded => addRemoval(state, parse<RemovalRecord>(value)).record.owner.principal,
@@ -79,6 +97,19 @@ const loaders = {
     else if (!record.isConfirmed && service?.instances.values().some((each) => each.record.index === record.index) !== true) return undefined;
     else if (service !== undefined) attachVolume(state, service, record);
     return record.owner;
+  },
+  "grant/": (state, value): Loaded => {
+    const record = parse<GrantRecord>(value);
+    state.routing.grants.set(record.target, record);
+    return "";
+  },
+  "acme/": (state, value): Loaded => {
+    state.routing.acme = parse<AcmeRecord>(value);
+    return "";
+  },
+  "certificate/": (state, value): Loaded => {
+    rememberCertificate(state, parse<CertificateRecord>(value));
+    return "";
   },
 } satisfies Record<string, (state: State, value: Uint8Array, key: string) => Loaded>;
 

@@ -11,6 +11,7 @@ import { killOrphans } from "./orphans.ts";
 import { Queries } from "./queries.ts";
 import { purgeRemoval } from "./removals.ts";
 import { replaceBatch } from "./replacements.ts";
+import { pruneCertificates } from "./routing/acme-orders.ts";
 import type { Settings } from "./settings.ts";
 import { declineIfSilent, followHosts, reviewHosts } from "./silent-hosts.ts";
 import { type DeadlineKey, State } from "./state.ts";
@@ -126,6 +127,8 @@ export class ServicesMachine {
     }
     answerInverseOffers(state);
     this.#drainTracker();
+    pruneCertificates(state);
+    if (this.isReconciled) state.routing.servingSince ??= now;
     const hasWork = state.dirty.size > 0 || state.changedHosts.size > 0;
     const wakeAt = hasWork ? now : Math.min(state.deadlines.next() ?? Infinity, state.hosts.expiresAt ?? Infinity, this.#trackerWakeAt ?? Infinity);
     const output = {

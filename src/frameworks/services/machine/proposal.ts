@@ -9,6 +9,7 @@ import { groupBytes, storedBytes } from "./catalog.ts";
 import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
 import { checkRoles } from "./owners.ts";
 import { isHalted } from "./rollout-rules.ts";
+import { RouteAdmission, withServicePorts } from "./routing/admission.ts";
 import { readSecret } from "./secrets.ts";
 import { servicePortAssigner } from "./service-ports.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
@@ -68,9 +69,14 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     state,
     request.edits.flatMap(({ app }) => app ?? []),
   );
-  const changes = [...request.edits, ...bystanders(state, request)].map((edit) => {
+  const edits = [...request.edits, ...bystanders(state, request)].map((edit) => {
     const service = state.services.get(edit.id);
-    return effectOf(service, { ...edit, app: edit.app && assignPorts(edit.app, service && currentVersion(service).app) }, version);
+    return { ...edit, app: edit.app && withServicePorts(assignPorts(edit.app, service && currentVersion(service).app)) };
+  });
+  const routes = new RouteAdmission(state, edits, options);
+  const changes = edits.map((edit) => {
+    const service = state.services.get(edit.id);
+    return effectOf(service, { ...edit, app: edit.app && routes.admit(edit.app, (service?.record.owner ?? request.owner!).principal) }, version);
   });
   const overlay: Overlay = { apps: new Map(changes.map(({ id, after }) => [id, after])), groups };
   checkNames(state, overlay);
@@ -81,6 +87,7 @@ export function propose(state: State, request: Request, options: ChangeOptions):
     changes: changes.sort((a, b) => order.get(a.id)! - order.get(b.id)!),
     groups: Array.from(groups.keys(), (id) => ({ id, owner: state.groups.get(id)?.owner })),
     warnings: [
+      ...routes.warnings,
       ...missingDependencies(state, overlay),
       ...keptVolumeWarnings(
         state,

@@ -1,7 +1,19 @@
 /** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
 import type { Owner, RejectedOffer } from "../../../sdk/index.ts";
 import type { App } from "../definitions/app.ts";
-import type { DeploymentView, GroupView, InstanceCounts, InstanceView, RemovalView, ServiceView, VolumeView, Waiting } from "../views.ts";
+import type {
+  AcmeView,
+  DeploymentView,
+  GrantView,
+  GroupView,
+  InstanceCounts,
+  InstanceView,
+  RemovalView,
+  RouteView,
+  ServiceView,
+  VolumeView,
+  Waiting,
+} from "../views.ts";
 import { blockerOf, deploymentView } from "./deployments.ts";
 import { type DetailedImpact, drainImpact, servicesOn } from "./drain-impact.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
@@ -11,6 +23,7 @@ import { unplacedPeers } from "./peers.ts";
 import { checkAvailability } from "./placement.ts";
 import { keys, type RemovalRecord } from "./records.ts";
 import { removalView } from "./removals.ts";
+import { acmeCounts, routeViews } from "./routing/route-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
 import { volumesOf } from "./storage-changes.ts";
@@ -49,6 +62,7 @@ export class Queries {
       waiting,
       lastFailure,
       notices: [...silenceNotices(this.#state, service), ...noticesOf(service)],
+      routes: routeViews(this.#state, id),
     };
   }
 
@@ -153,6 +167,20 @@ export class Queries {
     return Array.from(byAgent.values(), (each) => ({ ...each, isInMaintenance: checkAvailability(state, each.offer) !== true }));
   }
 
+  routes(id: string): RouteView[] {
+    return routeViews(this.#state, id) ?? [];
+  }
+
+  grants(): GrantView[] {
+    const grants = Array.from(this.#state.routing.grants.values(), ({ target, principal }) => ({ target, principal }));
+    return grants.sort((a, b) => (a.target < b.target ? -1 : 1));
+  }
+
+  acme(): AcmeView {
+    const { directory, email } = this.#state.routing.acme ?? {};
+    return { isEnabled: directory !== undefined, directory, email };
+  }
+
   secretNames(principal: string): string[] {
     return [...(this.#state.secrets.get(principal)?.keys() ?? [])].sort();
   }
@@ -165,6 +193,7 @@ export class Queries {
     const byState = { waiting: 0, unconfirmed: 0, staging: 0, running: 0, unreachable: 0, ended: 0, ready: 0, silent: 0 };
     for (const { phase, isReady, silence } of instances.values()) byState[isReady ? "ready" : silence === undefined ? phase : "silent"] += 1;
     for (const [state, count] of Object.entries(byState)) if (state !== "ended") yield ["instance", state, count];
+    for (const [state, count] of Object.entries(acmeCounts(this.#state))) yield ["certificate", state, count];
   }
 }
 

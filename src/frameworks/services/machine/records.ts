@@ -12,10 +12,14 @@
  *     silent/<agent id>          SilenceRecord, while a host with instances is silent; release e87e5cc9 ignores it
  *     failure/<id>               Failure, encrypted because its message can quote the definition
  *     secret/<owner>/<name>      the value, encrypted
+ *     grant/<target>             GrantRecord; release e87e5cc9 ignores this key and the next two
+ *     acme/settings              AcmeRecord, encrypted
+ *     certificate/<host>         CertificateRecord, encrypted; written before each order, and after it
  */
 import type { LaunchOrigin, Owner, Silence } from "../../../sdk/index.ts";
+import type { Certificate } from "../../routing/table.ts";
 import type { App, Group } from "../definitions/app.ts";
-import type { Action, StopReason } from "../views.ts";
+import type { Action, GrantView, StopReason } from "../views.ts";
 
 export const RECORD_FORMAT = 1;
 
@@ -152,6 +156,33 @@ export interface Disk {
   readonly source?: { readonly type: "path" | "mount"; readonly root: string | undefined } | undefined;
 }
 
+export interface GrantRecord extends GrantView {
+  /** Undefined for a domain. */
+  readonly ports?: readonly [first: number, last: number] | undefined;
+}
+
+export interface AcmeRecord {
+  /** Changes whenever the settings are stored. */
+  readonly id: string;
+  readonly directory: string;
+  readonly email?: string | undefined;
+  /** PEM. If set, only these roots are trusted for the directory's server. */
+  readonly trustedRoots?: string | undefined;
+  readonly accountKey: string;
+}
+
+export interface CertificateRecord {
+  readonly host: string;
+  readonly issued?: { readonly certificate: Certificate; readonly directory: string; readonly expiresAt: number; readonly renewAt: number };
+  /** The orders since the last one that succeeded. */
+  readonly attempt?: { readonly settingsId: string; readonly count: number; readonly retryAt: number; readonly error?: string | undefined };
+}
+
+/** `/db/password` and `db/password` are the same secret. */
+export function secretName(source: string): string {
+  return source.startsWith("/") ? source.slice(1) : source;
+}
+
 export const keys = {
   group: (id: string): string => `group${id}`,
   version: (id: string, version: string): string => `version${id}@${version}`,
@@ -162,4 +193,7 @@ export const keys = {
   silence: (agentId: string): string => `silent/${agentId}`,
   failure: (id: string): string => `failure${id}`,
   secret: (principal: string, name: string): string => `secret/${encodeURIComponent(principal)}/${name}`,
+  grant: (target: string): string => `grant/${target}`,
+  acme: "acme/settings",
+  certificate: (host: string): string => `certificate/${host}`,
 };

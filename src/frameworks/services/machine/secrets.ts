@@ -1,15 +1,11 @@
 /** Stored secrets. Each belongs to one principal, and only that principal's services can use it. */
 import { MesarchError, type Owner } from "../../../sdk/index.ts";
-import { keys } from "./records.ts";
+import { keys, secretName } from "./records.ts";
+import { requireCertificate } from "./routing/secret-certificates.ts";
 import type { State } from "./state.ts";
 import { Usage } from "./usage.ts";
 
 const MAX_SECRET_BYTES = 64 * 1024;
-
-/** `/db/password` and `db/password` are the same secret. */
-export function secretName(source: string): string {
-  return source.startsWith("/") ? source.slice(1) : source;
-}
 
 export function readSecret(state: State, { principal }: Owner, source: string): Uint8Array {
   const value = state.secrets.get(principal)?.get(secretName(source));
@@ -34,6 +30,9 @@ export function putSecret(state: State, principal: string, source: string, value
   const growth = new Usage();
   growth.add(principal, { objects: old === undefined ? 1 : 0, bytes: value.length - (old?.length ?? 0) });
   state.usage.check(growth, state.settings);
+  const hosts = state.routing.hostsBySecret.get(key);
+  for (const host of hosts) requireCertificate(name, value, host);
+  for (const host of hosts) state.routing.log.record("certificates", host);
   forget(state, principal, name);
   rememberSecret(state, principal, name, new Uint8Array(value));
   state.put(principal, key, value, { secret: true });
@@ -41,6 +40,9 @@ export function putSecret(state: State, principal: string, source: string, value
 
 export function removeSecret(state: State, principal: string, source: string): void {
   const name = secretName(source);
+  const [host] = state.routing.hostsBySecret.get(keys.secret(principal, name));
+  if (host !== undefined)
+    throw new MesarchError("conflict", `the secret is the certificate of ${host}`, { remedy: "Change or remove that route first." });
   if (!forget(state, principal, name)) throw new MesarchError("not_found", `there is no secret named ${JSON.stringify(source.slice(0, 200))}`);
   state.delete(keys.secret(principal, name));
 }

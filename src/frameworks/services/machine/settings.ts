@@ -13,6 +13,8 @@ export interface Settings {
   readonly minReadyMs: number;
   /** The time between leaving discovery and the kill. It must exceed the TTL of DNS answers. */
   readonly deregistrationMs: number;
+  /** The longest time for which a kill waits until the ingresses have finished their requests to the instance. */
+  readonly drainMs: number;
   /** An instance that has run this long resets the backoff of its index. */
   readonly stableMs: number;
   /** An instance is replaced when its host has been silent for this long. */
@@ -43,6 +45,7 @@ export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   startupMs: 2_000,
   minReadyMs: 10_000,
   deregistrationMs: 2_000,
+  drainMs: 30_000,
   stableMs: 30_000,
   silenceMs: 10_000,
   replacementsPerSecond: 20,

@@ -17,6 +17,7 @@ import {
   type VolumeRecord,
 } from "./records.ts";
 import { ReplacementQueue } from "./replacement-queue.ts";
+import { RoutingState } from "./routing/routing-state.ts";
 import type { Settings } from "./settings.ts";
 import { Usage } from "./usage.ts";
 
@@ -47,6 +48,8 @@ export interface Service extends VolumeHolder {
   /** The number of instances with `isReady`. */
   readyCount: number;
   lastFailure: Failure | undefined;
+  /** It has had routes during this term, so an ingress may have connections to its instances. */
+  wasRouted?: boolean;
 }
 
 export interface Backoff {
@@ -93,6 +96,8 @@ export interface Instance {
   isLost: boolean;
   /** When it is killed, if it is being stopped and has not been killed yet. */
   killAt: number | undefined;
+  /** The revision of the routing table that no longer lists it, and until when its kill waits for the ingresses. */
+  drain?: { readonly revision: number; readonly until: number };
   volumeWait?: VolumeWait;
 }
 
@@ -181,6 +186,7 @@ export class State {
   readonly storedHosts = new Set<string>();
   readonly replacements: ReplacementQueue = new ReplacementQueue();
   readonly roles: Roles = new Roles();
+  readonly routing: RoutingState = new RoutingState();
   /** The services whose instances must be compared with their definitions. */
   readonly dirty = new Set<Service>();
   /** The time in the newest version. */

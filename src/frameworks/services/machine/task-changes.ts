@@ -9,6 +9,7 @@ import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { addOrphan, forgetOrphan } from "./orphans.ts";
 import { millisecondsOf } from "./placement.ts";
 import { keys } from "./records.ts";
+import { backendsChanged } from "./routing/claims.ts";
 import { backoffKey, currentVersion, type Instance, type State, updateInstance } from "./state.ts";
 import { confirmVolume } from "./volumes.ts";
 
@@ -61,6 +62,7 @@ function update(state: State, instance: Instance, status: TaskStatus): void {
     ? (instance.unreachableSince ?? Math.min(state.now, millisecondsOf(status.unreachableTime) ?? state.now))
     : undefined;
   const addresses = status.containerStatus?.networkInfos.flatMap(({ ipAddresses }) => ipAddresses.flatMap(({ ipAddress }) => ipAddress ?? [])) ?? [];
+  if (instance.published.isListed && addresses.length > 0 && addresses[0] !== instance.addresses[0]) backendsChanged(state, instance.service);
   if (addresses.length > 0) instance.addresses = addresses;
   const loopbackOnly = isLoopbackOnly(status) ?? instance.record.isLoopbackOnly;
   if (loopbackOnly !== instance.record.isLoopbackOnly) updateInstance(state, instance, { isLoopbackOnly: loopbackOnly });

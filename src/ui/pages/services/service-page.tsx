@@ -14,6 +14,7 @@ import { links, pageUrl } from "../../links.ts";
 import { info } from "../../login/session.ts";
 import { Instances } from "./instances.tsx";
 import { RollBack, Scale } from "./service-actions.tsx";
+import { ServiceRoutes } from "./service-routes.tsx";
 import { ServiceStatus } from "./service-status.tsx";
 import { Versions } from "./versions.tsx";
 import "./services.css";
@@ -75,6 +76,7 @@ function Details({ service }: Props): JSX.Element {
           {owner.principal !== "" && `Owned by ${owner.principal}`}
         </Stat>
       </div>
+      {service.routes && <ServiceRoutes routes={service.routes} />}
       {status === "deploying" && <Rollout service={service} />}
       {waiting.length > 0 && <WhyWaiting service={service} />}
       {service.notices?.map(({ code, message, indexes }) => (

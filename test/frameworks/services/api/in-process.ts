@@ -47,7 +47,7 @@ export async function startApi(t: ExecutionContext) {
   const { signal } = term;
   t.teardown(() => term.abort());
   const calls = ["revive", "suppress", "reconcile", "update"].map((name) => [name, async () => {}]);
-  const session = { events: on(new EventEmitter(), "event", { signal }), ...Object.fromEntries(calls) };
+  const session = { leader: {}, events: on(new EventEmitter(), "event", { signal }), ...Object.fromEntries(calls) };
   const services = await Services.start({ number: 1, generation: 0, session, store: new MemoryStore(), signal }, { log: { warn: () => {} } });
   const context = { services, names: new ServiceNames(services), url: "http://localhost", signal };
   const call = clientOf(context);
@@ -56,7 +56,7 @@ export async function startApi(t: ExecutionContext) {
     t.is(result?.message, undefined, route);
     return result;
   };
-  return { call, succeed, context, queries: services.queries };
+  return { call, succeed, context, session, queries: services.queries };
 }
 
 export const idle = (id: string, fields: object = {}) => ({ id, cmd: "serve", instances: 0, ...fields });

@@ -1,0 +1,109 @@
+/** The commands for routes, grants and ACME. */
+import type { Command } from "commander";
+import type { ChangeReport } from "../../frameworks/services/api/native.ts";
+import type { AcmeView, GrantView, RouteView } from "../../frameworks/services/views.ts";
+import { printable } from "../../util/base/printable.ts";
+import { type Client, clientCommand, withClient } from "../client.ts";
+import { readInput } from "../input-file.ts";
+import type { Io } from "../io.ts";
+import type { Kind } from "../output/render.ts";
+import { API, call, pathOf } from "./requests.ts";
+
+const DIRECTORIES: ReadonlyMap<string, string> = new Map([
+  ["letsencrypt", "https://acme-v02.api.letsencrypt.org/directory"],
+  ["letsencrypt-staging", "https://acme-staging-v02.api.letsencrypt.org/directory"],
+]);
+const MAX_ROOTS_BYTES = 32 * 1024;
+/** The ids must fit into a URL. */
+const IDS_PER_REQUEST = 50;
+
+const routes: Kind<RouteView> = {
+  name: "Route",
+  columns: [
+    { header: "URL", value: ({ url }) => url },
+    { header: "SERVICE", value: ({ serviceId }) => serviceId },
+    { header: "EXPIRES", value: ({ certificateExpiresAt: at }) => (at === undefined ? undefined : new Date(at).toISOString().slice(0, 10)) },
+    { header: "PROBLEM", value: ({ problem }) => problem?.message },
+  ],
+};
+
+const grants: Kind<GrantView> = {
+  name: "Grant",
+  columns: [
+    { header: "TARGET", value: ({ target }) => target },
+    { header: "PRINCIPAL", value: ({ principal }) => principal },
+  ],
+};
+
+export function defineRouteCommands(command: Command, io: Io): void {
+  const list = command.command("routes").description("list the public URLs of services, with their certificates and problems");
+  clientCommand(list).action(() =>
+    withClient(list, io, async (client) => client.list(routes, (await call(client, { path: `${API}/routes` })) as RouteView[])),
+  );
+  defineGrants(command.command("grant").description("let principals other than admins use domains and public ports in routes"), io);
+  defineAcme(command.command("acme").description("choose the certificate authority for routes with tls: auto"), io);
+}
+
+/** Prints the URLs of the changed services. It reads them again, because a certificate may have been issued during the rollout. */
+export async function noteRoutes(client: Client, { routes: reported = [] }: ChangeReport): Promise<void> {
+  const ids = [...new Set(reported.map(({ serviceId }) => serviceId))];
+  while (ids.length > 0) {
+    const batch = ids.splice(0, IDS_PER_REQUEST);
+    const query = new URLSearchParams(batch.map((id): [string, string] => ["id", id]));
+    // The change has succeeded, whether or not this request does.
+    const current = await call(client, { path: `${API}/routes?${query}` }).catch(() => reported.filter(({ serviceId }) => batch.includes(serviceId)));
+    for (const { serviceId, url, problem } of current as RouteView[]) {
+      client.note(printable(`${serviceId}: ${url}`));
+      if (problem !== undefined) client.note(printable(`warning (${url}): ${problem.message}`));
+    }
+  }
+}
+
+function defineGrants(command: Command, io: Io): void {
+  const add = command.command("add <target> <principal>").description("grant a domain with its subdomains, a port, or ports such as 7000-7099");
+  clientCommand(add).action((target: string, principal: string) =>
+    withClient(add, io, async (client) => {
+      await call(client, { method: "PUT", path: pathOf("grants", target), body: { principal } });
+      await client.done("add", target, `${target} is granted to ${principal}`);
+    }),
+  );
+  const list = command.command("list").alias("ls").description("list grants");
+  clientCommand(list).action(() =>
+    withClient(list, io, async (client) => client.list(grants, (await call(client, { path: `${API}/grants` })) as GrantView[])),
+  );
+  const remove = command.command("remove <target>").alias("rm").description("remove a grant; existing routes stay");
+  clientCommand(remove).action((target: string) =>
+    withClient(remove, io, async (client) => {
+      await call(client, { method: "DELETE", path: pathOf("grants", target) });
+      await client.done("remove", target, `the grant of ${target} is removed; existing routes stay, and mesarch service routes lists them`);
+    }),
+  );
+}
+
+function defineAcme(command: Command, io: Io): void {
+  const enable = command
+    .command("enable <authority>")
+    .description("use letsencrypt, letsencrypt-staging or the URL of an ACME directory, and agree to its terms of service");
+  clientCommand(enable)
+    .option("--email <address>", "contact address for the account")
+    .option("--trust <file>", "root certificates of a private authority's HTTPS server, in PEM")
+    .action((authority: string, { email, trust }: { email?: string; trust?: string }) =>
+      withClient(enable, io, async (client) => {
+        const directory = DIRECTORIES.get(authority) ?? authority;
+        const trustedRoots = trust === undefined ? undefined : (await readInput(trust, io, MAX_ROOTS_BYTES)).toString();
+        await call(client, { method: "PUT", path: `${API}/acme`, body: { directory, email, trustedRoots } });
+        await client.done("enable", directory, `certificates are ordered from ${directory}; mesarch service routes shows them`);
+      }),
+    );
+  const show = command.command("show").description("show the authority and the contact address");
+  clientCommand(show).action(() =>
+    withClient(show, io, async (client) => client.document({ kind: "Acme", ...((await call(client, { path: `${API}/acme` })) as AcmeView) })),
+  );
+  const disable = command.command("disable").description("stop ordering and renewing certificates");
+  clientCommand(disable).action(() =>
+    withClient(disable, io, async (client) => {
+      await call(client, { method: "DELETE", path: `${API}/acme` });
+      await client.done("disable", "acme", "ACME is disabled; existing certificates stay in use, and are not renewed");
+    }),
+  );
+}

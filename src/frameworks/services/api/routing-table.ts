@@ -1,0 +1,52 @@
+/** The endpoint from which ingresses read the routing table. */
+import { isIp } from "../../../core/model/host-port.ts";
+import { type ApiRequest, type ApiResponse, MesarchError } from "../../../sdk/index.ts";
+import { Field, type Fields } from "../../common/documents/field.ts";
+import { parseDocumentInSteps } from "../../common/documents/parse.ts";
+import { json } from "../../common/routes.ts";
+import { inTurns } from "../../common/turns.ts";
+import { type FeedPosition, type FeedRequest, MAX_REPORTED } from "../../routing/feed.ts";
+import { INGRESS_PRINCIPAL } from "../../routing/table.ts";
+import { PORT_RANGE } from "../definitions/read-values.ts";
+import { type ApiContext, isAdmin } from "./access.ts";
+
+const REVISION = { max: Number.MAX_SAFE_INTEGER } as const;
+
+export async function routingTable({ services, signal: term }: ApiContext, { user, query, signal }: ApiRequest): Promise<ApiResponse> {
+  const isOpenCluster = user.principal === "" && (await isAdmin(user));
+  if (user.principal !== INGRESS_PRINCIPAL && !isOpenCluster) {
+    throw new MesarchError("refused", `only principal '${INGRESS_PRINCIPAL}' may read the routing table, because it contains private keys`, {
+      remedy: "Give the ingress an identity of that principal. To see the routes, run mesarch service routes.",
+    });
+  }
+  const document = await inTurns(parseDocumentInSteps(new TextEncoder().encode(query.get("request") ?? "{}")));
+  const page = await services.routing.poll(new Field(document).object(readRequest), AbortSignal.any([term, signal]));
+  // An instance without a master may have been replaced, and its table would undo the changes of its successor.
+  if (term.aborted || signal.aborted || services.isCutOff)
+    throw new MesarchError("unavailable", "this instance of the framework may no longer be active");
+  return json(page, 200, { "cache-control": "no-store" });
+}
+
+function readRequest(fields: Fields): FeedRequest {
+  const list = (name: string): Field[] => fields.get(name)?.list(MAX_REPORTED) ?? [];
+  const host = fields.require("host").string(255);
+  if (!isIp(host) && !/^[\w.-]+$/.test(host)) fields.require("host").refuse("is neither a host name nor an address", "Correct it.");
+  return {
+    id: fields.require("id").string(64),
+    host,
+    httpPort: fields.get("httpPort")?.integer(PORT_RANGE),
+    httpsPort: fields.get("httpsPort")?.integer(PORT_RANGE),
+    failedPorts: list("failedPorts").map((port) => port.integer(PORT_RANGE)),
+    draining: list("draining").map((id) => id.string(64)),
+    received: fields.get("received")?.object(readPosition),
+    applied: fields.get("applied")?.object(readPosition),
+  };
+}
+
+function readPosition(fields: Fields): FeedPosition {
+  return {
+    feed: fields.require("feed").string(64),
+    revision: fields.require("revision").integer(REVISION),
+    snapshotRevision: fields.require("snapshotRevision").integer(REVISION),
+  };
+}

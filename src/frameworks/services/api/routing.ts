@@ -1,0 +1,79 @@
+/** The endpoints for routes, grants and the ACME settings. */
+import { generateKeyPairSync, X509Certificate } from "node:crypto";
+import { MesarchError, type User } from "../../../sdk/index.ts";
+import type { Field, Fields } from "../../common/documents/field.ts";
+import { json, jsonList, type Routes } from "../../common/routes.ts";
+import { FEED_PATH } from "../../routing/feed.ts";
+import { resolveId } from "../definitions/ids.ts";
+import type { AcmeRecord } from "../machine/records.ts";
+import { disableAcme, enableAcme } from "../machine/routing/acme-orders.ts";
+import { addGrant, removeGrant } from "../machine/routing/grants.ts";
+import { type ApiContext, isAdmin, visibleServices } from "./access.ts";
+import { bodyOf } from "./requests.ts";
+import { routingTable } from "./routing-table.ts";
+
+const MAX_ROOTS_LENGTH = 32 * 1024;
+
+export const routingRoutes: Routes<ApiContext> = {
+  [`GET ${FEED_PATH}`]: routingTable,
+  // `id` may be repeated, to list only the routes of those services.
+  "GET /mesarch/v1/routes": async (context, { user, query }) => {
+    const visible = await visibleServices(context, user, query.has("id") ? query.getAll("id").map((id) => resolveId(id)) : undefined);
+    return jsonList(visible.values().flatMap(({ id }) => context.services.queries.routes(id)));
+  },
+  "GET /mesarch/v1/grants": async ({ services }, { user }) => {
+    const [seesAll] = await user.may("view", [{ owner: { principal: "" } }]);
+    return jsonList(services.queries.grants().filter(({ principal }) => seesAll === true || principal === user.principal));
+  },
+  "PUT /mesarch/v1/grants/:target": async ({ services }, request, target) => {
+    await requireAdmin(request.user, "grant domains and ports");
+    const principal = (await bodyOf(request)).object((fields) => fields.require("principal").string());
+    await services.routing.machine.command((state) => addGrant(state, target, principal), true);
+    return { status: 204 };
+  },
+  "DELETE /mesarch/v1/grants/:target": async ({ services }, { user }, target) => {
+    await requireAdmin(user, "remove grants");
+    await services.routing.machine.command((state) => removeGrant(state, target));
+    return { status: 204 };
+  },
+  "GET /mesarch/v1/acme": async ({ services }, { user }) => {
+    await requireAdmin(user, "read the ACME settings");
+    return json(services.queries.acme());
+  },
+  "PUT /mesarch/v1/acme": async ({ services }, request) => {
+    await requireAdmin(request.user, "change the ACME settings");
+    const settings = (await bodyOf(request)).object(readAcme);
+    const accountKey = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+    await services.routing.machine.command((state) => enableAcme(state, { ...settings, accountKey }), true);
+    return { status: 204 };
+  },
+  "DELETE /mesarch/v1/acme": async ({ services }, { user }) => {
+    await requireAdmin(user, "change the ACME settings");
+    await services.routing.machine.command(disableAcme);
+    return { status: 204 };
+  },
+};
+
+async function requireAdmin(user: User, action: string): Promise<void> {
+  if (!(await isAdmin(user))) throw new MesarchError("refused", `principal '${user.principal}' may not ${action}`, { remedy: "Ask an admin." });
+}
+
+function readAcme(fields: Fields): Omit<AcmeRecord, "id" | "accountKey"> {
+  const directory = fields.require("directory");
+  if (URL.parse(directory.string(512))?.protocol !== "https:")
+    directory.refuse("is not an HTTPS URL", "Use the URL of the authority's ACME directory.");
+  const email = fields.nonEmpty("email");
+  if (email && !/^[^\s@]+@[^\s@]+$/.test(email.string(254))) email.refuse("is not an email address", "Correct it, or leave it out.");
+  const roots = fields.get("trustedRoots");
+  return { directory: directory.string(), email: email?.string(), trustedRoots: roots && readRoots(roots) };
+}
+
+function readRoots(field: Field): string {
+  const pem = field.string(MAX_ROOTS_LENGTH);
+  try {
+    void new X509Certificate(pem);
+    return pem;
+  } catch {
+    return field.refuse("has no certificate in PEM", "Use the root certificate of the authority's HTTPS server.");
+  }
+}

@@ -1,0 +1,73 @@
+/** Reads the field `routes`. */
+import type { Field, Fields } from "../../common/documents/field.ts";
+import { type App, usesHostNetwork } from "./app.ts";
+import { limits } from "./limits.ts";
+import { refuseDuplicates } from "./read-values.ts";
+import { hasOwnAddress, HTTP_PORTS, normalizeHost, normalizePath, portIndexOf, type Route, routeKey } from "./routes.ts";
+
+type Networking = Pick<App, "networks" | "ports">;
+
+const PORT = { min: 1, max: 65_535 } as const;
+const FIELDS = ["host", "path", "tls", "publicPort", "port", "portIndex"];
+
+export function readRoutes(field: Field | undefined, networking: Networking): Route[] | undefined {
+  if (field === undefined) return undefined;
+  const entries = field.list(limits.routes);
+  const routes = entries.map((entry) => entry.object((fields) => readRoute(fields, networking)));
+  refuseDuplicates(entries, routes.map(routeKey), "route");
+  return routes;
+}
+
+function readRoute(fields: Fields, networking: Networking): Route {
+  // Ignoring a misspelled `path` or `tls` would expose more than the user intends.
+  fields.ignore(...FIELDS);
+  for (const name of fields.unknownNames()) fields.get(name)?.refuse("is not a field of a route", `Use ${FIELDS.join(", ")}.`);
+  const source = fields.get("publicPort") === undefined ? readHttpSource(fields) : readTcpSource(fields);
+  return { ...source, ...readTarget(fields, networking) };
+}
+
+function readHttpSource(fields: Fields): Route {
+  const hostField = fields.nonEmpty("host") ?? fields.self.refuse("needs a host or a publicPort", "Add host for HTTP, or publicPort for TCP.");
+  const host =
+    normalizeHost(hostField.string()) ??
+    hostField.refuse("is not a valid host name", "Use a name such as shop.example or *.shop.example, in ASCII, without a scheme, port or path.");
+  const pathField = fields.nonEmpty("path");
+  const path = normalizePath(pathField?.string() ?? "");
+  if (path === undefined) pathField?.refuse("is not a valid path prefix", "Use a path such as /api/v1, of letters, digits and . _ ~ -");
+  return { host, path: path || undefined, tls: readTls(fields.get("tls"), host) };
+}
+
+function readTls(field: Field | undefined, host: string): Route["tls"] {
+  if (field === undefined) return undefined;
+  if (field.node.kind === "object") return field.object((fields) => ({ secret: fields.require("secret").string(255) }));
+  if (field.string() === "false") return undefined;
+  if (field.string() !== "auto") field.refuse("must name the source of the certificate", "Use auto, or { secret: NAME }.");
+  if (host.startsWith("*")) field.refuse("cannot be auto for a wildcard", "Store a certificate as a secret, and use { secret: NAME }.");
+  return "auto";
+}
+
+function readTcpSource(fields: Fields): Route {
+  for (const name of ["host", "path", "tls"]) {
+    fields.get(name)?.refuse("cannot be combined with publicPort, which forwards TCP unchanged", "Remove one of them, or use two routes.");
+  }
+  const field = fields.require("publicPort");
+  const publicPort = field.integer(PORT);
+  if (HTTP_PORTS.includes(publicPort)) field.refuse("is reserved for the routes of host names", "Use host instead, or another port.");
+  return { publicPort };
+}
+
+function readTarget(fields: Fields, networking: Networking): Route {
+  const portField = fields.nonEmpty("port");
+  const indexField = fields.get("portIndex");
+  if (portField !== undefined) indexField?.refuse("cannot be combined with port", "Remove one of them.");
+  const port = portField && (/^\d+$/.test(portField.string()) ? portField.integer(PORT) : portField.string(63));
+  const target = { port, portIndex: indexField?.integer({ max: limits.ports }) };
+  if (portIndexOf(networking, target) >= 0 || (typeof port === "number" && hasOwnAddress(networking))) return target;
+  return (portField ?? indexField ?? fields.self).refuse("leads to no TCP port of the service", portRemedy(networking));
+}
+
+function portRemedy(networking: Networking): string {
+  if (hasOwnAddress(networking)) return "Set port to the number on which the program listens.";
+  if (usesHostNetwork(networking)) return "Let the program listen on $PORT0 and leave port out, or name an entry of portDefinitions.";
+  return "List the port in container.portMappings, or use the network cluster.";
+}

@@ -1,0 +1,68 @@
+/** The routes of a service, by which the ingress publishes its ports. */
+import type { App } from "./app.ts";
+
+/** Has either `host` or `publicPort`. Without `port` and `portIndex`, it leads to the service's first port. */
+export interface Route {
+  readonly host?: string | undefined;
+  /** Undefined for all paths. */
+  readonly path?: string | undefined;
+  /** `secret` names a stored secret of the service's owner. It is no key of `secrets`, because changing those restarts instances. */
+  readonly tls?: "auto" | { readonly secret: string } | undefined;
+  /** In a route from labels, 0 is replaced with the service port when the definition is applied. */
+  readonly publicPort?: number | undefined;
+  /** The name of a port, or the number on which the program listens. */
+  readonly port?: string | number | undefined;
+  readonly portIndex?: number | undefined;
+}
+
+/** The ingress needs these for HTTP and HTTPS. */
+export const HTTP_PORTS: readonly number[] = [80, 443];
+
+export function routesOf(app: App | undefined): readonly Route[] {
+  return app?.routes ?? app?.labelRoutes ?? [];
+}
+
+/** The host name or public port, which belongs to one owner: `shop.example` or `port 5432`. */
+export function claimedName({ host, publicPort }: Route): string {
+  return host ?? `port ${publicPort}`;
+}
+
+/** Identifies a route in the cluster: `shop.example/api` or `port 5432`. */
+export function routeKey(route: Route): string {
+  return claimedName(route) + (route.path ?? "");
+}
+
+/** Returns the index in `ports` of the TCP port to which the route leads, or -1. */
+export function portIndexOf({ ports }: Pick<App, "ports">, { port, portIndex }: Route): number {
+  return ports.findIndex(({ name, protocol, containerPort, hostPort, servicePort }, index) => {
+    if (protocol === "udp") return false;
+    if (port === undefined) return index === (portIndex ?? index);
+    return port === name || port === (containerPort || hostPort || servicePort);
+  });
+}
+
+/** An instance with an address of its own can be reached on ports that it does not declare. */
+export function hasOwnAddress({ networks }: Pick<App, "networks">): boolean {
+  return networks[0]?.mode === "container";
+}
+
+/** Accepts lower case only. The last label must begin with a letter, which excludes IP addresses and port numbers. */
+export function isDomain(name: string): boolean {
+  const labels = name.split(".");
+  const isLabel = (label: string): boolean => /^[a-z0-9][a-z0-9-]{0,62}$/.test(label) && !label.endsWith("-");
+  return name.length <= 253 && labels.every(isLabel) && /^[a-z]/.test(labels.at(-1)!);
+}
+
+/** Returns undefined if the text is neither a domain nor a wildcard. */
+export function normalizeHost(text: string): string | undefined {
+  const host = text.trim().toLowerCase().replace(/\.$/, "");
+  return isDomain(host.replace(/^\*\./, "")) ? host : undefined;
+}
+
+/** Returns "" for the root, and undefined if the text is not a valid prefix. */
+export function normalizePath(text: string): string | undefined {
+  const path = text.replace(/\/$/, "");
+  const [first, ...segments] = path.split("/");
+  const isSegment = (segment: string): boolean => /^[\w.~-]+$/.test(segment) && segment !== "." && segment !== "..";
+  return path.length <= 255 && first === "" && segments.every(isSegment) ? path : undefined;
+}

@@ -1,0 +1,59 @@
+/** Keeps the index of host names and public ports in step with the definitions. */
+import { sameContent } from "../../../../sdk/index.ts";
+import { claimedName, routesOf } from "../../definitions/routes.ts";
+import { currentVersion, isRemoving, type Service, type State } from "../state.ts";
+import { reviewCertificateUse } from "./acme-orders.ts";
+import type { Claim, ClaimedName } from "./routing-state.ts";
+import { secretKeyOf } from "./secret-certificates.ts";
+
+/** Call it when the service's current version has changed, or its removal has begun. */
+export function indexRoutes(state: State, service: Service): void {
+  const { claimsByService, routeCounts, names, log } = state.routing;
+  const { id, owner, createdAt = "" } = service.record;
+  const defined = routesOf(currentVersion(service).app);
+  if (defined.length > 0) service.wasRouted = true;
+  const routes = isRemoving(service) ? [] : defined;
+  const before = claimsByService.get(id) ?? [];
+  const after = routes.map((route): Claim => ({ serviceId: id, principal: owner.principal, rank: createdAt + id, route }));
+  log.record("services", id, after.length > 0);
+  if (sameContent(before, after)) return;
+  if (after.length > 0) claimsByService.set(id, after);
+  else claimsByService.delete(id);
+  routeCounts.add(owner.principal, after.length - before.length);
+  for (const name of new Set([...before, ...after].map(({ route }) => claimedName(route)))) {
+    const others = names.get(name)?.claims.filter(({ serviceId }) => serviceId !== id) ?? [];
+    setClaims(state, name, [...others, ...after.filter(({ route }) => claimedName(route) === name)]);
+    for (const { serviceId } of others) log.record("services", serviceId);
+  }
+}
+
+/** Conflicts are refused, but a takeover can interrupt a command that moves a route. The older service then keeps it. */
+export function isInEffect(state: State, claim: Claim): boolean {
+  const { claims, principal } = state.routing.names.get(claimedName(claim.route))!;
+  return claim === claims.find((each) => each.principal === principal && each.route.path === claim.route.path);
+}
+
+/** Call it when the service's listed instances or their addresses have changed. */
+export function backendsChanged({ routing }: State, { record }: Service): void {
+  if (routing.claimsByService.has(record.id)) routing.log.record("services", record.id);
+}
+
+function setClaims(state: State, name: string, claims: readonly Claim[]): void {
+  const { names, hostsBySecret, acmeHosts, log } = state.routing;
+  const before = names.get(name);
+  const after = claims.length === 0 ? undefined : resolve(claims);
+  if (after === undefined) names.delete(name);
+  else names.set(name, after);
+  if (typeof before?.tls === "object") hostsBySecret.delete(secretKeyOf(before.principal, before.tls.secret), name);
+  if (typeof after?.tls === "object") hostsBySecret.add(secretKeyOf(after.principal, after.tls.secret), name);
+  if (after?.tls === "auto") acmeHosts.add(name);
+  else acmeHosts.delete(name);
+  reviewCertificateUse(state, name);
+  log.record("certificates", name, after?.tls !== undefined);
+}
+
+function resolve(unordered: readonly Claim[]): ClaimedName {
+  const claims = unordered.toSorted((a, b) => Number(a.rank > b.rank) - Number(a.rank < b.rank));
+  const { principal } = claims[0]!;
+  return { claims, principal, tls: claims.find((each) => each.principal === principal && each.route.tls !== undefined)?.route.tls };
+}

@@ -1,0 +1,97 @@
+/** The URLs of a service, and why they may not work. */
+import { hostPort } from "../../../../core/model/host-port.ts";
+import { sameContent } from "../../../../sdk/index.ts";
+import type { RouteProblem, RouteView } from "../../views.ts";
+import type { State } from "../state.ts";
+import { isInEffect } from "./claims.ts";
+import { areIngressesKnown, liveIngresses } from "./ingresses.ts";
+import type { Claim, Ingress } from "./routing-state.ts";
+import { secretCertificate } from "./secret-certificates.ts";
+
+type CertificateStatus = Pick<RouteView, "certificateExpiresAt" | "problem">;
+
+const EXPIRY_WARNING_MS = 14 * 86_400_000;
+const CONFLICT: RouteProblem = { code: "conflict", message: "an older service has the same route. Remove it from one of them" };
+
+export function routeViews(state: State, serviceId: string): RouteView[] | undefined {
+  const claims = state.routing.claimsByService.get(serviceId);
+  if (claims === undefined) return undefined;
+  const ingresses = liveIngresses(state).sort((a, b) => (a.host < b.host ? -1 : 1));
+  return claims.map((claim) => {
+    const view = claim.route.host === undefined ? tcpView(state, claim, ingresses) : httpView(state, claim, ingresses);
+    return isInEffect(state, claim) ? { serviceId, ...view } : { serviceId, url: view.url, problem: CONFLICT };
+  });
+}
+
+/** For metrics: the hosts with `tls: auto`, by the state of their certificates. */
+export function acmeCounts(state: State): Record<"valid" | "pending" | "failing", number> {
+  const counts = { valid: 0, pending: 0, failing: 0 };
+  for (const host of state.routing.acmeHosts) {
+    const code = acmeStatus(state, host).problem?.code;
+    if (code === undefined) counts.valid += 1;
+    else counts[code === "certificate_pending" ? "pending" : "failing"] += 1;
+  }
+  return counts;
+}
+
+function tcpView(state: State, { route: { publicPort = 0 } }: Claim, ingresses: readonly Ingress[]): Omit<RouteView, "serviceId"> {
+  const url = `tcp://${hostPort(ingresses[0]?.host ?? "*", publicPort)}`;
+  if (ingresses.length === 0) return { url, problem: noIngress(state, "TCP") };
+  const failed = ingresses.find(({ failedPorts }) => failedPorts?.includes(publicPort) === true);
+  if (failed === undefined) return { url };
+  return { url, problem: { code: "port_unavailable", message: `the ingress on ${failed.host} cannot listen on this port. Choose another one` } };
+}
+
+function httpView(state: State, { route }: Claim, ingresses: readonly Ingress[]): Omit<RouteView, "serviceId"> {
+  const { host = "", path = "" } = route;
+  const { tls, principal } = state.routing.names.get(host)!;
+  const [scheme, standardPort] = tls === undefined ? (["http", 80] as const) : (["https", 443] as const);
+  const ports = ingresses.flatMap((ingress) => ingress[`${scheme}Port`] ?? []);
+  const url = `${scheme}://${host}${ports.length === 0 || ports.includes(standardPort) ? "" : `:${ports[0]}`}${path}`;
+  const status = tls === "auto" ? acmeStatus(state, host) : tls && secretStatus(state, principal, tls.secret, host);
+  const problems = [
+    ports.length === 0 ? noIngress(state, scheme.toUpperCase()) : undefined,
+    status?.problem,
+    tls === "auto" && ingresses.every(({ httpPort }) => httpPort === undefined) ? noIngress(state, "HTTP, which ACME needs") : undefined,
+    route.tls === undefined || sameContent(route.tls, tls) ? undefined : { ...CONFLICT, message: "an earlier route of this host sets another tls" },
+  ].filter((problem) => problem !== undefined);
+  return { url, ...status, problem: problems.find(({ code }) => code !== "certificate_pending") ?? problems[0] };
+}
+
+function noIngress(state: State, protocol: string): RouteProblem | undefined {
+  if (!areIngressesKnown(state)) return undefined;
+  return { code: "no_ingress", message: `no ingress serves ${protocol}. Run mesarch ingress on a host, or see its log` };
+}
+
+function secretStatus(state: State, principal: string, secret: string, host: string): CertificateStatus {
+  const parsed = secretCertificate(state, principal, secret, host);
+  if (!parsed.ok) return { problem: { code: "certificate_failed", message: `the secret ${secret} cannot be used: ${parsed.error}` } };
+  const certificateExpiresAt = parsed.value.leaf.validToDate.getTime();
+  if (certificateExpiresAt > state.now + EXPIRY_WARNING_MS) return { certificateExpiresAt };
+  const message = `${expiryText(state, certificateExpiresAt)}. Replace it with mesarch service secret set ${secret}`;
+  return { certificateExpiresAt, problem: { code: "certificate_expiring", message } };
+}
+
+function acmeStatus(state: State, host: string): CertificateStatus {
+  const { acme, certificates } = state.routing;
+  const { issued, attempt } = certificates.get(host) ?? {};
+  const withProblem = (code: RouteProblem["code"], reason: string): CertificateStatus => {
+    const current = issued === undefined ? "there is no certificate yet" : expiryText(state, issued.expiresAt);
+    return { certificateExpiresAt: issued?.expiresAt, problem: { code, message: `${current}; ${reason}` } };
+  };
+  if (acme === undefined) return withProblem("acme_disabled", "an admin must choose an authority: mesarch service acme enable letsencrypt");
+  if (attempt?.error !== undefined && attempt.settingsId === acme.id) {
+    return withProblem("certificate_failed", `the order failed, and is repeated at ${timeText(attempt.retryAt)}: ${attempt.error}`);
+  }
+  if (issued === undefined) return withProblem("certificate_pending", "it is being ordered");
+  const isOverdue = state.now > (issued.renewAt + issued.expiresAt) / 2;
+  return isOverdue ? withProblem("certificate_expiring", "its renewal is overdue") : { certificateExpiresAt: issued.expiresAt };
+}
+
+function expiryText({ now }: State, expiresAt: number): string {
+  return `the certificate ${expiresAt > now ? "expires" : "expired"} at ${timeText(expiresAt)}`;
+}
+
+function timeText(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 19)}Z`;
+}

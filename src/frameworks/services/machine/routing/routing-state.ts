@@ -1,0 +1,55 @@
+/** The part of the machine's state that concerns routes. */
+import type { IngressStatus } from "../../../routing/table.ts";
+import type { Route } from "../../definitions/routes.ts";
+import { Counter, MultiMap } from "../indexes.ts";
+import type { AcmeRecord, CertificateRecord, GrantRecord } from "../records.ts";
+import { ChangeLog } from "./change-log.ts";
+
+export interface Claim {
+  readonly serviceId: string;
+  readonly principal: string;
+  /** Sorts older services first. */
+  readonly rank: string;
+  readonly route: Route;
+}
+
+/** A host name or a public port. */
+export interface ClaimedName {
+  /** Ordered by rank. The first one decides the owner. */
+  readonly claims: readonly Claim[];
+  readonly principal: string;
+  /** From the owner's first route that has TLS. It applies to all routes of the host. */
+  readonly tls: Route["tls"];
+}
+
+export interface Ingress extends IngressStatus {
+  readonly seenAt: number;
+  /** -1 until it has applied a table of this term. */
+  readonly appliedRevision: number;
+}
+
+export class RoutingState {
+  readonly log: ChangeLog = new ChangeLog();
+  /** By `claimedName`. */
+  readonly names = new Map<string, ClaimedName>();
+  readonly claimsByService = new Map<string, readonly Claim[]>();
+  /** By principal. */
+  readonly routeCounts = new Counter<string>();
+  /** By the key of the secret's record. */
+  readonly hostsBySecret = new MultiMap<string, string>();
+  /** The hosts with `tls: auto`. */
+  readonly acmeHosts = new Set<string>();
+  /** By host. */
+  readonly certificates = new Map<string, CertificateRecord>();
+  /** The hosts that have a certificate's record but no longer need it, oldest first. */
+  readonly unusedCertificates = new Set<string>();
+  /** By token. They are not stored: the next term begins a new order. */
+  readonly challenges = new Map<string, string>();
+  /** By target. */
+  readonly grants = new Map<string, GrantRecord>();
+  /** By the id of the process, least recently seen first. */
+  readonly ingresses = new Map<string, Ingress>();
+  /** Since when ingresses have been able to reach this term. */
+  servingSince: number | undefined;
+  acme: AcmeRecord | undefined;
+}

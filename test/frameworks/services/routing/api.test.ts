@@ -1,0 +1,122 @@
+import test from "ava";
+import { FEED_PATH } from "../../../../src/frameworks/routing/feed.ts";
+import { INGRESS_PRINCIPAL } from "../../../../src/frameworks/routing/table.ts";
+import { idle, startApi } from "../api/in-process.ts";
+import { app } from "../definitions.ts";
+
+const APPLY = "PUT /mesarch/v1/services";
+const FEED = `GET ${FEED_PATH}?request=${JSON.stringify({ id: "a", host: "192.0.2.1" })}`;
+const routed = (id: string, ...routes: object[]) => idle(id, { routes });
+const labels = { HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "shop.example, www.shop.example" };
+const urlsOf = (routes = []) => routes.map(({ url }) => url);
+
+for (const [route, message] of [
+  [{}, /needs a host or a publicPort/],
+  [{ host: "a.example\nb" }, /not a valid host/],
+  [{ host: "https://a.example" }, /not a valid host/],
+  [{ host: "10.0.0.1" }, /not a valid host/],
+  [{ host: "a.example", path: "/a b" }, /not a valid path/],
+  [{ host: "a.example", path: "/a/.." }, /not a valid path/],
+  [{ host: "a.example", paths: "/a" }, /not a field of a route/],
+  [{ host: "*.a.example", tls: "auto" }, /wildcard/],
+  [{ host: "a.example", port: 22 }, /no TCP port/],
+  [{ host: "a.example", publicPort: 81 }, /cannot be combined/],
+  [{ publicPort: 443 }, /reserved/],
+]) {
+  test(`the route ${JSON.stringify(route)} is refused`, (t) => {
+    t.throws(() => app({ routes: [route] }), { message });
+  });
+}
+
+test("a tenant claims only what is granted to it, and keeps its routes when the grant is removed", async (t) => {
+  const { call, succeed } = await startApi(t);
+  await succeed("PUT /mesarch/v1/grants/shop.example", { principal: "ann" });
+  await succeed("PUT /mesarch/v1/grants/pay.shop.example", { principal: "bob" });
+  await succeed("PUT /mesarch/v1/grants/7000-7009", { principal: "ann" });
+  t.like(await call("PUT /mesarch/v1/grants/7009", { principal: "bob" }), { code: "conflict" });
+  for (const route of [{ host: "myshop.example" }, { host: "*.example" }, { host: "x.pay.shop.example" }, { publicPort: 7010 }]) {
+    t.like(await call(APPLY, routed("web", route), "ann"), { code: "refused" });
+  }
+  const web = routed("web", { host: "shop.example" }, { host: "*.shop.example" }, { publicPort: 7009 });
+  await succeed(APPLY, web, "ann");
+  await succeed("DELETE /mesarch/v1/grants/shop.example");
+  await succeed(APPLY, { ...web, cmd: "other" }, "ann");
+  t.like(await call(APPLY, routed("new", { host: "new.shop.example" }), "ann"), { code: "refused" });
+  t.deepEqual(await call("GET /mesarch/v1/grants", undefined, "bob"), [{ target: "pay.shop.example", principal: "bob" }]);
+  t.deepEqual(await call("GET /mesarch/v1/routes", undefined, "bob"), []);
+});
+
+test("a host has one owner and a route has one service, also within a file and in a rollback", async (t) => {
+  const { call, succeed } = await startApi(t);
+  const host = "shop.example";
+  await succeed(`PUT /mesarch/v1/grants/${host}`, { principal: "ann" });
+  t.like(await call(APPLY, [routed("a", { host }), routed("b", { host })]), { code: "conflict" });
+  const { version } = await succeed(APPLY, [routed("a", { host }), routed("b", { host, path: "/b" })]);
+  t.like(await call(APPLY, routed("c", { host, path: "/c" }), "ann"), { message: "/c: shop.example belongs to another owner" });
+  await succeed(APPLY, [routed("b", { host }), routed("a")]);
+  t.like(await call(`POST /mesarch/v1/rollback/a?version=${version}`), { code: "conflict" });
+  await succeed("DELETE /mesarch/v1/services/b");
+  await succeed(APPLY, routed("c", { host }), "ann");
+});
+
+test("only admins manage grants and ACME, and only the ingress reads the table", async (t) => {
+  const { call, succeed, session } = await startApi(t);
+  for (const principal of ["ann", "operator", INGRESS_PRINCIPAL]) {
+    for (const route of ["PUT grants/a.example", "DELETE grants/a.example", "GET acme", "PUT acme", "DELETE acme"]) {
+      t.like(await call(route.replace(" ", " /mesarch/v1/"), { principal }, principal), { code: "refused" });
+    }
+  }
+  await succeed("PUT /mesarch/v1/acme", { directory: "https://ca.invalid/" });
+  t.deepEqual(await call("GET /mesarch/v1/acme"), { isEnabled: true, directory: "https://ca.invalid/" });
+  for (const principal of ["ann", "viewer", "admin"]) t.like(await call(FEED, undefined, principal), { code: "refused" });
+  t.like(await call(FEED, undefined, INGRESS_PRINCIPAL), { isComplete: true });
+  session.leader = undefined;
+  t.like(await call(FEED, undefined, INGRESS_PRINCIPAL), { code: "unavailable" });
+});
+
+test("a client of Marathon neither sees nor removes routes", async (t) => {
+  const { succeed, queries } = await startApi(t);
+  await succeed(APPLY, routed("web", { host: "shop.example" }));
+  const { app: saved } = await succeed("GET /v2/apps/web");
+  t.false("routes" in saved);
+  await succeed("PUT /v2/apps/web?partialUpdate=false", { ...saved, mem: 64 });
+  t.deepEqual(urlsOf(queries.routes("/web")), ["http://shop.example"]);
+});
+
+test("the labels of marathon-lb publish virtual hosts and service ports, with warnings about the others", async (t) => {
+  const { succeed } = await startApi(t);
+  const web = idle("web", { labels: { ...labels, HAPROXY_0_STICKY: "true" }, portDefinitions: [{ labels: { VIP_0: "/web:80" } }] });
+  const { routes, warnings } = await succeed(APPLY, web);
+  t.deepEqual(urlsOf(routes), ["http://shop.example", "http://www.shop.example", "tcp://*:10000"]);
+  t.regex(warnings.join(), /ignores HAPROXY_0_STICKY\..*VIP_0/);
+  t.is((await succeed(APPLY, web)).changes[0].action, "none");
+  t.is((await succeed(APPLY, { ...web, routes: [] })).routes, undefined);
+});
+
+for (const [changed, principal, warning] of [
+  [{}, "ann", /not granted/],
+  [{ HAPROXY_GROUP: "internal" }, "admin", /ignores HAPROXY_GROUP/],
+  [{ HAPROXY_0_ENABLED: "false" }, "admin", /ignores/],
+  [{ HAPROXY_0_AUTH: "realm:user:hash" }, "admin", /cannot be enforced/],
+  [{ HAPROXY_0_PATH: "-i /a -i /b" }, "admin", /not a plain prefix/],
+  [{ HAPROXY_0_VHOST: "{{host}}", HAPROXY_0_PORT: "80" }, "admin", /invalid host/],
+]) {
+  test(`the labels ${JSON.stringify(changed)} of ${principal} are accepted, and publish nothing`, async (t) => {
+    const { succeed } = await startApi(t);
+    const { routes, warnings } = await succeed(APPLY, idle("web", { labels: { ...labels, ...changed } }), principal);
+    t.is(routes, undefined);
+    t.regex(warnings.join(), warning);
+  });
+}
+
+test("labels that an earlier release stored publish nothing until the file is applied again", async (t) => {
+  const { succeed, queries, context } = await startApi(t);
+  const web = idle("web", { labels, cpus: 1, mem: 64 });
+  await context.services.apply({ apps: [{ ...app(web), labelRoutes: undefined }], groups: [] }, { owner: { principal: "admin" } });
+  await succeed("POST /mesarch/v1/restart/web");
+  await succeed("PUT /v2/apps/web", { mem: 48 });
+  await succeed("PUT /v2/apps/web", { ...(await succeed("GET /v2/apps/web")).app, mem: 64 });
+  t.deepEqual(queries.routes("/web"), []);
+  t.is((await succeed(APPLY, web)).changes[0].action, "update");
+  t.is(queries.routes("/web").length, 3);
+});
