@@ -10,6 +10,7 @@ import { type EdgeCaller, plainCaller } from "../core/model/caller.ts";
 import { limits } from "../core/model/limits.ts";
 import { acceptOrigin } from "./call-traces.ts";
 import type { AgentMessage, Greeting, MasterBatch, MasterList, MasterMessage } from "../wire/gen/mesarch/v1/agents.ts";
+import type { ServiceDns } from "../wire/gen/mesarch/v1/service_dns.ts";
 import { HeldParts } from "./held-parts.ts";
 import type { LeaderHint, LeadershipAccess, Numbers } from "./leadership.ts";
 import { admit } from "./permission.ts";
@@ -41,6 +42,7 @@ interface Stream {
   fence: BatchFence;
   /** Told last. */
   masters: MasterList | undefined;
+  serviceDns?: ServiceDns | undefined;
   /** Of this session. */
   readonly parts: HeldParts;
   /** Bytes of the present batch: the parts of a list in it count once, together. */
@@ -138,6 +140,7 @@ export class AgentSessions {
       const { body } = output.message;
       if (body?.$case === "confirm") stream.caller.audit?.("register agent", { agentId: body.value.agentId }, 200);
       if (body?.$case === "refusal") stream.caller.audit?.("register agent", undefined, 403, body.value.reason);
+      if (body?.$case === "confirm" || body?.$case === "launch" || body?.$case === "ping") this.#sendServiceDns(stream);
       stream.sink.send(output.message, stream.fence);
       if (output.message.body?.$case === "ping") this.#tellMasters(stream);
     } else if (output.kind === "closeAgent") this.#close(stream, output.reason);
@@ -266,6 +269,13 @@ export class AgentSessions {
     if (this.#masters === undefined || stream.masters === this.#masters) return;
     stream.masters = this.#masters;
     stream.sink.send({ body: { $case: "masters", value: this.#masters } }, stream.fence);
+  }
+
+  #sendServiceDns(stream: Stream): void {
+    const value = this.#leadership?.serviceDns?.();
+    if (value === undefined || value === stream.serviceDns) return;
+    stream.serviceDns = value;
+    stream.sink.send({ body: { $case: "serviceDns", value } }, stream.fence);
   }
 
   #close(stream: Stream, reason: string): void {

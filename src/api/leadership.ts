@@ -1,6 +1,7 @@
 import type { Epoch } from "../util/base/epoch.ts";
 import type { Input, SessionId, SubscriptionId } from "../core/master/step/input.ts";
 import type { BatchMark } from "../wire/gen/mesarch/v1/registry.ts";
+import type { ServiceDns } from "../wire/gen/mesarch/v1/service_dns.ts";
 import type { Address } from "../wire/gen/mesos/v1/mesos.ts";
 
 /** What the doors may do with the leadership this master holds. */
@@ -9,6 +10,8 @@ export interface LeadershipAccess {
   readonly clusterId: string;
   /** Names the newest batch, to whom acts on what is said now (9.6); the same object until there is a newer one. */
   readonly mark?: () => BatchMark | undefined;
+  /** Returns the same object until the list changes. */
+  readonly serviceDns?: () => ServiceDns | undefined;
   /** `bytes`: what it takes, on the wire or in memory. False when the master cannot take it now: answer 503. */
   submit(input: Input, bytes?: number): boolean;
   /** For what must not be refused. */

@@ -272,6 +272,7 @@ export class Leadership {
       epoch: loop.epoch,
       clusterId: this.#deps.follower.tables.meta!.clusterId,
       mark: () => this.#marks.newest(),
+      serviceDns: () => loop.machine.state.instances.serviceDns,
       submit: (input, bytes) => loop.submit(input, bytes),
       room: (share, of) => loop.room(share, of),
       deliver: (input) => loop.deliver(input),

@@ -1,4 +1,5 @@
 /** The state of each framework's instances that exists only in the leader's memory (18.5). */
+import type { ServiceDns, ServiceDnsServer } from "../../../wire/gen/mesarch/v1/service_dns.ts";
 import { clusterStoreLimits } from "../../model/store-limits.ts";
 import type { SubscriptionId } from "../step/input.ts";
 import type { Newcomers } from "./newcomers.ts";
@@ -20,6 +21,9 @@ export interface InstanceGroup {
 export class Instances {
   /** The store and the instance id of each standby's stream. */
   readonly standbys = new Map<SubscriptionId, { readonly storeId: string; readonly instanceId: string }>();
+  readonly dnsServers = new Map<SubscriptionId, ServiceDnsServer>();
+  /** The list for agents. It is replaced, never modified. */
+  serviceDns: ServiceDns | undefined;
   readonly writeAllowances: Newcomers = new Map();
   etcdQuotaBytes: number = clusterStoreLimits.defaultQuotaBytes;
   readonly #groups = new Map<string, InstanceGroup>();

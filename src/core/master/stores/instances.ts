@@ -17,6 +17,7 @@ import { type MasterState, wallClock } from "../state/state.ts";
 import type { Input } from "../step/input.ts";
 import type { Tx } from "../step/tx.ts";
 import { newStoreError, usageOf } from "./room.ts";
+import { addDnsServer, removeDnsServer } from "./service-dns.ts";
 import * as standbys from "./standbys.ts";
 
 type SubscribeInput = Extract<Input, { kind: "subscribe" }>;
@@ -34,6 +35,7 @@ export function subscribe(state: MasterState, tx: Tx, input: SubscribeInput): vo
   if (setBack.isShown(state, tx, input.told, () => `framework ${input.call.frameworkId?.value} was told of`)) return;
   const refusal = subscribeCallError(input.call, input.caller.principal) ?? campaign(state, tx, input, instance);
   if (refusal !== undefined) frameworks.endWithError(tx, subscription, refusal);
+  else addDnsServer(state, input);
 }
 
 /** Makes the instance active or a standby. Returns the reason if it can be neither. */
@@ -180,6 +182,7 @@ function rememberStandbyUrl(state: MasterState, tx: Tx, storeId: string, url: st
 
 /** Handles the end of every scheduler stream. If the active instance ended it, or its host did, the standbys take over immediately. */
 export function streamClosed(state: MasterState, tx: Tx, input: Extract<Input, { kind: "schedulerClosed" }>): void {
+  removeDnsServer(state, input.subscription);
   standbys.remove(state, input.subscription);
   const storeId = standbys.storeOfSubscription(state, input.subscription);
   if (storeId === undefined) return frameworks.streamClosed(state, tx, input);

@@ -24,6 +24,7 @@ import { MasterAddress } from "./cluster.ts";
 import { RevocationUpdate, RevocationVersion } from "./credentials.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
 import { BatchMark, EpochId, Incarnation, RevocableResources, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
+import { ServiceDns } from "./service_dns.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -237,6 +238,9 @@ export interface MasterMessage {
     | { $case: "resendUpdates"; value: ResendUpdates }
     | { $case: "executorMessage"; value: ExecutorMessage }
     | { $case: "masters"; value: MasterList }
+    | //
+    /** Precedes the next confirmation, launch or ping once it has changed. Older agents ignore it. */
+    { $case: "serviceDns"; value: ServiceDns }
     | { $case: "revocations"; value: RevocationUpdate }
     | //
     /** From protocol 5 on. Repeatable (15.3). */
@@ -1772,6 +1776,9 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "masters":
         MasterList.encode(message.body.value, writer.uint32(106).fork()).join();
         break;
+      case "serviceDns":
+        ServiceDns.encode(message.body.value, writer.uint32(162).fork()).join();
+        break;
       case "revocations":
         RevocationUpdate.encode(message.body.value, writer.uint32(114).fork()).join();
         break;
@@ -1854,6 +1861,11 @@ export const MasterMessage: MessageFns<MasterMessage> = {
           case 13: {
             if (tag !== 106) break;
             message.body = { $case: "masters", value: MasterList.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) break;
+            message.body = { $case: "serviceDns", value: ServiceDns.decode(reader, reader.uint32()) };
             continue;
           }
           case 14: {
@@ -1957,6 +1969,12 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "masters": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "masters", value: MasterList.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "serviceDns": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "serviceDns", value: ServiceDns.fromPartial(object.body.value) };
         }
         break;
       }
