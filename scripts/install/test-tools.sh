@@ -9,9 +9,11 @@ install_programs() {
   containers="busybox-static btrfs-progs containerd runc docker-registry"
   networks="containernetworking-plugins iptables libip4tc2 libip6tc2 libxtables12 libmnl0 libnetfilter-conntrack3 libnfnetlink0 libnftnl11"
   shells="zsh zsh-common fish fish-common libpcre2-32-0"
+  libraries="musl musl-dev"
   # shellcheck disable=SC2086
-  scripts/install/unpack-debian.sh etcd-client prometheus $containers $networks $shells
-  scripts/install/common-programs.sh iproute2:bin/ip curl:usr/bin/curl jq:usr/bin/jq
+  scripts/install/unpack-debian.sh etcd-client prometheus pebble $containers $networks $shells $libraries
+  scripts/install/common-programs.sh iproute2:bin/ip curl:usr/bin/curl jq:usr/bin/jq \
+    haproxy:usr/sbin/haproxy unbound:usr/sbin/unbound keepalived:usr/sbin/keepalived
 }
 
 install_browser() {
