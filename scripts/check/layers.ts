@@ -41,7 +41,7 @@ const MASTER_FOLDERS = [
   "operator",
 ].map((name) => `core/master/${name}`);
 const MASTER_MACHINE = [...MACHINE, "core/authorization", "core/registry", "core/allocator", "core/views"];
-const AGENT_ADAPTERS = ["checkpoint", "sandboxes", "containers", "fetcher", "images", "networks", "health-checks", "volumes"].map(
+const AGENT_ADAPTERS = ["checkpoint", "sandboxes", "containers", "fetcher", "images", "networks", "dns", "health-checks", "volumes"].map(
   (name) => `agent/${name}`,
 );
 const SERVERS = ["security", "api", "api/host", "api/grpc", "api/http"];
@@ -108,9 +108,11 @@ export const layers: readonly Layer[] = [
   { path: "agent/volumes", imports: [...AGENT_ADAPTER, "agent/containers"] },
   { path: "agent/images", imports: AGENT_ADAPTER },
   { path: "agent/networks", imports: AGENT_ADAPTER },
+  // It reads resolv.conf as `networks` does.
+  { path: "agent/dns", imports: [...AGENT_ADAPTER, "agent/networks"] },
   { path: "agent/health-checks", imports: AGENT_ADAPTER },
   { path: "agent", imports: [...SHELL, ...MACHINE, "core/agent", "api", "agent/util"] },
-  { path: "agent/assembly", imports: [...ADAPTER, ...SERVERS, "core/agent", "core/authorization", "agent", ...AGENT_ADAPTERS] },
+  { path: "agent/assembly", imports: [...ADAPTER, ...SERVERS, "core/agent", "core/authorization", "agent", "agent/util", ...AGENT_ADAPTERS] },
 
   {
     path: "sdk",
@@ -197,6 +199,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/containers/io/log-copier",
       "agent/containers/systemd",
       "agent/images/containerd-host",
+      "agent/dns/unbound",
       "api/host/own-process",
       "cli/host/shell-supervisor",
       "cli/open-browser",
@@ -224,6 +227,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "api/http",
       "agent/checkpoint",
       "agent/containers",
+      "agent/dns",
       "agent/health-checks",
       "master/zookeeper",
       "frameworks/services/dns",

@@ -7,7 +7,7 @@ import { ControlGroups } from "../agent/containers/cgroups/control-groups.ts";
 import { append, ledgerPath, parseLedger, type Ledger } from "../agent/containers/monitor/ledger.ts";
 import { bootId, isRunning, signalGroup } from "../agent/containers/host/process-identity.ts";
 import { TaskScope } from "../agent/containers/systemd/task-scope.ts";
-import { killOwnContainerd } from "../agent/images/end-own-containerd.ts";
+import { killOwnDaemon } from "../agent/util/own-daemon.ts";
 import { openNetworks } from "../agent/networks/networks.ts";
 import { DEFAULT_PLUGINS } from "../core/model/networks.ts";
 
@@ -35,7 +35,7 @@ export async function endAbandonedRuns(workDirectories: readonly string[], timeo
     const live = runs.filter(({ ledger }) => isLive(ledger));
     kill(live);
     for (const { runId } of live) ended.add(runId);
-    const clean = (await removeGroups(groups, runs)) && !endImageStores(workDirectories);
+    const clean = (await removeGroups(groups, runs)) && !endDaemons(workDirectories);
     if ((live.length === 0 && clean) || performance.now() > deadline) {
       if (TaskScope.isPossible) for (const workDirectory of workDirectories) await TaskScope.kill(workDirectory);
       await leaveNetworks(workDirectories);
@@ -57,13 +57,14 @@ async function removeGroups(groups: ControlGroups | undefined, runs: readonly Ru
 
 /** The same without waiting: for the exit of our own process. */
 export function killAbandonedRuns(workDirectories: readonly string[]): void {
-  endImageStores(workDirectories);
+  endDaemons(workDirectories);
   kill(runsIn(workDirectories));
 }
 
 /** False once none is there. */
-function endImageStores(workDirectories: readonly string[]): boolean {
-  return workDirectories.filter((workDirectory) => killOwnContainerd(workPaths(workDirectory).images)).length > 0;
+function endDaemons(workDirectories: readonly string[]): boolean {
+  const directories = workDirectories.map(workPaths).flatMap(({ images, unbound }) => [images, unbound]);
+  return directories.filter(killOwnDaemon).length > 0;
 }
 
 /** Namespaces stay mounted until then. Where plugins cannot do it, it is the next agent's to do. */

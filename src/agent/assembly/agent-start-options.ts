@@ -113,6 +113,8 @@ export interface AgentOptions {
   readonly networks?: Partial<Pick<NetworksOptions, "configurations" | "plugins">>;
   /** In the format of `--default-container-dns`. Default: the host's name servers. */
   readonly defaultContainerDns?: string | undefined;
+  /** Where the names of services resolve. Default: in containers. */
+  readonly serviceNames?: CompiledAgentOptions["serviceNames"];
   /** Whether a task may use swap beyond its memory limit. Default true. */
   readonly swaps?: boolean;
   /** A file in Docker's format that replaces the built-in seccomp filter of containers. */
@@ -166,6 +168,7 @@ export interface CompiledAgentOptions {
   readonly isolation: Isolation;
   readonly networks: Pick<NetworksOptions, "configurations" | "plugins">;
   readonly dnsDefaults: readonly DnsDefault[];
+  readonly serviceNames: "off" | "containers" | "host";
   readonly images: ImageSettings;
   readonly seccompProfile: SeccompProfile | undefined;
   readonly commonLimits: CommonLimits;
@@ -228,6 +231,7 @@ export async function compileAgentOptions(
     images: { stallMs: 60_000, ...options.images },
     networks: { plugins: DEFAULT_PLUGINS, ...options.networks },
     dnsDefaults: options.defaultContainerDns === undefined ? [] : required("default container DNS", parseDnsDefaults(options.defaultContainerDns)),
+    serviceNames: options.serviceNames ?? "containers",
     commonLimits: { swaps: options.swaps ?? true, processes: (options.processesPerTask ?? (await processesPerTask())) || undefined },
     seccompProfile: options.seccompProfile === undefined ? undefined : await readSeccompProfile(options.seccompProfile),
     allowDrills: options.allowDrills ?? false,

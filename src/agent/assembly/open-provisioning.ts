@@ -4,6 +4,7 @@ import { Provisioner } from "../runs/provisioner.ts";
 import { HostChecks } from "../health-checks/checks.ts";
 import { findHostUser } from "../containers/host/account.ts";
 import { MountedGroupIpc } from "../containers/oci/group-ipc.ts";
+import type { Forwarder } from "../dns/forwarder.ts";
 import { openImages } from "../images/images.ts";
 import { type FirewallWatchOptions, watchFirewall } from "../networks/firewall-repair.ts";
 import { openNameFiles } from "../networks/name-files.ts";
@@ -25,6 +26,7 @@ export async function openProvisioning(
   { options, paths, scope, clock, log }: Assembly,
   { runtime, containers }: TaskHost,
   activity: HostActivity,
+  forwarder: Forwarder,
 ): Promise<Provisioning> {
   const images =
     runtime &&
@@ -42,6 +44,7 @@ export async function openProvisioning(
   const nameFiles = openNameFiles({
     defaults: options.dnsDefaults,
     hostIp: options.ip,
+    forwarderFor: (joined) => forwarder.addressFor(joined),
     onUnreachableServers: (substitutes) => log.warn("containers cannot reach this host's name servers; set --default-container-dns", { substitutes }),
   });
   const checks = new HostChecks({

@@ -26,6 +26,7 @@ import type { AgentProcessInfo } from "../reporting/mesos-report.ts";
 import { AgentReference } from "./agent-reference.ts";
 import { type AgentOptions, compileAgentOptions, type CompiledAgentOptions } from "./agent-start-options.ts";
 import type { Assembly } from "./assembly.ts";
+import { openForwarder, withForwarder } from "./open-forwarder.ts";
 import { openProvisioning } from "./open-provisioning.ts";
 import { openFetchers, openSandboxes } from "./open-sandboxes.ts";
 import { executorAuthorities, openDialer, openGrpcServer, openHttpServers } from "./open-servers.ts";
@@ -93,7 +94,8 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const checkpoint = deps.checkpoint ?? (await scope.start(() => DirectoryCheckpoint.open(paths.root, random)));
   const host = await openTaskHost(assembly, deps.containers);
   const volumes = await openVolumes(assembly, host, checkpoint);
-  const dialer = openDialer(assembly, deps.dialer);
+  const forwarder = await openForwarder(assembly);
+  const dialer = withForwarder(openDialer(assembly, deps.dialer), forwarder, reference.clusterId);
   const access = new AgentAccess({ policy: options.policy, facts: reference.report, runOf: reference.runOf });
   const address = hostPort(options.advertiseHost, await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams)));
   const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host);
@@ -106,7 +108,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const nested = await openNestedContainers(assembly, host, collector, fetchers.forRuns(paths.launched));
   reference.nested = nested;
   const activity: HostActivity = { sandboxes: collector, pullTimes: new DurationWindow(), recoverySeconds: undefined };
-  const { provisioner, images, checks, startFirewallWatch } = await openProvisioning(assembly, host, activity);
+  const { provisioner, images, checks, startFirewallWatch } = await openProvisioning(assembly, host, activity, forwarder);
   const authorities = executorAuthorities(assembly, httpPort);
 
   const settings = {

@@ -20,6 +20,7 @@
  *     ├── launched/<run id>   the same, of containers that operators launched
  *     ├── runs/spare-*        directories for future runs, also in launched
  *     ├── images              a containerd of its own, if the host has none
+ *     ├── dns                 the state of the DNS forwarder, and its Unbound
  *     ├── networks/<run id>   the network namespace of a run that has one, and what it joined
  *     ├── ipc/<run id>        the IPC namespace and /dev/shm that the tasks of a group share
  *     ├── volumes/<name>      named volumes of Docker containers, until an operator removes them
@@ -51,6 +52,8 @@ export interface WorkPaths {
   readonly networks: string;
   readonly ipc: string;
   readonly images: string;
+  readonly dns: string;
+  readonly unbound: string;
   readonly volumes: string;
   readonly sandboxes: string;
   sandbox(runId: string): string;
@@ -78,6 +81,8 @@ export function workPaths(root: string): WorkPaths {
     networks: join(root, "networks"),
     ipc: join(root, "ipc"),
     images: join(root, "images"),
+    dns: join(root, "dns"),
+    unbound: join(root, "dns/unbound"),
     volumes: join(root, "volumes"),
     sandboxes,
     sandbox: (runId) => join(sandboxes, runId),

@@ -4,6 +4,7 @@ import { hostname as ownHostname } from "node:os";
 import { join } from "node:path";
 import { defaultDnsFor, type DnsDefault, type DnsSettings } from "../../core/model/container-dns.ts";
 import { HOST_GATEWAY } from "../../core/model/docker-networking.ts";
+import { isDomainName } from "../../core/model/service-dns.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../../core/interfaces/networks.ts";
 import { formatResolver, isReachable, mergeDns, parseResolver } from "./name-servers.ts";
 
@@ -11,6 +12,8 @@ export interface NameFilesOptions {
   readonly defaults: readonly DnsDefault[];
   /** The agent's address. It stands for the host in networks whose gateway is another machine. */
   readonly hostIp: string;
+  /** Returns the address of the host's DNS forwarder, if a container in these networks can use it. */
+  readonly forwarderFor?: (joined: JoinedNetworks | undefined) => Promise<string | undefined>;
   /** No name server of the host is reachable from containers, which get `substitutes`. Called once for as long as that lasts. */
   readonly onUnreachableServers: (substitutes: readonly string[]) => void;
   /** The directory that contains the host's `etc` and `run`. Default: `/`. */
@@ -21,6 +24,8 @@ export interface NameFilesOptions {
 const UPSTREAM_FILES = ["run/systemd/resolve/resolv.conf", "run/NetworkManager/no-stub-resolv.conf", "run/dnsmasq/resolv.conf"];
 /** Docker falls back to these servers. */
 const DOCKER_FALLBACK = ["8.8.8.8", "8.8.4.4"];
+/** musl ignores a longer list entirely. */
+const MAX_SEARCH_LENGTH = 247;
 const LOOPBACK_HOSTS = "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n";
 
 export function openNameFiles(options: NameFilesOptions): NameFiles {
@@ -37,6 +42,10 @@ class NameFileComposer {
   }
 
   async compose(request: NameFilesRequest): Promise<Record<string, string>> {
+    if (request.sharesHostFiles === true) {
+      const text = await this.#resolver(request);
+      return text === (await this.#read("etc/resolv.conf")) ? {} : { "resolv.conf": text };
+    }
     return { hostname: `${request.hostname ?? ownHostname()}\n`, hosts: await this.#hosts(request), "resolv.conf": await this.#resolver(request) };
   }
 
@@ -54,16 +63,20 @@ class NameFileComposer {
     return `${LOOPBACK_HOSTS}${extra}${own.join("")}`;
   }
 
-  /** In order of precedence: the task's parameters, the networks' plugins, the agent's defaults, the host's file. */
-  async #resolver({ joined, dns: requested, isDocker }: NameFilesRequest): Promise<string> {
+  /** In order of precedence: the task's parameters, the networks' plugins, the agent's defaults, the forwarder, the host's file. */
+  async #resolver({ joined, dns: requested, isDocker, searchDomain }: NameFilesRequest): Promise<string> {
     const hostText = await this.#read("etc/resolv.conf");
     const host = parseResolver(hostText);
     const networks = joined?.networks ?? [];
     const configured = mergeDns(networks.flatMap(({ name, dns }) => dns ?? defaultDnsFor(this.#options.defaults, name, isDocker) ?? []));
     const replacesHost = networks.some(({ dns }) => dns !== undefined) || configured.domain !== undefined;
     const chosen: DnsSettings = { ...configured, ...requested };
+    const settings: DnsSettings = { ...(!replacesHost && host), ...chosen };
+    const forwarder = chosen.nameservers === undefined ? await this.#options.forwarderFor?.(joined) : undefined;
+    // It must be the only server, because musl asks all servers at once and takes the first response.
+    if (forwarder !== undefined) return formatResolver({ ...settings, search: searchList(settings, searchDomain), nameservers: [forwarder] });
     const nameservers = chosen.nameservers ?? (networks.length === 0 ? host.nameservers! : await this.#reachableServers(host, joined!, isDocker));
-    const text = formatResolver({ ...(!replacesHost && host), ...chosen, nameservers });
+    const text = formatResolver({ ...settings, nameservers });
     // An unchanged file keeps its comments and the keywords that are not parsed here.
     return text === formatResolver(host) ? hostText : text;
   }
@@ -94,6 +107,14 @@ class NameFileComposer {
       throw error;
     }
   }
+}
+
+/** Puts the domain of short names first. Without a list, the resolver would search `domain`, or else the domain of the host's name. */
+function searchList({ search = [], domain }: DnsSettings, first: string | undefined): readonly string[] {
+  if (first === undefined || !isDomainName(first)) return search;
+  const implied = domain ?? ownHostname().split(".").slice(1).join(".");
+  const list = [first, ...(search.length > 0 ? search : [implied].filter(Boolean))];
+  return list.join(" ").length > MAX_SEARCH_LENGTH ? search : list;
 }
 
 function addressesOf({ networks }: JoinedNetworks): string[] {

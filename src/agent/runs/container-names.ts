@@ -2,6 +2,7 @@
 import { networksOf } from "../../core/agent/networks.ts";
 import { parameterValues } from "../../core/model/container-requests.ts";
 import { dockerNetworkingOf } from "../../core/model/docker-networking.ts";
+import { DNS_SEARCH_VARIABLE } from "../../core/model/service-dns.ts";
 import type { RunSpec } from "../../core/interfaces/containers.ts";
 import type { JoinedNetworks, NameFiles, NameFilesRequest } from "../../core/interfaces/networks.ts";
 import type { ContainerInfo } from "../../wire/gen/mesos/v1/mesos.ts";
@@ -31,9 +32,14 @@ function requestedName(container: ContainerInfo | undefined): string | undefined
 }
 
 /** `spec` must be a container. As in Docker, a HOSTNAME that the image or the task sets is kept. */
-export async function withNames(spec: RunSpec, request: NameFilesRequest, compose: NameFiles): Promise<RunSpec> {
+export async function withNames(spec: RunSpec, request: NameFilesRequest | undefined, compose: NameFiles): Promise<RunSpec> {
+  const searchDomain = spec.environment[DNS_SEARCH_VARIABLE];
+  if (request === undefined) {
+    const nameFiles = await compose({ aliases: [], extraHosts: [], dns: {}, isDocker: false, searchDomain, sharesHostFiles: true });
+    return "resolv.conf" in nameFiles ? { ...spec, container: { ...spec.container!, nameFiles } } : spec;
+  }
   const { hostname, domainname } = request;
-  const nameFiles = await compose(request);
+  const nameFiles = await compose({ ...request, searchDomain });
   return {
     ...spec,
     environment: { HOSTNAME: nameFiles["hostname"]!.trim(), ...spec.environment },

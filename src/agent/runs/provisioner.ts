@@ -103,7 +103,8 @@ export class Provisioner {
     const { nameFiles } = this.#options;
     const { spec, containerRequest, provided } = preparation;
     const request = nameRequestOf(spec.runId, containerRequest, provided?.network);
-    return request === undefined || nameFiles === undefined ? preparation : { ...preparation, spec: await withNames(spec, request, nameFiles) };
+    if (spec.container === undefined || nameFiles === undefined) return preparation;
+    return { ...preparation, spec: await withNames(spec, request, nameFiles) };
   }
 
   /** Returns the networks that a run joined before an agent restart, or undefined if it has none. Propagates the errors of `Networks`. */

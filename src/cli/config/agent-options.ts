@@ -198,6 +198,12 @@ export const agentOptions = {
     placeholder: "servers",
     group: tasks,
   }),
+  serviceNames: choice(["containers", "host", "off"], {
+    doc: "Where the names of services resolve, through an Unbound that the agent starts; host: also on the host and in plain tasks, by changing the host's resolver where that is safe",
+    default: "containers",
+    also: { off: "off" },
+    group: tasks,
+  }),
   updateRetry: duration({ doc: "Time before an unacknowledged status update is resent; doubles with each retry", default: "10s", min: 100, group: tasks }),
   updateRetryMax: duration({ doc: "Maximum interval between retries of a status update", default: "10min", min: 100, group: tasks }),
 

@@ -55,6 +55,7 @@ export async function runAgent(given: AgentConfig, { signal, onHangup }: Omit<Da
       logFile: config.logFile,
       isolation: config.isolation,
       defaultContainerDns: config.defaultContainerDns,
+      serviceNames: config.serviceNames,
       networks: { configurations: config.networkCniConfigDir, plugins: config.networkCniPluginsDir },
       images: {
         registry: config.dockerRegistry,

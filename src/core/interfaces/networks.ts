@@ -45,6 +45,10 @@ export interface NameFilesRequest extends NameSettings {
   /** If absent, the container uses the host's network. */
   readonly joined?: JoinedNetworks | undefined;
   readonly isDocker: boolean;
+  /** The domain of the short names of services. It is used only with the host's DNS forwarder. */
+  readonly searchDomain?: string | undefined;
+  /** The container shares the host's files. It gets only a `resolv.conf`, and only if it can use the forwarder. */
+  readonly sharesHostFiles?: boolean;
 }
 
 /** Returns the contents of a container's `hostname`, `hosts` and `resolv.conf`, by these names. */

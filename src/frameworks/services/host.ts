@@ -1,4 +1,6 @@
 /** Runs one instance of the services framework: the common host, with the services' API and a DNS server. */
+import { hostPort } from "../../core/model/host-port.ts";
+import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
 import { ApiClient, OperatorClient } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
@@ -30,16 +32,19 @@ export async function hostServices(options: HostOptions, { port, domains, volume
   });
   const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
   using _dns = port === 0 ? undefined : await serveDns({ ip, port, resolve: (question) => resolve(question, zones) });
-  await hostFramework(servicesFramework(discovery, port, volumeRetentionMs), options);
+  const framework = servicesFramework(discovery, { port, domains, volumeRetentionMs });
+  const announcement = port === 0 ? {} : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
+  await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, options);
 }
 
-function servicesFramework(discovery: Discovery, dnsPort: number, volumeRetentionMs: number): Framework {
+function servicesFramework(discovery: Discovery, { port: dnsPort, domains, volumeRetentionMs }: ServicesHostOptions): Framework {
   return {
     ...servicesInfo,
     async start(term, { log, count, principal, url }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
-      const services = await Services.start(term, { log, count, principal, settings: { dnsServer, volumeRetentionMs } });
+      const dnsDomain = dnsPort === 0 ? undefined : domains[0];
+      const services = await Services.start(term, { log, count, principal, settings: { dnsServer, dnsDomain, volumeRetentionMs } });
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
       services.subscribe(({ change }) => {

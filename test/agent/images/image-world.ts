@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { gzip, zstdCompress } from "node:zlib";
 import { memoized } from "../../../src/util/base/memoized.ts";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
-import { killOwnContainerd } from "../../../src/agent/images/end-own-containerd.ts";
+import { killOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
 import { digestOf } from "../../../src/agent/images/manifest.ts";
 import { type ImagesOptions, openImages } from "../../../src/agent/images/images.ts";
 import type { Images, RootFileSystem, ImageRequest } from "../../../src/core/interfaces/images.ts";
@@ -191,7 +191,7 @@ export class ImageWorld implements AsyncDisposable {
   async killContainerd(): Promise<void> {
     if (!existsSync(join(this.options.directory, "pid"))) return;
     const { pid } = this;
-    if (killOwnContainerd(this.options.directory)) await eventually("containerd is gone", () => !existsSync(`/proc/${pid}`));
+    if (killOwnDaemon(this.options.directory)) await eventually("containerd is gone", () => !existsSync(`/proc/${pid}`));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

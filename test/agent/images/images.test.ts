@@ -6,7 +6,7 @@ import { existsSync, readlinkSync } from "node:fs";
 import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import anyTest from "ava";
-import { killOwnContainerd } from "../../../src/agent/images/end-own-containerd.ts";
+import { killOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
 import { chainIds, digestOf } from "../../../src/agent/images/manifest.ts";
 import { eventually } from "../../support/eventually.ts";
 import { SmallDisk } from "../../support/small-disk.ts";
@@ -150,7 +150,7 @@ test("a pull resumes after containerd is killed at startup, during a download, o
     return true;
   };
   const rooted = w.rootFor(randomRunId(), `${registry.address}/app`);
-  await eventually("containerd starts", () => killOwnContainerd(w.options.directory));
+  await eventually("containerd starts", () => killOwnDaemon(w.options.directory));
   const data = join(w.options.directory, "data/io.containerd.content.v1.content/ingest");
   await eventually("part of the layer is stored", async () => {
     for (const name of await readdir(data)) {

@@ -39,7 +39,8 @@ export const filesystem: Isolator = ({ mounts, linux }, { spec, container, hidde
     source: "shm",
     options: ["nosuid", "noexec", "nodev", "mode=1777", `size=${container.shmBytes ?? DEFAULT_SHM_BYTES}`],
   };
-  const hasWritableNames = container.nameFiles !== undefined && container.isReadOnly !== true;
+  // A container that has only its own resolv.conf shares the other files with the host.
+  const hasWritableNames = container.nameFiles?.["hosts"] !== undefined && container.isReadOnly !== true;
   mounts.push(
     // Needed only with the host's root, because an image does not contain these directories.
     ...(container.root === undefined

@@ -30,14 +30,15 @@ export async function prepareNameFiles(
   const placed = (from: string, names: readonly string[]): Record<string, string> =>
     Object.fromEntries(names.map((name) => [`/etc/${name}`, join(from, name)]));
   const unlinked = root === undefined ? [] : [removeLinks(join(rootDirectory, "etc"))];
-  if (nameFiles === undefined) return { files: root === undefined ? {} : placed(hostEtc, NAMES.filter(isOnHost)), lines: unlinked };
+  const hostFiles = root === undefined ? {} : placed(hostEtc, NAMES.filter(isOnHost));
+  if (nameFiles === undefined) return { files: hostFiles, lines: unlinked };
   const [initial, memory] = [join(bundle, "initial-names"), join(bundle, "names")];
   for (const directory of [initial, memory]) await mkdir(directory, { recursive: true, mode: 0o700 });
   for (const [name, text] of Object.entries(nameFiles)) await writeFile(join(initial, name), text);
   const size = Object.values(nameFiles).reduce((sum, text) => sum + Buffer.byteLength(text), WRITABLE_BYTES);
   const names = Object.keys(nameFiles).filter((name) => root !== undefined || isOnHost(name));
   return {
-    files: placed(memory, names),
+    files: { ...hostFiles, ...placed(memory, names) },
     lines: [
       ...unlinked,
       `mount -t tmpfs -o size=${size},mode=700,nosuid,nodev,noexec names ${quote(memory)}`,

@@ -86,11 +86,10 @@ export class TaskScope implements DelegatedUnit {
     }
   }
 
-  /** Until the signal fires, restarts a keeper that was killed, and adopts the process that `findHelper` returns. */
-  async supervise(findHelper: () => number | undefined, clock: Clock, signal: AbortSignal): Promise<void> {
+  /** Until the signal fires, restarts a keeper that was killed, and adopts the processes that `findHelpers` returns. */
+  async supervise(findHelpers: () => readonly number[], clock: Clock, signal: AbortSignal): Promise<void> {
     const adoptHelper = async (): Promise<void> => {
-      const pid = findHelper();
-      if (pid !== undefined) await this.adopt(pid);
+      for (const pid of findHelpers()) await this.adopt(pid);
     };
     try {
       for (;;) {

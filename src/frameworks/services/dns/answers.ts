@@ -7,6 +7,7 @@
  *     _web.shop._tcp         SRV of all TCP ports, and `_http._web.shop._tcp` of one, as in Mesos-DNS
  *     web-shop               stands for `web.shop` in the domains of Mesos-DNS, except after an index
  *     10-0-0-7.addr          the target of an SRV record
+ *     web.shop._<tenant>     the same as `web.shop` if the service belongs to that tenant; containers search here for short names
  *
  * The ancestors of these names, such as `shop`, `shop._tcp` and `_tcp.web.shop`, are empty non-terminals: they exist without records.
  * NXDOMAIN for one of them would let a resolver deny all names below it (RFC 8020).
@@ -76,8 +77,9 @@ async function recordsOf(local: string, domain: string, type: string, lookUp: Lo
   const literal = addressIn(local);
   if (literal !== undefined) return { answers: addressRecords(name, type, [literal]) };
 
-  const query = parse(local);
-  const { instances, hasDescendants } = await listedInstances(query.service, domain, lookUp);
+  const tenant = /\.(_[0-9a-f]{16})$/.exec(local);
+  const query = parse(local.slice(0, tenant?.index));
+  const { instances, hasDescendants } = await listedInstances(query.service, domain, tenant === null ? lookUp : withinTenant(lookUp, tenant[1]!));
   if (instances === undefined) return hasDescendants === true && query.kind !== "ports" ? {} : undefined;
   if (query.kind === "ancestor") return {};
   const sample = shuffled(instances, random).slice(0, MAX_RECORDS);
@@ -85,6 +87,14 @@ async function recordsOf(local: string, domain: string, type: string, lookUp: Lo
   if (type !== "SRV" && type !== "ANY") return {};
   const ports = sample.flatMap((instance) => portsOf(instance, query)).slice(0, MAX_RECORDS);
   return { answers: srvRecords(name, ports, domain), additionals: targetRecords(ports.map(addressOf), domain) };
+}
+
+/** Groups do not exist here, not even as empty non-terminals, because musl ends its search at the first name that exists. */
+function withinTenant(lookUp: LookUp, tenant: string): LookUp {
+  return async (name) => {
+    const { instances, tenants } = await lookUp(name);
+    return tenants?.includes(tenant) === true ? { instances } : {};
+  };
 }
 
 function parse(local: string): Query {

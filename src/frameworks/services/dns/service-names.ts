@@ -1,8 +1,10 @@
 /** Finds the instances of a service by its DNS name: `/shop/web` is `web.shop`. */
 import { isIP } from "node:net";
 import { MesarchError } from "../../../sdk/index.ts";
+import { tenantLabel } from "../../common/search-domain.ts";
 import type { Network } from "../definitions/app.ts";
 import { taskName } from "../launch/task-info.ts";
+import { tenantOf } from "../launch/tenant.ts";
 import type { Services } from "../services.ts";
 import type { InstanceView } from "../views.ts";
 import { type Claim, holderOf, mesosDnsLabel } from "./mesos-dns-names.ts";
@@ -14,6 +16,8 @@ export interface NameEntry {
   readonly instances?: readonly DiscoveredInstance[] | undefined;
   /** Replaces `instances` in the domains of Mesos-DNS, if the name is the label of a different service. */
   readonly mesosDnsInstances?: readonly DiscoveredInstance[] | undefined;
+  /** The labels of the tenants that find `instances` by a short name. */
+  readonly tenants?: readonly string[] | undefined;
   /** The name of a service ends with this one. */
   readonly hasDescendants?: boolean | undefined;
 }
@@ -69,6 +73,7 @@ export class ServiceNames {
     return {
       instances: id === undefined ? undefined : this.#instancesOf(id),
       mesosDnsInstances: holder === id ? undefined : instancesOfHolder(),
+      tenants: id === undefined ? undefined : this.#tenantsOf(id),
       hasDescendants: this.#tree.hasDescendants(name),
     };
   }
@@ -109,6 +114,13 @@ export class ServiceNames {
       return owner === undefined ? [] : [{ id, principal: owner.principal, createdAt: queries.createdAt(id) ?? "" }];
     });
     return holderOf(label, claims);
+  }
+
+  /** Includes its own owner, whose containers may have started before the group was defined. */
+  #tenantsOf(id: string): string[] {
+    const { queries } = this.#services;
+    const { owner } = queries.definition(id)!;
+    return [...new Set([owner.principal, tenantOf(id, owner, (group) => queries.groupOwner(group))])].map(tenantLabel);
   }
 
   #instancesOf(id: string): DiscoveredInstance[] {

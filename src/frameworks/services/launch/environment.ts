@@ -1,4 +1,5 @@
 /** The variables that Marathon gives every task, and the service's own. */
+import { DNS_SEARCH_VARIABLE } from "../../../core/model/service-dns.ts";
 import { Environment_Variable_Type, Secret_Type, type TaskInfo } from "../../../sdk/index.ts";
 import { containerPortOf, type Launch } from "./launch.ts";
 
@@ -27,7 +28,7 @@ export function secretVariable(name: string, data: Uint8Array): Variable {
   return { name, type: Environment_Variable_Type.SECRET, secret: secretValue(data) };
 }
 
-function taskVariables({ app, taskId, index, version, host, hostAddress = host, dnsServer = "" }: Launch): [string, string][] {
+function taskVariables({ app, taskId, index, version, host, hostAddress = host, dnsServer = "", searchDomain }: Launch): [string, string][] {
   const labels = Object.entries(app.labels)
     .filter(([, value]) => value.length <= MAX_LABEL_LENGTH)
     .map(([key, value]): [string, string] => [variableName(key), value]);
@@ -38,6 +39,7 @@ function taskVariables({ app, taskId, index, version, host, hostAddress = host, 
     ["MESARCH_INSTANCE_INDEX", String(index)],
     ["MESARCH_HOST_ADDRESS", hostAddress],
     ["MESARCH_DNS_SERVER", dnsServer],
+    ...(searchDomain === undefined ? [] : [[DNS_SEARCH_VARIABLE, searchDomain] as [string, string]]),
     ["MARATHON_APP_ID", app.id],
     ["MARATHON_APP_VERSION", version],
     ...(image === undefined ? [] : [["MARATHON_APP_DOCKER_IMAGE", image] as [string, string]]),

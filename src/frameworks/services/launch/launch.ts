@@ -11,6 +11,8 @@ export interface Launch {
   /** The agent's IP address, if its offer has one. */
   readonly hostAddress?: string | undefined;
   readonly dnsServer?: string | undefined;
+  /** The domain of the short names in its group. */
+  readonly searchDomain?: string | undefined;
   /** One for each of the service's ports; null if it has no host port. */
   readonly hostPorts: readonly (number | null)[];
   /** Returns the value of a stored secret, or throws. */

@@ -13,6 +13,7 @@ import { scalarsOf } from "../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../definitions/app.ts";
 import { assignHostPorts, wantedHostPorts } from "../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../launch/task-info.ts";
+import { searchDomainOf } from "../launch/tenant.ts";
 import { chooseDisks } from "./disks.ts";
 import { isNeededOn } from "./drain-capacity.ts";
 import { addInstance, emitInstance } from "./instances.ts";
@@ -174,6 +175,7 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
     host: location.host,
     hostAddress: location.hostAddress,
     dnsServer: state.settings.dnsServer,
+    searchDomain: searchDomainOf(app.id, owner, (group) => state.groups.get(group)?.owner, state.settings.dnsDomain),
     hostPorts,
     readSecret: (source) => readSecret(state, owner, source),
     readPeer: (reference) => readPeer(state, instance, volume, reference),

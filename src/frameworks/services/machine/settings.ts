@@ -7,6 +7,8 @@ export interface Settings {
   readonly principal: string | undefined;
   /** The address and port of the DNS server of this process, if it has one. */
   readonly dnsServer?: string | undefined;
+  /** The domain below which containers look up short names. */
+  readonly dnsDomain?: string | undefined;
   /** An instance without checks is ready when it has run this long, so that a command that fails at its start never counts. */
   readonly startupMs: number;
   /** The default of `minReadySeconds` for an update that replaces working instances. */

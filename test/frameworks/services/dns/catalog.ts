@@ -5,6 +5,8 @@ import { ServiceNames } from "../../../../src/frameworks/services/dns/service-na
 
 export class Catalog {
   readonly #services = new Map();
+  /** The owners of the defined groups. */
+  readonly groups = new Map();
   #listener;
   #created = 0;
   names = this.#load();
@@ -43,6 +45,7 @@ export class Catalog {
     const queries = {
       serviceIds: () => [...this.#services.keys()].reverse(),
       definition: (id) => this.#services.get(id),
+      groupOwner: (id) => this.groups.get(id),
       createdAt: (id) => this.#services.get(id).createdAt,
       instances: (id) => [this.#services.get(id).instance],
     };

@@ -1,0 +1,35 @@
+/** The path from a container's network to the forwarder on its host. */
+import { searchPath } from "../../util/programs/environment.ts";
+import { runProgram, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
+
+/** Unbound answers this query itself. */
+const PROBE = `
+  const resolver = new dns.Resolver({ timeout: 500, tries: 3 });
+  resolver.setServers([process.argv[1]]);
+  resolver.resolve4("1.localhost", (error) => console.log(["ETIMEOUT", "ECONNREFUSED"].includes(error?.code) ? "blocked" : "reached"));`;
+
+export async function runTool(signal: AbortSignal, program: string, ...args: readonly string[]): Promise<string> {
+  return (await runProgram(program, args, { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() }, signal })).stdout;
+}
+
+/** Returns the IPv4 subnets of a network namespace. */
+export async function subnetsOf(namespace: string, signal: AbortSignal): Promise<string[]> {
+  const output = await runTool(signal, "nsenter", `--net=${namespace}`, "ip", "-oneline", "-4", "address", "show", "scope", "global");
+  return Array.from(output.matchAll(/ inet ([\d.]{7,15})\/(\d{1,2}) /g), ([, address, length]) => subnetOf(address!, Number(length)));
+}
+
+export function subnetOf(address: string, prefixLength: number): string {
+  const hostBits = (index: number): number => Math.min(8, Math.max(0, 8 * (index + 1) - prefixLength));
+  const bytes = address.split(".").map((byte, index) => (Number(byte) >> hostBits(index)) << hostBits(index));
+  return `${bytes.join(".")}/${prefixLength}`;
+}
+
+/** With the scope `host`, the kernel never chooses it as the source of outgoing packets. */
+export async function addLocalAddress(address: string, signal: AbortSignal): Promise<void> {
+  await runTool(signal, "ip", "address", "replace", `${address}/32`, "dev", "lo", "scope", "host");
+}
+
+/** False if the host's firewall drops the query, or the network has no route to the host. */
+export async function reachesForwarder(namespace: string, address: string, signal: AbortSignal): Promise<boolean> {
+  return (await runTool(signal, "nsenter", `--net=${namespace}`, process.execPath, "--eval", PROBE, address)).trim() === "reached";
+}

@@ -1,0 +1,194 @@
+/**
+ * Keeps the host's DNS forwarder running and configured. Queries never pass through the agent.
+ *
+ * It starts no process and no timer until the cluster has a services framework, and a container or the host's resolver needs it.
+ */
+import { networkInterfaces } from "node:os";
+import type { JoinedNetworks } from "../../core/interfaces/networks.ts";
+import { validDnsServer } from "../../core/model/service-dns.ts";
+import { abortable, delay } from "../../util/async/abort.ts";
+import type { Clock } from "../../util/async/clock.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { MasterMessage } from "../../wire/gen/mesarch/v1/agents.ts";
+import type { ForwarderAddresses } from "./addresses.ts";
+import { addLocalAddress, reachesForwarder, subnetsOf } from "./container-path.ts";
+import { emptyState, type ForwarderState, readForwarderState, writeForwarderState } from "./forwarder-state.ts";
+import { attachHostResolver, detachHostResolver, readResolvConf } from "./host-resolver.ts";
+import { resolveServers, ServerList } from "./known-servers.ts";
+import { unboundConfig } from "./unbound-config.ts";
+import { Unbound, unboundUser } from "./unbound.ts";
+import { chooseUpstreams, hostServers, probeZone } from "./upstreams.ts";
+
+export interface ForwarderOptions {
+  /** With `off`, an Unbound that was started earlier is left running for the containers that use it. */
+  readonly mode: "off" | "containers" | "host";
+  readonly paths: { readonly dns: string; readonly unbound: string };
+  readonly addresses: ForwarderAddresses;
+  /** Whether the agent offers port 53 to tasks. */
+  readonly offersDnsPort: boolean;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Called once for as long as a problem lasts. */
+  readonly onProblem: (error: unknown) => void;
+}
+
+const CHECK_MS = 2_000;
+/** Steps that start programs or resolve host names are repeated after this time, or when their input changes. */
+const RECHECK_MS = 60_000;
+
+export class Forwarder {
+  readonly #options: ForwarderOptions;
+  readonly #unbound: Unbound;
+  readonly #list = new ServerList();
+  readonly #state: ForwarderState;
+  readonly #needed = Promise.withResolvers<void>();
+  readonly #lastSteps = new Map<string, { readonly input: string; readonly at: number }>();
+  #savedState = "";
+  #upstreams: { readonly all: readonly string[]; readonly chosen: readonly string[] } = { all: [], chosen: [] };
+  #queue: Promise<unknown> = Promise.resolve();
+
+  private constructor(options: ForwarderOptions, stored: ForwarderState | undefined) {
+    this.#options = options;
+    this.#unbound = new Unbound(options.paths.unbound, options.signal);
+    this.#state = { ...(stored ?? emptyState()), problems: {} };
+    this.#list.announce(this.#state.servers, options.clock.now());
+    if (stored !== undefined) this.#needed.resolve();
+  }
+
+  static async open(options: ForwarderOptions): Promise<Forwarder> {
+    return new Forwarder(options, await readForwarderState(options.paths.dns).catch((error: unknown) => void options.onProblem(error)));
+  }
+
+  receive({ body }: MasterMessage): void {
+    const { clock, mode } = this.#options;
+    if (body?.$case === "ping") this.#list.expire(clock.now());
+    if (body?.$case !== "serviceDns") return;
+    const servers = body.value.servers.flatMap((server) => validDnsServer(server) ?? []);
+    this.#list.announce(servers, clock.now());
+    if (mode === "host") this.#needed.resolve();
+  }
+
+  /** Returns the name server for a container, or undefined if it cannot use the forwarder. `joined` is absent on the host's network. */
+  async addressFor(joined: JoinedNetworks | undefined): Promise<string | undefined> {
+    const { mode, addresses } = this.#options;
+    if (mode === "off" || this.#list.servers.length === 0) return undefined;
+    if (joined !== undefined && joined.hostAddress === undefined) return undefined;
+    this.#needed.resolve();
+    return this.#serialized(async () => {
+      if (!(await this.#attempt("forwarder", () => this.#configure()))) return undefined;
+      if (joined === undefined) return addresses.loopback;
+      const key = `network ${joined.networks.map(({ name }) => name).join(", ")}`;
+      if (this.#isDue(key, joined.hostAddress)) await this.#attempt(key, () => this.#admit(key, joined));
+      return key in this.#state.problems ? undefined : addresses.linkLocal;
+    });
+  }
+
+  /** Runs until the signal fires. Unbound keeps running after that. */
+  async maintain(): Promise<void> {
+    const { signal, clock, mode, addresses } = this.#options;
+    await abortable(this.#needed.promise, signal);
+    if (mode !== "host") await this.#serialized(() => this.#attempt("host", () => detachHostResolver(addresses, signal)));
+    if (mode === "off") return;
+    for (;;) {
+      await this.#serialized(async () => {
+        const isRunning = await this.#attempt("forwarder", () => this.#configure());
+        if (isRunning && mode === "host") await this.#attachHost();
+      });
+      await delay(CHECK_MS, signal, clock);
+      await this.#checkUpstreams();
+    }
+  }
+
+  async #configure(): Promise<void> {
+    const { addresses, signal, offersDnsPort } = this.#options;
+    const state = this.#state;
+    const listed = this.#list.servers;
+    if (this.#isDue("servers", listed)) state.servers = await resolveServers(listed, state.servers);
+    const { servers } = state;
+    if (offersDnsPort || servers.some(({ ip, port }) => port === 53 && isOwnAddress(ip))) {
+      throw new MesarchError("conflict", "the forwarder would keep a task or the services framework from listening on port 53", {
+        remedy: "Use another --dns-port, and leave 53 out of the agent's ports. Or set --service-names off.",
+      });
+    }
+    const all = hostServers(await readResolvConf());
+    if (String(all) !== String(this.#upstreams.all)) this.#upstreams = { all, chosen: all.slice(0, 1) };
+    const subnets = [...new Set(Object.values(state.subnets).flat())];
+    await this.#save();
+    await this.#unbound.run(unboundConfig({ addresses, user: await unboundUser(), subnets, servers, upstreams: this.#upstreams.chosen }));
+    if (subnets.length > 0 && !isOwnAddress(addresses.linkLocal)) await addLocalAddress(addresses.linkLocal, signal);
+  }
+
+  /** A container that cannot reach the forwarder would resolve no name at all, so the path is tested. */
+  async #admit(key: string, { namespace }: JoinedNetworks): Promise<void> {
+    const { addresses, signal } = this.#options;
+    const subnets = await subnetsOf(namespace, signal);
+    // After a network has got a new subnet, containers may still run in the previous one.
+    this.#state.subnets[key] = [...new Set([...subnets, ...(this.#state.subnets[key] ?? [])])].slice(0, subnets.length + 1);
+    await this.#configure();
+    if (await reachesForwarder(namespace, addresses.linkLocal, signal)) return;
+    throw new MesarchError("unavailable", `containers on the ${key} cannot reach the forwarder`, {
+      remedy: `Allow UDP and TCP from ${subnets.join(", ")} to port 53 of ${addresses.linkLocal} in the host's firewall, and restart the containers.`,
+    });
+  }
+
+  /** A DHCP client may rewrite the host's file at any time. */
+  async #attachHost(): Promise<void> {
+    const { addresses, signal } = this.#options;
+    const domains = [...new Set(this.#state.servers.flatMap((server) => server.domains))];
+    if (domains.length === 0 || !this.#isDue("host", [domains, await readResolvConf()])) return;
+    await this.#attempt("host", () => attachHostResolver(addresses, domains, signal));
+    this.#recordStep("host", [domains, await readResolvConf()]);
+  }
+
+  /** An idle host sends no probes. */
+  async #checkUpstreams(): Promise<void> {
+    const { all, chosen } = this.#upstreams;
+    if (all.length < 2 || (String(chosen) === all[0] && !(await this.#unbound.hasQueried(all[0])))) return;
+    this.#upstreams = { all, chosen: await chooseUpstreams(all, (server) => probeZone(server, ".", this.#options.signal)) };
+  }
+
+  /** If the step is due, it counts as done from now on. */
+  #isDue(step: string, input: unknown): boolean {
+    const last = this.#lastSteps.get(step);
+    if (last?.input === JSON.stringify(input) && this.#options.clock.now() - last.at < RECHECK_MS) return false;
+    this.#recordStep(step, input);
+    return true;
+  }
+
+  #recordStep(step: string, input: unknown): void {
+    this.#lastSteps.set(step, { input: JSON.stringify(input), at: this.#options.clock.now() });
+  }
+
+  /** Records a failure under `key`, and returns whether the work succeeded. It rejects only when the agent stops. */
+  async #attempt(key: string, work: () => Promise<void>): Promise<boolean> {
+    const { problems } = this.#state;
+    try {
+      await work();
+      delete problems[key];
+    } catch (error) {
+      this.#options.signal.throwIfAborted();
+      if (!(key in problems)) this.#options.onProblem(error);
+      const { message, remedy } = error as MesarchError;
+      problems[key] = { message, remedy };
+    }
+    // The next call of `#configure` reports a failure.
+    await this.#save().catch(() => {});
+    return !(key in problems);
+  }
+
+  async #save(): Promise<void> {
+    const text = JSON.stringify(this.#state);
+    if (text !== this.#savedState) await writeForwarderState(this.#options.paths.dns, this.#state);
+    this.#savedState = text;
+  }
+
+  #serialized<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(work);
+    this.#queue = result.catch(() => {});
+    return result;
+  }
+}
+
+function isOwnAddress(ip: string): boolean {
+  return Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ address }) => address === ip));
+}

@@ -1,0 +1,76 @@
+/** Composes Unbound's configuration. */
+import type { ForwarderAddresses } from "./addresses.ts";
+import type { KnownServer } from "./known-servers.ts";
+
+/** All values must have been validated, because nothing is escaped. */
+export interface UnboundSettings {
+  readonly addresses: ForwarderAddresses;
+  readonly user: string;
+  /** The subnets of this host's containers. */
+  readonly subnets: readonly string[];
+  readonly servers: readonly KnownServer[];
+  /** The servers for all other names. With an empty list, Unbound would query the root servers. */
+  readonly upstreams: readonly string[];
+}
+
+/** Unbound starts in its directory. This name for it needs no quoting, and is short enough for a socket. */
+export const OWN_DIRECTORY = "/proc/self/cwd";
+
+/**
+ * A server that has not responded after 400 ms is avoided for up to 10 s, and the query goes to the next one. A standby may need 250 ms.
+ * So with two of three instances dead, the current answer arrives after 400 + 400 + 250 ms, before an expired one is used.
+ */
+const FAILOVER = `
+  infra-cache-min-rtt: 400
+  unknown-server-time-limit: 400
+  infra-host-ttl: 10
+  infra-keep-probing: yes
+  fast-server-permil: 1000
+  fast-server-num: 1
+  serve-expired: yes
+  serve-expired-ttl: 0
+  serve-expired-client-timeout: 1400
+  serve-expired-reply-ttl: 1`;
+
+/** By default, Unbound validates answers and denies private and reserved names, which the host's servers may know. */
+const TRANSPARENCY = `
+  module-config: "iterator"
+  do-not-query-localhost: no
+  qname-minimisation: no
+  harden-below-nxdomain: no
+  minimal-responses: no
+  unblock-lan-zones: yes
+  local-zone: "test." nodefault
+  local-zone: "invalid." nodefault
+  local-zone: "onion." nodefault
+  local-zone: "home.arpa." nodefault`;
+
+export function unboundConfig({ addresses, user, subnets, servers, upstreams }: UnboundSettings): string {
+  const domains = [...new Set(servers.flatMap((server) => server.domains))].sort();
+  const serversOf = (domain: string): string[] => servers.filter((each) => each.domains.includes(domain)).map(({ ip, port }) => `${ip}@${port}`);
+  return `server:
+  interface: ${addresses.loopback}
+  interface: ${addresses.linkLocal}
+  ip-freebind: yes
+  so-reuseport: no
+  incoming-num-tcp: 100
+  outgoing-num-tcp: 30
+  access-control: 0.0.0.0/0 deny
+${["127.0.0.0/8", ...subnets].map((subnet) => `  access-control: ${subnet} allow`).join("\n")}
+  username: "${user}"
+  chroot: "${OWN_DIRECTORY}"
+  directory: "${OWN_DIRECTORY}"
+  pidfile: ""
+  verbosity: 0${FAILOVER}${TRANSPARENCY}
+remote-control:
+  control-enable: yes
+  control-interface: "${OWN_DIRECTORY}/control"
+${domains.map((domain) => forwardZone(domain, serversOf(domain).sort())).join("\n")}
+${forwardZone(".", upstreams)}
+  forward-no-cache: yes
+`;
+}
+
+function forwardZone(name: string, servers: readonly string[]): string {
+  return ["forward-zone:", `  name: "${name}"`, ...servers.map((server) => `  forward-addr: ${server}`)].join("\n");
+}

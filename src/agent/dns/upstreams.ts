@@ -1,0 +1,44 @@
+/**
+ * Chooses the servers for the names that are not those of services. The host asks its servers in order, and often only the first knows
+ * the internal names. Unbound would ask the fastest. So it gets only the first one that responds.
+ */
+import { Resolver } from "node:dns/promises";
+import { isIP } from "node:net";
+import { parseResolver } from "../networks/name-servers.ts";
+import { isForwarderAddress } from "./addresses.ts";
+
+/** The C libraries ignore further servers. */
+export const MAX_NAME_SERVERS = 3;
+
+/** Leaves out forwarders, which would make a loop. The default is that of the C libraries. */
+export function hostServers(resolvConf: string): string[] {
+  const servers = parseResolver(resolvConf).nameservers!.filter((server) => isIP(server) !== 0 && !isForwarderAddress(server));
+  return servers.length > 0 ? servers.slice(0, MAX_NAME_SERVERS) : ["127.0.0.1"];
+}
+
+/** Returns all servers if none responds. A server for internal names may refuse the probe, so the search ends with all of them there, too. */
+export async function chooseUpstreams(servers: readonly string[], probe: (server: string) => Promise<string>): Promise<readonly string[]> {
+  for (const [index, server] of servers.entries()) {
+    const outcome = await probe(server);
+    if (["ESERVFAIL", "EREFUSED"].includes(outcome)) return servers.slice(index);
+    if (!["ETIMEOUT", "ECONNREFUSED"].includes(outcome)) return [server];
+  }
+  return servers;
+}
+
+/** Queries the SOA record of a zone. Returns "ok" or an error code of `node:dns`. */
+export async function probeZone(server: string, zone: string, signal?: AbortSignal): Promise<string> {
+  signal?.throwIfAborted();
+  const resolver = new Resolver({ timeout: 1_000, tries: 2 });
+  const cancel = (): void => resolver.cancel();
+  signal?.addEventListener("abort", cancel);
+  try {
+    resolver.setServers([server]);
+    await resolver.resolveSoa(zone);
+    return "ok";
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code ?? "EBADRESP";
+  } finally {
+    signal?.removeEventListener("abort", cancel);
+  }
+}
