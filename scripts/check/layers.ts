@@ -130,7 +130,7 @@ export const layers: readonly Layer[] = [
     path: "cli",
     imports: [
       ...[...ADAPTER, ...SERVERS, "core/authorization", "core/election", "core/registry", "core/master/step", "core/agent"],
-      ...["master", "master/etcd", "master/zookeeper", "master/assembly", "agent", "agent/assembly", ...AGENT_ADAPTERS],
+      ...["master", "master/etcd", "master/zookeeper", "master/assembly", "agent", "agent/util", "agent/assembly", ...AGENT_ADAPTERS],
       ...["sdk", "frameworks/common", "frameworks/routing", "frameworks/services", "frameworks/cron", "cli/config", "cli/dev"],
     ],
   },

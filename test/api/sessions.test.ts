@@ -287,3 +287,16 @@ test("1.7 a subscription that its framework closes after losing access counts as
   t.deepEqual(isLostByMaster(() => ({ code: "unauthenticated", message: "revoked" })), [true]);
   t.deepEqual(isLostByMaster(() => undefined), [false]);
 });
+
+test("an agent gets the DNS servers of services before its next launch or ping, once for each change", (t) => {
+  const { agents, said, say } = agentStream();
+  let list = { servers: [] };
+  agents.begin({ ...leadership(), serviceDns: () => list });
+  say(greeting);
+  const send = ($case) => agents.say({ kind: "agent", session: 1, message: { body: { $case, value: {} } } });
+  send("launch");
+  send("ping");
+  list = { servers: [] };
+  send("ping");
+  t.deepEqual(said.map(({ body }) => body!.$case), ["serviceDns", "launch", "ping", "serviceDns", "ping"]);
+});

@@ -1,10 +1,11 @@
 /** The path from a container's network to the forwarder on its host. */
+import { networkInterfaces } from "node:os";
 import { searchPath } from "../../util/programs/environment.ts";
 import { runProgram, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
 
 /** Unbound answers this query itself. */
 const PROBE = `
-  const resolver = new dns.Resolver({ timeout: 500, tries: 3 });
+  const resolver = new dns.Resolver({ timeout: 1000, tries: 3 });
   resolver.setServers([process.argv[1]]);
   resolver.resolve4("1.localhost", (error) => console.log(["ETIMEOUT", "ECONNREFUSED"].includes(error?.code) ? "blocked" : "reached"));`;
 
@@ -26,6 +27,7 @@ export function subnetOf(address: string, prefixLength: number): string {
 
 /** With the scope `host`, the kernel never chooses it as the source of outgoing packets. */
 export async function addLocalAddress(address: string, signal: AbortSignal): Promise<void> {
+  if (networkInterfaces()["lo"]?.some((each) => each.address === address) === true) return;
   await runTool(signal, "ip", "address", "replace", `${address}/32`, "dev", "lo", "scope", "host");
 }
 

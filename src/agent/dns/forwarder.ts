@@ -3,17 +3,17 @@
  *
  * It starts no process and no timer until the cluster has a services framework, and a container or the host's resolver needs it.
  */
-import { networkInterfaces } from "node:os";
 import type { JoinedNetworks } from "../../core/interfaces/networks.ts";
 import { validDnsServer } from "../../core/model/service-dns.ts";
 import { abortable, delay } from "../../util/async/abort.ts";
 import type { Clock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
+import { ownAddresses } from "../../util/net/own-address.ts";
 import type { MasterMessage } from "../../wire/gen/mesarch/v1/agents.ts";
 import type { ForwarderAddresses } from "./addresses.ts";
 import { addLocalAddress, reachesForwarder, subnetsOf } from "./container-path.ts";
 import { emptyState, type ForwarderState, readForwarderState, writeForwarderState } from "./forwarder-state.ts";
-import { attachHostResolver, detachHostResolver, readResolvConf } from "./host-resolver.ts";
+import { attachHostResolver, detachHostResolver, readResolvConf, resolvConfChangedAt } from "./host-resolver.ts";
 import { resolveServers, ServerList } from "./known-servers.ts";
 import { unboundConfig } from "./unbound-config.ts";
 import { Unbound, unboundUser } from "./unbound.ts";
@@ -73,6 +73,8 @@ export class Forwarder {
     const { mode, addresses } = this.#options;
     if (mode === "off" || this.#list.servers.length === 0) return undefined;
     if (joined !== undefined && joined.hostAddress === undefined) return undefined;
+    // `maintain` retries. Launches do not wait for that.
+    if ("forwarder" in this.#state.problems) return undefined;
     this.#needed.resolve();
     return this.#serialized(async () => {
       if (!(await this.#attempt("forwarder", () => this.#configure()))) return undefined;
@@ -103,9 +105,12 @@ export class Forwarder {
     const { addresses, signal, offersDnsPort } = this.#options;
     const state = this.#state;
     const listed = this.#list.servers;
-    if (this.#isDue("servers", listed)) state.servers = await resolveServers(listed, state.servers);
+    if (this.#isDue("servers", listed)) {
+      state.servers = await resolveServers(listed, state.servers);
+      this.#recordStep("servers", listed);
+    }
     const { servers } = state;
-    if (offersDnsPort || servers.some(({ ip, port }) => port === 53 && isOwnAddress(ip))) {
+    if (offersDnsPort || servers.some(({ ip, port }) => port === 53 && ownAddresses().includes(ip))) {
       throw new MesarchError("conflict", "the forwarder would keep a task or the services framework from listening on port 53", {
         remedy: "Use another --dns-port, and leave 53 out of the agent's ports. Or set --service-names off.",
       });
@@ -115,19 +120,21 @@ export class Forwarder {
     const subnets = [...new Set(Object.values(state.subnets).flat())];
     await this.#save();
     await this.#unbound.run(unboundConfig({ addresses, user: await unboundUser(), subnets, servers, upstreams: this.#upstreams.chosen }));
-    if (subnets.length > 0 && !isOwnAddress(addresses.linkLocal)) await addLocalAddress(addresses.linkLocal, signal);
+    if (subnets.length > 0) await addLocalAddress(addresses.linkLocal, signal);
   }
 
   /** A container that cannot reach the forwarder would resolve no name at all, so the path is tested. */
-  async #admit(key: string, { namespace }: JoinedNetworks): Promise<void> {
+  async #admit(key: string, { namespace, hostAddress }: JoinedNetworks): Promise<void> {
     const { addresses, signal } = this.#options;
     const subnets = await subnetsOf(namespace, signal);
     // After a network has got a new subnet, containers may still run in the previous one.
     this.#state.subnets[key] = [...new Set([...subnets, ...(this.#state.subnets[key] ?? [])])].slice(0, subnets.length + 1);
     await this.#configure();
-    if (await reachesForwarder(namespace, addresses.linkLocal, signal)) return;
+    const isReached = await reachesForwarder(namespace, addresses.linkLocal, signal);
+    this.#recordStep(key, hostAddress);
+    if (isReached) return;
     throw new MesarchError("unavailable", `containers on the ${key} cannot reach the forwarder`, {
-      remedy: `Allow UDP and TCP from ${subnets.join(", ")} to port 53 of ${addresses.linkLocal} in the host's firewall, and restart the containers.`,
+      remedy: `Allow UDP and TCP from ${subnets.join(", ")} to port 53 of ${addresses.linkLocal} in the host's firewall. Restart them a minute later.`,
     });
   }
 
@@ -135,9 +142,11 @@ export class Forwarder {
   async #attachHost(): Promise<void> {
     const { addresses, signal } = this.#options;
     const domains = [...new Set(this.#state.servers.flatMap((server) => server.domains))];
-    if (domains.length === 0 || !this.#isDue("host", [domains, await readResolvConf()])) return;
+    // The host may have restored the very text that the last step replaced, so the time of the change is the input.
+    const input = [domains, await resolvConfChangedAt()];
+    if (domains.length === 0 || !this.#isDue("host", input)) return;
     await this.#attempt("host", () => attachHostResolver(addresses, domains, signal));
-    this.#recordStep("host", [domains, await readResolvConf()]);
+    this.#recordStep("host", input);
   }
 
   /** An idle host sends no probes. */
@@ -147,12 +156,9 @@ export class Forwarder {
     this.#upstreams = { all, chosen: await chooseUpstreams(all, (server) => probeZone(server, ".", this.#options.signal)) };
   }
 
-  /** If the step is due, it counts as done from now on. */
   #isDue(step: string, input: unknown): boolean {
     const last = this.#lastSteps.get(step);
-    if (last?.input === JSON.stringify(input) && this.#options.clock.now() - last.at < RECHECK_MS) return false;
-    this.#recordStep(step, input);
-    return true;
+    return last?.input !== JSON.stringify(input) || this.#options.clock.now() - last.at >= RECHECK_MS;
   }
 
   #recordStep(step: string, input: unknown): void {
@@ -187,8 +193,4 @@ export class Forwarder {
     this.#queue = result.catch(() => {});
     return result;
   }
-}
-
-function isOwnAddress(ip: string): boolean {
-  return Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ address }) => address === ip));
 }

@@ -1,5 +1,6 @@
 /** Makes the host's own resolver use the forwarder, but only in ways that leave other names working when the forwarder is not running. */
-import { lstat, open, readFile } from "node:fs/promises";
+import { lookup } from "node:dns/promises";
+import { lstat, open, readFile, stat } from "node:fs/promises";
 import { isLoopback } from "../../core/model/host-port.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { parseResolver } from "../networks/name-servers.ts";
@@ -19,6 +20,18 @@ export type HostResolverPlan =
 
 export function readResolvConf(): Promise<string> {
   return readFile(RESOLV_CONF, "utf8").catch(() => "");
+}
+
+export async function resolvConfChangedAt(): Promise<number | undefined> {
+  return (await stat(RESOLV_CONF).catch(() => undefined))?.ctimeMs;
+}
+
+/** Uses the C library, as programs do. The name of an address exists even if there is no service. */
+export function hostResolves(domain: string): Promise<boolean> {
+  return lookup(`192-0-2-1.addr.${domain}.`, 4).then(
+    ({ address }) => address === "192.0.2.1",
+    () => false,
+  );
 }
 
 function ownLines(address: string): string {

@@ -17,8 +17,8 @@ export interface UnboundSettings {
 export const OWN_DIRECTORY = "/proc/self/cwd";
 
 /**
- * A server that has not responded after 400 ms is avoided for up to 10 s, and the query goes to the next one. A standby may need 250 ms.
- * So with two of three instances dead, the current answer arrives after 400 + 400 + 250 ms, before an expired one is used.
+ * Unbound tries a server twice for 400 ms. It then asks the next one, and prefers that for up to 10 s. So with two of three instances
+ * dead, the current answer arrives after 1.6 s, before an expired one is used.
  */
 const FAILOVER = `
   infra-cache-min-rtt: 400
@@ -29,12 +29,13 @@ const FAILOVER = `
   fast-server-num: 1
   serve-expired: yes
   serve-expired-ttl: 0
-  serve-expired-client-timeout: 1400
+  serve-expired-client-timeout: 1900
   serve-expired-reply-ttl: 1`;
 
-/** By default, Unbound validates answers and denies private and reserved names, which the host's servers may know. */
+/** By default, Unbound validates answers, drops those that take over 1.9 s, and denies private and reserved names. */
 const TRANSPARENCY = `
   module-config: "iterator"
+  discard-timeout: 0
   do-not-query-localhost: no
   qname-minimisation: no
   harden-below-nxdomain: no

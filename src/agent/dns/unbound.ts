@@ -21,7 +21,7 @@ import { replaceFile } from "../../util/files/replace-file.ts";
 import { searchPath, SYSTEM_PATH } from "../../util/programs/environment.ts";
 import { OWN_DIRECTORY } from "./unbound-config.ts";
 
-export const INSTALL_UNBOUND = "Install Unbound 1.17.1 or newer (Debian package unbound). Its own service need not run.";
+export const INSTALL_UNBOUND = "Install Debian's package unbound, or Unbound 1.20 or newer. Its own service need not run.";
 
 const TIMEOUT_MS = 30_000;
 const POLL_MS = 20;
@@ -82,8 +82,8 @@ export class Unbound {
   }
 
   async #reload(): Promise<void> {
-    const reply = await this.#command("reload_keep_cache");
-    if (reply.startsWith("error")) await this.#command("reload");
+    await this.#command("reload_keep_cache");
+    // It replies before it reloads, and handles the next command afterwards.
     await this.#command("status");
   }
 
@@ -116,7 +116,9 @@ export class Unbound {
     const [firstLine] = (await readFile(join(this.#directory, "log"), "utf8").catch(() => "")).split("\n");
     const reason = printable(firstLine!.replace(/^\[\d+\] \S+ /, "")).slice(0, 300) || `it exited with status ${status}`;
     return new MesarchError("unavailable", `Unbound could not be started: ${reason}`, {
-      remedy: "The agent must run as root, and no other program may listen on port 53 of all addresses.",
+      remedy: reason.includes("unknown keyword")
+        ? INSTALL_UNBOUND
+        : "The agent must run as root, and no other program may listen on port 53 of all addresses.",
     });
   }
 

@@ -16,7 +16,7 @@ export function hostServers(resolvConf: string): string[] {
   return servers.length > 0 ? servers.slice(0, MAX_NAME_SERVERS) : ["127.0.0.1"];
 }
 
-/** Returns all servers if none responds. A server for internal names may refuse the probe, so the search ends with all of them there, too. */
+/** Returns all servers if none responds. One that rejects the probe may still know internal names, so it is used with the later ones. */
 export async function chooseUpstreams(servers: readonly string[], probe: (server: string) => Promise<string>): Promise<readonly string[]> {
   for (const [index, server] of servers.entries()) {
     const outcome = await probe(server);

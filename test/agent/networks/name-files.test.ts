@@ -9,7 +9,7 @@ import type { JoinedNetworks, NameFilesRequest } from "../../../src/core/interfa
 const bridge: JoinedNetworks = { namespace: "/n", networks: [{ name: "bridge", addresses: ["172.30.0.2"] }], hostAddress: "172.30.0.1" };
 const LOOPBACK = "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n";
 
-async function hostWith(t: ExecutionContext, files: Record<string, string>, defaults: DnsDefault[] = []) {
+async function hostWith(t: ExecutionContext, files: Record<string, string>, defaults: DnsDefault[] = [], forwarder?: string) {
   const root = await mkdtemp(join(tmpdir(), "mesarch-name-files-"));
   t.teardown(() => rm(root, { recursive: true }));
   for (const [path, text] of Object.entries(files)) {
@@ -17,7 +17,13 @@ async function hostWith(t: ExecutionContext, files: Record<string, string>, defa
     await writeFile(join(root, path), text);
   }
   const warnings: (readonly string[])[] = [];
-  const compose = openNameFiles({ root, defaults, hostIp: "10.9.0.1", onUnreachableServers: (substitutes) => warnings.push(substitutes) });
+  const compose = openNameFiles({
+    root,
+    defaults,
+    forwarderFor: async () => forwarder,
+    hostIp: "10.9.0.1",
+    onUnreachableServers: (substitutes) => warnings.push(substitutes),
+  });
   const filesOf = (request: Partial<NameFilesRequest> = {}) =>
     compose({ hostname: "web", aliases: [], extraHosts: [], dns: {}, joined: bridge, isDocker: false, ...request });
   const resolverOf = async (request?: Partial<NameFilesRequest>) => (await filesOf(request))["resolv.conf"];
@@ -80,4 +86,16 @@ test("a host with only a loopback name server, or without the file, causes subst
     t.is(await resolverOf({ isDocker: true }), "nameserver 172.30.0.1\nnameserver 8.8.8.8\nnameserver 8.8.4.4\n");
     t.deepEqual(warnings, [["172.30.0.1"]]);
   }
+});
+
+test("the forwarder is a container's only name server unless it asks for others, and its group is searched first", async (t) => {
+  const files = { "etc/resolv.conf": "search corp.test\nnameserver 10.0.0.2\n" };
+  const { resolverOf, filesOf } = await hostWith(t, files, [], "169.254.53.53");
+  t.is(await resolverOf({ searchDomain: "shop.x" }), "search shop.x corp.test\nnameserver 169.254.53.53\n");
+  t.is(await resolverOf({ searchDomain: "shop.x", dns: { nameservers: ["10.0.0.9"] } }), "search corp.test\nnameserver 10.0.0.9\n");
+  for (const searchDomain of ["x\nnameserver 10.0.0.9", `${"long.".repeat(49)}x`])
+    t.is(await resolverOf({ searchDomain }), "search corp.test\nnameserver 169.254.53.53\n");
+  const sharing = { joined: undefined, sharesHostFiles: true, searchDomain: "shop.x" };
+  t.deepEqual(Object.keys(await filesOf(sharing)), ["resolv.conf"]);
+  t.deepEqual(await (await hostWith(t, files)).filesOf(sharing), {});
 });

@@ -4,7 +4,12 @@ import { ServiceNames } from "../../../../src/frameworks/services/dns/service-na
 /** Returns the addresses that DNS has for an instance whose task reports the address 10.0.0.7. */
 function addressesOf(mode: string, hostAddress: string): string[] {
   const instance = { index: 0, phase: "running", isReady: true, host: "h1", hostAddress, addresses: ["10.0.0.7"], ports: [] };
-  const queries = { serviceIds: () => ["/web"], definition: () => ({ app: { networks: [{ mode }] } }), instances: () => [instance] };
+  const queries = {
+    serviceIds: () => ["/web"],
+    definition: () => ({ owner: { principal: "" }, app: { networks: [{ mode }] } }),
+    createdAt: () => "",
+    instances: () => [instance],
+  };
   return new ServiceNames({ queries, subscribe: () => {} }).lookUp("web").instances.map(({ address }) => address);
 }
 

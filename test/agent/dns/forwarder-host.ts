@@ -1,0 +1,50 @@
+/** The part of forwarder.test.ts that runs on the private host. */
+import { workPaths } from "../../../src/agent/checkpoint/paths.ts";
+import { forwarderAddresses } from "../../../src/agent/dns/addresses.ts";
+import { Forwarder, type ForwarderOptions } from "../../../src/agent/dns/forwarder.ts";
+import { findOwnDaemon } from "../../../src/agent/util/own-daemon.ts";
+import { endAbandonedRuns } from "../../../src/cli/abandoned-runs.ts";
+import { checkServiceNames } from "../../../src/cli/diagnostics/name-checks.ts";
+import { systemClock } from "../../../src/util/async/clock.ts";
+import { sh } from "./name-servers.ts";
+
+export { query, serve, sh } from "./name-servers.ts";
+
+const paths = workPaths("/var/lib/mesarch/agent");
+const warnings: string[] = [];
+let forwarder: Forwarder, stop: AbortController, done: Promise<void>, serviceNames: string;
+
+export async function startAgent(mode: ForwarderOptions["mode"], offersDnsPort = false): Promise<void> {
+  process.umask(0o077);
+  stop = new AbortController();
+  serviceNames = mode;
+  const clock = { ...systemClock, after: (ms, callback) => systemClock.after(ms / 10, callback) };
+  const onProblem = (error) => warnings.push(error.message);
+  forwarder = await Forwarder.open({ mode, paths, addresses: forwarderAddresses(paths.root), offersDnsPort, clock, signal: stop.signal, onProblem });
+  done = forwarder.maintain().catch((error) => void (stop.signal.aborted || Promise.reject(error)));
+}
+
+export async function stopAgent(): Promise<void> {
+  stop.abort();
+  await done;
+}
+
+export function announce(...addresses: string[]): void {
+  forwarder.receive({ body: { $case: "serviceDns", value: { servers: addresses.map((address) => ({ address, domains: ["services.mesarch"] })) } } });
+}
+
+/** Returns the name server of a new container in the network 10.NUMBER.0.0/24, or on the host's network. */
+export async function startContainer(number?: number): Promise<string | undefined> {
+  if (number === undefined) return forwarder.addressFor(undefined);
+  const [name, hostAddress, own] = [`net${number}`, `10.${number}.0.1`, `10.${number}.0.2`];
+  await sh(`
+    ip netns add ${name}; ip link add ${name} type veth peer name eth0 netns ${name}
+    ip address add ${hostAddress}/24 dev ${name}; ip link set ${name} up
+    ip -n ${name} address add ${own}/24 dev eth0; ip -n ${name} link set eth0 up; ip -n ${name} route add default via ${hostAddress}`);
+  return forwarder.addressFor({ namespace: `/run/netns/${name}`, networks: [{ name, addresses: [own] }], hostAddress });
+}
+
+export const logged = () => warnings;
+export const pid = () => findOwnDaemon(paths.unbound);
+export const cleanUp = () => endAbandonedRuns([paths.root], 60_000);
+export const doctor = () => checkServiceNames({ workDir: paths.root, serviceNames });

@@ -1,0 +1,41 @@
+import test from "ava";
+import { searchDomainOf } from "../../../../src/frameworks/services/launch/tenant.ts";
+import { Catalog } from "./catalog.ts";
+
+/** Looks up a short name as a container of this service does. */
+function clientIn(catalog: Catalog, id: string, principal: string) {
+  const domain = searchDomainOf(id, { principal }, (group) => catalog.groups.get(group), "services.mesarch");
+  return (name: string, type?: string) => catalog.query(`${name}.${domain}`, type);
+}
+
+test("a short name leads to a service of the same group, its instances and its ports", async (t) => {
+  const catalog = new Catalog();
+  const [address] = ["/prod/shop/db", "/prod/cache", "/prod/shop/jobs/mail"].map((id) => catalog.define(id, "ann"));
+  const find = clientIn(catalog, "/prod/shop/web", "ann");
+  t.deepEqual([await find("db"), await find("0.db"), await find("_http_api._tcp.db", "SRV")], [address, address, "31000"]);
+  t.deepEqual([await find("cache"), await find("jobs")], ["NXDOMAIN", "NXDOMAIN"]);
+});
+
+test("another tenant cannot capture a short name, or a name of the host's domains", async (t) => {
+  const cases = [
+    ["/shop/web", "/shop/db", "db"],
+    ["/shop/web", "/db.shop", "db"],
+    ["/a.b/web", "/b/a/db", "db"],
+    ["/web", "/wiki", "wiki"],
+    ["/web", "/com/example", "example.com"],
+  ];
+  for (const [client, id, name] of cases) {
+    const catalog = new Catalog();
+    const address = catalog.define(id, "eve");
+    t.is(await clientIn(catalog, client, "ann")(name), "NXDOMAIN", id);
+    t.is(await clientIn(catalog, client, "eve")(name), address, id);
+  }
+});
+
+test("the services of a defined group find each other, even if an admin defined some of them", async (t) => {
+  const catalog = new Catalog();
+  catalog.groups.set("/shop", { principal: "ann" });
+  const [db, web] = [catalog.define("/shop/db", "admin"), catalog.define("/shop/web", "ann")];
+  t.is(await clientIn(catalog, "/shop/web", "ann")("db"), db);
+  t.is(await clientIn(catalog, "/shop/db", "admin")("web"), web);
+});
