@@ -103,14 +103,14 @@ for (const [minimumHealthCapacity, maximumOverCapacity, fewest, most] of [
   });
 }
 
-test("an instance is killed two seconds after it has left discovery", (t) => {
+test("an instance is killed 2.5 seconds after it has left discovery", (t) => {
   const cluster = running({});
   const [task] = cluster.liveTasks();
   const since = cluster.now;
   cluster.command((state) => commands.scale(state, "/web", 0, {}));
   t.deepEqual(cluster.machine.queries.readyInstances("/web"), []);
   cluster.run(5 * SECOND);
-  t.is(task!.killedAt, since + 2_000);
+  t.is(task!.killedAt, since + 2_500);
   t.is(cluster.service().status, "suspended");
 });
 

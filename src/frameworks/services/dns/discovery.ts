@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NameEntry, ServiceNames } from "./service-names.ts";
 
-/** With the TTL of a second, this stays below the two seconds for which an instance outlives its entry. */
+/** With up to two seconds in a forwarder, this stays below the 2.5 seconds for which an instance outlives its entry. */
 const FRESH_MS = 250;
 /** While no instance is active, nothing is stopped or replaced, so the last answer is the best one. It is used after this wait. */
 const WAIT_MS = 250;

@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import type { Answer } from "dns-packet";
 import type { DiscoveredPort } from "./service-names.ts";
 
-/** An instance is killed two seconds after it has left discovery. Negative answers are cached equally briefly. */
+/** An instance is killed 2.5 seconds after it has left discovery. Negative answers are cached equally briefly. */
 const TTL_SECONDS = 1;
 
 /** Zones are never transferred, so only `minimum` has an effect: it is the TTL of negative answers (RFC 2308). */

@@ -13,7 +13,7 @@ export interface Settings {
   readonly startupMs: number;
   /** The default of `minReadySeconds` for an update that replaces working instances. */
   readonly minReadyMs: number;
-  /** The time between leaving discovery and the kill. It must exceed the TTL of DNS answers. */
+  /** The time between leaving discovery and the kill. Unbound counts whole seconds, so it keeps a DNS answer for up to two. */
   readonly deregistrationMs: number;
   /** The longest time for which a kill waits until the ingresses have finished their requests to the instance. */
   readonly drainMs: number;
@@ -46,7 +46,7 @@ const MIB = 1024 * 1024;
 export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   startupMs: 2_000,
   minReadyMs: 10_000,
-  deregistrationMs: 2_000,
+  deregistrationMs: 2_500,
   drainMs: 30_000,
   stableMs: 30_000,
   silenceMs: 10_000,
