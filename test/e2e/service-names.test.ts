@@ -12,7 +12,8 @@ import { missingUnless } from "../support/prerequisites.ts";
 
 const [USR, MUSL] = [join(import.meta.dirname, "../../.tools/usr"), `${machine()}-linux-musl`];
 const Musl = { missing: missingProgram("gcc") ?? missingUnless(existsSync(join(USR, "lib", MUSL, "libc.a")), "musl") };
-const onHost = test.skipIf(PrivateHost.missing ?? Runc.missing ?? missingPrerequisite ?? Musl.missing);
+const Containers = { missing: PrivateHost.missing ?? Runc.missing ?? missingPrerequisite ?? Musl.missing };
+const onHost = test.skipIf(Containers.missing);
 
 /** Whenever its file is missing, it writes the names that it finds. */
 const CLIENT = `cd "$MESOS_SANDBOX"; while sleep 0.3; do [ -e found ] && continue; all=

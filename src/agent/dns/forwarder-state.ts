@@ -1,4 +1,4 @@
-/** What the forwarder needs after a restart without masters. `mesarch doctor` reads it, too. */
+/** Stores the settings that the forwarder needs after a restart without masters. `mesarch doctor` reads them, too. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDirectory } from "../../util/files/make-directory.ts";

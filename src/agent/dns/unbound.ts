@@ -122,7 +122,7 @@ export class Unbound {
     });
   }
 
-  /** Speaks the protocol of unbound-control: one line, and a reply until the end of the stream. */
+  /** Uses the protocol of unbound-control: one line, and a reply until the end of the stream. */
   async #command(command: string): Promise<string> {
     await using directory = await open(this.#directory, "r");
     using deadline = withDeadline(this.#signal, TIMEOUT_MS);

@@ -73,7 +73,7 @@ class NameFileComposer {
     const chosen: DnsSettings = { ...configured, ...requested };
     const settings: DnsSettings = { ...(!replacesHost && host), ...chosen };
     const forwarder = chosen.nameservers === undefined ? await this.#options.forwarderFor?.(joined) : undefined;
-    // It must be the only server, because musl asks all servers at once and takes the first response.
+    // It must be the only server, because musl queries all servers in parallel and takes the first response.
     if (forwarder !== undefined) return formatResolver({ ...settings, search: searchList(settings, searchDomain), nameservers: [forwarder] });
     const nameservers = chosen.nameservers ?? (networks.length === 0 ? host.nameservers! : await this.#reachableServers(host, joined!, isDocker));
     const text = formatResolver({ ...settings, nameservers });

@@ -33,7 +33,7 @@ export async function hostServices(options: HostOptions, { port, domains, volume
   const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
   using _dns = port === 0 ? undefined : await serveDns({ ip, port, resolve: (question) => resolve(question, zones) });
   const framework = servicesFramework(discovery, { port, domains, volumeRetentionMs });
-  const announcement = port === 0 ? {} : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
+  const announcement = port === 0 ? undefined : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
   await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, options);
 }
 

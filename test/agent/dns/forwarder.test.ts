@@ -7,9 +7,8 @@ import type * as Host from "./forwarder-host.ts";
 import { onPrivateHost, PrivateHost } from "./private-host.ts";
 
 const onHost = test.skipIf(PrivateHost.missing);
-const withRegularFile = test.serial.skipIf(
-  PrivateHost.missing ?? missingUnless(lstatSync("/etc/resolv.conf").isFile(), "a resolv.conf that is not a link"),
-);
+const RegularFile = { missing: PrivateHost.missing ?? missingUnless(lstatSync("/etc/resolv.conf").isFile(), "a resolv.conf that is not a link") };
+const withRegularFile = test.serial.skipIf(RegularFile.missing);
 const [LOOPBACK, LINK_LOCAL, WEB] = ["127.53.53.53", "169.254.53.53", "web.services.mesarch"];
 const PORTS = [8051, 8052, 8053];
 /** A single query, whose answer takes longer than Unbound's default limit and than the lifetime of a service's record. */
