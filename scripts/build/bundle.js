@@ -21,7 +21,7 @@ const http = {
 };
 
 await build({
-  entryPoints: [join(root, "src/cli/main.ts")],
+  entryPoints: { main: join(root, "src/cli/main.ts"), "../bundle/order-worker": join(root, "src/frameworks/services/acme/order-worker.ts") },
   outdir: commands,
   // Chunk names include a content hash, so a process that keeps running during an upgrade never mixes two builds.
   chunkNames: "../bundle/[name]-[hash]",

@@ -164,7 +164,7 @@ export const restrictions: readonly ModuleRestriction[] = [
   { name: "telemetry-sdk", modules: ["@opentelemetry", "pino"], paths: ["telemetry", "sdk/tracing"] },
   // containerd's hosts.toml has the same syntax as our configuration files.
   { name: "option-syntax", modules: ["smol-toml"], paths: ["cli/config", "agent/images"] },
-  { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/acme/order"] },
+  { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/acme/order-worker"] },
   { name: "command-line", modules: ["commander", "picocolors"], paths: ["cli"] },
   { name: "browser", modules: ["preact", "preact-iso", "@preact", "uplot", "@xterm"], paths: ["ui"] },
   { name: "documents", modules: ["yaml", "jsonc-parser"], paths: ["cli", "frameworks/common/documents"] },
@@ -240,8 +240,8 @@ export const restrictions: readonly ModuleRestriction[] = [
     modules: ["http", "https", "http2"],
     paths: ["api/http", "util/net", "agent/health-checks", "sdk", "master/etcd", "telemetry", "frameworks/services/acme"],
   },
-  // A heartbeat from a worker thread would hide a stalled main loop (2.9).
-  { name: "threads", modules: ["worker_threads", "cluster", "vm"], paths: [] },
+  // A heartbeat from a worker thread would hide a stalled main loop (2.9). ACME orders send none.
+  { name: "threads", modules: ["worker_threads", "cluster", "vm"], paths: ["frameworks/services/acme"] },
 ];
 
 /** These use no npm package, no Node module and no clock. */

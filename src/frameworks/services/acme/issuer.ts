@@ -1,8 +1,11 @@
 /** Orders and renews the certificates of routes with `tls: auto` during one term. */
+import { systemClock } from "../../../sdk/index.ts";
+import { withDeadline } from "../../../util/async/abort.ts";
 import type { Log } from "../../common/framework.ts";
 import { beginOrder, completeOrder, failOrder, nextOrder, setChallenge } from "../machine/routing/acme-orders.ts";
 import { isAppliedEverywhere } from "../machine/routing/ingresses.ts";
 import type { Routing } from "../routing.ts";
+import { orderCertificate } from "./order.ts";
 
 type IssuerLog = Pick<Log, "info" | "warn">;
 
@@ -10,6 +13,7 @@ type IssuerLog = Pick<Log, "info" | "warn">;
 const CHECK_MS = 1_000;
 /** An order continues without an ingress that has not applied its challenge by then: the authority may reach another one. */
 const PUBLISH_TIMEOUT_MS = 20_000;
+const ORDER_TIMEOUT_MS = 300_000;
 
 /** Runs until the signal fires. */
 export function startIssuer(routing: Routing, log: IssuerLog, signal: AbortSignal): void {
@@ -31,28 +35,28 @@ export function startIssuer(routing: Routing, log: IssuerLog, signal: AbortSigna
 
 async function issue(routing: Routing, host: string, log: IssuerLog, signal: AbortSignal): Promise<void> {
   const { read, command } = routing.machine;
-  let isValidating = false;
+  const tokens: string[] = [];
   const publish = async (token: string, response: string): Promise<void> => {
+    tokens.push(token);
     const revision = await command((state) => setChallenge(state, token, response));
     await routing.until((state) => isAppliedEverywhere(state, revision), PUBLISH_TIMEOUT_MS, signal);
-    isValidating = true;
   };
-  const withdraw = (token: string): void => void read((state) => setChallenge(state, token, undefined));
-  // A renewal replaces a record, so it continues while the store is nearly full.
   const needsSpace = read((state) => state.routing.certificates.get(host)?.issued === undefined);
   try {
     const settings = await command((state) => beginOrder(state, host));
+    // This fails while the store is nearly full. A renewal continues, because it only replaces a record.
     if (needsSpace) await command(() => {}, true);
-    // Most clusters never need the library.
-    const { orderCertificate } = await import("./order.ts");
-    const pem = await orderCertificate({ host, settings, publish, withdraw, signal });
+    using deadline = withDeadline(signal, ORDER_TIMEOUT_MS, systemClock);
+    const pem = await orderCertificate({ host, settings }, publish, deadline.signal);
     await command((state) => completeOrder(state, host, settings.directory, pem));
     log.info("a certificate was issued", { host });
   } catch (error) {
     if (signal.aborted) return;
     const message = error instanceof Error ? error.message : String(error);
-    const reason = isValidating ? `${message}. Check that ${host} leads to port 80 of the ingress` : message;
+    const reason = tokens.length > 0 ? `${message}. Check that ${host} leads to port 80 of the ingress` : message;
     log.warn("cannot obtain a certificate", { host, reason });
     await command((state) => failOrder(state, host, reason)).catch(() => {});
+  } finally {
+    for (const token of tokens) read((state) => setChallenge(state, token, undefined));
   }
 }
