@@ -1,12 +1,14 @@
 /** What agents that are dead left running: found and ended by what their work directories record. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { workPaths } from "../agent/checkpoint/paths.ts";
 import { ControlGroups } from "../agent/containers/cgroups/control-groups.ts";
 import { append, ledgerPath, parseLedger, type Ledger } from "../agent/containers/monitor/ledger.ts";
 import { bootId, isRunning, signalGroup } from "../agent/containers/host/process-identity.ts";
 import { TaskScope } from "../agent/containers/systemd/task-scope.ts";
+import { forwarderAddresses } from "../agent/dns/addresses.ts";
+import { removeLocalAddress } from "../agent/dns/container-path.ts";
 import { killOwnDaemon } from "../agent/util/own-daemon.ts";
 import { openNetworks } from "../agent/networks/networks.ts";
 import { DEFAULT_PLUGINS } from "../core/model/networks.ts";
@@ -72,6 +74,7 @@ async function leaveNetworks(workDirectories: readonly string[]): Promise<void> 
   for (const workDirectory of workDirectories) {
     const networks = openNetworks({ directory: workPaths(workDirectory).networks, plugins: DEFAULT_PLUGINS });
     for (const runId of await networks.list()) await networks.leave(runId).catch(() => {});
+    await removeLocalAddress(forwarderAddresses(resolve(workDirectory)).linkLocal).catch(() => {});
   }
 }
 

@@ -65,4 +65,5 @@ onHost("containers with glibc and musl find services and the host's names, after
   await untilFound("db late wiki db.shop.services.mesarch");
   await cleanUp.disposeAsync();
   t.notRegex(await host.sh("cat /proc/[0-9]*/cmdline || true"), /unbound\.conf/);
+  t.notRegex(await host.sh("ip address"), /169\.254/);
 });

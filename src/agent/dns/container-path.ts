@@ -9,7 +9,7 @@ const PROBE = `
   resolver.setServers([process.argv[1]]);
   resolver.resolve4("1.localhost", (error) => console.log(["ETIMEOUT", "ECONNREFUSED"].includes(error?.code) ? "blocked" : "reached"));`;
 
-export async function runTool(signal: AbortSignal, program: string, ...args: readonly string[]): Promise<string> {
+export async function runTool(signal: AbortSignal | undefined, program: string, ...args: readonly string[]): Promise<string> {
   return (await runProgram(program, args, { timeoutMs: TOOL_TIMEOUT_MS, env: { PATH: searchPath() }, signal })).stdout;
 }
 
@@ -27,8 +27,15 @@ export function subnetOf(address: string, prefixLength: number): string {
 
 /** With the scope `host`, the kernel never chooses it as the source of outgoing packets. */
 export async function addLocalAddress(address: string, signal: AbortSignal): Promise<void> {
-  if (networkInterfaces()["lo"]?.some((each) => each.address === address) === true) return;
-  await runTool(signal, "ip", "address", "replace", `${address}/32`, "dev", "lo", "scope", "host");
+  if (!hasLocalAddress(address)) await runTool(signal, "ip", "address", "replace", `${address}/32`, "dev", "lo", "scope", "host");
+}
+
+export async function removeLocalAddress(address: string): Promise<void> {
+  if (hasLocalAddress(address)) await runTool(undefined, "ip", "address", "delete", `${address}/32`, "dev", "lo");
+}
+
+function hasLocalAddress(address: string): boolean {
+  return networkInterfaces()["lo"]?.some((each) => each.address === address) === true;
 }
 
 /** False if the host's firewall drops the query, or the network has no route to the host. */
