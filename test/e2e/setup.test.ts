@@ -206,6 +206,7 @@ step("a host that fails while it joins costs no quorum, and the next hosts can j
   t.deepEqual(await members(h2), ["h1 votes", "h2 votes", "h3 votes"]);
   for (const host of [h1, h2, h3])
     t.regex(await host.sh("cd /etc/mesarch; cat master.yaml agent.yaml"), /separate-users: true[^]*operator-exec: false/);
+  t.regex(await h3.sh("cat /etc/mesarch/agent.yaml"), /^service-names: host$/m);
 });
 
 step("the checks of the guide pass, and a failover drill disturbs no service", async (t) => {

@@ -71,7 +71,13 @@ export function masterSettings({ name, address, isolatesTenants }: HostRecord, p
 export function agentSettings({ name, address, isolatesTenants }: HostRecord, paths: HostPaths, masters: readonly string[]): Settings {
   return {
     managed: { masters, hostname: name, "advertise-host": address, "require-security": true },
-    defaults: { "work-dir": paths.state("agent"), ...(isolatesTenants === true && MASTER_HOST_AGENT), ...listenOn(address) },
+    defaults: {
+      "work-dir": paths.state("agent"),
+      // An installation below another root must not change the host's resolver.
+      ...(paths.root === "/" && { "service-names": "host" }),
+      ...(isolatesTenants === true && MASTER_HOST_AGENT),
+      ...listenOn(address),
+    },
   };
 }
 
