@@ -21,7 +21,7 @@ const http = {
 };
 
 await build({
-  entryPoints: { main: join(root, "src/cli/main.ts"), "../bundle/order-worker": join(root, "src/frameworks/services/acme/order-worker.ts") },
+  entryPoints: [join(root, "src/cli/main.ts")],
   outdir: commands,
   // Chunk names include a content hash, so a process that keeps running during an upgrade never mixes two builds.
   chunkNames: "../bundle/[name]-[hash]",
@@ -39,5 +39,17 @@ await build({
   sourcesContent: false,
   define: { BUILD_COMMIT: JSON.stringify(commitOf(root) ?? "") },
   plugins: [http],
+  logLevel: "warning",
+});
+
+// A worker thread needs a file of its own, beside the chunk that starts it.
+await build({
+  entryPoints: [join(root, "src/frameworks/services/acme/order-worker.ts")],
+  outdir: join(commands, "../bundle"),
+  bundle: true,
+  packages: "external",
+  platform: "node",
+  format: "esm",
+  target: "node24",
   logLevel: "warning",
 });

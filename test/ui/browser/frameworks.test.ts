@@ -79,6 +79,16 @@ inBrowser("a service is listed, shown with its instances and its fields as text,
   await page.getByRole("list", { name: "Timeline" }).getByText("Running").waitFor();
 });
 
+inBrowser("a service's page links to its routes, and says why one does not work", async (t) => {
+  await settled();
+  await site.admin("service", "grant", "add", "shop.example", "bob");
+  await asBob("services", "PUT", "services", { ...WEB, instances: 2, routes: [{ host: "shop.example", path: "/cart" }] });
+  const tab = await site.open(t, "bob", "services/shop/web");
+  await tab.shows("no ingress serves HTTP");
+  t.is(await tab.page.getByRole("link", { name: "shop.example" }).getAttribute("href"), "http://shop.example/cart");
+  t.deepEqual(await tab.accessibilityViolations(), []);
+});
+
 inBrowser("the drain dialog names the services that need the agent", async (t) => {
   await settled();
   const tab = await site.open(t, "otto", `agents/${(await web()).instances[0].agentId}`);
