@@ -14,7 +14,9 @@ import { tenantCluster } from "../support/tenant-cluster.ts";
 import { WAIT_TIMEOUT_MS } from "../support/timeouts.ts";
 import { startServices } from "../support/web-service.ts";
 
-test.skipIf(Root.missing ?? Pebble.missing)("a tenant publishes a granted name with a certificate, and a takeover keeps the table", async (t) => {
+const Prerequisites = { missing: Root.missing ?? Pebble.missing };
+
+test.skipIf(Prerequisites.missing)("a tenant publishes a granted name with a certificate, and a takeover keeps the table", async (t) => {
   await using secured = await tenantCluster();
   const { cluster, file, admin, as } = secured;
   writeFileSync(file("token"), await admin("token", "create", "framework", "services", "--role=%"));

@@ -43,7 +43,19 @@ test("the counts follow the instances, which are unconfirmed after a takeover un
   t.like(cluster.service(), { status: "degraded", counts: { staged: 1, running: 3, healthy: 2, unhealthy: 1, ready: 1, updated: 1, stopping: 1 } });
   t.like(queries.instance(kept.id), { addresses: ["10.0.0.9"], state: "TASK_RUNNING" });
   const metrics = Object.fromEntries(queries.counts().map(([, state, count]) => [state, count]));
-  t.deepEqual(metrics, { defined: 1, active: 0, waiting: 0, unconfirmed: 0, staging: 1, running: 2, unreachable: 0, silent: 0, ready: 1 });
+  const certificates = { valid: 0, pending: 0, failing: 0 };
+  t.deepEqual(metrics, {
+    ...certificates,
+    defined: 1,
+    active: 0,
+    waiting: 0,
+    unconfirmed: 0,
+    staging: 1,
+    running: 2,
+    unreachable: 0,
+    silent: 0,
+    ready: 1,
+  });
 });
 
 test("removing everything frees all capacity and service ports, and leaves nothing in the indexes", (t) => {

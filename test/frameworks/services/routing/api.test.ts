@@ -100,7 +100,7 @@ for (const [changed, principal, warning] of [
   [{ HAPROXY_0_AUTH: "realm:user:hash" }, "admin", /cannot be enforced/],
   [{ HAPROXY_0_PATH: "-i /a -i /b" }, "admin", /not a plain prefix/],
   [{ HAPROXY_0_VHOST: "{{host}}", HAPROXY_0_PORT: "80" }, "admin", /invalid host/],
-]) {
+] as const) {
   test(`the labels ${JSON.stringify(changed)} of ${principal} are accepted, and publish nothing`, async (t) => {
     const { succeed } = await startApi(t);
     const { routes, warnings } = await succeed(APPLY, idle("web", { labels: { ...labels, ...changed } }), principal);

@@ -3,7 +3,7 @@ import { feedPage } from "../../../../src/frameworks/services/machine/routing/fe
 import { reportIngress } from "../../../../src/frameworks/services/machine/routing/ingresses.ts";
 import type { SimulatedCluster } from "../driver.ts";
 
-/** An ingress that reads the feed of a simulated cluster when the test says so. */
+/** An ingress that reads the feed of a simulated cluster on demand. */
 export class TableReader {
   table = { services: {}, certificates: {}, challenges: {} };
   position: FeedPosition | undefined;

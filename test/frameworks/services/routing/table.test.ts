@@ -206,7 +206,7 @@ test("a route that an interrupted command left in two services stays with the ol
   t.is(reader.read().services["/next"].pools.length, 1);
 });
 
-test("URLs have the ports of the ingress, and say when it is missing or cannot listen", (t) => {
+test("URLs have the ports of the ingress, and a problem if it is missing or cannot listen", (t) => {
   const { cluster, reader } = start({ routes: [{ host: "Shop.Example.", path: "/api/" }, { publicPort: 5432 }] });
   const views = () => cluster.service().routes.map(({ url, problem }) => [url, problem?.code]);
   t.deepEqual(views(), [
