@@ -41,6 +41,20 @@ const bugs: readonly SourceBug[] = [
     replace: "if (known !== undefined && origin === undefined) return answerKnown(",
     breaks: ["I45"],
   },
+  {
+    name: "built-in: the routing table misses a change of readiness",
+    file: "src/frameworks/services/machine/instances.ts",
+    find: "backendsChanged(state, instance.service);",
+    replace: "",
+    breaks: ["I29"],
+  },
+  {
+    name: "built-in: the routing table is empty after a takeover",
+    file: "src/frameworks/services/machine/load.ts",
+    find: "indexRoutes(state, service);",
+    replace: "",
+    breaks: ["I29"],
+  },
   ...frameworkBugs.map((bug) => ({ ...bug, name: `built-in: ${bug.name}` })),
 ];
 

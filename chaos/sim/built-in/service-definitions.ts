@@ -19,7 +19,7 @@ export const SERVICES: readonly SimService[] = [
   { id: "/in-place", instances: 3, fields: bounded(0.5, 0), capacity: { minReady: 2, maxTotal: 3 } },
   { id: "/surge", instances: 2, fields: bounded(1, 0.5), capacity: { minReady: 2, maxTotal: 3 }, hasCheck: true },
   { id: "/replicas", instances: 2, fields: bounded(0.5, 0), capacity: { minReady: 1, maxTotal: 2 }, hasVolume: true },
-  { id: "/db", instances: 2, fields: { startOrder: "SEQUENTIAL", portDefinitions: [{ port: 0 }] }, hasVolume: true },
+  { id: "/db", instances: 2, fields: { startOrder: "SEQUENTIAL", portDefinitions: [{ port: 0 }], routes: [{ publicPort: 5432 }] }, hasVolume: true },
   {
     id: "/web",
     instances: 2,

@@ -5,6 +5,7 @@ import type { SimCluster } from "../cluster.ts";
 import type { OperatorsWorld } from "../watchers.ts";
 import { Instances } from "./instances.ts";
 import type { TaskProcess } from "./processes.ts";
+import { RoutingTableCopy } from "./routing-table.ts";
 import { ServiceCommands } from "./service-commands.ts";
 import { BROKEN, type SimService } from "./service-definitions.ts";
 import { type BuiltInWorkload, writeKeys } from "./workload.ts";
@@ -20,6 +21,7 @@ export class ServicesWorkload implements BuiltInWorkload {
   /** The times at which each service was seen fully deployed. */
   readonly #restTimes: ReadonlyMap<string, number[]>;
   readonly #restoredAt: number;
+  readonly #routingTable = new RoutingTableCopy();
 
   constructor(world: OperatorsWorld, cluster: SimCluster, definitions: readonly SimService[], volumeRetentionMs: number) {
     this.#services = definitions;
@@ -32,7 +34,7 @@ export class ServicesWorkload implements BuiltInWorkload {
         log,
         clock,
         newUuid,
-        settings: { volumeRetentionMs, replacementsPerSecond: REPLACEMENTS_PER_SECOND },
+        settings: { volumeRetentionMs, replacementsPerSecond: REPLACEMENTS_PER_SECOND, drainMs: 0 },
       });
       services.subscribe((event) => this.commands.receive(event));
       return services;
@@ -48,6 +50,7 @@ export class ServicesWorkload implements BuiltInWorkload {
     if (!isHealed) writeKeys(this.framework, (services, key) => services.putSecret("", key, Uint8Array.of(1)));
     for (const service of this.#services) {
       this.framework.newest.request(async (services) => {
+        this.#routingTable.compare(services, service.id);
         if (this.#problemOf(services, service) === undefined) this.#restTimes.get(service.id)!.push(this.#cluster.time.now);
         else if (isHealed) await this.#repair(services, service);
       });
@@ -57,7 +60,11 @@ export class ServicesWorkload implements BuiltInWorkload {
   unmet(): string[] {
     const { active } = this.framework.newest;
     if (active === undefined) return ["an active instance"];
-    return [...this.#services.flatMap((service) => this.#problemOf(active, service) ?? []), ...this.#leakedVolumes(active)];
+    return [
+      ...this.#services.flatMap((service) => this.#problemOf(active, service) ?? []),
+      ...this.#leakedVolumes(active),
+      ...this.#routingTable.errors,
+    ];
   }
 
   report(processes: readonly TaskProcess[]): void {

@@ -1,0 +1,32 @@
+/** A copy of the routing table that is kept up to date by the feed's changes, as in an ingress. It never delays a kill. */
+import type { FeedPosition } from "../../../src/frameworks/routing/feed.ts";
+import type { RoutedService } from "../../../src/frameworks/routing/table.ts";
+import { feedPage } from "../../../src/frameworks/services/machine/routing/feed-pages.ts";
+import type { Services } from "../../../src/frameworks/services/services.ts";
+
+export class RoutingTableCopy {
+  /** Every difference that was seen between the copy and discovery. */
+  readonly errors = new Set<string>();
+  readonly #services = new Map<string, RoutedService | undefined>();
+  #position: FeedPosition | undefined;
+
+  compare(services: Services, id: string): void {
+    this.#update(services);
+    const { queries } = services;
+    const view = queries.service(id);
+    const isRouted = view?.app.routes !== undefined && view.status !== "removing";
+    const expected = isRouted ? queries.readyInstances(id)!.map(({ ports }) => ports[0]?.hostPort) : undefined;
+    const actual = this.#services.get(id)?.pools[0]?.backends.map(({ port }) => port);
+    if (actual?.join() !== expected?.join()) this.errors.add(`${id} was routed to the ports ${actual?.join()} instead of ${expected?.join()}`);
+  }
+
+  #update({ routing }: Services): void {
+    for (;;) {
+      const page = routing.machine.read((state) => feedPage(state, this.#position));
+      if (page.startsSnapshot) this.#services.clear();
+      for (const { kind, key, value } of page.entries) if (kind === "services") this.#services.set(key, value);
+      this.#position = page.position;
+      if (page.isComplete) return;
+    }
+  }
+}
