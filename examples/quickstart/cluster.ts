@@ -5,8 +5,10 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { removeTree } from "../../src/util/files/remove-tree.ts";
 import { endAbandonedRuns } from "../../src/cli/abandoned-runs.ts";
+import { INGRESS } from "../../src/cli/dev/dev-ingress.ts";
 import { freeBasePort } from "../../src/cli/dev/free-ports.ts";
 import { LocalProcess } from "../../src/cli/dev/local-process.ts";
+import { Haproxy } from "../../src/ingress/haproxy/process.ts";
 import { ApiClient, type Leader, OperatorClient } from "../../src/sdk/index.ts";
 import { STEP_TIMEOUT_MS } from "./timeout.ts";
 
@@ -94,6 +96,11 @@ export class QuickstartCluster {
     return this.processes().find(({ name }) => name === "services")!.address;
   }
 
+  /** Undefined if HAProxy is not installed. */
+  get ingress(): string | undefined {
+    return this.processes().find(({ name }) => name === INGRESS)?.address;
+  }
+
   get masterNames(): string[] {
     return Array.from({ length: this.size }, (_, index) => `m${index}`);
   }
@@ -133,6 +140,7 @@ export class QuickstartCluster {
     await this.#dev.end("SIGTERM", STOP_TIMEOUT_MS);
     // Nothing is left to do unless `mesarch dev` itself was killed.
     for (const { name, pid } of this.processes()) if (pid !== undefined && isOurs(name, pid, this.masters)) process.kill(pid, "SIGKILL");
+    await new Haproxy(join(this.directory, INGRESS)).stop(0);
     const agents = Array.from({ length: this.size }, (_, index) => join(this.directory, `agent-${index}`));
     const { left } = await endAbandonedRuns(agents, FORCE_MS);
     if (left > 0) throw new Error(`${left} tasks could not be ended; their sandboxes are in ${this.directory}`);

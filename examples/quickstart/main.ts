@@ -55,8 +55,8 @@ async function story(cluster: QuickstartCluster, signal: AbortSignal): Promise<b
   const web = new WebService(cluster.api("services"), signal);
   const cronJob = new CronJob(cluster.api("cron"), evidence, signal);
   await Promise.all([web.applyNextVersion().then(() => web.rolledOut()), cronJob.add()]);
-  await using client = await WebClient.start(cluster.dnsServer);
-  say(`a web service runs, and a client calls it through DNS from now on; a cron job is due every ${CRON_PERIOD_SECONDS} s`);
+  await using client = await WebClient.start(cluster, signal);
+  say(`a web service runs, and a client calls it through ${cluster.ingress === undefined ? "DNS" : "the ingress"} from now on; a cron job is due every ${CRON_PERIOD_SECONDS} s`);
   const framework = await Framework.start(cluster.masters, signal);
   try {
     say(`a framework subscribed; it launches ${serviceTasks.length} long-running tasks and ${jobTasks.length} jobs that compress files of this checkout`);

@@ -1,15 +1,19 @@
 /** A service that the services framework rolls from version to version, and a client that calls it throughout. */
 import { Resolver } from "node:dns/promises";
+import { get, type IncomingMessage } from "node:http";
 import { extname, join } from "node:path";
+import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ServiceDetails } from "../../src/frameworks/services/api/native.ts";
 import type { ApiClient } from "../../src/sdk/index.ts";
+import type { QuickstartCluster } from "./cluster.ts";
 import type { Row } from "./report.ts";
 import { STEP_TIMEOUT_MS } from "./timeout.ts";
 
 const INSTANCES = 2;
 const SERVER = join(import.meta.dirname, `web-server${extname(import.meta.filename)}`);
 const NAME = "_http._tcp.web.services.mesarch";
+const HOST = "web.localhost";
 const REQUEST_EVERY_MS = 20;
 const LOOK_UP_EVERY_MS = 200;
 const POLL_MS = 200;
@@ -35,6 +39,7 @@ export class WebService {
       cpus: 0.05,
       mem: 128,
       portDefinitions: [{ name: "http" }],
+      routes: [{ host: HOST }],
       minReadySeconds: 1,
       healthChecks: [{ path: "/", delaySeconds: 0, intervalSeconds: 1 }],
     };
@@ -53,7 +58,7 @@ export class WebService {
   }
 }
 
-/** It finds the instances through DNS, and never repeats a request. */
+/** It calls through the ingress, or finds the instances through DNS if there is none. It never repeats a request. */
 export class WebClient implements AsyncDisposable {
   readonly #resolver = new Resolver({ timeout: 1_000, tries: 5 });
   readonly #stop = new AbortController();
@@ -65,11 +70,12 @@ export class WebClient implements AsyncDisposable {
   #lookedUpAt = -Infinity;
   #requests = 0;
 
-  static async start(dnsServer: string): Promise<WebClient> {
+  static async start({ dnsServer, ingress }: QuickstartCluster, signal: AbortSignal): Promise<WebClient> {
     const client = new WebClient();
     client.#resolver.setServers([dnsServer]);
-    await client.#lookUp();
-    client.#loop = client.#run();
+    if (ingress === undefined) await client.#lookUp();
+    else await client.#useIngress(`http://${ingress}/`, signal);
+    client.#loop = client.#run(ingress === undefined);
     return client;
   }
 
@@ -88,11 +94,23 @@ export class WebClient implements AsyncDisposable {
   }
 
   /** A request waits for a slow lookup, because an instance outlives its DNS entry by only two seconds. */
-  async #run(): Promise<void> {
+  async #run(usesDns: boolean): Promise<void> {
     for (; !this.#stop.signal.aborted; await delay(REQUEST_EVERY_MS)) {
       // `mesarch dev` runs one instance of the framework, so DNS is down until that is restarted. The client keeps its last answer.
-      if (performance.now() - this.#lookedUpAt >= LOOK_UP_EVERY_MS) await this.#lookUp().catch(() => {});
+      if (usesDns && performance.now() - this.#lookedUpAt >= LOOK_UP_EVERY_MS) await this.#lookUp().catch(() => {});
       await this.#request();
+    }
+  }
+
+  /** The ingress starts with the cluster, and may not have its first routing table yet. */
+  async #useIngress(url: string, signal: AbortSignal): Promise<void> {
+    for (const deadline = performance.now() + STEP_TIMEOUT_MS; this.#urls.length === 0; await delay(POLL_MS, undefined, { signal })) {
+      try {
+        await versionAt(url);
+        this.#urls = [url];
+      } catch (cause) {
+        if (performance.now() > deadline) throw new Error(`the ingress does not serve ${HOST}`, { cause });
+      }
     }
   }
 
@@ -105,11 +123,18 @@ export class WebClient implements AsyncDisposable {
   async #request(): Promise<void> {
     const url = this.#urls[(this.#requests += 1) % this.#urls.length]!;
     try {
-      const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
-      if (!response.ok) throw new Error(`status ${response.status}`);
-      this.#versions.add(await response.text());
+      this.#versions.add(await versionAt(url));
     } catch (error) {
       this.#failures.push(`${url}: ${String((error as Error).cause ?? error)}`);
     }
   }
+}
+
+/** `fetch` cannot set the Host header, and not every resolver knows names below localhost. */
+async function versionAt(url: string): Promise<string> {
+  const options = { headers: { host: HOST }, agent: false, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => void get(url, options, resolve).on("error", reject));
+  const body = await text(response);
+  if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
+  return body;
 }

@@ -124,14 +124,22 @@ export const layers: readonly Layer[] = [
   { path: "frameworks/routing", imports: FRAMEWORK },
   { path: "frameworks/services", imports: [...FRAMEWORK, "frameworks/common", "frameworks/routing"] },
   { path: "frameworks/cron", imports: [...FRAMEWORK, "frameworks/common"] },
+  {
+    path: "ingress",
+    imports: ["util/base", "util/async", "util/programs", "util/files", "util/net", "core/model", "frameworks/routing"],
+    types: ["telemetry"],
+  },
   { path: "cli/config", imports: ["util/base", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
-  { path: "cli/dev", imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "wire", "master/etcd"] },
+  {
+    path: "cli/dev",
+    imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "wire", "master/etcd", "ingress"],
+  },
   {
     path: "cli",
     imports: [
       ...[...ADAPTER, ...SERVERS, "core/authorization", "core/election", "core/registry", "core/master/step", "core/agent"],
       ...["master", "master/etcd", "master/zookeeper", "master/assembly", "agent", "agent/util", "agent/assembly", ...AGENT_ADAPTERS],
-      ...["sdk", "frameworks/common", "frameworks/routing", "frameworks/services", "frameworks/cron", "cli/config", "cli/dev"],
+      ...["sdk", "frameworks/common", "frameworks/routing", "frameworks/services", "frameworks/cron", "ingress", "cli/config", "cli/dev"],
     ],
   },
   // It runs in the browser, and reaches the cluster only over HTTP.
@@ -182,6 +190,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "api/transport",
       "api/http/dead-peers",
       "sdk/discovery/remembered-masters",
+      "ingress",
       "cli",
       "testing",
     ],
@@ -200,6 +209,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/containers/systemd",
       "agent/images/containerd-host",
       "agent/dns/unbound",
+      "ingress/haproxy/process",
       "api/host/own-process",
       "cli/host/shell-supervisor",
       "cli/open-browser",
@@ -231,6 +241,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/health-checks",
       "master/zookeeper",
       "frameworks/services/dns",
+      "ingress",
       "sdk",
       "cli/dev",
     ],

@@ -9,11 +9,12 @@ import { agentOptions } from "../../src/cli/config/agent-options.ts";
 import { clientOptions } from "../../src/cli/config/client-options.ts";
 import { kebab, type Declarations, type Option } from "../../src/cli/config/declare.ts";
 import { masterOptions } from "../../src/cli/config/master-options.ts";
+import { ingressOptions } from "../../src/cli/config/ingress-options.ts";
 import { cronOptions } from "../../src/cli/config/cron-options.ts";
 import { servicesOptions } from "../../src/cli/config/services-options.ts";
 import { type Rule, rules, type Scope } from "../../src/core/authorization/rules.ts";
 import { KINDS } from "../../src/core/model/caller.ts";
-import { agentMetrics, daemonMetrics, type Declaration, frameworkMetrics, masterMetrics, taskStates } from "../../src/telemetry/metrics/instruments.ts";
+import { agentMetrics, daemonMetrics, type Declaration, frameworkMetrics, ingressMetrics, masterMetrics, taskStates } from "../../src/telemetry/metrics/instruments.ts";
 import { prometheusName } from "../../src/telemetry/metrics/prometheus.ts";
 import { spanKinds } from "../../src/telemetry/traces/spans.ts";
 import { attributeMeanings, spanMeanings } from "./meanings.ts";
@@ -26,9 +27,11 @@ const tables: Readonly<Record<string, () => string>> = {
   "agent options": () => optionTables(agentOptions),
   "services options": () => optionTables(servicesOptions),
   "cron options": () => optionTables(cronOptions),
+  "ingress options": () => optionTables(ingressOptions),
   "client options": () => optionTables(clientOptions),
   "master metrics": () => metricTable(masterMetrics),
   "framework metrics": () => metricTable(frameworkMetrics),
+  "ingress metrics": () => metricTable(ingressMetrics),
   "agent metrics": () => metricTable(agentMetrics),
   "daemon metrics": () => metricTable(daemonMetrics),
   "who may do what": ruleTable,

@@ -14,6 +14,7 @@ const ACTIVE: Readonly<Record<Daemon, Readonly<Record<string, string>>>> = {
   agent: { requireSecurity: "true", joinToken: "/etc/mesarch/agent.token" },
   services: { identity: "/var/lib/mesarch/services/identity.pem", token: "/etc/mesarch/services.token" },
   cron: { identity: "/var/lib/mesarch/cron/identity.pem", token: "/etc/mesarch/cron.token" },
+  ingress: { identity: "/var/lib/mesarch/ingress/identity.pem", token: "/etc/mesarch/ingress.token" },
 };
 
 export function exampleConfig(daemon: Daemon): string {

@@ -15,6 +15,7 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
     "cli/completion/shells",
     "e2e/",
     "examples/",
+    "ingress/haproxy/",
     "master/etcd/snapshot",
   ],
   browser: ["ui/browser/"],

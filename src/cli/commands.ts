@@ -28,6 +28,7 @@ export const commands: readonly CommandEntry[] = [
   { name: "host", summary: "start and stop this host's daemons; list and remove etcd members", group: start, load: () => import("./commands/host.ts") },
   { name: "master", summary: "run a master; list masters", group: start, load: () => import("./commands/master.ts") },
   { name: "agent", summary: "run an agent; list, inspect, deactivate, drain and remove agents", group: start, load: () => import("./commands/agent.ts") },
+  { name: "ingress", summary: "run an ingress, which serves the routes of services", group: start, load: () => import("./commands/ingress.ts") },
   { name: "run", summary: "run a command on the cluster and follow its output", group: use, load: () => import("./commands/run.ts") },
   { name: "service", summary: "keep services running: apply, scale, roll back and inspect them", group: use, load: () => import("./commands/service.ts") },
   { name: "cron", summary: "run jobs on a schedule; show their history and output", group: use, load: () => import("./commands/cron.ts") },

@@ -4,7 +4,7 @@ import { errorChain } from "../util/base/errors.ts";
 import { trustHostAuthorities } from "../util/net/host-trust.ts";
 import { type Exporter, isForeign, readConfiguration } from "./configuration.ts";
 import { type ProcessAttributes, Identity } from "./identity.ts";
-import { agentMetrics, daemonMetrics, frameworkMetrics, masterMetrics } from "./metrics/instruments.ts";
+import { agentMetrics, daemonMetrics, frameworkMetrics, ingressMetrics, masterMetrics } from "./metrics/instruments.ts";
 import type { Logger } from "./logs/logger.ts";
 import { Metrics } from "./metrics/metrics.ts";
 import { type Measured, telemetryOff } from "./off.ts";
@@ -18,7 +18,7 @@ export interface TelemetryOptions extends Omit<ProcessAttributes, "service"> {
   readonly log: Logger;
 }
 
-const metricsOf = { master: masterMetrics, agent: agentMetrics, services: frameworkMetrics, cron: frameworkMetrics };
+const metricsOf = { master: masterMetrics, agent: agentMetrics, services: frameworkMetrics, cron: frameworkMetrics, ingress: ingressMetrics };
 
 /**
  * Measures, and exports what the process's OTEL_* variables ask for (see configuration.ts). Without any, OpenTelemetry

@@ -9,6 +9,7 @@ import test, { type ExecutionContext } from "ava";
 import { type DevProcess, PROCESSES_FILE } from "../../src/cli/dev/dev-cluster.ts";
 import { freeBasePort } from "../../src/cli/dev/free-ports.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
+import { hasProgram, missingProgram } from "../support/host-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { MesarchProcess } from "../support/mesarch-process.ts";
 
@@ -134,7 +135,7 @@ test.serial("dev: a task goes on while leader, agent and etcd are killed by what
   t.deepEqual(said, said.map((_, i) => i + 1));
 
   const pids = [task, ...play.processes.map(({ pid }) => pid!)];
-  t.is(pids.length, 1 + 2 + 1 + 1 + 2, "the task, masters, the agent, etcd, the frameworks");
+  t.is(pids.length, 1 + 2 + 1 + 1 + 2 + Number(hasProgram("haproxy")), "the task, masters, the agent, etcd, the frameworks, the ingress");
   t.like(await play.dev.end("SIGINT"), { code: 0 });
   t.regex(play.dev.text, /killing 1 task[^]*all tasks ended and temporary data removed/);
   await eventually("the end of all processes", () => !pids.some(exists));
@@ -190,6 +191,24 @@ test.serial("dev: Ctrl-C ends the instances of services, and none is replaced", 
   t.like(await play.dev.end("SIGINT"), { code: 0 });
   t.regex(play.dev.text, /killing 1 task[^]*all tasks ended and temporary data removed/);
   await eventually("the end of all processes", () => !pids.some(exists));
+  t.deepEqual(await play.leftovers(), []);
+});
+
+test.serial.skipIf(missingProgram("haproxy"))("dev: a service answers at the URL of its route, and Ctrl-C stops HAProxy", async (t) => {
+  const play = await Playground.open(t, { masters: 1, agents: 1 });
+  const { address, http } = play.processes.find(({ name }) => name === "ingress")!;
+  const url = `http://localhost:${address.split(":")[1]}`;
+  const file = join(play.data, "web.json");
+  const server = "http.createServer((_, response) => response.end('hello')).listen(process.env.PORT0, process.env.HOST)";
+  await writeFile(file, JSON.stringify({ id: "web", args: [process.execPath, "-e", server], cpus: 0.1, routes: [{ host: "localhost" }] }));
+  await play.said("service", "apply", file);
+  const get = async (target: string): Promise<string> => (await fetch(target)).text();
+  await eventually("the response", async () => (await get(url)) === "hello");
+  await eventually("the URL", async () => (await play.said("service", "routes")).includes(url));
+  await eventually("the metric", async () => (await get(`http://${http}/metrics`)).includes('ingress_responses_total{service="/web",status="2xx"} 1'));
+  const haproxy = Number(readFileSync(join(play.data, "ingress/haproxy.pid"), "utf8"));
+  t.like(await play.dev.end("SIGINT"), { code: 0 });
+  await eventually("the end of HAProxy", () => !exists(haproxy));
   t.deepEqual(await play.leftovers(), []);
 });
 

@@ -9,6 +9,7 @@ import { firstPids, services } from "../../examples/quickstart/workload.ts";
 import { type DevProcess, PROCESSES_FILE } from "../../src/cli/dev/dev-cluster.ts";
 import { Collector } from "../support/collector.ts";
 import { eventually } from "../support/eventually.ts";
+import { hasProgram } from "../support/host-programs.ts";
 import { mesarch, processEnv } from "../support/mesarch-process.ts";
 import { scaled } from "../../src/util/async/timeout.ts";
 
@@ -118,6 +119,7 @@ test.serial("quickstart: everything holds after an earlier run that was broken o
   t.is(await quickstart.exited, 0);
   const rows = [/leading master: m\d/, /all masters at once: m\d.*, m\d/, /agent-0 is back after \d+ ms/, /finished +10 of 10 jobs +ok/, /everything held/];
   const builtIn = [
+    hasProgram("haproxy") ? /calls it through the ingress/ : /calls it through DNS/,
     /both built-in frameworks: services \(pid \d+\), cron \(pid \d+\)/,
     /that answered +1, 2, 3 +ok/,
     /failed requests of its client +0 of [1-9]\d+ +ok/,

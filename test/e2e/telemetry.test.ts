@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import test from "ava";
 import { epochText } from "../../src/util/base/epoch.ts";
 import { freePorts } from "../../src/cli/dev/free-ports.ts";
-import { declarations, frameworkMetrics } from "../../src/telemetry/metrics/instruments.ts";
+import { declarations, frameworkMetrics, ingressMetrics } from "../../src/telemetry/metrics/instruments.ts";
 import { failoverPhases, handoverPhases } from "../../src/telemetry/traces/spans.ts";
 import { formatTraceparent, parseTraceparent } from "../../src/telemetry/traces/traceparent.ts";
 import { eventually } from "../support/eventually.ts";
@@ -102,7 +102,7 @@ test.serial("metrics tell what the cluster is and does, and go on under the next
   for (const phase of handoverPhases) t.is((await arrived(`mesarch.handover.${phase}`)).parentSpanId, handover.spanId);
 
   const names = new Set(collector.metrics.map(({ name }) => name));
-  const expected = Object.entries(declarations).filter(([key]) => !(key in frameworkMetrics));
+  const expected = Object.entries(declarations).filter(([key]) => !(key in frameworkMetrics || key in ingressMetrics));
   const unseen = expected.map(([, { name }]) => name).filter((name) => !names.has(name));
   t.deepEqual(unseen, []);
 });

@@ -51,6 +51,7 @@ const BOOT = `
   : > $disk/run/bin/etcd; mount --bind "$5" $disk/run/bin/etcd
   printf '#!/bin/sh\\nexec node %s "$@"\\n' "$6" > $disk/run/bin/mesarch
   chmod 755 $disk/run/bin/mesarch
+  [ ! -d $checkout/.tools/common ] || { mkdir $disk/run/tools; mount --bind -o ro $checkout/.tools/common $disk/run/tools; }
   mount -t tmpfs -o ro tmpfs /sys/fs/cgroup
   cd $disk
   for folder in etc root run var; do mount --no-mtab --no-canonicalize --rbind $folder /$folder; done
@@ -127,6 +128,14 @@ export class IsolatedHost {
   write(path: string, text: string | Uint8Array): void {
     mkdirSync(join(this.disk, path, ".."), { recursive: true, mode: 0o755 });
     writeFileSync(join(this.disk, path), text);
+  }
+
+  /** Puts programs that scripts/install/common-programs.sh has unpacked on the host's PATH, until it is powered off. */
+  async provide(...programs: readonly string[]): Promise<void> {
+    for (const name of programs) {
+      const wrapper = `printf '#!/bin/sh\\nexec /run/tools/wrappers/${name} "$@"\\n' > /run/bin/${name}; chmod 755 /run/bin/${name}`;
+      await this.sh(`command -v ${name} || { ${wrapper}; }`);
+    }
   }
 
   /** Runs a shell script as root, in /root. */

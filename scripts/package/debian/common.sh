@@ -7,7 +7,7 @@
 #     /usr/lib/mesarch/current      a symbolic link to the newest build, replaced atomically once that is complete
 set -e
 base=/usr/lib/mesarch
-units="mesarch-cron.service mesarch-services.service mesarch-agent.service mesarch-master.service"
+units="mesarch-ingress.service mesarch-cron.service mesarch-services.service mesarch-agent.service mesarch-master.service"
 
 has_systemd() {
   [ -d /run/systemd/system ]

@@ -1,5 +1,5 @@
 create_users() {
-  for user in mesarch-master mesarch-services mesarch-cron mesarch-etcd; do
+  for user in mesarch-master mesarch-services mesarch-cron mesarch-ingress mesarch-etcd; do
     getent group "$user" >/dev/null || groupadd --system "$user"
     getent passwd "$user" >/dev/null || useradd --system --gid "$user" --home-dir /nonexistent --shell /usr/sbin/nologin "$user"
   done

@@ -4,4 +4,7 @@ if [ "$1" = remove ] && has_systemd; then
   if systemctl --quiet is-active mesarch.slice; then
     echo "Tasks keep running. To stop them, run: systemctl stop mesarch.slice"
   fi
+  if [ -S /var/lib/mesarch/ingress/proxy/master.sock ]; then
+    echo "The ingress's HAProxy keeps running. To stop it, run: pkill -u mesarch-ingress haproxy"
+  fi
 fi

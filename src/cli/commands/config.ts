@@ -5,6 +5,7 @@ import { compile, ConfigError, describe, settingsOf, type ConfigFile } from "../
 import { type Declarations, kebab } from "../config/declare.ts";
 import { checkMaster, masterOptions, type MasterConfig } from "../config/master-options.ts";
 import { readOptionFiles } from "../config/option-files.ts";
+import { checkIngress, type IngressConfig, ingressOptions } from "../config/ingress-options.ts";
 import { cronOptions } from "../config/cron-options.ts";
 import { checkFramework, type FrameworkConfig } from "../config/framework-options.ts";
 import { servicesOptions } from "../config/services-options.ts";
@@ -102,6 +103,13 @@ const daemons: Readonly<Record<string, Daemon>> = {
   },
   services: { command: "service serve", options: servicesOptions, ...framework },
   cron: { command: "cron serve", options: cronOptions, ...framework },
+  ingress: {
+    command: "ingress",
+    options: ingressOptions,
+    check: checkIngress,
+    readings: ({ token }: IngressConfig) => [[token, () => readToken(token!, "token", "viewer")]],
+    here: ({ stateDir, logFile }: IngressConfig) => pathProblems({ directories: { "state-dir": stateDir }, files: { "log-file": logFile } }),
+  },
 };
 
 export const define: Define = (command, io) => {
@@ -135,7 +143,9 @@ function servedBy(file: ConfigFile): string[] {
   for (const candidates of owners.toSorted((a, b) => a.length - b.length)) {
     if (candidates.some((name) => served.has(name))) continue;
     const preferred = candidates.filter((name) => usual.includes(name));
-    for (const name of preferred.length > 0 ? preferred : candidates) served.add(name);
+    // Only an option of its own implies an ingress.
+    const others = candidates.filter((name) => name !== "ingress" || candidates.length === 1);
+    for (const name of preferred.length > 0 ? preferred : others) served.add(name);
   }
   return served.size > 0 ? Object.keys(daemons).filter((name) => served.has(name)) : usual;
 }

@@ -6,6 +6,7 @@ import { UI_PATH } from "../../core/model/browser-api.ts";
 import { integer, onOff, path } from "../config/declare.ts";
 import { leaveFirstPlace } from "../../agent/containers/host/first-process.ts";
 import { DevCluster } from "../dev/dev-cluster.ts";
+import { INGRESS } from "../dev/dev-ingress.ts";
 import { ClusterNews } from "../dev/news.ts";
 import { LeaderTracker } from "../../sdk/discovery/leader.ts";
 import { OperatorClient } from "../../sdk/operator/operator.ts";
@@ -24,6 +25,7 @@ const devOptions = {
   agents: integer({ doc: "Number of agents; each offers an equal share of this machine", default: 2, min: 0, max: 50, group }),
   etcd: integer({ doc: "Number of etcd members; cannot be changed for an existing data directory", default: 3, min: 1, max: 7, group }),
   frameworks: onOff({ doc: "Run the services and cron frameworks", default: true, group }),
+  ingress: onOff({ doc: "Run an ingress with the frameworks, if HAProxy is installed or MESARCH_HAPROXY names it", default: true, group }),
   basePort: integer({ doc: "Port of the first master; agents start 100 ports higher, and HTTP ports are 1000 lower", default: 6050, min: 1, max: 65_000, group }),
   dataDir: path({ doc: "Directory for all state, which is kept; default: a temporary one", group }),
 };
@@ -143,12 +145,14 @@ function banner(cluster: DevCluster, leader: string, mesarch: string): string {
     [`${mesarch} drill run --kind crash`, "the leader again, with a measurement of the recovery"],
   ] as const;
   const http = rows.find((row) => row.name === leader)?.http;
+  const ingressPort = rows.find((row) => row.name === INGRESS)?.address.split(":")[1];
+  const routes = ingressPort === undefined ? "" : `  a service with routes: [{ host: web.localhost }] answers at http://web.localhost:${ingressPort}\n`;
   const width = Math.max(...kills.map(([line]) => line.length)) + 2;
   return `
 ${lines.replace(/^/gm, "  ").trimEnd()}
 
   data and logs: ${cluster.directory} (${cluster.temporary ? "removed at the end" : "kept"}), etcd ${cluster.etcdVersion}
-${http === undefined ? "" : `  web UI: http://${http}${UI_PATH}\n`}
+${http === undefined ? "" : `  web UI: http://${http}${UI_PATH}\n`}${routes}
 In another terminal:
   export MESARCH_MASTERS=${cluster.masters.join(",")}
   ${mesarch} status

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Define } from "../commands.ts";
 import { answerOptions } from "../config/client-options.ts";
-import { rootOptions } from "../config/host-options.ts";
+import { addIngressOptions, rootOptions } from "../config/host-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { etcdAccess } from "../daemons/etcd-access.ts";
 import { Exit } from "../exit-codes.ts";
@@ -33,17 +33,18 @@ const daemonRows: Kind<DaemonRow> = {
 
 export const define: Define = (command, io) => {
   defineControl(
-    command.command("start [daemons...]").description("start this host's daemons: etcd, master, agent, services, cron; default: all"),
+    command.command("start [daemons...]").description("start this host's daemons: etcd, master, agent, services, cron, ingress; default: all"),
     io,
     start,
   );
-  const stopping = command.command("stop [daemons...]").description("stop this host's daemons; tasks keep running");
-  stopping.option("--disable", "also keep systemd from starting them at boot, until the next mesarch host start");
+  const stopping = command.command("stop [daemons...]").description("stop this host's daemons; tasks and HAProxy keep running");
+  stopping.option("--disable", "also keep systemd from starting them at boot, until the next mesarch host start, and stop the ingress's HAProxy");
   defineControl(stopping, io, (host, daemons) => stop(host, daemons, stopping.opts()["disable"] === true));
   defineControl(command.command("restart [daemons...]").description("restart this host's daemons, one at a time"), io, async (host, daemons) => {
     for (const daemon of daemons) await stop(host, [daemon], false).then(() => start(host, [daemon]));
   });
   defineStatus(command.command("status").description("show this host's daemons; the exit code is 1 unless all are running"), io);
+  defineAddIngress(command.command("add-ingress").description("run an ingress on this host from now on"), io);
   defineMembers(command.command("members").description("list the members of etcd; run it on a master's host"), io);
   defineRemove(
     command.command("remove <member>").description("remove a lost or retired host from etcd, by its name or id; run it on a master's host"),
@@ -79,8 +80,21 @@ async function stop(host: Host, daemons: readonly HostDaemon[], isDisabled: bool
   for (const daemon of daemons.toReversed()) {
     if (isDisabled) await host.supervisor.disable(daemon);
     await host.supervisor.stop(daemon);
-    host.note(`${daemon} is stopped`);
+    if (isDisabled && daemon === "ingress") await (await import("../host/ingress.ts")).stopProxy(host);
+    host.note(`${daemon} is stopped${daemon === "ingress" && !isDisabled ? "; its HAProxy keeps serving" : ""}`);
   }
+}
+
+function defineAddIngress(command: Command, io: Io): void {
+  const withToken = { env: ["root", "token"] };
+  addOptions(command, addIngressOptions, withToken).action(async () => {
+    const { values } = await compileOptions(command, addIngressOptions, io, () => [], withToken);
+    const { lockHost, openHost } = await import("../host/preflight.ts");
+    const host = await openHost(values.root, io, START_TIMEOUT_MS);
+    await using _lock = await lockHost(host.paths);
+    await (await import("../host/ingress.ts")).addIngress(host, values.token);
+    host.note("ingress is running");
+  });
 }
 
 function defineStatus(command: Command, io: Io): void {

@@ -9,7 +9,7 @@ export const define: Define = (command, io) => {
   addOptions(command, firstHostOptions, sources)
     .addHelpText(
       "after",
-      "\nIt starts etcd, a master, an agent, services and cron, and prints the commands for the other hosts. It is safe to repeat.",
+      "\nIt starts etcd, a master, an agent, services, cron and an ingress, and prints the commands for the other hosts. It is safe to repeat.",
     )
     .action(async () => {
       const { values } = await compileOptions(command, firstHostOptions, io, checkFirstHost, sources);

@@ -3,7 +3,7 @@ import { hostOf, isAnyAddress } from "../../core/model/host-port.ts";
 import { checkHost, checkName } from "./addresses.ts";
 import { choice, duration, fromHome, list, onOff, path, text, type Values } from "./declare.ts";
 
-const OPTIONAL_DAEMONS = ["agent", "services", "cron"];
+const OPTIONAL_DAEMONS = ["agent", "services", "cron", "ingress"];
 
 export const rootOptions = {
   root: path({
@@ -21,7 +21,7 @@ const setupOptions = {
   }),
   name: text({ doc: "Name of this host, unique in the cluster; default: the host name up to its first dot", check: checkName }),
   without: list({
-    doc: "Daemons that a master's host does not run: agent, services, cron; none runs all of them",
+    doc: "Daemons that a master's host does not run: agent, services, cron, ingress; none runs all of them",
     check: (name) => ([...OPTIONAL_DAEMONS, "none"].includes(name) ? undefined : `"${name}" must be one of ${OPTIONAL_DAEMONS.join(", ")}, none`),
     placeholder: "daemons",
   }),
@@ -46,8 +46,17 @@ export const joinOptions = {
     rewrite: fromHome,
     show: () => "…",
   }),
-  master: onOff({ doc: "Also run a master, an etcd member, services and cron; needs a token for a master", default: false }),
+  master: onOff({ doc: "Also run a master, an etcd member, services, cron and an ingress; needs a token for a master", default: false }),
   ...setupOptions,
+};
+
+export const addIngressOptions = {
+  token: text({
+    doc: "On a host without a master: a token from mesarch token create viewer mesarch-ingress, or the path of a file that contains it",
+    rewrite: fromHome,
+    show: () => "…",
+  }),
+  ...rootOptions,
 };
 
 export type SetupConfig = Values<typeof setupOptions>;

@@ -2,10 +2,11 @@
 import { agentOptions } from "./agent-options.ts";
 import { cronOptions } from "./cron-options.ts";
 import { kebab } from "./declare.ts";
+import { ingressOptions } from "./ingress-options.ts";
 import { masterOptions } from "./master-options.ts";
 import { servicesOptions } from "./services-options.ts";
 
-export const daemonOptions = { master: masterOptions, agent: agentOptions, services: servicesOptions, cron: cronOptions };
+export const daemonOptions = { master: masterOptions, agent: agentOptions, services: servicesOptions, cron: cronOptions, ingress: ingressOptions };
 
 const namesOf = Object.fromEntries(Object.entries(daemonOptions).map(([daemon, options]) => [daemon, Object.keys(options).map(kebab)]));
 

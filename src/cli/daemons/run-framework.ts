@@ -38,7 +38,7 @@ export async function runFramework(
   const isOpen = identity === undefined && !isLoopback(ip);
   telemetry.instruments.open.observe((report) => report(isOpen ? 1 : 0));
   if (isOpen) log.warn(`anyone who can reach this API can run tasks: it listens on ${ip} without --identity`);
-  await enrol(config, log, signal);
+  await enrol(config, log, signal, "framework");
   if (signal.aborted) return;
   const audit = logDenials(log, auditLog === undefined ? undefined : openAuditLog(auditLog, log, onHangup));
   const own = identity === undefined ? undefined : loadIdentity(identity);
@@ -68,10 +68,15 @@ function warnIfHostUnnamed(certificate: X509Certificate, host: string, log: Logg
 }
 
 /** Obtains the first certificate, or a new one after a revocation. It waits while no master is available. */
-async function enrol({ identity: path, token: given, masters }: FrameworkConfig, log: Logger, signal: AbortSignal): Promise<void> {
+export async function enrol(
+  { identity: path, token: given, masters }: Pick<FrameworkConfig, "identity" | "token" | "masters">,
+  log: Logger,
+  signal: AbortSignal,
+  kind: string,
+): Promise<void> {
   if (path === undefined || given === undefined) return;
   // The token file may have been removed after its use.
-  const token = await readToken(given, "token", "framework").catch((error: unknown) => (existsSync(path) ? undefined : Promise.reject(error)));
+  const token = await readToken(given, "token", kind).catch((error: unknown) => (existsSync(path) ? undefined : Promise.reject(error)));
   const stored = new StoredIdentity({ path, token, masters: () => masters, log });
   await stored.settled();
   while (stored.identity === undefined && !signal.aborted) await delay(100, signal).catch(() => {});

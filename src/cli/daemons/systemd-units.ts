@@ -1,10 +1,10 @@
-/** The systemd units of the four daemons, as the Debian package installs them. */
+/** The systemd units of the daemons, as the Debian package installs them. */
 
-export const DAEMONS = ["master", "agent", "services", "cron"] as const;
+export const DAEMONS = ["master", "agent", "services", "cron", "ingress"] as const;
 export type Daemon = (typeof DAEMONS)[number];
 
 /** The agent runs as root, because it starts tasks as other users. */
-export const UNIT_USERS = { master: "mesarch-master", services: "mesarch-services", cron: "mesarch-cron" } as const;
+export const UNIT_USERS = { master: "mesarch-master", services: "mesarch-services", cron: "mesarch-cron", ingress: "mesarch-ingress" } as const;
 
 interface Unit {
   readonly description: string;
@@ -56,6 +56,16 @@ TasksMax=infinity`,
 AmbientCapabilities=CAP_NET_BIND_SERVICE`,
   },
   cron: { description: "mesarch cron framework", command: "cron serve", after: "mesarch-master.service", settings: unprivileged("cron") },
+  ingress: {
+    description: "mesarch ingress",
+    command: "ingress",
+    after: "mesarch-master.service",
+    settings: `${unprivileged("ingress")}
+AmbientCapabilities=CAP_NET_BIND_SERVICE
+# HAProxy keeps serving when the daemon exits.
+KillMode=process
+OOMPolicy=continue`,
+  },
 };
 
 /** Returns the text of `mesarch-<daemon>.service`. `program` is the command line that starts mesarch, quoted for systemd. */

@@ -7,9 +7,11 @@ import { systemClock } from "../../util/async/clock.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { replaceFileSync } from "../../util/files/replace-file.ts";
+import { Haproxy } from "../../ingress/haproxy/process.ts";
 import { type AgentHost, agentHosts, LOOPBACK } from "./agent-hosts.ts";
 import { agentFlags, BUSY_MACHINE_FLAGS, masterFlags } from "./daemon-flags.ts";
 import { type DevFramework, devFrameworks } from "./dev-frameworks.ts";
+import { devIngress, INGRESS } from "./dev-ingress.ts";
 import { EtcdCluster } from "./etcd-cluster.ts";
 import { AGENT_PORT_OFFSET, httpPorts } from "./free-ports.ts";
 import { withoutSettings } from "../../util/base/without-settings.ts";
@@ -23,6 +25,8 @@ export interface DevOptions {
   readonly etcd: number;
   /** Whether to run the services and cron frameworks. */
   readonly frameworks: boolean;
+  /** Whether to run an ingress with the frameworks, if HAProxy is installed. */
+  readonly ingress: boolean;
   /** Masters listen from here on; agents 100 above. */
   readonly basePort: number;
   /** Without it a temporary one is used, for `remove` to remove. */
@@ -52,6 +56,7 @@ interface Network {
   readonly httpPorts: readonly number[];
   readonly agentHosts: readonly AgentHost[];
   readonly forwarder: PortForwarder;
+  /** Includes the ingress. */
   readonly frameworks: readonly DevFramework[];
 }
 
@@ -71,6 +76,7 @@ export class DevCluster {
   readonly #masters: readonly Supervised[];
   readonly #agents: readonly Supervised[];
   readonly #frameworks: readonly Supervised[];
+  readonly #killHaproxy = (): void => new Haproxy(join(this.directory, INGRESS)).signal("SIGTERM");
   #stopping = false;
   #cancelLook: () => void = () => {};
 
@@ -82,7 +88,9 @@ export class DevCluster {
     this.#etcd = etcd;
     this.#masters = range(options.masters, (i) => this.#supervise(`m${i}`, this.#masterArgs(i)));
     this.#agents = range(options.agents, (i) => this.#supervise(`agent-${i}`, this.#agentArgs(i)));
-    this.#frameworks = network.frameworks.map(({ name, args }) => this.#supervise(name, args));
+    const stateFlag = `--state-dir=${join(directory, INGRESS)}`;
+    this.#frameworks = network.frameworks.map(({ name, args }) => this.#supervise(name, name === INGRESS ? [...args, stateFlag] : args));
+    process.on("exit", this.#killHaproxy);
     this.#lookAfterEtcd();
   }
 
@@ -94,6 +102,8 @@ export class DevCluster {
     await Promise.all(hosts.map(({ ip }, i) => checkFree(agentPort(options, i), ip)));
     const http = await httpPorts(ports);
     const frameworks = options.frameworks ? await devFrameworks(masterAddresses(options), options.basePort, [...ports, ...http]) : [];
+    const ingress = options.frameworks && options.ingress ? await devIngress(options, masterAddresses(options), [...ports, ...http]) : undefined;
+    if (ingress !== undefined) frameworks.push(ingress);
     const network = { grpcPorts: ports, httpPorts: http, agentHosts: hosts, forwarder: new PortForwarder(), frameworks };
     const directory = options.dataDir ?? (await mkdtemp(join(tmpdir(), "mesarch-dev-")));
     await makeDirectory(directory, 0o755);
@@ -160,6 +170,8 @@ export class DevCluster {
     this.#stopping = true;
     this.#cancelLook();
     await this.stopFrameworks();
+    await new Haproxy(join(this.directory, INGRESS)).stop(0);
+    process.off("exit", this.#killHaproxy);
     await Promise.all(this.#masters.map((master) => master.stop(STOP_GRACE_MS)));
     await Promise.all(this.#agents.map((agent) => agent.stop(STOP_GRACE_MS)));
     this.#network.forwarder[Symbol.dispose]();

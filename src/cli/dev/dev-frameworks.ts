@@ -16,13 +16,15 @@ const FRAMEWORKS: readonly { readonly name: string; readonly command: string; re
 ];
 
 /** A cluster on the default ports gives each framework its usual ports, as far as they are free. `reserved` are those of the other processes. */
+export async function usualOrFreePort(usual: number, basePort: number, reserved: readonly number[]): Promise<number> {
+  return basePort === DEFAULT_MASTER_PORT && (await isFree(usual)) ? usual : (await freePorts(1, reserved))[0]!;
+}
+
 export async function devFrameworks(masters: readonly string[], basePort: number, reserved: readonly number[]): Promise<DevFramework[]> {
-  const portFor = async (usual: number): Promise<number> =>
-    basePort === DEFAULT_MASTER_PORT && (await isFree(usual)) ? usual : (await freePorts(1, reserved))[0]!;
   const frameworks: DevFramework[] = [];
   for (const { name, command, ports: usual } of FRAMEWORKS) {
     const ports: number[] = [];
-    for (const port of Object.values(usual)) ports.push(await portFor(port));
+    for (const port of Object.values(usual)) ports.push(await usualOrFreePort(port, basePort, reserved));
     const flags = Object.keys(usual).map((flag, i) => `--${flag}=${ports[i]}`);
     frameworks.push({ name, ports, args: [command, "serve", `--masters=${masters.join(",")}`, `--ip=${LOOPBACK}`, ...flags] });
   }

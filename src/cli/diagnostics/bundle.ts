@@ -19,7 +19,7 @@ const MAX_TASKS = 1_000;
 const MAX_AGENT_PAGES = 10;
 const MAX_LOG_BYTES = 4 * 1024 * 1024;
 const MAX_JOURNAL_LINES = 5_000;
-const UNITS = ["mesarch-master", "mesarch-agent", "mesarch-services", "mesarch-cron", "mesarch-etcd"];
+const UNITS = ["mesarch-master", "mesarch-agent", "mesarch-services", "mesarch-cron", "mesarch-ingress", "mesarch-etcd"];
 
 type Sources = Readonly<Record<string, () => Promise<string | object> | object>>;
 

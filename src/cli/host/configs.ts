@@ -116,4 +116,5 @@ export const PORT_OPTIONS: Readonly<Record<HostDaemon, Readonly<Record<string, n
   agent: { "grpc-port": 6051 },
   services: { "api-port": 8080, "dns-port": 8053 },
   cron: { "api-port": 4400 },
+  ingress: { "health-port": 8089, "http-port": 80, "https-port": 443 },
 };

@@ -17,6 +17,7 @@ import { agentSettings, frameworkSettings, masterSettings } from "./configs.ts";
 import { ownEtcd } from "./etcd-member.ts";
 import { setAside } from "./files.ts";
 import type { Host } from "./host.ts";
+import type { ClientDaemon } from "./layout.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 
 /** These tokens are used immediately, and are never stored. */
@@ -71,20 +72,29 @@ export async function startAgent(host: Host, masters: readonly string[], identit
 }
 
 export async function startFramework(host: Host, name: "services" | "cron"): Promise<void> {
-  const masters = [await host.address("master")];
-  const path = host.paths.identity(name);
-  const grant: Grant = { kind: "framework", principal: name, roles: ["%"] };
-  await host.files.directory(host.paths.state(name), { mode: 0o700, owner: name });
-  const present = loadIdentity(path);
-  const identity = await host.until(`a certificate for ${name}`, "master", async () => {
-    const token = await hostToken(host, grant);
-    const isOwn = present?.grant?.kind === "framework" && present.grant.principal === name;
-    return (isOwn ? await renewIfAccepted(masters, present, token) : undefined) ?? enrolByToken(masters, token);
-  });
-  await host.files.write(path, identityText(identity), { mode: 0o600, owner: name });
-  await host.configure(name, frameworkSettings(host.record, path, masters));
+  const identity = await ownIdentity(host, name, { kind: "framework", principal: name, roles: ["%"] });
+  const path = await installIdentity(host, name, identity);
+  await host.configure(name, frameworkSettings(host.record, path, [await host.address("master")]));
   await host.supervisor.start(name);
   await host.untilListening(name);
+}
+
+/** Has this host's master renew the daemon's identity, or issue a new one. */
+export async function ownIdentity(host: Host, name: ClientDaemon, grant: Grant): Promise<Identity> {
+  const masters = [await host.address("master")];
+  const present = loadIdentity(host.paths.identity(name));
+  return host.until(`a certificate for ${name}`, "master", async () => {
+    const token = await hostToken(host, grant);
+    const isOwn = present?.grant?.kind === grant.kind && present.grant.principal === grant.principal;
+    return (isOwn ? await renewIfAccepted(masters, present, token) : undefined) ?? enrolByToken(masters, token);
+  });
+}
+
+/** Returns the path of the identity file. */
+export async function installIdentity({ files, paths }: Host, name: ClientDaemon, identity: Identity): Promise<string> {
+  await files.directory(paths.state(name), { mode: 0o700, owner: name });
+  await files.write(paths.identity(name), identityText(identity), { mode: 0o600, owner: name });
+  return paths.identity(name);
 }
 
 /** Returns undefined if the identity has expired, was revoked, or is not of the cluster that issued the token. */

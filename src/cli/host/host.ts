@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { formatDuration } from "../../util/base/units.ts";
 import { acceptsConnections } from "../../util/net/ports.ts";
-import { hostPort } from "../../core/model/host-port.ts";
+import { hostPort, isAnyAddress } from "../../core/model/host-port.ts";
 import { settingsOf } from "../config/compile.ts";
 import { readConfigFile } from "../config/file.ts";
 import { PORT_OPTIONS, type Settings, withSettings } from "./configs.ts";
@@ -91,7 +91,10 @@ export class Host {
   }
 
   async isListening(daemon: HostDaemon): Promise<boolean> {
-    return acceptsConnections({ host: this.record.address, port: (await this.ports(daemon))[0]!.port });
+    // An ingress may listen only on a public address.
+    const ip = daemon === "ingress" ? await this.setting(daemon, "ip") : undefined;
+    const host = ip === undefined || isAnyAddress(ip) ? this.record.address : ip;
+    return acceptsConnections({ host, port: (await this.ports(daemon))[0]!.port });
   }
 
   async untilListening(daemon: HostDaemon): Promise<void> {

@@ -20,6 +20,8 @@ import { DAEMONS, UNIT_USERS } from "../daemons/systemd-units.ts";
 /** In the order in which they start. */
 export const HOST_DAEMONS = ["etcd", ...DAEMONS] as const;
 export type HostDaemon = (typeof HOST_DAEMONS)[number];
+/** The daemons that keep an identity file in their state directory. */
+export type ClientDaemon = "services" | "cron" | "ingress";
 
 export const USERS: Readonly<Record<HostDaemon, string>> = { ...UNIT_USERS, etcd: "mesarch-etcd", agent: "root" };
 
@@ -41,7 +43,7 @@ export interface HostPaths {
   readonly lock: string;
   config(daemon: HostDaemon): string;
   state(daemon: HostDaemon): string;
-  identity(daemon: "services" | "cron"): string;
+  identity(daemon: ClientDaemon): string;
   /** These two are used only without systemd. */
   log(daemon: HostDaemon): string;
   pid(daemon: HostDaemon): string;

@@ -31,9 +31,10 @@ import {
 } from "./daemons.ts";
 import { bootstrapEtcd, hasEtcdData, isBootstrapped, joinEtcd, ownEtcd, refuseLearner, resumeEtcd } from "./etcd-member.ts";
 import type { Host, Step } from "./host.ts";
+import { startIngress, stopProxy } from "./ingress.ts";
 import { type ClusterKeys, installKeys, newKeys, readKeys } from "./keys.ts";
 import { HOST_DAEMONS, USERS } from "./layout.ts";
-import { readRecord } from "./record.ts";
+import { readRecord, recordText } from "./record.ts";
 import { timeoutSignal } from "../../util/async/abort.ts";
 
 export interface Admin {
@@ -159,8 +160,9 @@ function recordStep(host: Host): Step {
       for (const daemon of HOST_DAEMONS.filter((each) => before.includes(each) && !record.daemons.includes(each))) {
         await supervisor.disable(daemon);
         await supervisor.stop(daemon);
+        if (daemon === "ingress") await stopProxy(host);
       }
-      await files.write(paths.record, `${JSON.stringify(record, undefined, 2)}\n`, { mode: 0o644 });
+      await files.write(paths.record, recordText(record), { mode: 0o644 });
     },
   };
 }
@@ -211,6 +213,7 @@ function masterSteps(host: Host, admin: Admin, etcdPrefix?: string): Step[] {
     { title: `Log in as the admin ${admin.name}, with the certificate in ${admin.identity}`, run: () => logIn(host, admin.name, admin.identity) },
     ...(daemons.includes("agent") ? [{ title: startTitle(host, "agent"), run: agent }] : []),
     ...frameworks.map((name) => ({ title: startTitle(host, name), run: () => startFramework(host, name) })),
+    ...(daemons.includes("ingress") ? [{ title: startTitle(host, "ingress"), run: () => startIngress(host) }] : []),
     { title: "Wait until the cluster uses this host", run: () => waitUntilReady(host, admin.identity) },
   ];
 }

@@ -17,6 +17,7 @@ import { findEtcd } from "../dev/etcd-binary.ts";
 import type { Io } from "../io.ts";
 import { hasEtcdData } from "./etcd-member.ts";
 import { Host } from "./host.ts";
+import { withUsableIngress } from "./ingress.ts";
 import { hostPaths, type HostPaths } from "./layout.ts";
 import { decideRecord, type HostRecord, readRecord } from "./record.ts";
 
@@ -35,7 +36,7 @@ export async function prepareHost(role: HostRecord["role"], config: SetupConfig,
   const etcd = role === "agent" ? undefined : await etcdProgram(config.etcd ?? before?.etcd, io);
   const host = new Host({ ...record, etcd }, paths, { timeoutMs: config.timeout, note: noteOn(io) });
   await requireFreePorts(host);
-  return host;
+  return withUsableIngress(host);
 }
 
 /** Opens a host that has been set up. */
@@ -96,7 +97,7 @@ async function etcdProgram(given: string | undefined, io: Io): Promise<string> {
 
 async function requireFreePorts(host: Host): Promise<void> {
   for (const daemon of host.record.daemons) {
-    if (await host.supervisor.isStarted(daemon)) continue;
+    if (daemon === "ingress" || (await host.supervisor.isStarted(daemon))) continue;
     for (const { option, port } of await host.ports(daemon)) {
       if (port === 0 || (await isPortFree(port))) continue;
       const alternative = daemon === "etcd" ? "" : `, or write "${option}: PORT" into ${host.paths.config(daemon)}`;

@@ -43,13 +43,14 @@ export function decideRecord(request: HostRequest, before: HostRecord | undefine
   if (before !== undefined && init !== before.init) throw conflict(`this host was set up with --init ${before.init}`, "Omit --init.");
   const keepsDaemons = request.without === undefined && before !== undefined && before.role !== "agent";
   const all = keepsDaemons ? before.daemons : HOST_DAEMONS.filter((daemon) => !request.without?.includes(daemon));
+  const added = before?.daemons.filter((daemon) => daemon === "ingress") ?? [];
   // On a host that joined, setup only repairs and starts what is there. It must never create another etcd.
   const role = request.role === "first" && isMember ? before.role : request.role;
   return {
     role,
     name,
     address,
-    daemons: role === "agent" ? ["agent"] : all,
+    daemons: role === "agent" ? ["agent", ...added] : all,
     init,
     ...(before?.isolatesTenants === true && { isolatesTenants: true }),
   };
@@ -59,12 +60,18 @@ function conflict(message: string, remedy: string): MesarchError {
   return new MesarchError("conflict", message, { remedy });
 }
 
+/** The ingress has its own field, because earlier releases refuse a record that lists an unknown daemon. */
+export function recordText(record: HostRecord): string {
+  const daemons = record.daemons.filter((daemon) => daemon !== "ingress");
+  return `${JSON.stringify({ ...record, daemons, ...(record.daemons.includes("ingress") && { hasIngress: true }) }, undefined, 2)}\n`;
+}
+
 /** Returns undefined if the host has not been set up. */
 export async function readRecord({ record: path }: HostPaths): Promise<HostRecord | undefined> {
   try {
-    const record = JSON.parse(await readFile(path, "utf8")) as HostRecord;
+    const { hasIngress, ...record } = JSON.parse(await readFile(path, "utf8")) as HostRecord & { readonly hasIngress?: boolean };
     if (!record.daemons.every((daemon) => HOST_DAEMONS.includes(daemon))) throw new Error("it names an unknown daemon");
-    return record;
+    return hasIngress === true ? { ...record, daemons: [...record.daemons, "ingress"] } : record;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw new MesarchError("invalid", `${path} cannot be read: ${fileTrouble(error)}`);

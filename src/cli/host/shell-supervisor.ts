@@ -8,12 +8,12 @@ import { parseEnv } from "node:util";
 import { makeDirectory } from "../../util/files/make-directory.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import { STOP_MAX_MS } from "../io.ts";
-import { type HostFiles, readText } from "./files.ts";
+import { type Account, type HostFiles, readText } from "./files.ts";
 import type { HostDaemon, HostPaths } from "./layout.ts";
 import { ownProgram } from "./programs.ts";
 import type { Supervisor } from "./supervisor.ts";
 
-const COMMANDS = { master: ["master"], agent: ["agent"], services: ["service", "serve"], cron: ["cron", "serve"] } as const;
+const COMMANDS = { master: ["master"], agent: ["agent"], services: ["service", "serve"], cron: ["cron", "serve"], ingress: ["ingress"] } as const;
 const POLL_MS = 50;
 const LOG_TAIL_BYTES = 256 * 1024;
 const RESTARTED = "and is restarted";
@@ -58,7 +58,11 @@ export function shellSupervisor(paths: HostPaths, files: HostFiles, etcd: string
     await using log = await open(paths.log(daemon), "a", 0o600);
     const account = await files.account(daemon);
     const args = ["-c", `umask 022; ${LOOP}`, "mesarch-supervisor", daemon, ...command];
-    const loop = spawn("/bin/sh", args, { cwd: "/", env, detached: true, stdio: ["pipe", log.fd, log.fd], ...account });
+    const options: Parameters<typeof spawn>[2] = { cwd: "/", env, detached: true, stdio: ["pipe", log.fd, log.fd] };
+    const loop =
+      daemon === "ingress" && account !== undefined
+        ? spawn("setpriv", [...withLowPorts(account), "/bin/sh", ...args], options)
+        : spawn("/bin/sh", args, { ...options, ...account });
     await once(loop, "spawn");
     loop.unref();
     await files.write(paths.pid(daemon), `${loop.pid}\n`, { mode: 0o644 });
@@ -90,6 +94,11 @@ export function shellSupervisor(paths: HostPaths, files: HostFiles, etcd: string
     logTail: async (daemon, lines) => (await readLog(paths.log(daemon), 0)).trimEnd().split("\n").slice(-lines).join("\n"),
     logCommand: (daemon) => `tail ${paths.log(daemon)}`,
   };
+}
+
+/** The arguments with which setpriv(1) changes to this user, and lets it listen on ports below 1024. */
+function withLowPorts({ uid, gid }: Account): string[] {
+  return [`--reuid=${uid}`, `--regid=${gid}`, "--clear-groups", "--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"];
 }
 
 /** Returns the log from an offset on, but no more than its end. */

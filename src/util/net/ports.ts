@@ -14,6 +14,18 @@ export async function isPortFree(port: number): Promise<boolean> {
   return server !== undefined;
 }
 
+/** Returns why this process cannot listen there, or undefined if it can. */
+export async function listenError(address: HostPort): Promise<string | undefined> {
+  try {
+    const server = await listen(address);
+    if (server === undefined) return "another program uses it";
+    await new Promise((resolve) => void server.close(resolve));
+    return undefined;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EACCES" ? "it needs root or CAP_NET_BIND_SERVICE" : (error as Error).message;
+  }
+}
+
 /** Returns undefined if the address is in use. */
 async function listen(options: ListenOptions): Promise<Server | undefined> {
   const server = createServer((socket) => socket.destroy()).listen(options);

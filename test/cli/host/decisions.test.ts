@@ -14,10 +14,10 @@ const first = decideRecord({ role: "first" }, undefined, facts);
 const agent = decideRecord({ role: "agent" }, undefined, facts);
 
 test("a master's host runs all daemons unless some are left out, and a repeated run keeps that choice", (t) => {
-  t.deepEqual(first.daemons, ["etcd", "master", "agent", "services", "cron"]);
+  t.deepEqual(first.daemons, ["etcd", "master", "agent", "services", "cron", "ingress"]);
   t.deepEqual(agent.daemons, ["agent"]);
   const dedicated = decideRecord({ role: "first", without: ["agent", "cron"], address: "h1.example" }, undefined, facts);
-  t.deepEqual(dedicated.daemons, ["etcd", "master", "services"]);
+  t.deepEqual(dedicated.daemons, ["etcd", "master", "services", "ingress"]);
   t.deepEqual(decideRecord({ role: "first" }, dedicated, withData), dedicated);
   t.deepEqual(decideRecord({ role: "first", without: ["none"] }, dedicated, withData).daemons, first.daemons);
 });

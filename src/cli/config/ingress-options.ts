@@ -1,0 +1,79 @@
+/** The options of `mesarch ingress`. */
+import { isIp, isIpv6, parseHostPort } from "../../core/model/host-port.ts";
+import { logOptions } from "./daemon-options.ts";
+import { duration, integer, list, path, text, type Values } from "./declare.ts";
+import { checkFramework, frameworkOptions, NETWORK_GROUP } from "./framework-options.ts";
+
+const group = "Proxy";
+const port = { min: 0, max: 65_535, group: NETWORK_GROUP };
+const address = { check: checkIp, placeholder: "address", group: NETWORK_GROUP };
+const MAX_TIMEOUT_MS = 86_400_000;
+
+export const ingressOptions = {
+  masters: frameworkOptions.masters,
+  identity: frameworkOptions.identity,
+  token: frameworkOptions.token,
+  ip: text({ doc: "Address to listen on; 0.0.0.0: all IPv4 addresses; two colons: IPv6 too", default: "0.0.0.0", ...address }),
+  advertiseHost: frameworkOptions.advertiseHost,
+  httpPort: integer({ doc: "Port for HTTP; 0: none", default: 80, ...port }),
+  httpsPort: integer({ doc: "Port for HTTPS; 0: none", default: 443, ...port }),
+  healthPort: integer({ doc: "Port of /livez and /readyz, for load balancers", default: 8089, ...port, min: 1 }),
+  metricsPort: integer({ doc: "Port of /metrics, which has no authentication; 0: none", default: 0, ...port }),
+  metricsIp: text({ doc: "Address on which metrics-port listens", default: "127.0.0.1", ...address }),
+  stateDir: path({ doc: "Directory for the last routing table, TLS keys and HAProxy's files", default: "/var/lib/mesarch/ingress/proxy", group }),
+  haproxy: path({ doc: "The HAProxy program; default: the first on PATH, or the one that scripts/setup unpacked", group }),
+  connectTimeout: duration({ doc: "Time after which a connection attempt moves to the next instance", default: "500ms", min: 10, group }),
+  responseTimeout: duration({ doc: "Longest silence of an instance during an HTTP request", default: "5m", min: 10, group }),
+  trustedProxies: list({
+    doc: "Addresses or CIDR ranges of HTTP load balancers in front of the ingress, whose forwarding headers are kept",
+    check: checkRange,
+    placeholder: "ranges",
+    group,
+  }),
+  maxOldWorkers: integer({
+    doc: "Maximum number of earlier HAProxy workers that stay for their open connections",
+    default: 32,
+    min: 1,
+    max: 128,
+    group,
+  }),
+  accessLog: text({
+    doc: "Syslog server that gets a line for each request: a socket such as /dev/log, or address:port for UDP; default: none",
+    check: checkSyslog,
+    placeholder: "target",
+    group,
+  }),
+  logLevel: logOptions.logLevel,
+  logFile: logOptions.logFile,
+};
+
+export const ingressStopOptions = {
+  stateDir: ingressOptions.stateDir,
+  grace: duration({ doc: "Time that open connections get to finish", default: "10s", min: 0, group }),
+};
+
+export type IngressConfig = Values<typeof ingressOptions>;
+
+export function checkIngress(config: IngressConfig): string[] {
+  const ports = [config.httpPort, config.httpsPort, config.healthPort, config.metricsPort].filter((each) => each !== 0);
+  const problems = checkFramework(config);
+  if (new Set(ports).size < ports.length) problems.push("http-port, https-port, health-port and metrics-port must differ");
+  if (Math.max(config.connectTimeout, config.responseTimeout) > MAX_TIMEOUT_MS)
+    problems.push("connect-timeout and response-timeout must be at most 24h");
+  return problems;
+}
+
+function checkIp(given: string): string | undefined {
+  return /^[\da-f.:]+$/i.test(given) && isIp(given) ? undefined : `"${given}" is not an IP address`;
+}
+
+function checkRange(given: string): string | undefined {
+  const [, ip = "", bits = "0"] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(given) ?? [];
+  const isValid = checkIp(ip) === undefined && Number(bits) <= (isIpv6(ip) ? 128 : 32);
+  return isValid ? undefined : `"${given}" is neither an IP address nor a range such as 10.0.0.0/24`;
+}
+
+function checkSyslog(given: string): string | undefined {
+  const isValid = /^\/[\w./-]+$/.test(given) || (/^[\da-f.:[\]]+$/i.test(given) && parseHostPort(given) !== undefined);
+  return isValid ? undefined : `"${given}" is neither the path of a socket nor address:port`;
+}

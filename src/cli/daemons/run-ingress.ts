@@ -1,0 +1,48 @@
+/** Runs an ingress from its configuration, until it is stopped. */
+import { hostname } from "node:os";
+import { hostPort } from "../../core/model/host-port.ts";
+import { serveIngress } from "../../ingress/daemon.ts";
+import { openDirectory } from "../../ingress/directory.ts";
+import { findHaproxy } from "../../ingress/haproxy/program.ts";
+import { Ingress } from "../../ingress/ingress.ts";
+import { ApiClient } from "../../sdk/delegation/api-client.ts";
+import { OperatorClient } from "../../sdk/operator/operator.ts";
+import { createLogger } from "../../telemetry/logs/logger.ts";
+import { serveMetrics } from "../../telemetry/metrics/prometheus-server.ts";
+import { startTelemetry } from "../../telemetry/start.ts";
+import { advertisedHost } from "../../util/net/own-address.ts";
+import type { IngressConfig } from "../config/ingress-options.ts";
+import type { DaemonSignals } from "../io.ts";
+import { version } from "../version.ts";
+import { enrol } from "./run-framework.ts";
+import { readinessNotifier } from "./systemd-notify.ts";
+
+const role = "ingress";
+
+export async function runIngress(config: IngressConfig, { signal, onHangup }: DaemonSignals): Promise<void> {
+  const { masters, identity, stateDir: directory, logFile, logLevel: level, metricsIp, metricsPort } = config;
+  const [name, advertiseHost] = [hostname(), advertisedHost(config)];
+  const log = createLogger({ service: `mesarch-${role}`, role, name, level, ...(logFile !== undefined && { file: logFile, onRotation: onHangup }) });
+  const notifyReady = readinessNotifier(log);
+  const program = await findHaproxy(config.haproxy);
+  await using _lock = await openDirectory(directory);
+  await using telemetry = await startTelemetry({ role, version: version(), name, instance: hostPort(advertiseHost, config.healthPort), log });
+  if (metricsPort !== 0) serveMetrics({ host: metricsIp, port: metricsPort }, () => telemetry.metricsPage(), log);
+  await enrol(config, log, signal, "viewer");
+  if (signal.aborted) return;
+  using operator = new OperatorClient({ masters, identity, mastersFile: identity && `${identity}.masters` });
+  const ingress = await Ingress.start({
+    ...config,
+    connectTimeoutMs: config.connectTimeout,
+    responseTimeoutMs: config.responseTimeout,
+    trustedProxies: config.trustedProxies ?? [],
+    program,
+    directory,
+    advertiseHost,
+    log,
+    now: () => performance.now(),
+  });
+  notifyReady();
+  await serveIngress(ingress, new ApiClient({ name: "services", operator, identity }), telemetry, signal);
+  log.info(`HAProxy keeps serving. To stop it, run: mesarch ingress stop --state-dir ${directory}`);
+}

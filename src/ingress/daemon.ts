@@ -1,0 +1,50 @@
+/** The loops of the ingress daemon. */
+import { type FollowerOptions, followRoutingTable } from "../frameworks/routing/follower.ts";
+import type { Telemetry } from "../telemetry/telemetry.ts";
+import { delay } from "../util/async/abort.ts";
+import type { Ingress } from "./ingress.ts";
+import { observeIngress } from "./metrics.ts";
+
+const MAINTAIN_MS = 500;
+const SAVE_MS = 1_000;
+const WARN_EVERY_MS = 60_000;
+
+/** Resolves after the signal has fired. HAProxy keeps running. */
+export async function serveIngress(ingress: Ingress, client: FollowerOptions["client"], telemetry: Telemetry, signal: AbortSignal): Promise<void> {
+  const { log, instruments } = telemetry;
+  let confirmedAt = performance.now();
+  observeIngress(instruments, ingress);
+  instruments.ingressTableAge.observe((report) => report((performance.now() - confirmedAt) / 1_000));
+  const onUpdateError = throttled((error) => log.warn("the routing table is not being updated; the last one stays in effect", { error }));
+  const onMaintainError = throttled((error) => log.warn("HAProxy cannot be controlled", { error }));
+  const onSaveError = throttled((error) => log.warn("the routing table cannot be saved", { error }));
+  await Promise.all([
+    followRoutingTable({
+      client,
+      signal,
+      apply: (table) => ingress.apply(table),
+      status: () => ingress.status(),
+      onCurrent: () => void (confirmedAt = performance.now()),
+      onError: onUpdateError,
+    }),
+    repeat(MAINTAIN_MS, signal, () => ingress.maintain().catch(onMaintainError)),
+    repeat(SAVE_MS, signal, () => ingress.save().catch(onSaveError)),
+  ]);
+  await ingress.save().catch(onSaveError);
+}
+
+async function repeat(pauseMs: number, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+  while (!signal.aborted) {
+    await work();
+    await delay(pauseMs, signal).catch(() => {});
+  }
+}
+
+function throttled(warn: (error: unknown) => void): (error: unknown) => void {
+  let warnedAt = -Infinity;
+  return (error) => {
+    if (performance.now() - warnedAt < WARN_EVERY_MS) return;
+    warnedAt = performance.now();
+    warn(error);
+  };
+}

@@ -1,0 +1,54 @@
+/** The commands of HAProxy's runtime API that take a worker from one plan to the next. */
+import { MAPS, type Plan } from "../plan.ts";
+import { CERTIFICATE_LIST, certificateEntry, certificateFile, mapFile } from "./config.ts";
+
+export interface Command {
+  readonly line: string;
+  /** May contain a private key, so it is never logged. */
+  readonly payload?: string;
+  /** The API has no status codes. Without this pattern, success is an empty response. */
+  readonly success?: RegExp;
+}
+
+/** Yields `backend/server` and the address of each server that only `plan` has. */
+export function* serversOnlyIn(plan: Plan, other: Plan): Generator<[string, string]> {
+  for (const [backend, { servers }] of plan.backends) {
+    const others = other.backends.get(backend)?.servers;
+    if (others === servers) continue;
+    for (const [server, address] of servers) if (others?.has(server) !== true) yield [`${backend}/${server}`, address];
+  }
+}
+
+/** Additions come before removals, so every request finds a server. `disabled` has the servers that were removed, but not yet deleted. */
+export function* commandsBetween(before: Plan, after: Plan, disabled: Pick<ReadonlySet<string>, "has">): Generator<Command> {
+  for (const [server, address] of serversOnlyIn(after, before)) {
+    if (!disabled.has(server)) yield { line: `add server ${server} ${address}`, success: /New server registered/ };
+    yield { line: `enable server ${server}` };
+  }
+  for (const [host, pem] of after.certificates) {
+    if (before.certificates.get(host) !== pem) yield* setCertificate(host, pem, !before.certificates.has(host));
+  }
+  for (const name of MAPS) {
+    for (const [key, value] of after.maps[name]) {
+      const previous = before.maps[name].get(key);
+      if (previous !== value) yield { line: `${previous === undefined ? "add" : "set"} map ${mapFile(name)} ${key} ${value}` };
+    }
+  }
+  for (const name of MAPS.toReversed()) {
+    for (const key of before.maps[name].keys()) if (!after.maps[name].has(key)) yield { line: `del map ${mapFile(name)} ${key}` };
+  }
+  for (const [server] of serversOnlyIn(before, after)) yield { line: `disable server ${server}` };
+  for (const host of before.certificates.keys()) {
+    if (after.certificates.has(host)) continue;
+    yield { line: `del ssl crt-list ${CERTIFICATE_LIST} ${certificateFile(host)}`, success: /deleted in crtlist/ };
+    yield { line: `del ssl cert ${certificateFile(host)}`, success: /' deleted!/ };
+  }
+}
+
+function* setCertificate(host: string, pem: string, isNew: boolean): Generator<Command> {
+  const file = certificateFile(host);
+  if (isNew) yield { line: `new ssl cert ${file}`, success: /New empty certificate store/ };
+  yield { line: `set ssl cert ${file}`, payload: pem, success: /Transaction created/ };
+  yield { line: `commit ssl cert ${file}`, success: /Success!/ };
+  if (isNew) yield { line: `add ssl crt-list ${CERTIFICATE_LIST}`, payload: certificateEntry(host), success: /Success!/ };
+}

@@ -1,0 +1,96 @@
+/** A client of the control sockets of HAProxy's master and its current worker. */
+import { open } from "node:fs/promises";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { withDeadline } from "../../util/async/abort.ts";
+import { systemClock } from "../../util/async/clock.ts";
+import { inTurns } from "../../util/async/in-turns.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { Command } from "./commands.ts";
+import { WORKER_SOCKET } from "./config.ts";
+
+export const MASTER_SOCKET = "master.sock";
+
+const TIMEOUT_MS = 30_000;
+const MAX_SOCKET_PATH_BYTES = 103;
+const TURN_MS = 5;
+const STAT_TYPES = { frontends: 1, backends: 2, servers: 4 } as const;
+
+export interface Processes {
+  /** Counts failed reloads, too. */
+  readonly reloads: number;
+  readonly worker: number | undefined;
+  /** The workers that are finishing their connections, oldest first. */
+  readonly oldWorkers: readonly number[];
+}
+
+export interface StatQuery<Column extends string> {
+  readonly of: keyof typeof STAT_TYPES;
+  readonly columns: readonly Column[];
+  /** Default: all. */
+  readonly backend?: string | undefined;
+  /** Default: the current worker. */
+  readonly oldWorker?: number | undefined;
+}
+
+export type StatRow<Column extends string> = { readonly proxy: string; readonly server: string } & Readonly<Record<Column, number>>;
+
+export class Control {
+  readonly #directory: string;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  async run({ line, payload, success = /^$/ }: Command): Promise<void> {
+    const response = await this.#send(WORKER_SOCKET, payload === undefined ? line : `${line} <<\n${payload}\n`);
+    if (!success.test(response)) throw new MesarchError("refused", `HAProxy refused "${line}": ${response.slice(0, 300)}`);
+  }
+
+  /** The master drops the connection as it reloads, so only `processes` shows the result. */
+  async reload(): Promise<void> {
+    await this.#send(MASTER_SOCKET, "reload").catch(() => {});
+  }
+
+  async processes(): Promise<Processes> {
+    const response = await this.#send(MASTER_SOCKET, "show proc");
+    const rows = response.split("\n").map((line) => line.split(/ +/, 3));
+    const master = rows.find(([, type]) => type === "master");
+    if (master === undefined) throw new MesarchError("unavailable", "HAProxy did not list its processes");
+    const oldFrom = rows.findIndex(([, heading]) => heading === "old");
+    const workers = (part: string[][]): number[] =>
+      part
+        .filter(([, type]) => type === "worker")
+        .sort((a, b) => Number(b[2]) - Number(a[2]))
+        .map(([pid]) => Number(pid));
+    const oldWorkers = oldFrom < 0 ? [] : workers(rows.splice(oldFrom));
+    return { reloads: Number(master[2]), worker: workers(rows).at(-1), oldWorkers };
+  }
+
+  /** An old worker that has exited has no rows. */
+  async stats<Column extends string>({ of, columns, backend = "-1", oldWorker }: StatQuery<Column>): Promise<StatRow<Column>[]> {
+    const line = `show stat ${backend} ${STAT_TYPES[of]} -1`;
+    const response = await (oldWorker === undefined ? this.#send(WORKER_SOCKET, line) : this.#send(MASTER_SOCKET, `@!${oldWorker} ${line}`));
+    const [header = "", ...lines] = response.split("\n");
+    if (!header.startsWith("# pxname,")) return [];
+    const indexes = columns.map((column) => header.split(",").indexOf(column));
+    const rows: StatRow<Column>[] = [];
+    await inTurns(systemClock, TURN_MS, lines, (each) => {
+      const cells = each.split(",", Math.max(1, ...indexes) + 1);
+      const values = Object.fromEntries(columns.map((column, at) => [column, Number(cells[indexes[at]!] ?? 0)]));
+      rows.push({ ...values, proxy: cells[0], server: cells[1] } as StatRow<Column>);
+    });
+    return rows;
+  }
+
+  async #send(name: string, request: string): Promise<string> {
+    const path = join(this.#directory, name);
+    await using directory = Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES ? await open(this.#directory, "r") : undefined;
+    using deadline = withDeadline(undefined, TIMEOUT_MS);
+    const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${name}`, signal: deadline.signal });
+    // A worker closes the connection after one command, but the master waits for more.
+    socket.write(name === MASTER_SOCKET ? `${request}; quit\n` : `${request}\n`);
+    return (await text(socket)).trim();
+  }
+}

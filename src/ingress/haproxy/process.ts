@@ -1,0 +1,132 @@
+/**
+ * Starts, reloads and stops an HAProxy that outlives the daemon. Only the daemon's user can enter its directory:
+ *
+ *     <directory>
+ *     ├── haproxy-config/    the files of the latest reload. They are rewritten before each start, so a crash cannot damage them
+ *     ├── haproxy.pid        the master's id, written before the program starts
+ *     ├── haproxy.log        its messages since the latest reload
+ *     ├── *.sock
+ *     ├── lock               held by the daemon
+ *     └── table.jsonl        the last routing table, replaced atomically
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { delay, withDeadline } from "../../util/async/abort.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import { SYSTEM_PATH } from "../../util/programs/environment.ts";
+import { runProgramSync, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
+import { CONFIG_DIRECTORY, CONFIG_FILE, IS_LAST } from "./config.ts";
+import { Control, MASTER_SOCKET, type Processes } from "./control.ts";
+
+const PID_FILE = "haproxy.pid";
+const LOG_FILE = "haproxy.log";
+const POLL_MS = 20;
+const KILL_AFTER_MS = 10_000;
+
+export class Haproxy {
+  readonly control: Control;
+  readonly #directory: string;
+
+  constructor(directory: string) {
+    this.#directory = existsSync(directory) ? realpathSync(directory) : directory;
+    this.control = new Control(this.#directory);
+  }
+
+  /** Returns undefined if HAProxy is not running. Waits while the master is starting or reloading. */
+  async processes(isAwaited: (processes: Processes) => boolean = () => true): Promise<Processes | undefined> {
+    using deadline = withDeadline(undefined, TOOL_TIMEOUT_MS);
+    for (; !deadline.signal.aborted; await delay(POLL_MS)) {
+      const processes = await this.control.processes().catch(() => undefined);
+      if (processes !== undefined && isAwaited(processes)) return processes;
+      if (processes === undefined && this.#master(true) === undefined) return undefined;
+    }
+    throw new MesarchError("timed_out", "HAProxy does not respond", { remedy: `Kill the process in ${this.#path(PID_FILE)}.` });
+  }
+
+  /** Starts a worker from these files. It inherits the listening sockets. After a rejection, the previous worker continues. */
+  async load(program: string, files: Iterable<[string, string]>): Promise<Processes> {
+    const before = await this.processes();
+    await rm(this.#path(CONFIG_DIRECTORY), { recursive: true, force: true });
+    await mkdir(this.#path(CONFIG_DIRECTORY), 0o700);
+    for (const [name, content] of files) await writeFile(this.#path(name), content, { mode: 0o600 });
+    await writeFile(this.#path(LOG_FILE), "");
+    if (before === undefined) await this.#start(program);
+    else await this.control.reload();
+    const after = await this.processes(({ reloads }) => reloads !== before?.reloads);
+    if (after?.worker !== undefined && after.worker !== before?.worker) return after;
+    throw new MesarchError("unavailable", `HAProxy did not start: ${alerts(await readFile(this.#path(LOG_FILE), "utf8"))}`);
+  }
+
+  /** Closes the ports, and gives open connections `graceMs` to finish. Returns false if HAProxy was not running. */
+  async stop(graceMs: number): Promise<boolean> {
+    if (this.#master(true) === undefined) return false;
+    await this.control.run({ line: `experimental-mode on; set var ${IS_LAST} bool(1)` }).catch(() => {});
+    this.signal("SIGUSR1");
+    const deadline = performance.now() + graceMs;
+    for (; this.#master(true) !== undefined; await delay(POLL_MS)) {
+      const overdueMs = performance.now() - deadline;
+      if (overdueMs >= 0) this.signal(overdueMs < KILL_AFTER_MS ? "SIGTERM" : "SIGKILL");
+    }
+    return true;
+  }
+
+  /** Signals the master, or one worker. Does nothing if it has exited. */
+  signal(name: NodeJS.Signals, pid = this.#master()): void {
+    try {
+      if (pid !== undefined) process.kill(pid, name);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+    }
+  }
+
+  /** The shell waits for a line, which is sent after the pid file is written: so no HAProxy runs without that file. */
+  async #start(program: string): Promise<void> {
+    await using log = await open(this.#path(LOG_FILE), "a");
+    const command = [program, "-W", "-S", `unix@${MASTER_SOCKET},mode,600`, "-f", this.#path(CONFIG_FILE)];
+    const child = spawn("/bin/sh", ["-c", 'read -r line && exec "$@" </dev/null', "sh", ...command], {
+      cwd: this.#directory,
+      env: { PATH: SYSTEM_PATH },
+      detached: true,
+      stdio: ["pipe", log.fd, log.fd],
+    });
+    await once(child, "spawn");
+    child.unref();
+    const input = child.stdin!.on("error", () => {});
+    try {
+      await writeFile(this.#path(PID_FILE), `${child.pid}\n`);
+      input.write("\n");
+    } finally {
+      input.end();
+    }
+  }
+
+  /** The command line is compared, because the id may have been reused. It is empty for a moment while the master executes itself again. */
+  #master(mayBeExecuting = false): number | undefined {
+    try {
+      const pid = Number(readFileSync(this.#path(PID_FILE), "utf8"));
+      const command = commandLine(pid);
+      const isExecuting = mayBeExecuting && command === "" && realpathSync(`/proc/${pid}/cwd`) === this.#directory;
+      return isExecuting || command.includes(this.#path(CONFIG_FILE)) ? pid : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  #path(name: string): string {
+    return join(this.#directory, name);
+  }
+}
+
+function commandLine(pid: number): string {
+  if (process.platform === "linux") return readFileSync(`/proc/${pid}/cmdline`, "utf8");
+  return runProgramSync("ps", ["-ww", "-o", "command=", "-p", String(pid)], { timeoutMs: TOOL_TIMEOUT_MS }).toString();
+}
+
+/** Returns HAProxy's output from its first error on, as one line. */
+export function alerts(output: string): string {
+  const start = Math.max(0, output.indexOf("[ALERT]"));
+  return output.slice(start, start + 600).replaceAll(/\s+/g, " ");
+}

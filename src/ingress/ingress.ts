@@ -1,0 +1,226 @@
+/** Keeps one HAProxy running with the latest routing table. */
+import type { IngressStatus, RoutingTable } from "../frameworks/routing/table.ts";
+import type { Logger } from "../telemetry/logs/logger.ts";
+import { Semaphore } from "../util/async/semaphore.ts";
+import { memoized } from "../util/base/memoized.ts";
+import { listenError } from "../util/net/ports.ts";
+import { CertificateFilter } from "./certificates.ts";
+import { configFiles, FRONTEND_PREFIX } from "./haproxy/config.ts";
+import type { Processes } from "./haproxy/control.ts";
+import { Haproxy } from "./haproxy/process.ts";
+import { OldWorkers } from "./old-workers.ts";
+import { instanceOf, newLayout, type Plan, planFor, poolsOf } from "./plan.ts";
+import { type IngressSettings, ownPorts } from "./settings.ts";
+import { emptyTable, loadTable, saveTable } from "./stored-table.ts";
+import { Traffic, TRAFFIC_COLUMNS } from "./traffic.ts";
+import { validTable } from "./valid-table.ts";
+import { Worker } from "./worker.ts";
+
+export interface IngressOptions extends IngressSettings {
+  readonly program: string;
+  /** The caller must hold its lock. */
+  readonly directory: string;
+  readonly advertiseHost: string;
+  readonly maxOldWorkers: number;
+  readonly log: Pick<Logger, "info" | "warn">;
+  readonly now: () => number;
+}
+
+/** Returns true if the problem with this key has not been logged yet. */
+type NoteProblem = (key: string) => boolean;
+
+/** Unavailable ports and failed reloads are tried again after this time. */
+export const RETRY_MS = 5_000;
+
+const serverNames = memoized(({ backends }: Plan) => new Set(backends.values().flatMap(({ servers }) => servers.keys())));
+
+export class Ingress {
+  readonly #options: IngressOptions;
+  readonly #haproxy: Haproxy;
+  readonly #certificates: CertificateFilter;
+  readonly #oldWorkers: OldWorkers;
+  readonly #traffic = new Traffic();
+  readonly #mutex = new Semaphore(1);
+  #table: RoutingTable | undefined;
+  #savedTable: RoutingTable | undefined;
+  /** Undefined if the worker's state is unknown. The next change then reloads. */
+  #worker: Worker | undefined;
+  /** An earlier daemon's HAProxy may be ahead of the saved table, so it is left alone until the framework sends one. */
+  #isAdopted = false;
+  #ports: ReadonlySet<number> = new Set();
+  #failedPorts: readonly number[] = [];
+  #draining: readonly string[] = [];
+  #problems: ReadonlySet<string> = new Set();
+  #retryAt: number | undefined;
+
+  private constructor(options: IngressOptions) {
+    this.#options = options;
+    this.#haproxy = new Haproxy(options.directory);
+    this.#certificates = new CertificateFilter(options.program, options.directory);
+    this.#oldWorkers = new OldWorkers(this.#haproxy.control);
+  }
+
+  /** Adopts a running HAProxy, or starts one from the saved table. */
+  static async start(options: IngressOptions): Promise<Ingress> {
+    const { directory, log } = options;
+    const ingress = new Ingress(options);
+    ingress.#table = await loadTable(directory).catch((error: unknown) => void log.warn("the saved routing table is ignored", { error }));
+    ingress.#savedTable = ingress.#table;
+    ingress.#isAdopted = (await ingress.#inspect())?.worker !== undefined;
+    if (ingress.#isAdopted) log.info("adopted the running HAProxy");
+    else await ingress.#reconcile();
+    return ingress;
+  }
+
+  get problemCount(): number {
+    return this.#problems.size;
+  }
+
+  status(): IngressStatus {
+    const { advertiseHost: host, httpPort, httpsPort } = this.#options;
+    const ifOpen = (port: number): number | undefined => (this.#ports.has(port) ? port : undefined);
+    return { host, httpPort: ifOpen(httpPort), httpsPort: ifOpen(httpsPort), failedPorts: this.#failedPorts, draining: this.#draining };
+  }
+
+  apply(table: RoutingTable): Promise<void> {
+    return this.#exclusively(async () => {
+      // Readiness is part of the configuration file.
+      if (this.#table === undefined) this.#worker = undefined;
+      this.#table = table;
+      await this.#reconcile();
+    });
+  }
+
+  /** Restarts HAProxy if it has exited, retries what has failed, and updates the draining instances. Call it periodically. */
+  maintain(): Promise<void> {
+    return this.#exclusively(async () => {
+      const processes = await this.#inspect();
+      if (this.#isAdopted && processes?.worker !== undefined) return;
+      const isDue = this.#retryAt === undefined ? this.#worker === undefined : this.#options.now() >= this.#retryAt;
+      await (isDue ? this.#reconcile() : this.#drain(processes));
+    });
+  }
+
+  /** Saves the table if it has changed. It is apart from `apply`, so that a slow or full disk delays no change. Calls must not overlap. */
+  async save(): Promise<void> {
+    const table = this.#table;
+    if (table === undefined || table === this.#savedTable) return;
+    await saveTable(this.#options.directory, table);
+    this.#savedTable = table;
+  }
+
+  async traffic(): Promise<Traffic["services"]> {
+    await this.#exclusively(() => this.#recordTraffic());
+    return this.#traffic.services;
+  }
+
+  async #exclusively(work: () => Promise<void>): Promise<void> {
+    await this.#mutex.acquire();
+    await work().finally(() => this.#mutex.release());
+  }
+
+  async #inspect(): Promise<Processes | undefined> {
+    const processes = await this.#haproxy.processes();
+    if (this.#worker !== undefined) {
+      if (this.#worker.pid === processes?.worker) return processes;
+      this.#options.log.warn("HAProxy's worker has exited, and is replaced");
+      this.#worker = undefined;
+      this.#retryAt = undefined;
+    }
+    const frontends = processes?.worker === undefined ? [] : await this.#haproxy.control.stats({ of: "frontends", columns: [] });
+    this.#ports = new Set(frontends.flatMap(({ proxy }) => (proxy.startsWith(FRONTEND_PREFIX) ? [Number(proxy.slice(FRONTEND_PREFIX.length))] : [])));
+    return processes;
+  }
+
+  async #reconcile(): Promise<void> {
+    const { log, now } = this.#options;
+    await this.#inspect();
+    this.#isAdopted = false;
+    this.#retryAt = now() + RETRY_MS;
+    const problems = new Set<string>();
+    const isNew: NoteProblem = (key) => {
+      problems.add(key);
+      return !this.#problems.has(key);
+    };
+    const valid = validTable(this.#table ?? emptyTable(), (key) => {
+      if (isNew(`entry ${key}`)) log.warn("an invalid part of the routing table is ignored", { key });
+    });
+    const certificates = await this.#certificates.usable(valid.certificates, (host, reason) => {
+      if (isNew(`certificate ${host}`)) log.warn("HAProxy cannot use a certificate", { host, reason });
+    });
+    const ports = await this.#availablePorts(valid, isNew);
+    this.#problems = problems;
+    await this.#change({ ...valid, certificates: ports.has(this.#options.httpsPort) ? certificates : new Map() }, ports);
+    if (problems.size === 0) this.#retryAt = undefined;
+    await this.#drain(await this.#haproxy.processes());
+  }
+
+  /** HAProxy refuses a whole configuration if it cannot bind one port, so each new port is tried first. */
+  async #availablePorts(table: RoutingTable, isNew: NoteProblem): Promise<Set<number>> {
+    const { ip, log } = this.#options;
+    const own = ownPorts(this.#options);
+    const routed = poolsOf(table).flatMap(({ tcpPorts }) => tcpPorts);
+    const ports = new Set<number>();
+    for (const port of new Set([...own, ...routed])) {
+      const reason = this.#ports.has(port) ? undefined : await listenError({ host: ip, port });
+      if (reason === undefined) ports.add(port);
+      else if (isNew(`port ${port}`)) log.warn("the ingress cannot listen on a port, and keeps trying", { port, reason });
+    }
+    this.#failedPorts = routed.filter((port) => own.includes(port) || !ports.has(port));
+    return ports;
+  }
+
+  async #change(table: RoutingTable, ports: ReadonlySet<number>): Promise<void> {
+    const plan = this.#worker && planFor(table, this.#worker.plan);
+    const fits = plan !== undefined && plan.isComplete && plan.ports.symmetricDifference(ports).size === 0;
+    if (fits && (await this.#update(plan))) return;
+    try {
+      await this.#reload(planFor(table, newLayout(table, ports, ownPorts(this.#options))));
+    } catch (error) {
+      // The existing routes must keep following their instances, also with a full disk.
+      if (plan !== undefined && !fits) await this.#update(plan);
+      throw error;
+    }
+  }
+
+  /** Returns false if the change needs a reload, as the removal of the first certificate does. */
+  async #update(plan: Plan): Promise<boolean> {
+    try {
+      await this.#worker!.update(plan);
+      return true;
+    } catch (error) {
+      this.#options.log.info("a change needs a reload", { reason: (error as Error).message });
+      await this.#recordTraffic();
+      this.#worker = undefined;
+      return false;
+    }
+  }
+
+  async #reload(plan: Plan): Promise<void> {
+    const { program, maxOldWorkers, log } = this.#options;
+    await this.#recordTraffic();
+    const { worker, oldWorkers } = await this.#haproxy.load(program, configFiles(plan, this.#options, this.#table !== undefined));
+    this.#worker = new Worker(this.#haproxy.control, worker!, plan);
+    this.#ports = plan.ports;
+    log.info("started an HAProxy worker", { worker, ports: plan.ports.size, routes: plan.maps.routes.size });
+    // The worker that was just replaced does not count, because it usually exits immediately.
+    for (const pid of oldWorkers.slice(0, -maxOldWorkers - 1)) {
+      log.warn("too many old HAProxy workers have connections, so the oldest is stopped", { worker: pid });
+      this.#haproxy.signal("SIGTERM", pid);
+    }
+  }
+
+  async #drain(processes: Processes | undefined): Promise<void> {
+    const worker = this.#worker;
+    if (worker === undefined) return;
+    const current = await worker.drain(this.#options.now());
+    const old = await this.#oldWorkers.drain(processes?.oldWorkers ?? [], (server) => !serverNames(worker.plan).has(server));
+    this.#draining = [...new Set([...current, ...old].map(instanceOf))];
+  }
+
+  async #recordTraffic(): Promise<void> {
+    if (this.#worker === undefined) return;
+    const rows = await this.#haproxy.control.stats({ of: "backends", columns: TRAFFIC_COLUMNS }).catch(() => []);
+    if (rows.length > 0) this.#traffic.record(this.#worker.pid, this.#worker.plan, rows);
+  }
+}

@@ -1,0 +1,33 @@
+/** Tracks the connections that HAProxy's workers from before a reload still have to instances. */
+import { SUCCESSOR } from "./haproxy/config.ts";
+import type { Control, StatRow } from "./haproxy/control.ts";
+
+type Row = StatRow<"scur">;
+
+export class OldWorkers {
+  readonly #control: Control;
+  /** By process id. An old worker routes no new request, so only its first reading covers all servers. */
+  readonly #busy = new Map<number, readonly Row[]>();
+
+  constructor(control: Control) {
+    this.#control = control;
+  }
+
+  /** Returns the names of the removed servers that still have connections. */
+  async drain(pids: readonly number[], isRemoved: (server: string) => boolean): Promise<string[]> {
+    for (const pid of this.#busy.keys()) if (!pids.includes(pid)) this.#busy.delete(pid);
+    for (const pid of pids) {
+      const known = this.#busy.get(pid) ?? (await this.#read(pid));
+      const awaited = new Set(known.filter(({ server }) => isRemoved(server)).map(({ proxy }) => proxy));
+      const rows = known.filter(({ proxy }) => !awaited.has(proxy));
+      for (const backend of awaited) rows.push(...(await this.#read(pid, backend)));
+      this.#busy.set(pid, rows);
+    }
+    return [...this.#busy.values()].flatMap((rows) => rows.map(({ server }) => server).filter(isRemoved));
+  }
+
+  async #read(oldWorker: number, backend?: string): Promise<Row[]> {
+    const rows = await this.#control.stats({ of: "servers", columns: ["scur"], oldWorker, backend });
+    return rows.filter(({ proxy, scur }) => scur > 0 && proxy !== SUCCESSOR);
+  }
+}

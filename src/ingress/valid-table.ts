@@ -1,0 +1,60 @@
+/**
+ * Keeps users' text from becoming HAProxy syntax. The framework has validated the table, but the ingress does not rely on that: only
+ * values that pass these checks are written to a file or a command. Service ids and pool names are never written.
+ */
+import { isIP } from "node:net";
+import type { Backend, Certificate, HttpRoute, Pool, RoutedService, RoutingTable } from "../frameworks/routing/table.ts";
+import { memoized } from "../util/base/memoized.ts";
+
+const HOST = /^(?:\*\.)?[a-z0-9_][a-z0-9_.-]{0,252}$/;
+const PATH = /^\/[\w.~/-]{0,1024}$/;
+const TOKEN = /^[\w.-]{1,1024}$/;
+const PEM_LINE = /^(?:[A-Za-z0-9+/=]{1,80}|-----(?:BEGIN|END) [A-Z ]{1,40}-----)$/;
+
+const isPort = (port: number): boolean => Number.isInteger(port) && port > 0 && port <= 65_535;
+const isRoute = ({ host, path }: HttpRoute): boolean => HOST.test(host) && PATH.test(path);
+const isPem = memoized((certificate: Certificate): boolean =>
+  pemOf(certificate)
+    .split("\n")
+    .every((line) => PEM_LINE.test(line)),
+);
+
+/** For a server whose address is all zeros, HAProxy would connect to its own address. */
+function isBackend({ id, address, port }: Backend): boolean {
+  return /^[0-9a-f]{32}$/.test(id) && isIP(address) !== 0 && !address.includes("%") && /[^0.:]/.test(address) && isPort(port);
+}
+
+/** Returns the same object if all of it is valid. */
+const validService = memoized((service: RoutedService): RoutedService => {
+  const isValid = (pool: Pool): boolean => pool.httpRoutes.every(isRoute) && pool.tcpPorts.every(isPort) && pool.backends.every(isBackend);
+  if (service.pools.every(isValid)) return service;
+  return {
+    pools: service.pools.map(({ name, httpRoutes, tcpPorts, backends }) => ({
+      name,
+      httpRoutes: httpRoutes.filter(isRoute),
+      tcpPorts: tcpPorts.filter(isPort),
+      backends: backends.filter(isBackend),
+    })),
+  };
+});
+
+/** Returns the table without its invalid parts, and reports the key of each entry that had one. */
+export function validTable(table: RoutingTable, onInvalid: (key: string) => void): RoutingTable {
+  function keepValid<T>(entries: ReadonlyMap<string, T>, validPart: (key: string, value: T) => T | undefined): Map<string, T> {
+    const kept = new Map<string, T>();
+    for (const [key, value] of entries) {
+      const part = validPart(key, value);
+      if (part !== value) onInvalid(key);
+      if (part !== undefined) kept.set(key, part);
+    }
+    return kept;
+  }
+  return {
+    services: keepValid(table.services, (_, service) => validService(service)),
+    certificates: keepValid(table.certificates, (host, certificate) => (HOST.test(host) && isPem(certificate) ? certificate : undefined)),
+    challenges: keepValid(table.challenges, (token, body) => (TOKEN.test(token) && TOKEN.test(body) ? body : undefined)),
+  };
+}
+
+/** The result has no empty line, which would end the payload of a command. */
+export const pemOf = memoized(({ chain, key }: Certificate): string => `${chain}\n${key}`.trim().replaceAll(/[\r\n]+/g, "\n"));

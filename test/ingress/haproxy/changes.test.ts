@@ -1,0 +1,238 @@
+import { once } from "node:events";
+import { statSync, writeFileSync } from "node:fs";
+import { Agent } from "node:http";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import ava from "ava";
+import { freePorts } from "../../../src/cli/dev/free-ports.ts";
+import { openDirectory, stopHaproxy } from "../../../src/ingress/directory.ts";
+import { RETRY_MS } from "../../../src/ingress/ingress.ts";
+import { MIN_SPARE_SLOTS } from "../../../src/ingress/plan.ts";
+import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
+import { acceptsConnections } from "../../../src/util/net/ports.ts";
+import { eventually } from "../../support/eventually.ts";
+import { missingProgram } from "../../support/host-programs.ts";
+import { LOOPBACK, openRig, service } from "./rig.ts";
+
+const test = ava.serial.skipIf(missingProgram("haproxy", "openssl"));
+
+const readiness = (rig) => rig.get("any/readyz", { port: rig.options.healthPort });
+
+function keepAliveAgent(t) {
+  const agent = new Agent({ keepAlive: true });
+  t.teardown(() => agent.destroy());
+  return agent;
+}
+
+test("a removed instance gets no new request, drains until its last response, and can return", async (t) => {
+  const rig = await openRig(t);
+  const [old, next] = [await rig.instance("old"), await rig.instance("next")];
+  await rig.apply({ web: service(["a.test"], old) });
+  const worker = await rig.worker();
+  const slow = rig.get("a.test/hold");
+  const response = await eventually("the request", () => rig.held[0]);
+  await rig.apply({ web: service(["a.test"], next) });
+  t.deepEqual(rig.ingress.status().draining, [old.id]);
+  t.deepEqual([await rig.get("a.test"), await rig.get("a.test")], ["next", "next"]);
+  response.end("finished");
+  t.is(await slow, "finished");
+  await rig.untilDraining();
+
+  await rig.apply({ web: service(["a.test"], old) });
+  t.is(await rig.get("a.test"), "old");
+  await rig.untilDraining();
+  rig.now += DELETE_AFTER_MS;
+  await rig.ingress.maintain();
+  t.is((await rig.haproxy.control.stats({ of: "servers", backend: "slot-0", columns: [] })).length, 1);
+  await rig.apply({ web: service(["a.test"], next) });
+  t.is(await rig.get("a.test"), "next");
+  t.is(await rig.worker(), worker);
+});
+
+test("WebSockets and TCP connections survive reloads and a restart of the daemon, and count as draining", async (t) => {
+  const rig = await openRig(t);
+  const [web, db] = [await rig.instance("web"), await rig.instance("db")];
+  const [port, otherPort] = await freePorts(2);
+  const services = { web: service(["a.test"], web), db: service([port], db) };
+  await rig.apply(services);
+  const [socket, tcp] = [await rig.webSocket("a.test"), await rig.webSocket("any", port)];
+  await rig.apply({ ...services, other: service([otherPort], db) });
+  t.deepEqual(rig.ingress.status().draining, []);
+  await rig.startDaemon();
+  await rig.apply({});
+  t.deepEqual(rig.ingress.status().draining.toSorted(), [web.id, db.id].sort());
+  t.deepEqual([await socket.echo("one"), await tcp.echo("two")], ["one", "two"]);
+  await eventually("the closed port", async () => !(await acceptsConnections({ host: LOOPBACK, port })));
+  tcp.close();
+  await rig.untilDraining(web);
+  socket.close();
+  await rig.untilDraining();
+});
+
+test("an idle connection from before a reload stays open, and its next request uses the current routes", async (t) => {
+  const rig = await openRig(t);
+  const agent = keepAliveAgent(t);
+  await rig.apply({ web: service(["a.test"], await rig.instance("old")) });
+  await rig.get("a.test", { agent });
+  await rig.apply({ web: service(["b.test", ...(await freePorts(1))], await rig.instance("next")) });
+  const { body, isReused } = await rig.request("b.test/headers", { agent, headers: { "x-forwarded-for": "forged" } });
+  t.true(isReused);
+  t.like(JSON.parse(body), { "x-forwarded-for": LOOPBACK });
+  await eventually("the end of the old worker", async () => (await rig.haproxy.processes()).oldWorkers.length === 0);
+});
+
+test("no request fails while instances, owners of a route and ports change", async (t) => {
+  const rig = await openRig(t);
+  const instances = [await rig.instance("ok"), await rig.instance("ok")];
+  const ports = await freePorts(4);
+  await rig.apply({ web: service(["a.test"], instances[0]) });
+  const results = new Set();
+  const done = new AbortController();
+  const clients = [false, false, keepAliveAgent(t), keepAliveAgent(t)].map(async (agent) => {
+    while (!done.signal.aborted) results.add(await rig.get("a.test", { agent, method: "POST" }).catch(String));
+  });
+  t.teardown(() => done.abort());
+  for (const port of ports) {
+    for (const id of ["one", "two"]) for (const instance of instances) await rig.apply({ [id]: service(["a.test", port], instance) });
+  }
+  done.abort();
+  await Promise.all(clients);
+  t.deepEqual([...results], ["ok"]);
+});
+
+test("new services need a reload only when the spare slots run out", async (t) => {
+  const rig = await openRig(t);
+  const web = await rig.instance("web");
+  const services = (count) => Object.fromEntries(Array.from({ length: count }, (_, i) => [i, service([`s${i + 1}.test`], web)]));
+  await rig.apply({});
+  for (const [count, reloads] of [
+    [MIN_SPARE_SLOTS, 1],
+    [1_000, 2],
+    [1_001, 2],
+  ]) {
+    await rig.apply(services(count));
+    t.is(await rig.get(`s${count}.test`), "web");
+    t.like(await rig.haproxy.processes(), { reloads });
+  }
+});
+
+test("a port in use blocks no other, is reported once, and is taken when it is free", async (t) => {
+  const [httpPort, busy, free] = await freePorts(3);
+  const others = [httpPort, busy].map((port) => createServer().listen(port, LOOPBACK).unref());
+  await Promise.all(others.map((server) => once(server, "listening")));
+  const rig = await openRig(t, { httpPort });
+  const { healthPort } = rig.options;
+  await rig.apply({ web: service(["a.test", busy, free, healthPort], await rig.instance("web")) });
+  t.is(await rig.get("any", { port: free }), "web");
+  t.like(rig.ingress.status(), { httpPort: undefined, failedPorts: [busy, healthPort] });
+  t.is(await readiness(rig), 503);
+  t.deepEqual(
+    rig.warnings.map(({ port }) => port),
+    [httpPort, busy],
+  );
+
+  await Promise.all(others.map((server) => once(server.close(), "close")));
+  rig.now += RETRY_MS;
+  await rig.ingress.maintain();
+  t.deepEqual([await rig.get("a.test"), await rig.get("any", { port: busy }), await readiness(rig)], ["web", "web", "ok\n"]);
+});
+
+test("while reloads fail, the existing routes follow their instances", async (t) => {
+  const rig = await openRig(t);
+  const [port] = await freePorts(1);
+  await rig.apply({ web: service(["a.test"], await rig.instance("old")) });
+  rig.options.trustedProxies = ["-m unknown"];
+  await t.throwsAsync(rig.apply({ web: service(["a.test", port], await rig.instance("next")) }), { message: /HAProxy did not start: \[ALERT]/ });
+  t.is(await rig.get("a.test"), "next");
+  rig.options.trustedProxies = [];
+  rig.now += RETRY_MS;
+  await rig.ingress.maintain();
+  t.is(await rig.get("any", { port }), "next");
+});
+
+test("a new daemon leaves a running HAProxy alone, and otherwise starts one from the saved table", async (t) => {
+  const rig = await openRig(t);
+  const file = join(rig.options.directory, "table.jsonl");
+  const certificate = rig.certificate("a.test");
+  const apply = async (name) => rig.apply({ web: service(["https://a.test"], await rig.instance(name)) }, { "a.test": certificate });
+  t.is(await readiness(rig), 503);
+  await apply("saved");
+  await rig.ingress.save();
+  t.is(statSync(file).mode & 0o777, 0o600);
+  await apply("unsaved");
+  await rig.startDaemon();
+  await rig.ingress.maintain();
+  t.is(await rig.get("a.test", { ca: certificate.chain }), "unsaved");
+  t.like(rig.ingress.status(), { httpPort: rig.options.httpPort });
+
+  await rig.haproxy.stop(0);
+  await rig.startDaemon();
+  t.deepEqual([await rig.get("a.test", { ca: certificate.chain }), await readiness(rig)], ["saved", "ok\n"]);
+
+  await rig.haproxy.stop(0);
+  writeFileSync(file, "damaged");
+  // After a reboot, another process may have the id.
+  writeFileSync(join(rig.options.directory, "haproxy.pid"), String(process.pid));
+  await rig.startDaemon();
+  t.is(await readiness(rig), 503);
+});
+
+for (const victim of ["master", "worker"]) {
+  test(`HAProxy is restarted with the current routes after its ${victim} is killed`, async (t) => {
+    const rig = await openRig(t);
+    await rig.apply({});
+    await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+    const worker = await rig.worker();
+    rig.haproxy.signal("SIGKILL", victim === "worker" ? worker : undefined);
+    await eventually("a new worker that serves", async () => {
+      rig.now += RETRY_MS;
+      await rig.ingress.maintain();
+      return (await rig.worker()) !== worker && (await rig.get("a.test")) === "web";
+    });
+    t.like(rig.warnings, [{ message: "HAProxy's worker has exited, and is replaced" }]);
+  });
+}
+
+test("the oldest worker is stopped when too many have connections", async (t) => {
+  const rig = await openRig(t, { maxOldWorkers: 1 });
+  const web = await rig.instance("web");
+  const [workers, sockets] = [[], []];
+  for (const port of await freePorts(4)) {
+    await rig.apply({ web: service([port], web) });
+    workers.push(await rig.worker());
+    sockets.push(await rig.webSocket("any", port));
+  }
+  await eventually("two old workers", async () => String((await rig.haproxy.processes()).oldWorkers) === String(workers.slice(1, 3)));
+  t.is(await sockets[1].echo("open"), "open");
+});
+
+test("a stop is refused while the daemon runs, and then serves the connections that are open", async (t) => {
+  const rig = await openRig(t);
+  const { directory, httpPort: port } = rig.options;
+  const agent = keepAliveAgent(t);
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  await rig.get("a.test", { agent });
+  {
+    await using _lock = await openDirectory(directory);
+    await t.throwsAsync(stopHaproxy(directory, 0), { code: "conflict" });
+  }
+  const stopped = stopHaproxy(directory, 600_000);
+  await eventually("the closed port", async () => !(await acceptsConnections({ host: LOOPBACK, port })));
+  t.is(await rig.get("a.test", { agent }), "web");
+  t.true(await stopped);
+  t.false(await stopHaproxy(directory, 0));
+});
+
+test("the counters of a service continue across reloads, and end with its routes", async (t) => {
+  const rig = await openRig(t);
+  const web = await rig.instance("web");
+  const untilCounted = (id, column, count) => eventually(`${count} ${column}`, async () => (await rig.ingress.traffic()).get(id)[column] === count);
+  await rig.apply({ down: service(["down.test"]), web: service(["a.test"], web) });
+  for (const host of ["a.test", "a.test", "down.test"]) await rig.get(host);
+  await untilCounted("down", "hrsp_5xx", 1);
+  await untilCounted("web", "hrsp_2xx", 2);
+  await rig.apply({ web: service(["a.test", ...(await freePorts(1))], web) });
+  await rig.get("a.test");
+  await untilCounted("web", "hrsp_2xx", 3);
+  t.like(Object.fromEntries(await rig.ingress.traffic()), { web: { stot: 3, hrsp_5xx: 0 }, down: undefined });
+});
