@@ -68,9 +68,10 @@ export async function openRig(t, settings = {}) {
 
     /** It responds with its name, and echoes after an upgrade. */
     async instance(name) {
-      const server = http.createServer({ keepAliveTimeout: 0 }, async (request, response) => {
+      const server = http.createServer({ keepAliveTimeout: 0 }, (request, response) => {
         if (request.url === "/hold") rig.held.push(response);
-        else response.end(request.url === "/headers" ? JSON.stringify(request.headers) : name + (await text(request)));
+        else if (request.url === "/headers") response.end(JSON.stringify(request.headers));
+        else void text(request).then((body) => response.end(name + body));
       });
       server.on("upgrade", ({ headers }, socket) => {
         const accept = hash("sha1", headers["sec-websocket-key"] + WEBSOCKET_GUID, "base64");
