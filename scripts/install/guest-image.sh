@@ -13,7 +13,7 @@ rm -rf "$PWD/.tools/guest/$release"-*
 mkdir -p "$image.partial"
 root=$image.partial/root
 system=linux-image-cloud-amd64,initramfs-tools,systemd-sysv,udev,dbus,kmod,qemu-guest-agent,procps,iproute2,libatomic1,openssl,curl
-product=etcd-server,containerd,runc,containernetworking-plugins,iptables
+product=etcd-server,haproxy,containerd,runc,containernetworking-plugins,iptables
 mmdebstrap --variant=minbase --include="$system,$product" \
   --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/locale/*' \
   --essential-hook='mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs-tools/modules.d"' \

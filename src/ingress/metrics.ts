@@ -25,7 +25,11 @@ export function observeIngress(instruments: Instruments, ingress: Ingress): void
   perService(instruments.ingressRetries, (report, service, { wretr, wredis }) => report(wretr + wredis, { service }));
   perService(instruments.ingressErrors, (report, service, { econ, eresp }) => report(econ + eresp, { service }));
   perService(instruments.ingressResponses, (report, service, traffic) => {
-    for (const status of STATUSES) report(traffic[`hrsp_${status}`], { service, status });
+    for (const status of STATUSES) {
+      const count = traffic[`hrsp_${status}`];
+      // An alert needs the series of errors before the first one.
+      if (count > 0 || status === "5xx") report(count, { service, status });
+    }
   });
   instruments.ingressProblems.observe((report) => report(ingress.problemCount));
 }

@@ -70,6 +70,13 @@ test("a service runs, and a reload restarts nothing", async (t) => {
   t.is(await guest.sh(`${DAEMON_PIDS}; ${SERVER}`), before);
 });
 
+test("HAProxy keeps serving while the ingress's unit is stopped, and is adopted again", async (t) => {
+  const readyPid = `curl -fs http://${ADDRESS}:8089/readyz && cat /var/lib/mesarch/ingress/proxy/haproxy.pid`;
+  await guest.until(readyPid);
+  const before = await guest.sh(readyPid);
+  for (const verb of ["stop", "start"]) t.is(await guest.sh(`systemctl ${verb} mesarch-ingress; ${readyPid}`), before);
+});
+
 test("an upgrade restarts nothing, the old daemons keep working, and the status shows each restart", async (t) => {
   const [daemons, server] = [await guest.sh(DAEMON_PIDS), await guest.sh(SERVER)];
   t.regex(await guest.sh(`dpkg -i ${NEXT_PACKAGE}`), /systemctl restart mesarch-master/);

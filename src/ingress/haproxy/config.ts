@@ -7,11 +7,10 @@ import { type IngressSettings, ownPorts } from "../settings.ts";
 export const CONFIG_DIRECTORY = "haproxy-config";
 export const CONFIG_FILE = `${CONFIG_DIRECTORY}/haproxy.cfg`;
 export const CERTIFICATE_LIST = `${CONFIG_DIRECTORY}/certificates.list`;
-export const WORKER_SOCKET = "worker.sock";
 export const FRONTEND_PREFIX = "port-";
 export const SUCCESSOR = "successor";
-/** Set in a worker that stops without a successor. */
-export const IS_LAST = "proc.is_last";
+/** This map gets the key `last` in a worker that stops without a successor. */
+export const FLAGS_FILE = `${CONFIG_DIRECTORY}/flags.map`;
 
 /** With the default connect timeout, the attempts last longer than the cluster takes to notice a silent host. */
 const RETRIES = 20;
@@ -28,6 +27,7 @@ export const certificateEntry = (host: string): string => `${certificateFile(hos
 export function* configFiles(plan: Plan, settings: IngressSettings, hasTable: boolean): Generator<[string, string]> {
   for (const name of MAPS) yield [mapFile(name), lines(Array.from(plan.maps[name], ([key, value]) => `${key} ${value}`))];
   for (const [host, pem] of plan.certificates) yield [certificateFile(host), `${pem}\n`];
+  yield [FLAGS_FILE, ""];
   yield [CERTIFICATE_LIST, lines(Array.from(plan.certificates.keys(), certificateEntry))];
   yield [CONFIG_FILE, lines([preamble(settings), ...ownFrontends(plan, settings, hasTable), successor(settings), ...pools(plan, settings)])];
 }
@@ -42,12 +42,10 @@ function lines(items: readonly string[]): string {
  */
 function preamble({ connectTimeoutMs, responseTimeoutMs, accessLog }: IngressSettings): string {
   const probes = ["srvtcpka-idle 5s", "srvtcpka-intvl 2s", "srvtcpka-cnt 5", "clitcpka-idle 60s", "clitcpka-intvl 20s", "clitcpka-cnt 6"];
-  return `# Written by mesarch ingress at each reload. Later changes are made through ${WORKER_SOCKET}.
+  return `# Written by mesarch ingress at each reload. Later changes are made through the runtime API.
 global
   master-worker no-exit-on-failure
-  stats socket unix@${WORKER_SOCKET} mode 600 level admin
   stats timeout 2m
-  set-var ${IS_LAST} bool(0)
   fd-hard-limit 100000
   ssl-default-bind-options ssl-min-ver TLSv1.2
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
@@ -117,7 +115,7 @@ function forwardingRules(scheme: string, { trustedProxies }: IngressSettings): s
 function routingRules({ httpsPort }: IngressSettings): string {
   const hosts = mapFile("hosts");
   const location = `https://%[var(txn.host)]${httpsPort === 443 || httpsPort === 0 ? "" : `:${httpsPort}`}%[pathq]`;
-  return String.raw`  http-request allow if { stopping } !{ var(${IS_LAST}) -m bool }
+  return String.raw`  http-request allow if { stopping } !{ str(last),map_str(${FLAGS_FILE}) -m found }
   http-request set-var(txn.challenge) path,map_str(${mapFile("challenges")})
   http-request return status 200 content-type text/plain lf-string %[var(txn.challenge)] if { var(txn.challenge) -m found }
   ${respond(400, "the path must not have a .. segment")} if { path_reg -i '(/|\\|%2f|%5c)(\.|%2e){2}($|[/;\\]|%2f|%5c)' }

@@ -1,4 +1,7 @@
-/** A client of the control sockets of HAProxy's master and its current worker. */
+/**
+ * A client of HAProxy's master, which relays commands to the workers. Workers have no socket of their own: they would share it during
+ * a reload, and the old one could accept a command that is meant for its successor.
+ */
 import { open } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -8,12 +11,14 @@ import { systemClock } from "../../util/async/clock.ts";
 import { inTurns } from "../../util/async/in-turns.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { Command } from "./commands.ts";
-import { WORKER_SOCKET } from "./config.ts";
 
 export const MASTER_SOCKET = "master.sock";
 
+const CURRENT_WORKER = "@1";
 const TIMEOUT_MS = 30_000;
 const MAX_SOCKET_PATH_BYTES = 103;
+/** A command must fit into one of HAProxy's buffers, which have 16 KiB. */
+const MAX_PAYLOAD_BYTES = 14_000;
 const TURN_MS = 5;
 const STAT_TYPES = { frontends: 1, backends: 2, servers: 4 } as const;
 
@@ -44,17 +49,18 @@ export class Control {
   }
 
   async run({ line, payload, success = /^$/ }: Command): Promise<void> {
-    const response = await this.#send(WORKER_SOCKET, payload === undefined ? line : `${line} <<\n${payload}\n`);
+    if ((payload?.length ?? 0) > MAX_PAYLOAD_BYTES) throw new MesarchError("refused", `the payload of "${line}" is too large`);
+    const response = await this.#send(`${CURRENT_WORKER} ${line}${payload === undefined ? "" : ` <<\n${payload}\n`}`);
     if (!success.test(response)) throw new MesarchError("refused", `HAProxy refused "${line}": ${response.slice(0, 300)}`);
   }
 
   /** The master drops the connection as it reloads, so only `processes` shows the result. */
   async reload(): Promise<void> {
-    await this.#send(MASTER_SOCKET, "reload").catch(() => {});
+    await this.#send("reload").catch(() => {});
   }
 
   async processes(): Promise<Processes> {
-    const response = await this.#send(MASTER_SOCKET, "show proc");
+    const response = await this.#send("show proc");
     const rows = response.split("\n").map((line) => line.split(/ +/, 3));
     const master = rows.find(([, type]) => type === "master");
     if (master === undefined) throw new MesarchError("unavailable", "HAProxy did not list its processes");
@@ -68,10 +74,15 @@ export class Control {
     return { reloads: Number(master[2]), worker: workers(rows).at(-1), oldWorkers };
   }
 
+  /** False once the worker has begun to stop. */
+  async isAccepting(worker: number): Promise<boolean> {
+    return /^Stopping: 0$/m.test(await this.#send(`@!${worker} show info`).catch(() => ""));
+  }
+
   /** An old worker that has exited has no rows. */
   async stats<Column extends string>({ of, columns, backend = "-1", oldWorker }: StatQuery<Column>): Promise<StatRow<Column>[]> {
-    const line = `show stat ${backend} ${STAT_TYPES[of]} -1`;
-    const response = await (oldWorker === undefined ? this.#send(WORKER_SOCKET, line) : this.#send(MASTER_SOCKET, `@!${oldWorker} ${line}`));
+    const worker = oldWorker === undefined ? CURRENT_WORKER : `@!${oldWorker}`;
+    const response = await this.#send(`${worker} show stat ${backend} ${STAT_TYPES[of]} -1`);
     const [header = "", ...lines] = response.split("\n");
     if (!header.startsWith("# pxname,")) return [];
     const indexes = columns.map((column) => header.split(",").indexOf(column));
@@ -84,13 +95,12 @@ export class Control {
     return rows;
   }
 
-  async #send(name: string, request: string): Promise<string> {
-    const path = join(this.#directory, name);
+  async #send(request: string): Promise<string> {
+    const path = join(this.#directory, MASTER_SOCKET);
     await using directory = Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES ? await open(this.#directory, "r") : undefined;
     using deadline = withDeadline(undefined, TIMEOUT_MS);
-    const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${name}`, signal: deadline.signal });
-    // A worker closes the connection after one command, but the master waits for more.
-    socket.write(name === MASTER_SOCKET ? `${request}; quit\n` : `${request}\n`);
+    const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${MASTER_SOCKET}`, signal: deadline.signal });
+    socket.write(`${request}\nquit\n`);
     return (await text(socket)).trim();
   }
 }

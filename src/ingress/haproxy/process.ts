@@ -4,7 +4,7 @@
  *     <directory>
  *     ├── haproxy-config/    the files of the latest reload. They are rewritten before each start, so a crash cannot damage them
  *     ├── haproxy.pid        the master's id, written before the program starts
- *     ├── haproxy.log        its messages since the latest reload
+ *     ├── haproxy.log        its messages since the latest reload. haproxy.log.1 has the previous ones
  *     ├── *.sock
  *     ├── lock               held by the daemon
  *     └── table.jsonl        the last routing table, replaced atomically
@@ -12,13 +12,13 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { delay, withDeadline } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { SYSTEM_PATH } from "../../util/programs/environment.ts";
 import { runProgramSync, TOOL_TIMEOUT_MS } from "../../util/programs/run-program.ts";
-import { CONFIG_DIRECTORY, CONFIG_FILE, IS_LAST } from "./config.ts";
+import { CONFIG_DIRECTORY, CONFIG_FILE, FLAGS_FILE } from "./config.ts";
 import { Control, MASTER_SOCKET, type Processes } from "./control.ts";
 
 const PID_FILE = "haproxy.pid";
@@ -52,18 +52,25 @@ export class Haproxy {
     await rm(this.#path(CONFIG_DIRECTORY), { recursive: true, force: true });
     await mkdir(this.#path(CONFIG_DIRECTORY), 0o700);
     for (const [name, content] of files) await writeFile(this.#path(name), content, { mode: 0o600 });
+    await copyFile(this.#path(LOG_FILE), this.#path(`${LOG_FILE}.1`)).catch(() => {});
     await writeFile(this.#path(LOG_FILE), "");
     if (before === undefined) await this.#start(program);
     else await this.control.reload();
     const after = await this.processes(({ reloads }) => reloads !== before?.reloads);
-    if (after?.worker !== undefined && after.worker !== before?.worker) return after;
-    throw new MesarchError("unavailable", `HAProxy did not start: ${alerts(await readFile(this.#path(LOG_FILE), "utf8"))}`);
+    if (after?.worker === undefined || after.worker === before?.worker) {
+      throw new MesarchError("unavailable", `HAProxy did not start: ${alerts(await readFile(this.#path(LOG_FILE), "utf8"))}`);
+    }
+    // Until it has handled the master's signal, the previous worker still sends requests to its own servers.
+    using deadline = withDeadline(undefined, TOOL_TIMEOUT_MS);
+    const previous = before?.worker;
+    if (previous !== undefined) while (await this.control.isAccepting(previous)) await delay(POLL_MS, deadline.signal);
+    return after;
   }
 
   /** Closes the ports, and gives open connections `graceMs` to finish. Returns false if HAProxy was not running. */
   async stop(graceMs: number): Promise<boolean> {
     if (this.#master(true) === undefined) return false;
-    await this.control.run({ line: `experimental-mode on; set var ${IS_LAST} bool(1)` }).catch(() => {});
+    await this.control.run({ line: `add map ${FLAGS_FILE} last true` }).catch(() => {});
     this.signal("SIGUSR1");
     const deadline = performance.now() + graceMs;
     for (; this.#master(true) !== undefined; await delay(POLL_MS)) {
