@@ -49,6 +49,7 @@ import { TaskRunner } from "./runs/task-runner.ts";
 import { observeTaskUsage } from "./reporting/task-usage.ts";
 import { exporterVariables, telemetryEnvironment } from "./runs/telemetry-environment.ts";
 import { changeVolumes } from "./volume-changes.ts";
+import type { NetworkMember } from "./network-member.ts";
 
 /** What an agent works with; the owner disposes of it after the agent. */
 export interface AgentPorts {
@@ -64,6 +65,8 @@ export interface AgentPorts {
   /** Default: tasks do not see their persistent volumes. */
   readonly taskVolumes?: TaskVolumes | undefined;
   readonly dialer: MasterDialer;
+  /** Default: the agent takes no part in the cluster network. */
+  readonly network?: NetworkMember | undefined;
   /** Default: masters that others name are forgotten with this process. */
   readonly knownMasters?: KnownMasters | undefined;
   readonly clock: Clock;
@@ -258,6 +261,8 @@ export class Agent implements Component {
     this.launchVolumes?.begin();
     this.#scope.run(() => this.#serve());
     this.#watchPorts();
+    const { network } = this.#ports;
+    if (network) this.#scope.run((signal) => network.run((subnet) => void this.#mailbox.deliver({ kind: "subnetLost", subnet }), signal));
     this.#scope.defer(() => this.#mailbox.close());
     this.#scope.run((signal) => this.#links.run(signal));
     this.#scope.defer(() => this.executors.end());
@@ -342,10 +347,19 @@ export class Agent implements Component {
     return { ...message, body: { $case: "pong", value } };
   }
 
+  #withNetwork(message: AgentMessage): AgentMessage {
+    if (message.body?.$case !== "greeting" || this.#ports.network === undefined) return message;
+    return { ...message, body: { $case: "greeting", value: { ...message.body.value, supportsNetwork: true } } };
+  }
+
   #do(output: Output): void {
     switch (output.kind) {
       case "say":
-        return this.#links.send(output.link, this.#withDoubt(output.message));
+        return this.#links.send(output.link, this.#withNetwork(this.#withDoubt(output.message)));
+      case "network":
+        return this.#ports.network?.receive(output.update, (value) =>
+          this.#links.send(output.link, { session: output.session, body: { $case: "networkClaim", value } }),
+        );
       case "closeLink":
         return this.#links.close(output.link, output.reason);
       case "start":

@@ -6,6 +6,7 @@ import type { Caller } from "../core/model/caller.ts";
 import type { AgentFacts } from "./agent-operator.ts";
 import { requirePermission, throwIfDenied } from "./permission.ts";
 import { PermittedAgent } from "./permitted-agent.ts";
+import { PATHS_ENDPOINT } from "../core/model/cluster-network.ts";
 
 export interface AgentAccessOptions {
   readonly policy: Policy;
@@ -46,6 +47,11 @@ export class AgentAccess {
     const found = facts();
     if (found === undefined) throw new MesarchError("unavailable", "this agent is still recovering its tasks; try again");
     throwIfDenied(denial(policy, caller, "signalTask", found.ownerOf(runOf(launchId))));
+  }
+
+  /** Throws if the caller may not test the paths of the cluster network. */
+  authorizePathTest(caller: Caller): void {
+    throwIfDenied(denial(this.#options.policy, caller, "viewMetrics", { named: PATHS_ENDPOINT }));
   }
 
   /** Throws if the caller may not run a drill, which crashes or hangs this process. */

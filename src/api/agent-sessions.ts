@@ -319,6 +319,10 @@ function toInput({ session, parts }: Stream, body: NonNullable<AgentMessage["bod
       return { kind: "agentForgot", session, launchIds: body.value.launchIds };
     case "operationFinished":
       return { kind: "agentOperationFinished", session, uuid: body.value.uuid, warning: body.value.warning.slice(0, limits.statusMessageLength) };
+    case "networkClaim": {
+      const { subnet, endpoint, routesDigest, problem } = body.value;
+      return { kind: "agentNetworkClaim", session, claim: { subnet, endpoint, routesDigest, problem: problem.slice(0, LONGEST_DOUBT) } };
+    }
     case "preemption":
       return { kind: "agentPreemption", session, deadlineMs: body.value.deadlineMs };
     case "pong":

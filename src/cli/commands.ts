@@ -43,6 +43,7 @@ export const commands: readonly CommandEntry[] = [
   { name: "top", summary: "show the agents, frameworks or tasks that use the most CPU or memory", group: operate, load: () => import("./commands/top.ts") },
   { name: "role", summary: "list roles with their resources", group: operate, load: () => import("./commands/role.ts") },
   { name: "quota", summary: "list, set and remove the guarantees and limits of roles", group: operate, load: () => import("./commands/quota.ts") },
+  { name: "network", summary: "connect containers across hosts", group: operate, load: () => import("./commands/network.ts") },
   { name: "weight", summary: "list and set the weights of roles", group: operate, load: () => import("./commands/weight.ts") },
   { name: "leader", summary: "show past leaders; hand leadership over", group: operate, load: () => import("./commands/leader.ts") },
   { name: "reserve", summary: "reserve an agent's resources for a role; list reservations", group: operate, load: () => import("./commands/reserve.ts") },

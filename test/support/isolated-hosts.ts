@@ -44,7 +44,7 @@ const BOOT = `
   mount -t tmpfs -o mode=755 tmpfs $disk/run
   mkdir $disk/run/bin $disk/run/checkout
   cp $checkout/package.json $disk/run/checkout
-  for folder in src dist proto node_modules; do
+  for folder in src dist proto node_modules .tools test; do
     [ ! -e $checkout/$folder ] || { mkdir $disk/run/checkout/$folder; mount --bind -o ro $checkout/$folder $disk/run/checkout/$folder; }
   done
   : > $disk/run/bin/node; mount --bind "$4" $disk/run/bin/node

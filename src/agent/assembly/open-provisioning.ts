@@ -12,6 +12,7 @@ import { openNetworks } from "../networks/networks.ts";
 import type { Images } from "../../core/interfaces/images.ts";
 import type { Assembly } from "./assembly.ts";
 import type { TaskHost } from "./open-task-host.ts";
+import type { ClusterNetwork } from "./open-cluster-network.ts";
 
 export interface Provisioning {
   readonly provisioner: Provisioner;
@@ -27,6 +28,7 @@ export async function openProvisioning(
   { runtime, containers }: TaskHost,
   activity: HostActivity,
   forwarder: Forwarder,
+  cluster: ClusterNetwork,
 ): Promise<Provisioning> {
   const images =
     runtime &&
@@ -40,7 +42,7 @@ export async function openProvisioning(
         onPruneError: (error) => log.warn("cannot remove unused images", { error }),
       }),
     ));
-  const networks = openNetworks({ ...options.networks, directory: paths.networks });
+  const networks = openNetworks({ ...options.networks, directory: paths.networks, cluster: cluster.configuration });
   const nameFiles = openNameFiles({
     defaults: options.dnsDefaults,
     hostIp: options.ip,

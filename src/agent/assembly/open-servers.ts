@@ -22,6 +22,7 @@ import type { PresentedCredentials } from "../../core/interfaces/server-security
 import type { MasterDialer } from "../../core/interfaces/master-links.ts";
 import type { Assembly } from "./assembly.ts";
 import type { TaskOperations } from "../../core/interfaces/task-operations.ts";
+import type { ClusterNetwork } from "./open-cluster-network.ts";
 
 /** Returns the port of the gRPC server. */
 export async function openGrpcServer(assembly: Assembly, access: AgentAccess, tasks: TaskOperations): Promise<number> {
@@ -44,6 +45,7 @@ export async function openHttpServers(
   assembly: Assembly,
   access: AgentAccess,
   executorTokens: ExecutorTokens | undefined,
+  network: ClusterNetwork,
 ): Promise<number | undefined> {
   const { options, paths, scope, random, log, agent } = assembly;
   const { security } = options;
@@ -61,6 +63,10 @@ export async function openHttpServers(
       facts: (caller, path) => access.factsFor(caller, path),
       executors: agent.executors,
       readiness: agent.readiness,
+      testPaths: (caller) => {
+        access.authorizePathTest(caller);
+        return network.testPaths();
+      },
       tasks: {
         agentId: agent.agentId,
         runOf: agent.runOf,

@@ -33,6 +33,7 @@ import { executorAuthorities, openDialer, openGrpcServer, openHttpServers } from
 import { openNestedContainers, openTaskHost } from "./open-task-host.ts";
 import { openVolumes } from "./open-volumes.ts";
 import { taskOperations } from "./task-operations.ts";
+import { openClusterNetwork } from "./open-cluster-network.ts";
 
 export interface AgentDeps {
   readonly telemetry: Telemetry;
@@ -96,11 +97,12 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const volumes = await openVolumes(assembly, host, checkpoint);
   const forwarder = await openForwarder(assembly);
   const dialer = withForwarder(openDialer(assembly, deps.dialer), forwarder, reference.clusterId);
+  const network = await openClusterNetwork(assembly, host);
   const access = new AgentAccess({ policy: options.policy, facts: reference.report, runOf: reference.runOf });
   const address = hostPort(options.advertiseHost, await openGrpcServer(assembly, access, taskOperations(assembly, host.processes?.streams)));
   const { collector, owners, mesosPaths, files } = await openSandboxes(assembly, host);
   const executorTokens = await ExecutorTokens.open(paths.executorKey, security !== undefined);
-  const httpPort = await openHttpServers(assembly, access, executorTokens);
+  const httpPort = await openHttpServers(assembly, access, executorTokens, network);
   const knownMasters = await MastersFile.open(paths.masters, (error) =>
     log.warn("cannot save the addresses of masters for the next start", { error }),
   );
@@ -108,7 +110,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
   const nested = await openNestedContainers(assembly, host, collector, fetchers.forRuns(paths.launched));
   reference.nested = nested;
   const activity: HostActivity = { sandboxes: collector, pullTimes: new DurationWindow(), recoverySeconds: undefined };
-  const { provisioner, images, checks, startFirewallWatch } = await openProvisioning(assembly, host, activity, forwarder);
+  const { provisioner, images, checks, startFirewallWatch } = await openProvisioning(assembly, host, activity, forwarder, network);
   const authorities = executorAuthorities(assembly, httpPort);
 
   const settings = {
@@ -147,6 +149,7 @@ async function start(options: CompiledAgentOptions, deps: AgentDeps, scope: Scop
     ...volumes,
     dialer,
     knownMasters,
+    network: network.member,
     clock,
     random,
     telemetry,

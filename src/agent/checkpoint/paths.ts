@@ -10,6 +10,7 @@
  *     ├── masters             those that masters named, for the next start
  *     ├── identity.pem        its certificate and key, if it got them by a token
  *     ├── revocations         its copy of the revoked tokens and identities
+ *     ├── cluster-network     its subnet, and the routes to the other agents
  *     ├── executor-key        makes the tokens of executors, if they have some
  *     ├── http-port           where it served HTTP, if it may choose
  *     ├── owners/<run id>     whose the sandbox of a forgotten task is, where anybody is asked who it is
@@ -42,6 +43,7 @@ export interface WorkPaths {
   readonly httpPort: string;
   readonly identity: string;
   readonly revocations: string;
+  readonly clusterNetwork: string;
   readonly executorKey: string;
   readonly owners: string;
   readonly quotas: string;
@@ -71,6 +73,7 @@ export function workPaths(root: string): WorkPaths {
     httpPort: join(root, "http-port"),
     identity: join(root, "identity.pem"),
     revocations: join(root, "revocations"),
+    clusterNetwork: join(root, "cluster-network"),
     executorKey: join(root, "executor-key"),
     owners: join(root, "owners"),
     quotas: join(root, "quotas"),

@@ -1,11 +1,11 @@
 /** The built-in network `bridge`, which needs no configuration. It provides private addresses and port mappings from the host. */
-import { readFile } from "node:fs/promises";
-import { endianness } from "node:os";
 import { MesarchError } from "../../util/base/errors.ts";
 import { BRIDGE } from "../../core/model/networks.ts";
 import type { NetworkConfiguration } from "./configurations.ts";
 import type { Attachment } from "./plugins.ts";
 import { runExclusively, type ExclusiveRunOptions } from "../util/run-exclusively.ts";
+import { parseRange } from "../../core/model/cluster-network.ts";
+import { type HostRoute, readRouteTable, routesInto } from "./host-routes.ts";
 
 const DEVICE = "mesarch0";
 /** The candidate subnets, in order of preference. Each has 65,534 addresses. */
@@ -13,7 +13,7 @@ const SUBNETS = ["172.30.0.0/16", "172.29.0.0/16", "172.28.0.0/16", "10.203.0.0/
 
 /** Rejects with `refused` if every candidate subnet overlaps a route of this host. */
 export async function bridgeNetwork(): Promise<NetworkConfiguration> {
-  const subnet = freeSubnet(await readFile("/proc/net/route", "latin1"));
+  const subnet = freeSubnet(await readRouteTable());
   if (subnet === undefined) {
     throw new MesarchError("refused", `this host's routes overlap every subnet available for the network "${BRIDGE}"`, {
       remedy: "Configure a network with this name in the --network-cni-config-dir directory.",
@@ -44,25 +44,7 @@ export function publishesOnBridge({ network, wanted }: Attachment): boolean {
 
 /** Returns the bridge's current subnet, or else one that overlaps no route of the host. `routes` is the text of /proc/net/route. */
 export function freeSubnet(routes: string): string | undefined {
-  const taken = routes
-    .split("\n")
-    .slice(1)
-    .flatMap((line) => {
-      const [device, destination = "", , , , , , mask = ""] = line.split("\t");
-      return mask === "" || Number(`0x${mask}`) === 0 ? [] : [{ device, destination: parseRouteAddress(destination), mask: parseRouteAddress(mask) }];
-    });
-  const routesTo = (subnet: string): typeof taken => {
-    const [address = "", length] = subnet.split("/");
-    const start = address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0);
-    const own = (0xffffffff << (32 - Number(length))) >>> 0;
-    return taken.filter(({ destination, mask }) => ((start ^ destination) & own & mask) === 0);
-  };
+  const routesTo = (subnet: string): HostRoute[] => routesInto(parseRange(subnet)!, routes);
   const isOwn = (subnet: string): boolean => routesTo(subnet).some(({ device }) => device === DEVICE);
   return SUBNETS.find(isOwn) ?? SUBNETS.find((subnet) => routesTo(subnet).length === 0);
-}
-
-/** Parses an address written as eight hexadecimal digits in host byte order. */
-function parseRouteAddress(digits: string): number {
-  const bytes = Buffer.from(digits, "hex");
-  return endianness() === "LE" ? bytes.readUInt32LE() : bytes.readUInt32BE();
 }

@@ -13,6 +13,7 @@ import { type Attachment, checkPlugins, type PluginsOptions } from "./plugins.ts
 import { namespaceIn, RunNetworks } from "./run-networks.ts";
 import { withPrefixLengths } from "./static-addresses.ts";
 import { PluginVersions } from "./versions.ts";
+import { CLUSTER_NETWORK } from "../../core/model/cluster-network.ts";
 
 export interface NetworksOptions {
   /** Holds the namespace mount and the network state of each run. It is created on first use. */
@@ -21,6 +22,8 @@ export interface NetworksOptions {
   readonly configurations?: string | undefined;
   /** Directories with plugins, separated by colons. */
   readonly plugins: string;
+  /** Provides the network `cluster`, unless one with that name is configured. It may wait for the agent's subnet. */
+  readonly cluster?: (() => Promise<NetworkConfiguration>) | undefined;
   /** A plugin is killed after this time. */
   readonly limitMs?: number;
 }
@@ -38,6 +41,7 @@ export class HostNetworks implements Networks {
   readonly #directory: string;
   readonly #configurations: string | undefined;
   readonly #plugins: PluginsOptions;
+  readonly #cluster: NetworksOptions["cluster"];
   readonly #versions: PluginVersions;
   readonly #firewall = new FirewallRepair((runId) => this.#enqueue(runId, (run) => run.restoreFirewall()));
   #hasAdopted = false;
@@ -45,9 +49,10 @@ export class HostNetworks implements Networks {
   /** The last queued operation of each run that has one in progress. */
   readonly #lastOperations = new Map<string, Promise<unknown>>();
 
-  constructor({ directory, configurations, plugins, limitMs = PLUGIN_TIMEOUT_MS }: NetworksOptions) {
+  constructor({ directory, configurations, plugins, cluster, limitMs = PLUGIN_TIMEOUT_MS }: NetworksOptions) {
     this.#directory = resolve(directory);
     this.#configurations = configurations;
+    this.#cluster = cluster;
     this.#plugins = {
       path: plugins
         .split(":")
@@ -133,6 +138,7 @@ export class HostNetworks implements Networks {
     const network = networks.get(name);
     if (network !== undefined) return network;
     if (name === BRIDGE) return bridgeNetwork();
+    if (name === CLUSTER_NETWORK && this.#cluster !== undefined) return this.#withoutPermit(this.#cluster);
     const known = [...new Set([...networks.keys(), BRIDGE])].map(quoted).join(", ");
     const where = this.#configurations ?? "a directory set with --network-cni-config-dir";
     throw new MesarchError("invalid", [`this agent has no network ${quoted(name)}; available networks: ${known}`, ...errors].join("; "), {
@@ -149,6 +155,16 @@ export class HostNetworks implements Networks {
       return await operation;
     } finally {
       if (this.#lastOperations.get(runId) === operation) this.#lastOperations.delete(runId);
+    }
+  }
+
+  /** Lets other runs join and leave while this one waits. */
+  async #withoutPermit<T>(wait: () => Promise<T>): Promise<T> {
+    this.#semaphore.release();
+    try {
+      return await wait();
+    } finally {
+      await this.#semaphore.acquire();
     }
   }
 

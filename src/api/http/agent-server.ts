@@ -17,6 +17,7 @@ import { AgentTaskEndpoint, type AgentTasks } from "./task-relay/agent-endpoint.
 import { TASKS_PATH } from "../../core/model/task-relay.ts";
 import type { Readiness } from "../../core/model/readiness.ts";
 import { probeRoutes } from "./endpoints/probe-routes.ts";
+import { type PathResult, PATHS_ENDPOINT } from "../../core/model/cluster-network.ts";
 
 /** The agent's name as an optional path prefix. */
 const DAEMON = "slave(1)";
@@ -51,9 +52,21 @@ export interface AgentHttpOptions {
   readonly executors: () => ExecutorSessions | undefined;
   /** If absent, the endpoints that masters relay to are not served. */
   readonly tasks?: AgentTasks | undefined;
+  /** Tests the cluster network. Throws if the caller may not. */
+  readonly testPaths?: (caller: Caller) => Promise<PathResult[]>;
 }
 
-export function openAgentHttp({ listen, hostname, log, security, facts, executors, tasks, readiness }: AgentHttpOptions): Promise<HttpServer> {
+export function openAgentHttp({
+  listen,
+  hostname,
+  log,
+  security,
+  facts,
+  executors,
+  tasks,
+  readiness,
+  testPaths,
+}: AgentHttpOptions): Promise<HttpServer> {
   const bound = routes.map(({ path, isPublic, answer }) => ({
     path,
     isPublic,
@@ -64,6 +77,10 @@ export function openAgentHttp({ listen, hostname, log, security, facts, executor
   const endpoint = tasks && new AgentTaskEndpoint(tasks);
   if (endpoint)
     bound.push({ path: TASKS_PATH, isPublic: false, handle: (exchange) => endpoint.handle(exchange, facts(exchange.caller, TASKS_PATH)) });
+  if (testPaths) {
+    const handle = async (exchange: Exchange): Promise<void> => sendJson(exchange, JSON.stringify(await testPaths(exchange.caller)));
+    bound.push({ path: PATHS_ENDPOINT, isPublic: false, handle });
+  }
   return openHttpServer({
     listen,
     hostname,

@@ -2,6 +2,7 @@
 import { hostOf, isAnyAddress } from "../../core/model/host-port.ts";
 import { checkHost, checkName } from "./addresses.ts";
 import { choice, duration, fromHome, list, onOff, path, text, type Values } from "./declare.ts";
+import { rangeError } from "../../core/model/cluster-network.ts";
 
 const OPTIONAL_DAEMONS = ["agent", "services", "cron", "ingress"];
 
@@ -36,6 +37,11 @@ const setupOptions = {
 
 export const firstHostOptions = {
   ...setupOptions,
+  networkRange: text({
+    doc: "Addresses of containers in the cluster network, or none; default for a new cluster: a range that this host has no route to",
+    check: (range) => (range === "none" ? undefined : rangeError(range)),
+    placeholder: "cidr",
+  }),
   snapshot: path({ doc: "Recreate the cluster from this file of mesarch snapshot save, after all masters' hosts were lost" }),
   authorityKey: path({ doc: "With --snapshot: a copy of that cluster's /etc/mesarch/authority.key" }),
 };

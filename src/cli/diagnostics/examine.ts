@@ -15,6 +15,7 @@ import { checkHost } from "./host-checks.ts";
 import { readHostFacts } from "./host-facts.ts";
 import { type LocalDaemons, localOptions, readLocalDaemons } from "./local-daemons.ts";
 import { checkTenantIsolation } from "./tenant-checks.ts";
+import { examineNetwork } from "./network-checks.ts";
 
 /** Where `mesarch setup` keeps etcd's data. */
 const ETCD_DIRECTORY = "/var/lib/mesarch/etcd";
@@ -45,12 +46,13 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   ]);
   const facts = cluster instanceof Error ? undefined : cluster;
   const isolation = checkTenantIsolation(await readDaemonFlags(client.operator, facts, daemons));
+  const network = await examineNetwork(client.operator, facts);
   const now = Date.now();
   return {
     sections: {
       host: [...daemons.findings, ...checkHost(host, now)],
       etcd,
-      cluster: [...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)), ...isolation],
+      cluster: [...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)), ...network, ...isolation],
     },
     daemons,
     cluster: facts,

@@ -17,6 +17,7 @@ export type Check =
   | "cluster"
   | "masters"
   | "agents"
+  | "network"
   | "tenant-users"
   | "master-keys"
   | "clocks"

@@ -10,7 +10,7 @@ import { readConfigFile } from "../config/file.ts";
 import { PORT_OPTIONS, type Settings, withSettings } from "./configs.ts";
 import { type Access, HostFiles, readText } from "./files.ts";
 import type { HostDaemon, HostPaths } from "./layout.ts";
-import type { HostRecord } from "./record.ts";
+import { type HostRecord, recordText } from "./record.ts";
 import { shellSupervisor } from "./shell-supervisor.ts";
 import type { Supervisor } from "./supervisor.ts";
 import { systemdSupervisor } from "./systemd-supervisor.ts";
@@ -50,6 +50,10 @@ export class Host {
     this.supervisor = record.init === "systemd" ? systemdSupervisor(this.files, record.etcd) : shellSupervisor(paths, this.files, record.etcd);
     this.note = note;
     this.timeoutMs = timeoutMs;
+  }
+
+  async writeRecord(): Promise<void> {
+    await this.files.write(this.paths.record, recordText(this.record), { mode: 0o644 });
   }
 
   withRecord(changes: Partial<HostRecord>): Host {

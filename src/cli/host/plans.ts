@@ -34,8 +34,9 @@ import type { Host, Step } from "./host.ts";
 import { startIngress, stopProxy } from "./ingress.ts";
 import { type ClusterKeys, installKeys, newKeys, readKeys } from "./keys.ts";
 import { HOST_DAEMONS, USERS } from "./layout.ts";
-import { readRecord, recordText } from "./record.ts";
+import { readRecord } from "./record.ts";
 import { timeoutSignal } from "../../util/async/abort.ts";
+import { networkRangeFor, networkStep } from "./network-step.ts";
 
 export interface Admin {
   readonly name: string;
@@ -48,12 +49,13 @@ export interface Backup {
   readonly authorityKey: string;
 }
 
-export async function planSetup(found: Host, admin: Admin, backup: Backup | undefined): Promise<Step[]> {
+export async function planSetup(found: Host, admin: Admin, backup: Backup | undefined, networkRange?: string): Promise<Step[]> {
   const { paths } = found;
   const isMember = await isBootstrapped(found);
   // An existing cluster keeps its settings, also when it is restored on a new host.
   const isolatesTenants = backup === undefined || backup.snapshot.meta.authorities?.separatesUsers === true;
-  const host = isMember ? found : found.withRecord({ isolatesTenants });
+  const pendingNetwork = await networkRangeFor(found, networkRange, !isMember && backup === undefined);
+  const host = found.withRecord({ pendingNetwork, ...(!isMember && { isolatesTenants }) });
   const present = await readKeys(paths);
   if (isMember && (present === undefined || !hasEtcdData(paths))) {
     throw new MesarchError("conflict", `this host has lost ${present === undefined ? "its keys" : "the data of its etcd member"}`, {
@@ -70,7 +72,15 @@ export async function planSetup(found: Host, admin: Admin, backup: Backup | unde
   const etcd = isMember
     ? { title: "Start etcd", run: () => resumeEtcd(host) }
     : { title: "Create etcd with one member", run: () => bootstrapEtcd(host) };
-  return [recordStep(host), keysStep(host, keys), etcd, ...(backup ? [restoreStep(host, backup.snapshot)] : []), ...masterSteps(host, admin)];
+  const network = pendingNetwork === undefined ? [] : [networkStep(host, admin.identity, pendingNetwork)];
+  return [
+    recordStep(host),
+    keysStep(host, keys),
+    etcd,
+    ...(backup ? [restoreStep(host, backup.snapshot)] : []),
+    ...masterSteps(host, admin),
+    ...network,
+  ];
 }
 
 /** Contacts the masters, so that a wrong address or token is reported before any change. */
@@ -152,7 +162,7 @@ async function refuseForeignAgent(host: Host, token: string): Promise<void> {
 }
 
 function recordStep(host: Host): Step {
-  const { record, paths, supervisor, files } = host;
+  const { record, paths, supervisor } = host;
   return {
     title: `Record this host as ${record.name} at ${record.address} in ${paths.record}`,
     async run() {
@@ -162,7 +172,7 @@ function recordStep(host: Host): Step {
         await supervisor.stop(daemon);
         if (daemon === "ingress") await stopProxy(host);
       }
-      await files.write(paths.record, recordText(record), { mode: 0o644 });
+      await host.writeRecord();
     },
   };
 }

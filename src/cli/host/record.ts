@@ -15,6 +15,8 @@ export interface HostRecord {
   readonly etcd?: string | undefined;
   /** Setup and join write `separate-users` and `operator-exec`. This is decided when the host gets its master. */
   readonly isolatesTenants?: boolean | undefined;
+  /** The range of the cluster network until setup has enabled it, so that an interrupted setup still does. */
+  readonly pendingNetwork?: string | undefined;
 }
 
 export interface HostRequest {

@@ -45,6 +45,7 @@ export type Input =
   | { readonly kind: "scanned"; readonly launchId: string; readonly sockets: readonly ListeningSocket[] }
   /** Answers `changeVolumes`. `warning` describes a volume that could not be created or resized, or is empty. */
   | { readonly kind: "volumesChanged"; readonly uuid: string; readonly warning: string }
+  | { readonly kind: "subnetLost"; readonly subnet: number }
   /** The time until the cloud stops this host, or undefined if there is no preemption notice. */
   | { readonly kind: "preemption"; readonly remainingMs: number | undefined }
   | { readonly kind: "storage"; readonly storage: Storage }

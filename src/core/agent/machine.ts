@@ -26,6 +26,7 @@ import { portsTaken } from "./ports.ts";
 import { invalid, notFetched, notProvided, notStarted } from "./statuses.ts";
 import { headDue, sayHeads } from "./status-stream.ts";
 import { Step, type StepResult } from "./step.ts";
+import { subnetLost } from "./cluster-network.ts";
 
 type Handler<K extends Input["kind"]> = (state: AgentState, step: Step, input: Extract<Input, { kind: K }>) => void;
 
@@ -50,6 +51,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   checked: (state, step, { launchId, which, finding }) => handleCheckResult(state, step, launchId, which, finding),
   scanned: (state, step, { launchId, sockets }) => handleScanResult(state, step, launchId, sockets),
   volumesChanged: (state, step, { uuid, warning }) => volumesChanged(state, step, { uuid, warning }),
+  subnetLost: (state, step, { subnet }) => subnetLost(state, step, subnet),
   preemption: (state, step, { remainingMs }) => preemptionChanged(state, step, remainingMs),
   storage: (state, step, { storage }) => storageChanged(state, step, storage),
   deadline: (state, step) => due(state, step),

@@ -6,11 +6,13 @@ import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { LinkId } from "./input.ts";
 import type { VolumeChanges } from "./reservations.ts";
 import type { CheckKind, ConnectionId } from "./state.ts";
+import type { NetworkUpdate } from "../../wire/gen/mesarch/v1/network.ts";
 
 export type Output =
   | { readonly kind: "say"; readonly link: LinkId; readonly message: AgentMessage }
   /** The master behind this link is silent or wrong: close it and connect anew. */
   | { readonly kind: "closeLink"; readonly link: LinkId; readonly reason: string }
+  | { readonly kind: "network"; readonly link: LinkId; readonly session: number; readonly update: NetworkUpdate }
   | { readonly kind: "start"; readonly runId: string; readonly task: TaskAccepted }
   /** Take the start mark, so that the run never starts; answered by the input `cancelled`. */
   | { readonly kind: "cancel"; readonly runId: string }
@@ -58,5 +60,5 @@ export function needsNoJournal(output: Output): boolean {
     if (body?.$case === "report") return body.value.agentId !== "";
     return body?.$case === "greeting" || body?.$case === "heldPart" || body?.$case === "epochRefused" || body?.$case === "pong";
   }
-  return output.kind === "alarm" || output.kind === "closeLink" || output.kind === "leave" || output.kind === "kill";
+  return output.kind === "alarm" || output.kind === "closeLink" || output.kind === "leave" || output.kind === "kill" || output.kind === "network";
 }

@@ -36,6 +36,7 @@ const orders: { readonly [C in Order["$case"]]: Obey<C> } = {
   acknowledge,
   settle,
   operation: receiveOperation,
+  network: (_state, step, update, { link, session }) => step.output({ kind: "network", link, session, update }),
   ping: (state, step, { sequence }, { link, session }) => {
     step.say(link, session, { $case: "pong", value: { sequence } });
     reportPreemption(state, step);

@@ -22,6 +22,7 @@ import type { Tx } from "./step/tx.ts";
 import * as updates from "./tasks/updates.ts";
 import * as hostChecks from "./hosts/checks.ts";
 import * as hostWatchers from "./hosts/watchers.ts";
+import * as network from "./network/rounds.ts";
 
 /** Deadlines handled in one step; the rest follow in the next, between other inputs. */
 const AT_ONCE = 256;
@@ -43,6 +44,7 @@ const table: { readonly [K in ClusterDeadline | OwnedDeadline]: Handler } = {
   launch: delivery.launchOverdue,
   maintenance: maintenance.due,
   maintenanceSweep: maintenance.sweep,
+  network: network.due,
   newcomer: frameworks.retryDue,
   offer: offers.due,
   operations: operations.deliverPending,

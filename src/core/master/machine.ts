@@ -51,6 +51,8 @@ import type { MasterState } from "./state/state.ts";
 import { type Step, Tx } from "./step/tx.ts";
 import { probed } from "./hosts/probes.ts";
 import { Hosts } from "./state/hosts.ts";
+import * as network from "./network/rounds.ts";
+import { NetworkRounds } from "./state/network.ts";
 
 export type Handler<K extends Input["kind"]> = (state: MasterState, tx: Tx, input: Extract<Input, { kind: K }>) => void;
 
@@ -70,6 +72,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   agentOperationFinished: operations.finished,
   agentPong: liveness.pong,
   agentPreemption: preemptionReported,
+  agentNetworkClaim: network.claimed,
   agentEpochRefused: agents.epochRefused,
   agentMessage: messages.fromExecutor,
   agentRead: delivery.read,
@@ -158,6 +161,7 @@ export class MasterMachine {
       pacing: { withOrders: new FairQueue(), others: new FairQueue(), led: new Set(), offersPausedUntil: now },
       pings: new Pings(settings.hostCheckIntervalMs > 0),
       hosts: new Hosts(),
+      network: new NetworkRounds(),
       losses: [],
       unaccounted: new UnaccountedTasks(),
       endingsTold: new ReportedEndings(),
@@ -192,6 +196,7 @@ export class MasterMachine {
       countChanges(this.#state, tx);
       if (this.#state.tables.consumption.version !== consumption) allocation.consumptionChanged(this.#state, now);
       maintenance.noteChanges(this.#state, tx);
+      network.noteChanges(this.#state, now);
       mesosEvents.emitChanges(this.#state, tx);
     } catch (error) {
       tx.rollBack();

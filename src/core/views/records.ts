@@ -16,6 +16,9 @@ import { concluded, shownState, shownStates } from "../registry/task-view.ts";
 import { agentDetails, frameworkDetails, taskDetails } from "./details.ts";
 import type { LiveFacts } from "./live-facts.ts";
 import { overviewOf, warning } from "./overview.ts";
+import type { AgentNetwork, SubnetRecord } from "../../wire/gen/mesarch/v1/network.ts";
+import { addressText, subnetText } from "../model/cluster-network.ts";
+import { networkOf } from "../registry/tables/subnets.ts";
 
 /** Each agent chooses its version string, so their number needs a bound. */
 const MAX_VERSIONS = 16;
@@ -43,6 +46,7 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
   const index = tables.agentIndex(id);
   const stream = live?.agents.confirmed.get(id);
   const silence = record.standing?.$case === "in" ? live?.hosts.silences.get(id)?.kind : undefined;
+  const network = tables.meta?.network?.settings && networkOf(record);
   const drainState = drainStateOf(record);
   const machine = record.standing?.$case === "goneAt" ? undefined : tables.maintenance.schedule.ofAgent(record)?.machine;
   return {
@@ -56,9 +60,14 @@ export function agentView(tables: Tables, id: string, record: AgentRecord, live?
     tasks: index.launches.size - index.executors.size,
     certificateDoubt: live?.agents.certificateWarnings.get(id),
     ...(silence && { silence }),
+    ...(network && { network: networkView(network) }),
     ...(drainState && { drainState }),
     ...(machine && { machineState: machine.down ? "down" : "scheduled" }),
   };
+}
+
+function networkView({ subnet, endpoint, problem }: SubnetRecord): AgentNetwork {
+  return { ...(subnet !== 0 && { subnet: subnetText(subnet), endpoint: addressText(endpoint) }), ...(problem !== "" && { problem }) };
 }
 
 export function frameworkView(tables: Tables, id: string, record: FrameworkRecord, live?: LiveFacts): FrameworkView {
@@ -110,6 +119,7 @@ export function statusView(tables: Tables, live?: LiveFacts, withOverview = fals
     warnings: warnings.map(({ message }) => message),
     overview: withOverview ? overviewOf(tables, warnings) : undefined,
     registryFormat: tables.meta?.format,
+    network: { settings: tables.meta?.network?.settings },
     ...(jwtWarning && { jwtWarning }),
   };
 }

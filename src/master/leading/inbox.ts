@@ -25,6 +25,7 @@ const shares: { readonly [K in Input["kind"]]?: "calls" | "words" | "questions" 
   agentForgot: "words",
   agentPong: "words",
   agentPreemption: "words",
+  agentNetworkClaim: "words",
   agentEpochRefused: "words",
   agentMessage: "words",
 };

@@ -29,6 +29,8 @@ import { NEVER_CONNECTED, sendSignal } from "./agent-calls.ts";
 import { parseSignal } from "../../core/model/signals.ts";
 import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
+import { DEFAULT_VXLAN_PORT } from "../../core/model/cluster-network.ts";
+import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";
 
 export type { OperationFilter, OperatorOptions, ReadOptions, Request, Succession, TaskFilter } from "./options.ts";
 
@@ -226,6 +228,28 @@ export class OperatorClient extends OperatorQueries implements Disposable {
       });
     }
     return this.connection.command({ $case: "convertRegistry", value: {} }, options);
+  }
+
+  /** Enables the cluster network, or changes its UDP port or MTU. Rejects with "conflict" if it is enabled with another range. */
+  async enableNetwork(
+    settings: { readonly range: string; readonly port?: number | undefined; readonly mtu?: number | undefined },
+    options: CallOptions = {},
+  ): Promise<string> {
+    const { range, port = DEFAULT_VXLAN_PORT, mtu = 0 } = objectOf("settings", settings);
+    return this.#setNetwork({ range, port, mtu }, options);
+  }
+
+  /** Removes the cluster network from all agents, which kill the tasks in it. */
+  async disableNetwork(options: CallOptions = {}): Promise<string> {
+    return this.#setNetwork(undefined, options);
+  }
+
+  async #setNetwork(settings: NetworkSettings | undefined, options: CallOptions): Promise<string> {
+    // An older leader would only report an unknown call.
+    if ((await this.status(options)).network === undefined) {
+      throw new MesarchError("refused", "the leader runs an older version, which has no cluster network", { remedy: "Upgrade all masters first." });
+    }
+    return this.connection.command({ $case: "setNetwork", value: { settings } }, options);
   }
 
   /** Share of a role against others; 1 unless set. */

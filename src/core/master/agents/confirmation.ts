@@ -13,6 +13,7 @@ import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import * as hostChecks from "../hosts/checks.ts";
 import { logVerdict } from "../hosts/verdicts.ts";
+import * as network from "../network/rounds.ts";
 
 /**
  * @param before the agent's row so far; absent for a new agent.
@@ -39,6 +40,7 @@ export function confirm(
   if (returns) reconcile.tellReturn(state, tx, agentId);
   allocation.agentConfirmed(state, tx, agentId);
   hostChecks.confirmed(state, tx, agentId);
+  network.requestVisit(state, agentId, tx.now);
   if (before?.standing?.$case === "unreachableAt") logVerdict(state, tx, agentId, "responding", "the unreachable agent has registered again");
   if (row !== before) notices.agent(state, tx, agentId);
   liveness.noteConfirmed(state, tx);

@@ -17,6 +17,7 @@ import * as stores from "./commands/stores.ts";
 import * as maintenance from "./commands/maintenance.ts";
 import * as quota from "./commands/quota.ts";
 import * as weights from "./commands/weights.ts";
+import * as network from "./commands/network.ts";
 
 /** Each module exports its entries under the names of their gRPC calls. */
 const entries = {
@@ -26,6 +27,7 @@ const entries = {
   ...frameworks,
   ...leader,
   ...maintenance,
+  ...network,
   ...operations,
   ...owners,
   ...registry,

@@ -3,6 +3,7 @@ import type { Caller } from "../../model/caller.ts";
 import type { RecentFrameworks } from "../../model/recent-frameworks.ts";
 import type { Greeting, Report } from "../../../wire/gen/mesarch/v1/agents.ts";
 import type { SessionId } from "../step/input.ts";
+import type { NetworkSession } from "./network.ts";
 
 /**
  * Where an agent's stream stands: greeted; spare, as its process speaks on another one; told to lead and awaiting its
@@ -48,6 +49,7 @@ export interface AgentStream {
   readonly backlog: Set<string>;
   /** Its tasks may be adopted: the registry is new to this agent, or of a younger generation (9.3). */
   adopting: boolean;
+  network?: NetworkSession | undefined;
   /** While another stream is asked whether it lives. */
   readonly contest: Contest | undefined;
 }

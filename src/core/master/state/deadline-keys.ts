@@ -9,6 +9,7 @@ export type ClusterDeadline =
   | "hosts"
   | "maintenance"
   | "maintenanceSweep"
+  | "network"
   | "ping"
   | "prune"
   | "sweep"

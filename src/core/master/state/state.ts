@@ -30,6 +30,7 @@ import type { Tallies } from "./tallies.ts";
 import type { UnaccountedTasks } from "./unaccounted-tasks.ts";
 import type { Compatibility, Leadership, MasterSettings } from "../step/settings.ts";
 import type { Hosts } from "./hosts.ts";
+import type { NetworkRounds } from "./network.ts";
 
 export { type AgentPhase, type AgentStream, wasLed } from "./agent-streams.ts";
 export type { Subscription } from "./subscriptions.ts";
@@ -131,6 +132,7 @@ export interface MasterState {
   readonly pacing: Pacing;
   readonly pings: Pings;
   readonly hosts: Hosts;
+  readonly network: NetworkRounds;
   /** Listening times at which agents were declared unreachable in the last minute, oldest first (5.5). */
   losses: readonly number[];
   readonly unaccounted: UnaccountedTasks;

@@ -17,6 +17,7 @@ import type { SnapshotCursor } from "../../views/queries.ts";
 import type { Output } from "./output.ts";
 import type { Compatibility } from "./settings.ts";
 import type { ProbeOutcome } from "../../interfaces/host-prober.ts";
+import type { NetworkClaim } from "../../../wire/gen/mesarch/v1/network.ts";
 
 /** Numbers an agent's stream to this process; never used twice. */
 export type SessionId = number;
@@ -84,6 +85,7 @@ export type Input =
   | { readonly kind: "agentUpdate"; readonly session: SessionId; readonly update: TaskUpdate }
   | { readonly kind: "agentForgot"; readonly session: SessionId; readonly launchIds: readonly string[] }
   | { readonly kind: "agentOperationFinished"; readonly session: SessionId; readonly uuid: string; readonly warning: string }
+  | { readonly kind: "agentNetworkClaim"; readonly session: SessionId; readonly claim: NetworkClaim }
   /** `deadlineMs` is undefined if the agent's host has no preemption notice (17.7). */
   | { readonly kind: "agentPreemption"; readonly session: SessionId; readonly deadlineMs: number | undefined }
   | {

@@ -3,6 +3,7 @@ import { RoleConsumption } from "../../model/role-consumption.ts";
 import { totalOf } from "../agent-total.ts";
 import { count, countScalarsApart } from "../count.ts";
 import { OrderedRows } from "./rows.ts";
+import { networkOf, SubnetIndex } from "./subnets.ts";
 
 /** `none`: there is no row of it. */
 export type AgentStanding = NonNullable<AgentRecord["standing"]>["$case"] | "none";
@@ -25,6 +26,7 @@ export class AgentTable extends OrderedRows<AgentRecord> {
   readonly drains = new Map<DrainPhase, number>();
   /** This table counts the reservations of the members of the cluster in it, and `Tables` counts their tasks. */
   readonly consumption = new RoleConsumption();
+  readonly subnets = new SubnetIndex();
   /** Registration nonce to agent id (8.7). */
   readonly #nonces = new Map<string, string>();
 
@@ -37,6 +39,7 @@ export class AgentTable extends OrderedRows<AgentRecord> {
     if (before?.standing?.$case === "in") count(this.versions, versionOf(before), -1);
     if (record?.standing?.$case === "in") count(this.versions, versionOf(record), 1);
     this.#countTotal(before, record);
+    this.subnets.apply(id, networkOf(before), networkOf(record));
     const [was, is] = [drainPhaseOf(before), drainPhaseOf(record)];
     if (was !== undefined) count(this.drains, was, -1);
     if (is !== undefined) count(this.drains, is, 1);

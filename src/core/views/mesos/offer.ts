@@ -3,9 +3,12 @@ import { AGENT_HTTP_PORT } from "../../model/agent-info.ts";
 import { hostOf } from "../../model/host-port.ts";
 import type { MesosForm } from "../../model/resources/resources.ts";
 import type { AgentRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import type { ExecutorID, Offer, URL } from "../../../wire/gen/mesos/v1/mesos.ts";
+import { type Attribute, type ExecutorID, type Offer, type URL, Value_Type } from "../../../wire/gen/mesos/v1/mesos.ts";
 import { executorIdOf, type Tables } from "../../registry/tables.ts";
 import type { LiveOffer } from "../live-facts.ts";
+import { NO_NETWORK_ATTRIBUTE } from "../../model/cluster-network.ts";
+
+const NO_NETWORK: Attribute = { name: NO_NETWORK_ATTRIBUTE, type: Value_Type.TEXT, text: { value: "true" } };
 
 /** `form.allocationRole` is set on the offer as well as on its resources. */
 export function offerMessage(tables: Tables, { id, frameworkId, agentId, resources }: LiveOffer, form: MesosForm): Offer {
@@ -19,7 +22,7 @@ export function offerMessage(tables: Tables, { id, frameworkId, agentId, resourc
     agentId: { value: agentId },
     hostname,
     url: agentUrl(agent),
-    attributes,
+    attributes: agent?.network?.problem ? [...attributes, NO_NETWORK] : attributes,
     executorIds: executorsOn(tables, agentId, frameworkId),
     ...(domain !== undefined && { domain }),
     ...(unavailability !== undefined && { unavailability }),

@@ -22,6 +22,7 @@ import {
 import { AgentInfo, FrameworkInfo, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { MasterAddress } from "./cluster.ts";
 import { RevocationUpdate, RevocationVersion } from "./credentials.ts";
+import { NetworkClaim, NetworkUpdate } from "./network.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
 import { BatchMark, EpochId, Incarnation, RevocableResources, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
 import { ServiceDns } from "./service_dns.ts";
@@ -51,6 +52,7 @@ export interface AgentMessage {
     | { $case: "heldPart"; value: HeldPart }
     | { $case: "operationFinished"; value: OperationFinished }
     | { $case: "preemption"; value: Preemption }
+    | { $case: "networkClaim"; value: NetworkClaim }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -68,7 +70,11 @@ export interface Greeting {
     | BatchMark
     | undefined;
   /** The revocations that it has. Absent: it wants none, like older agents (1.9). */
-  revocations?: RevocationVersion | undefined;
+  revocations?:
+    | RevocationVersion
+    | undefined;
+  /** It answers a NetworkUpdate (19.4). */
+  supportsNetwork?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -245,6 +251,7 @@ export interface MasterMessage {
     | //
     /** From protocol 5 on. Repeatable (15.3). */
     { $case: "operation"; value: OperationRecord }
+    | { $case: "network"; value: NetworkUpdate }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -493,6 +500,9 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "preemption":
         Preemption.encode(message.body.value, writer.uint32(98).fork()).join();
         break;
+      case "networkClaim":
+        NetworkClaim.encode(message.body.value, writer.uint32(106).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -559,6 +569,11 @@ export const AgentMessage: MessageFns<AgentMessage> = {
           case 12: {
             if (tag !== 98) break;
             message.body = { $case: "preemption", value: Preemption.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) break;
+            message.body = { $case: "networkClaim", value: NetworkClaim.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -638,6 +653,12 @@ export const AgentMessage: MessageFns<AgentMessage> = {
         }
         break;
       }
+      case "networkClaim": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "networkClaim", value: NetworkClaim.fromPartial(object.body.value) };
+        }
+        break;
+      }
     }
     return message;
   },
@@ -653,6 +674,7 @@ function createBaseGreeting(): Greeting {
     address: "",
     actedOn: undefined,
     revocations: undefined,
+    supportsNetwork: undefined,
   };
 }
 
@@ -681,6 +703,9 @@ export const Greeting: MessageFns<Greeting> = {
     }
     if (message.revocations !== undefined) {
       RevocationVersion.encode(message.revocations, writer.uint32(66).fork()).join();
+    }
+    if (message.supportsNetwork !== undefined) {
+      writer.uint32(72).bool(message.supportsNetwork);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -734,6 +759,11 @@ export const Greeting: MessageFns<Greeting> = {
             message.revocations = RevocationVersion.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 72) break;
+            message.supportsNetwork = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -765,6 +795,7 @@ export const Greeting: MessageFns<Greeting> = {
     message.revocations = (object.revocations !== undefined && object.revocations !== null)
       ? RevocationVersion.fromPartial(object.revocations)
       : undefined;
+    message.supportsNetwork = object.supportsNetwork ?? undefined;
     return message;
   },
 };
@@ -1785,6 +1816,9 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "operation":
         OperationRecord.encode(message.body.value, writer.uint32(122).fork()).join();
         break;
+      case "network":
+        NetworkUpdate.encode(message.body.value, writer.uint32(130).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1876,6 +1910,11 @@ export const MasterMessage: MessageFns<MasterMessage> = {
           case 15: {
             if (tag !== 122) break;
             message.body = { $case: "operation", value: OperationRecord.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) break;
+            message.body = { $case: "network", value: NetworkUpdate.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1987,6 +2026,12 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "operation": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "operation", value: OperationRecord.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "network": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "network", value: NetworkUpdate.fromPartial(object.body.value) };
         }
         break;
       }

@@ -36,6 +36,7 @@ import {
   SetMachinesDown,
   UpdateMaintenanceSchedule,
 } from "./maintenance.ts";
+import { AgentNetwork, NetworkStatus, SetNetwork } from "./network.ts";
 import { ApplyOperation, ListOperations, Operations, OperationView } from "./operations.ts";
 import { Overview } from "./overview.ts";
 import { ListQuotas, ListRoles, QuotaViews, RoleQuota, RoleViews, UpdateQuota } from "./quota.ts";
@@ -98,6 +99,7 @@ export interface OperatorRequest {
     | { $case: "deleteStore"; value: DeleteStore }
     | { $case: "endSession"; value: EndSession }
     | { $case: "convertRegistry"; value: ConvertRegistry }
+    | { $case: "setNetwork"; value: SetNetwork }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -432,7 +434,11 @@ export interface Status {
     | string
     | undefined;
   /** Registered agents that are silent or overdue (5.8). Only the leader knows them. */
-  agentsSilent?: number | undefined;
+  agentsSilent?:
+    | number
+    | undefined;
+  /** Absent in the response of a master that does not know the cluster network. */
+  network?: NetworkStatus | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -682,6 +688,10 @@ export interface AgentView {
   /** silent | overdue (5.8). Absent: neither. */
   silence?:
     | string
+    | undefined;
+  /** Absent unless the cluster network is enabled, and the leader has decided on this agent. */
+  network?:
+    | AgentNetwork
     | undefined;
   /** In the answer to a ListQuery: the `after` that continues behind this row. */
   cursor?: string | undefined;
@@ -937,6 +947,9 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "convertRegistry":
         ConvertRegistry.encode(message.call.value, writer.uint32(1042).fork()).join();
         break;
+      case "setNetwork":
+        SetNetwork.encode(message.call.value, writer.uint32(1122).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1157,6 +1170,11 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
           case 130: {
             if (tag !== 1042) break;
             message.call = { $case: "convertRegistry", value: ConvertRegistry.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 140: {
+            if (tag !== 1122) break;
+            message.call = { $case: "setNetwork", value: SetNetwork.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1413,6 +1431,12 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "convertRegistry": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "convertRegistry", value: ConvertRegistry.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "setNetwork": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "setNetwork", value: SetNetwork.fromPartial(object.call.value) };
         }
         break;
       }
@@ -3571,6 +3595,7 @@ function createBaseStatus(): Status {
     registryFormat: undefined,
     tenantUser: undefined,
     agentsSilent: undefined,
+    network: undefined,
   };
 }
 
@@ -3647,6 +3672,9 @@ export const Status: MessageFns<Status> = {
     }
     if (message.agentsSilent !== undefined) {
       writer.uint32(1056).uint32(message.agentsSilent);
+    }
+    if (message.network !== undefined) {
+      NetworkStatus.encode(message.network, writer.uint32(1122).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3784,6 +3812,11 @@ export const Status: MessageFns<Status> = {
             message.agentsSilent = reader.uint32();
             continue;
           }
+          case 140: {
+            if (tag !== 1122) break;
+            message.network = NetworkStatus.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -3837,6 +3870,9 @@ export const Status: MessageFns<Status> = {
     message.registryFormat = object.registryFormat ?? undefined;
     message.tenantUser = object.tenantUser ?? undefined;
     message.agentsSilent = object.agentsSilent ?? undefined;
+    message.network = (object.network !== undefined && object.network !== null)
+      ? NetworkStatus.fromPartial(object.network)
+      : undefined;
     return message;
   },
 };
@@ -5398,6 +5434,7 @@ function createBaseAgentView(): AgentView {
     drainState: undefined,
     machineState: undefined,
     silence: undefined,
+    network: undefined,
     cursor: undefined,
   };
 }
@@ -5439,6 +5476,9 @@ export const AgentView: MessageFns<AgentView> = {
     }
     if (message.silence !== undefined) {
       writer.uint32(258).string(message.silence);
+    }
+    if (message.network !== undefined) {
+      AgentNetwork.encode(message.network, writer.uint32(1122).fork()).join();
     }
     if (message.cursor !== undefined) {
       writer.uint32(882).string(message.cursor);
@@ -5515,6 +5555,11 @@ export const AgentView: MessageFns<AgentView> = {
             message.silence = reader.string();
             continue;
           }
+          case 140: {
+            if (tag !== 1122) break;
+            message.network = AgentNetwork.decode(reader, reader.uint32());
+            continue;
+          }
           case 110: {
             if (tag !== 882) break;
             message.cursor = reader.string();
@@ -5549,6 +5594,9 @@ export const AgentView: MessageFns<AgentView> = {
     message.drainState = object.drainState ?? undefined;
     message.machineState = object.machineState ?? undefined;
     message.silence = object.silence ?? undefined;
+    message.network = (object.network !== undefined && object.network !== null)
+      ? AgentNetwork.fromPartial(object.network)
+      : undefined;
     message.cursor = object.cursor ?? undefined;
     return message;
   },

@@ -11,6 +11,7 @@ import { Writer } from "../../../protobuf/writer.ts";
 import { Address, AgentInfo, FrameworkInfo, Resource, Secret, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { EndedSessions, IssuedList, RevocationList } from "./credentials.ts";
 import { DrainRecord, InverseOfferResponses } from "./maintenance.ts";
+import { NetworkRecord, SubnetRecord } from "./network.ts";
 import { Reservations } from "./operations.ts";
 
 export const protobufPackage = "mesarch.v1";
@@ -51,7 +52,11 @@ export interface MetaRecord {
   /** These two are here, and not in rows of their own, because older masters preserve unknown fields but reject unknown keys (1.9). */
   revocations?: RevocationList | undefined;
   issued?: IssuedList | undefined;
-  endedSessions?: EndedSessions | undefined;
+  endedSessions?:
+    | EndedSessions
+    | undefined;
+  /** Absent if the cluster network was never enabled. */
+  network?: NetworkRecord | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -282,7 +287,11 @@ export interface AgentRecord {
     | Reservations
     | undefined;
   /** Absent if it has none. An older master ignores them, so they need no new format until a task uses them. */
-  revocable?: RevocableResources | undefined;
+  revocable?:
+    | RevocableResources
+    | undefined;
+  /** Its part of the cluster network. Older masters preserve it, so it needs no new format (19.1). */
+  network?: SubnetRecord | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -672,6 +681,7 @@ function createBaseMetaRecord(): MetaRecord {
     revocations: undefined,
     issued: undefined,
     endedSessions: undefined,
+    network: undefined,
   };
 }
 
@@ -703,6 +713,9 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     }
     if (message.endedSessions !== undefined) {
       EndedSessions.encode(message.endedSessions, writer.uint32(882).fork()).join();
+    }
+    if (message.network !== undefined) {
+      NetworkRecord.encode(message.network, writer.uint32(1122).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -761,6 +774,11 @@ export const MetaRecord: MessageFns<MetaRecord> = {
             message.endedSessions = EndedSessions.decode(reader, reader.uint32());
             continue;
           }
+          case 140: {
+            if (tag !== 1122) break;
+            message.network = NetworkRecord.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -796,6 +814,9 @@ export const MetaRecord: MessageFns<MetaRecord> = {
       : undefined;
     message.endedSessions = (object.endedSessions !== undefined && object.endedSessions !== null)
       ? EndedSessions.fromPartial(object.endedSessions)
+      : undefined;
+    message.network = (object.network !== undefined && object.network !== null)
+      ? NetworkRecord.fromPartial(object.network)
       : undefined;
     return message;
   },
@@ -1802,6 +1823,7 @@ function createBaseAgentRecord(): AgentRecord {
     inverseOfferResponses: undefined,
     reservations: undefined,
     revocable: undefined,
+    network: undefined,
   };
 }
 
@@ -1871,6 +1893,9 @@ export const AgentRecord: MessageFns<AgentRecord> = {
     }
     if (message.revocable !== undefined) {
       RevocableResources.encode(message.revocable, writer.uint32(322).fork()).join();
+    }
+    if (message.network !== undefined) {
+      SubnetRecord.encode(message.network, writer.uint32(1122).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -1989,6 +2014,11 @@ export const AgentRecord: MessageFns<AgentRecord> = {
             message.revocable = RevocableResources.decode(reader, reader.uint32());
             continue;
           }
+          case 140: {
+            if (tag !== 1122) break;
+            message.network = SubnetRecord.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2052,6 +2082,9 @@ export const AgentRecord: MessageFns<AgentRecord> = {
       : undefined;
     message.revocable = (object.revocable !== undefined && object.revocable !== null)
       ? RevocableResources.fromPartial(object.revocable)
+      : undefined;
+    message.network = (object.network !== undefined && object.network !== null)
+      ? SubnetRecord.fromPartial(object.network)
       : undefined;
     return message;
   },

@@ -1,0 +1,116 @@
+/**
+ * The kernel's part of the cluster network. A packet from a container in 10.208.1.0/24 to 10.208.7.5 takes this path:
+ *
+ *     bridge      mesarch1, with the gateway 10.208.1.1
+ *     route       10.208.7.0/24 via 10.208.7.0, the other host's address on its tunnel
+ *     neighbour   10.208.7.0 has the MAC address 02:6d:0a:d0:07:00, which is derived from the subnet
+ *     forwarding  mesarch-vx sends frames for that MAC address to the other host's endpoint
+ *
+ * All entries are permanent, so nothing is learned or broadcast.
+ */
+import type { Membership } from "../../../core/interfaces/network-host.ts";
+import { addressBytes, addressText, type Routes, subnetText } from "../../../core/model/cluster-network.ts";
+import { runTool } from "./tools.ts";
+
+export const TUNNEL_DEVICE = "mesarch-vx";
+export const BRIDGE_DEVICE = "mesarch1";
+const VXLAN_ID = 6051;
+/** The outer IPv4, UDP and VXLAN headers, and the inner Ethernet header. */
+const OVERHEAD_BYTES = 50;
+/** Jumbo frames often end at a zone's border, so they are used only on request. */
+const ETHERNET_MTU = 1_500;
+
+/** An entry of `ip -json -details address`. */
+interface Device {
+  readonly ifname: string;
+  readonly mtu: number;
+  readonly address?: string;
+  readonly flags: readonly string[];
+  readonly addr_info?: readonly { readonly local?: string }[];
+  readonly linkinfo?: { readonly info_data?: { readonly local?: string; readonly port?: number } };
+}
+
+/** A kind of kernel entry that exists once for each other agent. */
+interface PeerTable {
+  readonly program: string;
+  readonly object: string;
+  /** Only the listed lines with this text are such entries. */
+  readonly marker: string;
+  /** The first three fields of the entry, in which the listing and the commands agree. */
+  readonly entry: (subnet: number, endpoint: number) => string;
+  readonly flags: string;
+}
+
+/** The route comes last, so that no packet takes an incomplete path. */
+const PEER_TABLES: readonly PeerTable[] = [
+  { program: "bridge", object: "fdb", marker: " dst ", flags: "self permanent", entry: (subnet, to) => `${macOf(subnet)} dst ${addressText(to)}` },
+  {
+    program: "ip",
+    object: "neigh",
+    marker: "PERMANENT",
+    flags: "nud permanent",
+    entry: (subnet) => `${addressText(subnet)} lladdr ${macOf(subnet)}`,
+  },
+  { program: "ip", object: "route", marker: " via ", flags: "onlink", entry: (subnet) => `${subnetText(subnet)} via ${addressText(subnet)}` },
+];
+
+function macOf(subnet: number): string {
+  return [0x02, 0x6d, ...addressBytes(subnet)].map((byte) => byte.toString(16).padStart(2, "0")).join(":");
+}
+
+export async function listDevices(): Promise<Device[]> {
+  return JSON.parse(await runTool("ip -json -details address show")) as Device[];
+}
+
+function hasAddress({ addr_info: addresses = [] }: Device, address: number): boolean {
+  return addresses.some(({ local }) => local === addressText(address));
+}
+
+/** Returns the MTU for containers. Throws if the endpoint is not an address of this host, as behind NAT. */
+export function detectMtu(devices: readonly Device[], endpoint: number): number {
+  const device = devices.find((each) => hasAddress(each, endpoint));
+  if (device === undefined) throw new Error(`no interface of the host has its advertised address ${addressText(endpoint)}`);
+  return Math.min(device.mtu, ETHERNET_MTU) - OVERHEAD_BYTES;
+}
+
+/** Creates or corrects the tunnel, and returns its MTU. The CNI plugin creates the bridge. */
+export async function ensureTunnel({ settings, subnet }: Membership, endpoint: number): Promise<number> {
+  const devices = await listDevices();
+  const detected = detectMtu(devices, endpoint);
+  const mtu = settings.mtu || detected;
+  const [tunnel, bridge] = [TUNNEL_DEVICE, BRIDGE_DEVICE].map((name) => devices.find(({ ifname }) => ifname === name));
+  const { local, port } = tunnel?.linkinfo?.info_data ?? {};
+  const isCurrent = tunnel?.address === macOf(subnet) && local === addressText(endpoint) && port === settings.port;
+  const commands: string[] = [];
+  if (!isCurrent) {
+    if (bridge !== undefined && !hasAddress(bridge, subnet + 1)) commands.push(`link delete ${BRIDGE_DEVICE}`);
+    if (tunnel !== undefined) commands.push(`link delete ${TUNNEL_DEVICE}`);
+    const vxlan = `id ${VXLAN_ID} local ${addressText(endpoint)} dstport ${settings.port} nolearning`;
+    commands.push(`link add ${TUNNEL_DEVICE} address ${macOf(subnet)} type vxlan ${vxlan}`);
+  }
+  if (!isCurrent || !hasAddress(tunnel, subnet)) commands.push(`address add ${addressText(subnet)}/32 dev ${TUNNEL_DEVICE}`);
+  if (!isCurrent || tunnel.mtu !== mtu || !tunnel.flags.includes("UP")) commands.push(`link set ${TUNNEL_DEVICE} mtu ${mtu} up`);
+  // Packets for unassigned subnets must not leave by the default route.
+  await runTool("ip -batch -", [...commands, `route replace ${settings.range} dev ${TUNNEL_DEVICE}`]);
+  return mtu;
+}
+
+/** Changes only the entries that differ from the kernel's. */
+export async function ensurePeers(peers: Routes): Promise<void> {
+  for (const { program, object, marker, entry, flags } of PEER_TABLES) {
+    const listed = (await runTool(`${program} ${object} show dev ${TUNNEL_DEVICE}`)).split("\n").filter((line) => line.includes(marker));
+    const stale = new Set(listed.map((line) => line.split(" ", 3).join(" ")));
+    const additions: string[] = [];
+    for (const [subnet, endpoint] of peers) {
+      const wanted = entry(subnet, endpoint);
+      if (!stale.delete(wanted)) additions.push(`${object} replace ${wanted} dev ${TUNNEL_DEVICE} ${flags}`);
+    }
+    const commands = [...stale.values().map((each) => `${object} delete ${each} dev ${TUNNEL_DEVICE}`), ...additions];
+    if (commands.length > 0) await runTool(`${program} -force -batch -`, commands);
+  }
+}
+
+/** The kernel removes their routes and entries with them. */
+export async function removeDevices(): Promise<void> {
+  for (const { ifname } of await listDevices()) if (ifname === TUNNEL_DEVICE || ifname === BRIDGE_DEVICE) await runTool(`ip link delete ${ifname}`);
+}

@@ -1,0 +1,143 @@
+/** Implements a host's part of the cluster network with the kernel's VXLAN and the CNI bridge. */
+import { readFile, rm } from "node:fs/promises";
+import type { Membership, NetworkHost } from "../../../core/interfaces/network-host.ts";
+import {
+  CLUSTER_NETWORK,
+  isRoutable,
+  isSubnetOf,
+  parseAddress,
+  parseRange,
+  type PathResult,
+  type Routes,
+  settingsError,
+  subnetText,
+} from "../../../core/model/cluster-network.ts";
+import type { Clock } from "../../../util/async/clock.ts";
+import { replaceFile } from "../../../util/files/replace-file.ts";
+import { searchPath } from "../../../util/programs/environment.ts";
+import type { NetworkSettings } from "../../../wire/gen/mesarch/v1/network.ts";
+import type { NetworkConfiguration } from "../configurations.ts";
+import { readRouteTable } from "../host-routes.ts";
+import { findPlugin } from "../plugins.ts";
+import { BRIDGE_DEVICE, detectMtu, ensurePeers, ensureTunnel, listDevices, removeDevices } from "./devices.ts";
+import { ensureFirewall, firewallRules } from "./firewall.ts";
+import { becomeOwner, otherOwner, refuseOtherOwner } from "./host-owner.ts";
+import { testPaths } from "./paths.ts";
+import { rangeConflict } from "./ranges.ts";
+
+export interface VxlanHostOptions {
+  /** The absolute path at which the membership is stored. */
+  readonly file: string;
+  /** The address that the agent advertises. */
+  readonly ip: string;
+  /** Directories with CNI plugins, separated by colons. */
+  readonly plugins: string;
+  readonly runsContainers: boolean;
+  readonly clock: Clock;
+}
+
+export class VxlanHost implements NetworkHost {
+  readonly endpoint: number;
+  readonly stored: Membership | undefined;
+  readonly #options: VxlanHostOptions;
+  #written: Membership | undefined;
+  #active: { readonly subnet: number; readonly peers: Routes; readonly mtu: number } | undefined;
+  #test: Promise<PathResult[]> | undefined;
+
+  private constructor(options: VxlanHostOptions, stored: Membership | undefined) {
+    this.#options = options;
+    this.endpoint = parseAddress(options.ip) ?? 0;
+    this.stored = this.#written = stored;
+  }
+
+  /** Changes nothing on the host. An unreadable file counts as none, because the registry has the subnet too. */
+  static async open(options: VxlanHostOptions): Promise<VxlanHost> {
+    return new VxlanHost(options, await readMembership(options.file).catch(() => undefined));
+  }
+
+  async check({ range }: NetworkSettings): Promise<void> {
+    await this.#checkPrerequisites();
+    await refuseOtherOwner(this.#options.file);
+    detectMtu(await listDevices(), this.endpoint);
+    const conflict = rangeConflict(range, await readRouteTable());
+    if (conflict !== undefined) throw new Error(conflict);
+  }
+
+  async apply(membership: Membership | undefined): Promise<void> {
+    if (membership === undefined) return this.#leave();
+    if (this.#active === undefined) await this.#checkPrerequisites();
+    await this.#store(membership).catch((error: unknown) => {
+      // A full disk must not stop the updates of routes. The next call stores them.
+      if (membership.subnet !== this.#written?.subnet) throw error;
+    });
+    await becomeOwner(this.#options.file);
+    const peers = peersOf(membership, this.endpoint);
+    // The filter must exist before the tunnel opens its port.
+    await ensureFirewall(firewallRules(membership, peers));
+    const mtu = await ensureTunnel(membership, this.endpoint);
+    await ensurePeers(peers);
+    this.#active = { subnet: membership.subnet, peers, mtu };
+    await this.#checkContainers();
+  }
+
+  /** Call it after `apply` has succeeded. The plugin's own masquerading would also hide containers from other hosts. */
+  configuration(): NetworkConfiguration {
+    const { subnet, mtu } = this.#active!;
+    const ipam = { type: "host-local", ranges: [[{ subnet: subnetText(subnet) }]], routes: [{ dst: "0.0.0.0/0" }] };
+    const bridge = { type: "bridge", bridge: BRIDGE_DEVICE, isGateway: true, hairpinMode: true, mtu, ipam };
+    return { name: CLUSTER_NETWORK, cniVersion: "1.0.0", cniVersions: ["0.4.0", "1.0.0"], plugins: [bridge, { type: "firewall" }] };
+  }
+
+  /** Concurrent callers share one test. */
+  async testPaths(): Promise<PathResult[]> {
+    if (this.#active === undefined) return [];
+    const { subnet, peers, mtu } = this.#active;
+    this.#test ??= testPaths(subnet, peers.keys(), mtu, this.#options.clock).finally(() => (this.#test = undefined));
+    return this.#test;
+  }
+
+  async #checkPrerequisites(): Promise<void> {
+    if (process.platform !== "linux" || process.geteuid?.() !== 0) throw new Error("it does not run as root on Linux");
+    if (!isRoutable(this.endpoint)) throw new Error(`it advertises ${this.#options.ip}, which is not a routable IPv4 address`);
+    await requirePackage("iproute2", ["ip", "bridge"], searchPath());
+    await requirePackage("iptables", ["iptables-save", "iptables-restore"], searchPath());
+  }
+
+  /** A host that fails only this check still reaches the containers of the others, as an ingress must. */
+  async #checkContainers(): Promise<void> {
+    if (!this.#options.runsContainers) throw new Error("it cannot run containers");
+    await requirePackage("containernetworking-plugins", ["bridge", "host-local", "firewall"], this.#options.plugins);
+  }
+
+  async #store(membership: Membership): Promise<void> {
+    if (membership === this.#written) return;
+    await replaceFile(this.#options.file, JSON.stringify({ ...membership, routes: [...membership.routes] }), { mode: 0o600, isDurable: true });
+    this.#written = membership;
+  }
+
+  async #leave(): Promise<void> {
+    if (this.#written === undefined) return;
+    this.#active = undefined;
+    if ((await otherOwner(this.#options.file)) === undefined) {
+      await removeDevices();
+      await ensureFirewall({});
+    }
+    await rm(this.#options.file, { force: true });
+    this.#written = undefined;
+  }
+}
+
+/** Omits the subnets of an earlier range, and those of earlier agents on this host. */
+function peersOf({ settings, subnet: own, routes }: Membership, ownEndpoint: number): Routes {
+  const range = parseRange(settings.range)!;
+  return new Map(routes.entries().filter(([subnet, endpoint]) => isSubnetOf(range, subnet) && subnet !== own && endpoint !== ownEndpoint));
+}
+
+async function readMembership(file: string): Promise<Membership | undefined> {
+  const { settings, subnet, routes } = JSON.parse(await readFile(file, "utf8")) as Omit<Membership, "routes"> & { routes: [number, number][] };
+  return settingsError(settings) === undefined ? { settings, subnet, routes: new Map(routes) } : undefined;
+}
+
+async function requirePackage(name: string, programs: readonly string[], path: string): Promise<void> {
+  for (const program of programs) if ((await findPlugin(program, path)) === undefined) throw new Error(`the host lacks the package ${name}`);
+}

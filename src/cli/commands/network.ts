@@ -1,0 +1,67 @@
+/** `mesarch network`: enables, shows and disables the network that connects containers across hosts. */
+import { DEFAULT_VXLAN_PORT, rangeError } from "../../core/model/cluster-network.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { AgentNetwork } from "../../wire/gen/mesarch/v1/network.ts";
+import { type Client, clientCommand, withClient } from "../client.ts";
+import { defaultRange } from "../cluster-network.ts";
+import type { Define } from "../commands.ts";
+import { integer, text, type Values } from "../config/declare.ts";
+import { confirm } from "../confirm.ts";
+import type { Kind } from "../output/render.ts";
+
+const enableOptions = {
+  range: text({
+    doc: "Addresses of containers; each agent gets a /24; default: a range that this host has no route to",
+    check: rangeError,
+    placeholder: "cidr",
+  }),
+  port: integer({ doc: `UDP port between the agents; default: unchanged, or ${DEFAULT_VXLAN_PORT}`, min: 1_024, max: 65_535 }),
+  mtu: integer({ doc: "MTU of new containers; 0: 50 below that of each host, and at most 1450; default: unchanged, or 0", min: 0, max: 9_000 }),
+};
+
+const subnets: Kind<AgentNetwork & { readonly agentId: string; readonly hostname: string | undefined }> = {
+  name: "Subnet",
+  columns: [
+    { header: "AGENT", value: (row) => row.agentId },
+    { header: "HOST", value: (row) => row.hostname },
+    { header: "ADDRESS", value: (row) => row.endpoint },
+    { header: "SUBNET", value: (row) => row.subnet },
+    { header: "PROBLEM", value: (row) => row.problem },
+  ],
+};
+
+export const define: Define = (command, io) => {
+  const list = command.command("list").alias("ls").description("list the subnet of each agent, or why it has none");
+  clientCommand(list).action(() => withClient(list, io, listSubnets));
+
+  const enable = command.command("enable").description("give every agent the network cluster, or change its port or MTU");
+  clientCommand(enable, undefined, enableOptions).action(() => withClient(enable, io, enableNetwork, enableOptions));
+
+  const disable = command.command("disable").description("remove the network from all agents, and kill the tasks that use it");
+  clientCommand(disable)
+    .option("-y, --yes", "do not ask for confirmation")
+    .action((flags: { yes?: boolean }) =>
+      withClient(disable, io, async (client) => {
+        if (flags.yes !== true) await confirm(io, "Kill all tasks in the cluster network, and remove it?");
+        await client.done("disable", "network", await client.operator.disableNetwork());
+      }),
+    );
+};
+
+async function listSubnets(client: Client): Promise<void> {
+  const settings = (await client.operator.status()).network?.settings;
+  if (settings === undefined) client.note("the cluster network is not enabled; an admin can run: mesarch network enable");
+  else client.note(`range ${settings.range}, UDP port ${settings.port}, MTU ${settings.mtu || "automatic"}`);
+  const agents = settings === undefined ? [] : await client.operator.agents();
+  const present = agents.filter(({ record }) => record?.standing?.$case !== "goneAt");
+  const rows = present.map(({ id, record, network }) => ({ agentId: id, hostname: record?.info?.hostname, ...network }));
+  await client.list(subnets, rows);
+}
+
+async function enableNetwork(client: Client, given: Values<typeof enableOptions>): Promise<void> {
+  const present = (await client.operator.status()).network?.settings;
+  const range = given.range ?? present?.range ?? (await defaultRange());
+  if (range === undefined) throw new MesarchError("invalid", "no default range is free on this host", { remedy: "Choose one with --range." });
+  const message = await client.operator.enableNetwork({ range, port: given.port ?? present?.port, mtu: given.mtu ?? present?.mtu });
+  await client.done("enable", "network", message);
+}
