@@ -14,6 +14,7 @@ import { failure, type Finding, skipped } from "./finding.ts";
 import { checkHost } from "./host-checks.ts";
 import { readHostFacts } from "./host-facts.ts";
 import { type LocalDaemons, localOptions, readLocalDaemons } from "./local-daemons.ts";
+import { checkServiceNames } from "./name-checks.ts";
 import { checkTenantIsolation } from "./tenant-checks.ts";
 import { examineNetwork } from "./network-checks.ts";
 
@@ -50,7 +51,7 @@ export async function examine(client: Client, options: Values<typeof examineOpti
   const now = Date.now();
   return {
     sections: {
-      host: [...daemons.findings, ...checkHost(host, now)],
+      host: [...daemons.findings, ...checkHost(host, now), ...(await checkServiceNames(daemons.agent))],
       etcd,
       cluster: [...(cluster instanceof Error ? [clusterFailure(cluster)] : checkCluster(cluster, now)), ...network, ...isolation],
     },

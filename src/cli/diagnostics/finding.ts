@@ -8,6 +8,8 @@ export type Check =
   | "disk-space"
   | "limits"
   | "control-groups"
+  | "service-names"
+  | "host-resolver"
   | "certificates"
   | "etcd-members"
   | "etcd-space"
