@@ -39,6 +39,7 @@ import { states } from "./states.ts";
 import { updates } from "./updates.ts";
 import { volumes } from "./volumes.ts";
 import { MAX_FINDINGS, type Checker, type CheckOptions, type Verdict } from "./verdict.ts";
+import { subnets } from "./subnets.ts";
 
 export type { CheckOptions, Coverage, Finding, Policy, Verdict } from "./verdict.ts";
 
@@ -78,6 +79,7 @@ const CHECKERS: readonly Checker[] = [
   discovery,
   replacements,
   spread,
+  subnets,
   core,
   bounds,
   coverage,

@@ -41,6 +41,7 @@ interface Calls {
   /** Whether anything of the agent is offered. */
   readonly setActive: { readonly agent: string; readonly active: boolean };
   readonly convert: { readonly format: number };
+  readonly enableNetwork: { readonly range: string };
   readonly setWeight: { readonly role: string; readonly weight: number };
   /** Offer operations without a launch, by their ids, which are unique in a run. An operator has no framework and no offers. */
   readonly operate: { readonly framework: string; readonly agent: string; readonly offers: readonly string[]; readonly operations: readonly string[] };
@@ -114,6 +115,8 @@ interface Observations extends FrameworkObservations, HostObservations {
   readonly agentOperation: { readonly agent: string; readonly uuid: string };
   /** At the final readings: the reservations in its journal, and the volumes on its disk as "role id". */
   readonly agentReservations: { readonly agent: string; readonly reserved: Amounts; readonly stored: readonly string[] };
+  /** At the end: the host's subnet in the cluster network, and the endpoint of every subnet. */
+  readonly agentRoutes: { readonly agent: string; readonly subnet?: number; readonly routes: readonly (readonly [number, number])[] };
   /** A task found the data of these tasks on its volume, and has durably added its own. */
   readonly witnessVolume: { readonly task: string; readonly found: readonly string[] };
   /** The data that these tasks wrote to a volume was removed. */
@@ -215,7 +218,7 @@ export interface OperationRow {
 export type RowChange =
   | { readonly table: "framework"; readonly id: string; readonly standing?: FrameworkStanding }
   | { readonly table: "agent"; readonly id: string; readonly standing?: AgentStanding; readonly active?: boolean; readonly term?: number; readonly total?: Amounts;
-      readonly generation?: number; readonly reserved?: Amounts; readonly drain?: "draining" | "drained" }
+      readonly generation?: number; readonly reserved?: Amounts; readonly drain?: "draining" | "drained"; readonly route?: readonly [subnet: number, endpoint: number] }
   | { readonly table: "operation"; readonly id: string; readonly operation?: OperationRow }
   /** By role. */
   | { readonly table: "quota"; readonly id: string; readonly limits?: Readonly<Record<string, Amounts>> }

@@ -60,8 +60,9 @@ function inThousandths(amounts: Readonly<Record<string, number>>): Amounts {
 }
 
 function agentRow(record: AgentRecord): Omit<Extract<RowChange, { table: "agent" }>, "table" | "id"> {
-  const { reservations, drain } = record;
+  const { reservations, drain, network } = record;
   return {
+    ...(network !== undefined && network.subnet !== 0 && { route: [network.subnet, network.endpoint] as const }),
     standing: agentStanding(record),
     active: !record.deactivated,
     term: record.term,

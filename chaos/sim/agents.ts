@@ -18,6 +18,8 @@ import type { Network } from "./network.ts";
 import { silentTelemetry } from "./telemetry.ts";
 import { SimProcess, type VirtualTime } from "./virtual-time.ts";
 import { SimVolumes } from "./volumes.ts";
+import { NetworkMember } from "../../src/agent/network-member.ts";
+import { SimNetworkHost } from "./network-host.ts";
 
 export interface AgentsWorld {
   readonly seed: number;
@@ -28,6 +30,7 @@ export interface AgentsWorld {
   readonly told: number;
   readonly write: (event: Unrecorded) => void;
   readonly syncMs: number;
+  readonly hasClusterNetwork?: boolean;
 }
 
 /** A supervisor starts an agent that was sent away again after this. */
@@ -49,6 +52,7 @@ export class AgentHost {
   /** The uuids of the operations that its journal has held. */
   readonly #operations = new Set<string>();
   readonly #chance: Chance;
+  readonly #networkHost: SimNetworkHost | undefined;
   #process: SimProcess | undefined;
   #agent: Agent | undefined;
   #boots = 1;
@@ -72,6 +76,7 @@ export class AgentHost {
     this.#volumes = new SimVolumes(name, this.disk, new Chance(seed, `volumes/${name}`), write);
     this.host = new SimHost({ seed, name, time, chance: new Chance(seed, `host/${name}`), write, launchOf: (task) => this.#launches.get(task) ?? "", onTaskStarted: (runId, task) => this.#volumes.taskStarted(runId, task) });
     this.#chance = new Chance(seed, `care/${name}`);
+    this.#networkHost = world.hasClusterNetwork === true ? new SimNetworkHost(name) : undefined;
     const parsed = Resources.parse(resources);
     if (!parsed.ok) throw new Error(parsed.error);
     this.#resources = parsed.value;
@@ -106,6 +111,7 @@ export class AgentHost {
     const random = new Chance(seed, `agent/${this.name}/${this.#starts}`).random;
     this.#say("agentStarted", { agent: this.id || this.name, starts: checkpoint.starts });
     const containers = new SimContainers(this.host, process, time, (order, launch) => this.#say("agentOrdered", { agent: this.id || this.name, order, launch }, this.#epoch));
+    const telemetry = silentTelemetry(`agent/${this.name}`, this.#world.write);
     void Agent.start(
       {
         ...defaultAgentTimings,
@@ -131,7 +137,8 @@ export class AgentHost {
         knownMasters: { addresses: this.#knownMasters, keep: (addresses) => (this.#knownMasters = addresses) },
         clock: process.clock,
         random,
-        telemetry: silentTelemetry(`agent/${this.name}`, this.#world.write),
+        telemetry,
+        network: this.#networkHost && new NetworkMember(this.#networkHost.open(process), process.clock, telemetry.log),
       },
     ).then(
       (agent) => {
@@ -158,6 +165,12 @@ export class AgentHost {
     this.#say("agentReservations", { agent: this.id, reserved, stored: this.#volumes.stored });
   }
 
+  recordRoutes(): void {
+    if (this.#networkHost === undefined) return;
+    const { subnet, routes = [] } = this.#networkHost.membership ?? {};
+    this.#say("agentRoutes", { agent: this.id, subnet, routes: [...routes] });
+  }
+
   /** SIGKILL to the agent alone. */
   kill(): void {
     this.#cancelRestart();
@@ -175,6 +188,7 @@ export class AgentHost {
     this.kill();
     this.#sentAway = left?.reason === "gone";
     if (!this.#sentAway) return;
+    if (this.#networkHost !== undefined) this.#networkHost.membership = undefined;
     this.#say("agentSentAway", { agent: this.id });
     this.#cancelRestart = this.#world.time.after(this.#chance.tailed(RESTART_MS), () => this.start());
   }

@@ -17,6 +17,7 @@ import { ResourceCommands } from "./resource-commands.ts";
 import type { SimStoreServer } from "./store.ts";
 import { SimProcess } from "./virtual-time.ts";
 import type { OperatorsWorld } from "./watchers.ts";
+import { DEFAULT_VXLAN_PORT } from "../../src/core/model/cluster-network.ts";
 
 type Outcome = "ok" | "fail" | "unknown";
 type Request = NonNullable<OperatorRequest["call"]>;
@@ -109,6 +110,11 @@ export class CommandLine {
 
   #convert(): void {
     void this.#lastingly("convert", () => this.#ask("convert", { format: STATE_ROWS_FORMAT }, { $case: "convertRegistry", value: {} }));
+  }
+
+  enableNetwork(range: string): void {
+    const settings = { range, port: DEFAULT_VXLAN_PORT, mtu: 0 };
+    void this.#lastingly("network", () => this.#ask("enableNetwork", { range }, { $case: "setNetwork", value: { settings } }));
   }
 
   #markGone(agent: string): void {

@@ -109,6 +109,8 @@ export interface Plan {
   readonly hostChecks?: true;
   /** The number of zones. Only plans with host episodes have it, and they run other services: see `hosts/plan.ts`. */
   readonly zones?: number;
+  /** The range with which the cluster network is enabled at the start. */
+  readonly clusterNetwork?: string;
   /** Set if the services and cron frameworks run. */
   readonly builtIn?: BuiltInPlan;
 }

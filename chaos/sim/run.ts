@@ -44,6 +44,7 @@ export async function run(plan: Plan): Promise<Run> {
   const phase = (name: "quiet" | "chaos" | "healed" | "settled" | "final"): void => write({ actor: "nemesis", kind: "observe", op: "phase", value: { name } });
   phase("quiet");
   cluster.start();
+  if (plan.clusterNetwork !== undefined) cluster.commandLine.enableNetwork(plan.clusterNetwork);
   keepReading(cluster);
   keepSubscribing(cluster);
   const undo = schedule(cluster);
@@ -70,6 +71,7 @@ export async function run(plan: Plan): Promise<Run> {
   for (const framework of cluster.frameworks) framework.teardown();
   cluster.builtIn?.teardown();
   await tidied(cluster);
+  for (const agent of cluster.agents) agent.recordRoutes();
   complaints.push(...leftovers(cluster), ...[...cluster.server.inconsistencies].slice(0, 3), ...wrongFormat(cluster));
   for (const process of [...cluster.masters, ...cluster.agents, ...cluster.frameworks, ...cluster.watchers, cluster.commandLine]) process.kill();
   const hash = createHash("sha256");

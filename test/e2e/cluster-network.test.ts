@@ -21,7 +21,7 @@ const doctor = async () => (await h1.run("mesarch doctor")).out;
 test.after.always(() => hosts?.end());
 
 onHosts("19.1 after setup and join, containers and hosts reach containers on other hosts, although forwarding is dropped by default", async (t) => {
-  hosts = await isolatedHosts(3);
+  hosts = await isolatedHosts(3, { runsContainers: true });
   [h1, h2, outside] = hosts.hosts;
   for (const host of [h1, h2]) {
     await installContainerTools(host);
@@ -29,7 +29,7 @@ onHosts("19.1 after setup and join, containers and hosts reach containers on oth
     await host.sh("iptables -P FORWARD DROP");
   }
   await h1.sh("ip route add blackhole 10.210.0.0/16");
-  const printed = await h1.sh("mesarch setup --without cron");
+  const printed = await h1.sh("mesarch setup --without cron,ingress");
   await h2.sh(printed.split("\n").find((line) => line.startsWith("mesarch join ") && !line.includes("--master"))!);
   const common = { args: ["/run/bin/node", "-e", SERVER], cpus: 0.1, mem: 128, networks: [{ name: "cluster" }] };
   const healthChecks = [{ path: "/", port: 8000, intervalSeconds: 2, timeoutSeconds: 60 }];

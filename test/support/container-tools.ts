@@ -6,17 +6,19 @@ import { missingProgram, Runc } from "./host-programs.ts";
 import { type IsolatedHost, Isolation } from "./isolated-hosts.ts";
 
 const PROGRAMS = ["runc", "ip", "bridge", "busybox", "iptables", "ip6tables", "iptables-save", "iptables-restore"];
-const onHost = (path: string): string => path.replace(`${join(import.meta.dirname, "../..")}/`, "/run/checkout/");
+const onHost = (path: string): string => path.replace(`${join(import.meta.dirname, "../..")}/`, "/run/tests/");
 
 /** For `test.skipIf`. */
 export const ContainerHosts = { missing: Isolation.missing ?? NetworkTools.missing ?? Runc.missing ?? missingProgram("bridge", "busybox") };
 
 /** The lines that /etc/mesarch/agent.yaml needs. */
-export const CONTAINER_AGENT = `cgroups: off\nresources: cpus:4;mem:4096\nnetwork-cni-plugins-dir: ${onHost(PLUGINS)}\n`;
+export const CONTAINER_AGENT = `resources: cpus:4;mem:4096\nnetwork-cni-plugins-dir: ${onHost(PLUGINS)}\n`;
 
-/** Call it after each boot. */
+/** Call it after each boot of a host with `runsContainers`. Daemons search only the system's directories. */
 export async function installContainerTools(host: IsolatedHost): Promise<void> {
   const paths = execFileSync("sh", ["-c", 'for name; do command -v "$name"; done', "sh", ...PROGRAMS], { env, encoding: "utf8" }).split("\n");
   const wrappers = PROGRAMS.map((name, index) => `printf '#!/bin/sh\\nexec %s "$@"\\n' '${onHost(paths[index]!)}' > ${name}`);
-  await host.sh(["cd /run/bin", ...wrappers, `chmod 755 ${PROGRAMS.join(" ")}`].join("\n"));
+  await host.sh(
+    ["mount -t tmpfs -o mode=755 tmpfs /usr/local/sbin", "cd /usr/local/sbin", ...wrappers, `chmod 755 ${PROGRAMS.join(" ")}`].join("\n"),
+  );
 }

@@ -5,7 +5,7 @@
  */
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 // This extends PATH, which the modules of chaos/real read when they are loaded.
 import { missingProgram } from "./host-programs.ts";
@@ -16,10 +16,11 @@ import { findEtcd } from "../../src/cli/dev/etcd-binary.ts";
 import { mesarch } from "./mesarch-process.ts";
 import { missingUnless, Root } from "./prerequisites.ts";
 import { type Remote, RemoteModule } from "./remote-module.ts";
+import { ControlGroups } from "../../src/agent/containers/cgroups/control-groups.ts";
 
 const checkout = join(import.meta.dirname, "../..");
 const NAMESPACES = ["--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const ENVIRONMENT = { PATH: "/run/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", HOME: "/root" };
+const ENVIRONMENT = { PATH: "/run/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", HOME: "/root" };
 
 /** For `test.skipIf`. */
 export const Isolation = {
@@ -44,7 +45,7 @@ const BOOT = `
   mount -t tmpfs -o mode=755 tmpfs $disk/run
   mkdir $disk/run/bin $disk/run/checkout
   cp $checkout/package.json $disk/run/checkout
-  for folder in src dist proto node_modules .tools test; do
+  for folder in src dist proto node_modules; do
     [ ! -e $checkout/$folder ] || { mkdir $disk/run/checkout/$folder; mount --bind -o ro $checkout/$folder $disk/run/checkout/$folder; }
   done
   : > $disk/run/bin/node; mount --bind "$4" $disk/run/bin/node
@@ -52,7 +53,8 @@ const BOOT = `
   printf '#!/bin/sh\\nexec node %s "$@"\\n' "$6" > $disk/run/bin/mesarch
   chmod 755 $disk/run/bin/mesarch
   [ ! -d $checkout/.tools/common ] || { mkdir $disk/run/tools; mount --bind -o ro $checkout/.tools/common $disk/run/tools; }
-  mount -t tmpfs -o ro tmpfs /sys/fs/cgroup
+  [ "$7" != true ] || { mkdir $disk/run/tests; mount --bind -o ro $checkout $disk/run/tests; }
+  [ "$7" = true ] || mount -t tmpfs -o ro tmpfs /sys/fs/cgroup
   cd $disk
   for folder in etc root run var; do mount --no-mtab --no-canonicalize --rbind $folder /$folder; done
   exec 3<&0
@@ -73,10 +75,12 @@ export class IsolatedHost {
   readonly disk: string;
   readonly #enter: readonly string[];
   readonly #switch: string;
+  readonly #runsContainers: boolean;
   readonly #modules: RemoteModule[] = [];
   #init: ChildProcess | undefined;
 
-  constructor(name: string, plan: NamespacePlan, directory: string) {
+  constructor(name: string, plan: NamespacePlan, directory: string, runsContainers: boolean) {
+    this.#runsContainers = runsContainers;
     const network = namespaces(plan);
     this.name = name;
     this.address = network.host(name);
@@ -89,7 +93,7 @@ export class IsolatedHost {
   async boot(): Promise<void> {
     await this.setLink("up");
     const program = [...mesarch.slice(0, -1), `/run/checkout/${mesarch.at(-1)}`].join(" ");
-    const args = [this.disk, checkout, this.name, process.execPath, realpathSync((await findEtcd()).path), program];
+    const args = [this.disk, checkout, this.name, process.execPath, realpathSync((await findEtcd()).path), program, String(this.#runsContainers)];
     const [nsenter, ...rest] = [...this.#enter, "unshare", ...NAMESPACES, "sh", "-ec", `umask 022; ${BOOT}`, "sh", ...args];
     this.#init = spawn(nsenter!, rest, { stdio: ["pipe", "pipe", "inherit"] });
     const [line] = await Promise.race([once(this.#init.stdout!, "data"), once(this.#init, "exit")]);
@@ -161,12 +165,18 @@ export class IsolatedHost {
   }
 }
 
-/** Boots hosts named h1, h2 and so on, in one subnet. */
-export async function isolatedHosts(count: number): Promise<{ hosts: IsolatedHost[]; end(): Promise<void> }> {
+async function removeControlGroups(hosts: readonly IsolatedHost[]): Promise<void> {
+  const groups = await ControlGroups.open("mesarch");
+  const directories = hosts.map(({ disk }) => join(disk, "var/lib/mesarch/agent/runs")).filter((path) => existsSync(path));
+  for (const runId of directories.flatMap((path) => readdirSync(path))) await groups?.remove(runId);
+}
+
+/** Boots hosts named h1, h2 and so on, in one subnet. With `runsContainers` they share this machine's control groups. */
+export async function isolatedHosts(count: number, { runsContainers = false } = {}): Promise<{ hosts: IsolatedHost[]; end(): Promise<void> }> {
   const belongings = Belongings.open();
   const plan = { prefix: `hosts-${process.pid}`, nodes: Array.from({ length: count }, (_, index) => `h${index + 1}`) };
   await makeNamespaces(plan, belongings);
-  const hosts = plan.nodes.map((name) => new IsolatedHost(name, plan, belongings.directory));
+  const hosts = plan.nodes.map((name) => new IsolatedHost(name, plan, belongings.directory, runsContainers));
   // For an interrupted run. The hosts end by themselves, because their standard input closes.
   const onExit = (): void => {
     for (const name of ["switch", ...plan.nodes]) spawnSync(find("ip")!, ["netns", "delete", `${plan.prefix}-${name}`]);
@@ -178,6 +188,7 @@ export async function isolatedHosts(count: number): Promise<{ hosts: IsolatedHos
     hosts,
     async end() {
       await Promise.all(hosts.map((host) => host.powerOff()));
+      if (runsContainers) await removeControlGroups(hosts);
       await belongings.undo();
       process.off("exit", onExit);
     },

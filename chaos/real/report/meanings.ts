@@ -59,4 +59,5 @@ export const meanings: Readonly<Record<string, string>> = {
   I54: "No replacement is premature, repeated or forbidden",
   I55: "Silence never reduces a service's instances",
   I56: "Instances are spread over zones and hosts",
+  I57: "Each subnet is routed to one agent",
 };

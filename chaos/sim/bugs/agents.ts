@@ -105,4 +105,22 @@ export const agentBugs: readonly PlantedBug[] = [
     seeds: 1,
     plan: "idle-agents",
   },
+  {
+    name: "19.2 the previous holder keeps a subnet that is reassigned",
+    file: "src/core/master/network/subnets.ts",
+    find: "if (holder !== agentId) changes",
+    replace: "if (false) changes",
+    breaks: ["I57"],
+    plan: "cluster-network",
+    seeds: 5,
+  },
+  {
+    name: "19.4 a change of a subnet is not sent to the other agents",
+    file: "src/core/master/network/rounds.ts",
+    find: "(subnet === 0 || sent.version === version)",
+    replace: "true",
+    breaks: ["I57"],
+    plan: "cluster-network",
+    seeds: 5,
+  },
 ];

@@ -18,6 +18,7 @@ export interface AgentOptions {
   readonly info?: Partial<AgentInfo>;
   /** Version of the session's messages that it speaks. Default: the oldest. */
   readonly protocol?: number;
+  readonly supportsNetwork?: boolean;
   /** Answer `lead` and `listWanted`, pong pings, forget after a final acknowledgement. Default: true. */
   readonly automatic?: boolean;
   /** If false, `launch` and `settle` are only recorded, as if lost, and an epoch is stored only with `confirm`. Default: true. */
@@ -93,6 +94,7 @@ export class AgentDouble {
       caller: this.caller,
       greeting: {
         protocol: this.#options.protocol ?? 1,
+        supportsNetwork: this.#options.supportsNetwork,
         agentId: this.id,
         incarnation: this.incarnation,
         clusterId: "c1",

@@ -1,0 +1,30 @@
+/** The part of cluster.test.ts that runs in a host's network namespace. */
+import { execFileSync } from "node:child_process";
+import { mkdirSync } from "node:fs";
+import { VxlanHost } from "../../../src/agent/networks/cluster/vxlan-host.ts";
+import { parseAddress } from "../../../src/core/model/cluster-network.ts";
+import { systemClock as clock } from "../../../src/util/async/clock.ts";
+
+const SETTINGS = { range: "10.208.0.0/12", port: 6051, mtu: 0 };
+const subnetOf = (index: number | string) => parseAddress("10.208.0.0")! + 256 * Number(index);
+let host: VxlanHost;
+
+export const sh = (script: string) => execFileSync("sh", ["-ec", script], { encoding: "utf8" }).trim();
+
+export async function open(ip: string, plugins: string, agent = "first"): Promise<void> {
+  mkdirSync(`/run/${agent}`, { recursive: true });
+  host = await VxlanHost.open({ file: `/run/${agent}/cluster-network`, ip, plugins, runsContainers: true, clock });
+}
+
+/** Subnets are given by their index in the range. */
+export function apply(own: number, endpoints: Record<number, string>, settings = {}): Promise<void> {
+  const routes = new Map(Object.entries(endpoints).map(([index, endpoint]) => [subnetOf(index), parseAddress(endpoint)!]));
+  return host.apply({ settings: { ...SETTINGS, ...settings }, subnet: subnetOf(own), routes });
+}
+
+export const applyStored = () => host.apply(host.stored);
+export const leave = () => host.apply(undefined);
+export const check = () => host.check(SETTINGS);
+export const paths = async () => (await host.testPaths()).map(({ outcome }) => outcome).join();
+export const mtu = () => host.configuration().plugins[0]["mtu"];
+export const pid = () => process.pid;

@@ -1,0 +1,96 @@
+/** The kernel's part of the cluster network, on two hosts that are network namespaces joined by a cable. */
+import test from "ava";
+import { eventually } from "../../support/eventually.ts";
+import { missingProgram } from "../../support/host-programs.ts";
+import { RemoteModule } from "../../support/remote-module.ts";
+import type * as Host from "./cluster-host.ts";
+import { env, IsolatedHost, PLUGINS } from "./isolated-host.ts";
+
+const Vxlan = { missing: IsolatedHost.missing ?? missingProgram("bridge") };
+const onHosts = test.serial.skipIf(Vxlan.missing);
+const [A, B] = ["192.168.77.1", "192.168.77.2"];
+const BOTH = { 1: A, 2: B };
+const WRAPPER = ["env", `PATH=${env.PATH}`, "unshare", "--net", "--mount", "sh", "-ec", 'mount -t tmpfs tmpfs /run; exec "$@"', "sh"];
+const STATE = "ip -o link; ip route; ip neigh show nud permanent; bridge fdb; iptables-save | grep MESARCH || :";
+
+async function twoHosts(t) {
+  const [a, b] = [A, B].map(() => {
+    const module = new RemoteModule(WRAPPER, import.meta.resolve("./cluster-host.ts"));
+    t.teardown(() => module.end("SIGKILL"));
+    return module.functions<typeof Host>();
+  });
+  await a.sh(`ip link add eth0 type veth peer name eth0 netns ${await b.pid()}`);
+  for (const [host, address] of [
+    [a, A],
+    [b, B],
+  ] as const) {
+    await host.sh(`ip address add ${address}/24 dev eth0; ip link set eth0 mtu 1460 up; ip link set lo up`);
+    await host.open(address, PLUGINS);
+  }
+  return { a, b, untilPaths: (outcome: string) => eventually(outcome, async () => (await a.paths()) === outcome) };
+}
+
+onHosts("19.5 a host accepts VXLAN packets only from the agents in its routes", async (t) => {
+  const { a, b, untilPaths } = await twoHosts(t);
+  const received = async () => JSON.parse(await b.sh("ip -json -stats link show mesarch-vx"))[0].stats64.rx.packets;
+  // This address is in the same chain as A.
+  await Promise.all([a.apply(1, BOTH), b.apply(2, { 1: "192.168.77.65", 2: B })]);
+  await b.sh("iptables -I INPUT -j ACCEPT");
+  t.is(await a.paths(), "blocked");
+  t.is(await received(), 0);
+  await b.apply(2, BOTH);
+  await untilPaths("ok");
+  await b.apply(2, { 2: B });
+  t.notRegex(await b.sh(STATE), /192\.168\.77\.(1|65)\b|10\.208\.1\.0/);
+});
+
+onHosts("19.5 the MTU follows the host's, and a lower one gets through a path that loses large packets", async (t) => {
+  const { a, b, untilPaths } = await twoHosts(t);
+  await Promise.all([a.apply(1, BOTH), b.apply(2, BOTH)]);
+  t.is(await a.mtu(), 1_410);
+  await b.sh("ip link set eth0 mtu 1400");
+  await untilPaths("largePacketsLost");
+  await a.apply(1, BOTH, { mtu: 1_300 });
+  await untilPaths("ok");
+});
+
+onHosts("19.5 a restarted agent changes nothing, and a new subnet or port leaves nothing of the old", async (t) => {
+  const { a, b, untilPaths } = await twoHosts(t);
+  await Promise.all([a.apply(1, BOTH), b.apply(2, BOTH)]);
+  await untilPaths("ok");
+  const identity = "ip -o link show mesarch-vx; iptables-save -c -t mangle | grep 'j ACCEPT'";
+  const before = await a.sh(identity);
+  await a.open(A, PLUGINS);
+  await a.applyStored();
+  t.is(await a.sh(identity), before);
+  await Promise.all([a.apply(0, { 0: A, 2: B }, { port: 7_000 }), b.apply(2, { 0: A, 2: B }, { port: 7_000 })]);
+  await untilPaths("ok");
+  t.notRegex(await a.sh(STATE), /dport 6051|10\.208\.1\.0/);
+  await a.leave();
+  t.notRegex(await a.sh(STATE), /mesarch/i);
+});
+
+onHosts("19.5 a host that cannot join reports why, and a second agent leaves the first one's tunnel alone", async (t) => {
+  const { a, b } = await twoHosts(t);
+  await b.sh(`ip route add 10.0.0.0/8 via ${A}`);
+  await b.check();
+  await b.sh(`ip route add 10.209.0.0/16 via ${A}`);
+  await t.throwsAsync(b.check(), { message: /overlaps the host's route 10\.209\.0\.0\/16 on eth0/ });
+  for (const [address, message] of [
+    ["127.0.0.1", /not a routable/],
+    ["fd00::1", /not a routable/],
+    [A, /no interface/],
+  ] as const) {
+    await b.open(address, PLUGINS);
+    await t.throwsAsync(b.check(), { message });
+  }
+  await a.apply(1, BOTH);
+  await a.open(A, "/nowhere", "second");
+  await t.throwsAsync(a.check(), { message: /another agent .* \/run\/first/ });
+  await t.throwsAsync(a.apply(3, BOTH), { message: /another agent/ });
+  await a.leave();
+  t.regex(await a.sh("ip address show mesarch-vx"), /10\.208\.1\.0/);
+  await a.sh("rm -r /run/first");
+  await t.throwsAsync(a.apply(3, BOTH), { message: /lacks the package containernetworking-plugins/ });
+  t.regex(await a.sh("ip address show mesarch-vx"), /10\.208\.3\.0/);
+});
