@@ -94,3 +94,14 @@ onHosts("19.5 a host that cannot join reports why, and a second agent leaves the
   await t.throwsAsync(a.apply(3, BOTH), { message: /lacks the package containernetworking-plugins/ });
   t.regex(await a.sh("ip address show mesarch-vx"), /10\.208\.3\.0/);
 });
+
+onHosts("19.5 a container's packets to the VXLAN port reach neither its own host nor another", async (t) => {
+  const { a } = await twoHosts(t);
+  await a.apply(1, BOTH);
+  await a.sh(`ip netns add task; ip link add mesarch1 up type veth peer name eth0 netns task; ip address add 10.208.1.1/24 dev mesarch1
+    ip -n task link set eth0 up; ip -n task address add 10.208.1.2/24 dev eth0; ip -n task route add default via 10.208.1.1
+    echo 1 > /proc/sys/net/ipv4/ip_forward`);
+  const send = `nsenter --net=/run/netns/task bash -c 'echo > /dev/udp/${A}/6051; echo > /dev/udp/${B}/6051'`;
+  const dropping = async () => (await a.sh(`${send}; iptables-save -c -t mangle`)).match(/^\[[1-9].*mesarch\+ -j DROP/gm);
+  await t.notThrowsAsync(eventually("both rules to drop a packet", async () => (await dropping())?.length === 2));
+});
