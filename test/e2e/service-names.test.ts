@@ -27,12 +27,14 @@ onHost("containers with glibc and musl find services and the host's names, after
   await using cleanUp = new AsyncDisposableStack();
   cleanUp.defer(() => host.stop());
   const [image] = await Promise.all([host.pushMuslImage(USR, MUSL), host.start()]);
-  await Promise.all([host.apply(app("/shop/db")), host.startCron()]);
+  await Promise.all([host.apply(app("/shop/db")), host.startCron(), host.mesarch("network", "enable")]);
   t.notRegex(await host.inWorkDirectory("ls"), /dns/);
 
   const networks = [{ mode: "container/bridge" }];
   const clients = [
     { networks },
+    { networks: [{ name: "cluster" }] },
+    { networks: [{ name: "cluster" }], container: { type: "DOCKER", docker: { image } } },
     { container: { type: "MESOS", volumes: [{ containerPath: "/mnt", hostPath: "/usr", mode: "RO" }] } },
     { networks, container: { type: "DOCKER", docker: { image } } },
     { container: { type: "MESOS", docker: { image } } },

@@ -18,6 +18,9 @@ let cluster: ProcessCluster;
 const instances: Awaited<ReturnType<typeof startServices>>[] = [];
 
 export async function start(): Promise<void> {
+  // As on a real host, the tunnel of the cluster network uses an Ethernet interface.
+  await sh(`ip address delete 10.77.0.1/32 dev lo; ip link add eth0 type veth peer name eth1
+    ip address add 10.77.0.1/24 dev eth0; ip link set eth0 up; ip link set eth1 up`);
   await serve("10.77.0.2", 53, { "wiki.corp.test": "10.2.0.1" });
   const flags = { agentFlags: [`--network-cni-plugins-dir=${PLUGINS}`, "--containerd=own"], agentIps: { "agent-1": "10.77.0.1" } };
   cluster = await ProcessCluster.start({ masters: 1, agents: 1, etcd: { members: 1 }, masterFlags: ["--agent-ping-interval=1s"], ...flags });
