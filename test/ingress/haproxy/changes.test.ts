@@ -3,6 +3,7 @@ import { statSync, writeFileSync } from "node:fs";
 import { Agent } from "node:http";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { openDirectory, stopHaproxy } from "../../../src/ingress/directory.ts";
@@ -235,4 +236,17 @@ test("the counters of a service continue across reloads, and end with its routes
   await rig.get("a.test");
   await untilCounted("web", "hrsp_2xx", 3);
   t.like(Object.fromEntries(await rig.ingress.traffic()), { web: { stot: 3, hrsp_5xx: 0 }, down: undefined });
+});
+
+test("the response time of a service includes the wait for its instance", async (t) => {
+  const rig = await openRig(t);
+  await rig.apply({ web: service(["a.test"], await rig.instance("web")) });
+  const slow = rig.get("a.test/hold");
+  const response = await eventually("the request", () => rig.held[0]);
+  t.like((await rig.ingress.traffic()).get("web"), { scur: 1, rtime: 0 });
+  // A lower bound holds on any machine.
+  await delay(50);
+  response.end();
+  await slow;
+  t.true((await eventually("the time", async () => (await rig.ingress.traffic()).get("web").rtime || false)) >= 40);
 });
