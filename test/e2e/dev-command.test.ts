@@ -9,7 +9,7 @@ import test, { type ExecutionContext } from "ava";
 import { type DevProcess, PROCESSES_FILE } from "../../src/cli/dev/dev-cluster.ts";
 import { freeBasePort } from "../../src/cli/dev/free-ports.ts";
 import { runCliInProcess } from "../support/cli-in-process.ts";
-import { hasProgram, missingProgram } from "../support/host-programs.ts";
+import { hasProgram, IngressTools } from "../support/host-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { MesarchProcess } from "../support/mesarch-process.ts";
 
@@ -194,7 +194,7 @@ test.serial("dev: Ctrl-C ends the instances of services, and none is replaced", 
   t.deepEqual(await play.leftovers(), []);
 });
 
-test.serial.skipIf(missingProgram("haproxy"))("dev: a service answers at the URL of its route, and Ctrl-C stops HAProxy", async (t) => {
+test.serial.skipIf(IngressTools.missing)("dev: a service answers at the URL of its route, and Ctrl-C stops HAProxy", async (t) => {
   const play = await Playground.open(t, { masters: 1, agents: 1 });
   const { address, http } = play.processes.find(({ name }) => name === "ingress")!;
   const url = `http://localhost:${address.split(":")[1]}`;

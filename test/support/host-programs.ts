@@ -28,3 +28,6 @@ export const Downloads = { missing: missingUnless(isOnTaskPath("curl"), "a syste
 
 /** For `test.skipIf`: what tasks need to run as containers. */
 export const Runc = { missing: Root.missing ?? missingProgram("runc") };
+
+/** For `test.skipIf`: what an ingress needs, and what creates its certificates in tests. */
+export const IngressTools = { missing: missingProgram("haproxy", "openssl") };

@@ -152,7 +152,7 @@ function* pools({ backends, slotCount, tcpPorts }: Plan, settings: IngressSettin
     ...Array.from(backends.get(name)?.servers ?? [], ([server, address]) => `  server ${server} ${address}`),
   ];
   for (const port of tcpPorts) {
-    yield* [frontend(port, settings), "  mode tcp", `  default_backend ${tcpBackend(port)}`];
+    yield* [frontend(port, settings), "  mode tcp", "  no option idle-close-on-response", `  default_backend ${tcpBackend(port)}`];
     yield* [...backend(tcpBackend(port)), "  mode tcp"];
   }
   for (let slot = 0; slot < slotCount; slot++) yield* backend(slotBackend(slot));

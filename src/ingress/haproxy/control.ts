@@ -19,6 +19,7 @@ const TIMEOUT_MS = 30_000;
 const MAX_SOCKET_PATH_BYTES = 103;
 /** A command must fit into one of HAProxy's buffers, which have 16 KiB. */
 const MAX_PAYLOAD_BYTES = 14_000;
+const EXIT_CHECK_MS = 20;
 const TURN_MS = 5;
 const STAT_TYPES = { frontends: 1, backends: 2, servers: 4 } as const;
 
@@ -76,13 +77,13 @@ export class Control {
 
   /** False once the worker has begun to stop. */
   async isAccepting(worker: number): Promise<boolean> {
-    return /^Stopping: 0$/m.test(await this.#send(`@!${worker} show info`).catch(() => ""));
+    return /^Stopping: 0$/m.test(await this.#sendToOld(worker, "show info").catch(() => ""));
   }
 
   /** An old worker that has exited has no rows. */
   async stats<Column extends string>({ of, columns, backend = "-1", oldWorker }: StatQuery<Column>): Promise<StatRow<Column>[]> {
-    const worker = oldWorker === undefined ? CURRENT_WORKER : `@!${oldWorker}`;
-    const response = await this.#send(`${worker} show stat ${backend} ${STAT_TYPES[of]} -1`);
+    const line = `show stat ${backend} ${STAT_TYPES[of]} -1`;
+    const response = await (oldWorker === undefined ? this.#send(`${CURRENT_WORKER} ${line}`) : this.#sendToOld(oldWorker, line));
     const [header = "", ...lines] = response.split("\n");
     if (!header.startsWith("# pxname,")) return [];
     const indexes = columns.map((column) => header.split(",").indexOf(column));
@@ -95,12 +96,29 @@ export class Control {
     return rows;
   }
 
-  async #send(request: string): Promise<string> {
+  /** The master may never respond to a command that it relays to an exiting worker. The response is then empty. */
+  async #sendToOld(worker: number, line: string): Promise<string> {
+    const exited = new AbortController();
+    using _timer = setInterval(() => {
+      if (!isRunning(worker)) exited.abort();
+    }, EXIT_CHECK_MS);
+    return await this.#send(`@!${worker} ${line}`, exited.signal).catch((error: unknown) => (isRunning(worker) ? Promise.reject(error) : ""));
+  }
+
+  async #send(request: string, signal?: AbortSignal): Promise<string> {
     const path = join(this.#directory, MASTER_SOCKET);
     await using directory = Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES ? await open(this.#directory, "r") : undefined;
-    using deadline = withDeadline(undefined, TIMEOUT_MS);
+    using deadline = withDeadline(signal, TIMEOUT_MS);
     const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${MASTER_SOCKET}`, signal: deadline.signal });
     socket.write(`${request}\nquit\n`);
     return (await text(socket)).trim();
+  }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
   }
 }

@@ -12,10 +12,10 @@ import { MIN_SPARE_SLOTS } from "../../../src/ingress/plan.ts";
 import { DELETE_AFTER_MS } from "../../../src/ingress/worker.ts";
 import { acceptsConnections } from "../../../src/util/net/ports.ts";
 import { eventually } from "../../support/eventually.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { IngressTools } from "../../support/host-programs.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
-const test = ava.serial.skipIf(missingProgram("haproxy", "openssl"));
+const test = ava.serial.skipIf(IngressTools.missing);
 
 const readiness = (rig) => rig.get("any/readyz", { port: rig.options.healthPort });
 

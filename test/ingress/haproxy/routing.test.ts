@@ -5,10 +5,10 @@ import { text } from "node:stream/consumers";
 import ava from "ava";
 import { freePorts } from "../../../src/cli/dev/free-ports.ts";
 import { eventually } from "../../support/eventually.ts";
-import { missingProgram } from "../../support/host-programs.ts";
+import { IngressTools } from "../../support/host-programs.ts";
 import { LOOPBACK, openRig, service } from "./rig.ts";
 
-const test = ava.serial.skipIf(missingProgram("haproxy", "openssl"));
+const test = ava.serial.skipIf(IngressTools.missing);
 
 for (const when of ["at a start", "at run time"]) {
   test(`a request goes to its host's longest path prefix, or to a wildcard, with routes added ${when}`, async (t) => {
@@ -24,12 +24,14 @@ for (const when of ["at a start", "at run time"]) {
       ["web", "shop.test", "SHOP.test.:8088/", "shop.test/apis", "shop.test/?/api", "shop.test/a..b"],
       ["api", "shop.test/api", "shop.test/api?x", "shop.test/api/v1", "own.shop.test/api/"],
       ["any", "a.shop.test/api"],
-      [404, "a.b.shop.test", "own.shop.test", "shop.test.other", "other.test,shop.test"],
+      [404, "a.b.shop.test", "own.shop.test", "shop.test.other"],
       [400, "own.shop.test/api/../admin", "own.shop.test/api/%2E%2e%2fadmin", "own.shop.test/api/..;/admin"],
       [503, "down.test"],
     ];
     for (const [result, ...targets] of expected) for (const target of targets) t.is(await rig.get(target), result, target);
-    t.true([400, 404].includes(await rig.get("/admin", { headers: { host: "own.shop.test/api" } })));
+    // Newer versions of HAProxy reject these hosts themselves.
+    for (const host of ["own.shop.test/api", "other.test,shop.test"])
+      t.true([400, 404].includes(await rig.get("/admin", { headers: { host } })), host);
   });
 }
 
