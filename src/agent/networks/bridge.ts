@@ -5,7 +5,7 @@ import type { NetworkConfiguration } from "./configurations.ts";
 import type { Attachment } from "./plugins.ts";
 import { runExclusively, type ExclusiveRunOptions } from "../util/run-exclusively.ts";
 import { parseRange } from "../../core/model/cluster-network.ts";
-import { type HostRoute, readRouteTable, routesInto } from "./host-routes.ts";
+import { type HostRoute, parseRoutes, readRouteTable, routesInto } from "./host-routes.ts";
 
 const DEVICE = "mesarch0";
 /** The candidate subnets, in order of preference. Each has 65,534 addresses. */
@@ -44,7 +44,8 @@ export function publishesOnBridge({ network, wanted }: Attachment): boolean {
 
 /** Returns the bridge's current subnet, or else one that overlaps no route of the host. `routes` is the text of /proc/net/route. */
 export function freeSubnet(routes: string): string | undefined {
-  const routesTo = (subnet: string): HostRoute[] => routesInto(parseRange(subnet)!, routes);
+  const taken = parseRoutes(routes);
+  const routesTo = (subnet: string): HostRoute[] => routesInto(parseRange(subnet)!, taken);
   const isOwn = (subnet: string): boolean => routesTo(subnet).some(({ device }) => device === DEVICE);
   return SUBNETS.find(isOwn) ?? SUBNETS.find((subnet) => routesTo(subnet).length === 0);
 }

@@ -12,15 +12,18 @@ export function readRouteTable(): Promise<string> {
   return readFile("/proc/net/route", "latin1");
 }
 
-/** Returns the routes that overlap the range, except default routes. `table` is the text of /proc/net/route. */
-export function routesInto(range: AddressRange, table: string): HostRoute[] {
+/** Omits default routes. `table` is the text of /proc/net/route. */
+export function parseRoutes(table: string): HostRoute[] {
   const lines = table.split("\n").slice(1);
   return lines.flatMap((line) => {
     const [device = "", destination = "", gateway, , , , , mask = ""] = line.split("\t");
     if (mask === "" || Number(`0x${mask}`) === 0) return [];
-    const route = { device, start: parseRouteAddress(destination), size: 2 ** 32 - parseRouteAddress(mask), hasGateway: gateway !== "00000000" };
-    return contains(range, route.start) || contains(route, range.start) ? [route] : [];
+    return { device, start: parseRouteAddress(destination), size: 2 ** 32 - parseRouteAddress(mask), hasGateway: gateway !== "00000000" };
   });
+}
+
+export function routesInto(range: AddressRange, routes: readonly HostRoute[]): HostRoute[] {
+  return routes.filter((route) => contains(range, route.start) || contains(route, range.start));
 }
 
 /** Parses an address written as eight hexadecimal digits in host byte order. */

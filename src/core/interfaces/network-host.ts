@@ -9,7 +9,7 @@ export interface Membership {
   readonly routes: Routes;
 }
 
-/** Calls must not overlap. An error's message tells operators why the host cannot provide the network. */
+/** Calls must not overlap. An error's message explains to operators why the host cannot provide the network. */
 export interface NetworkHost {
   /** The host's IPv4 address, or 0. */
   readonly endpoint: number;

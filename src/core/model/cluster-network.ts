@@ -33,10 +33,6 @@ export function parseAddress(text: string): number | undefined {
   return ipVersion(text) === 4 ? text.split(".").reduce((sum, part) => sum * 256 + Number(part), 0) : undefined;
 }
 
-export function addressBytes(address: number): number[] {
-  return [24, 16, 8, 0].map((shift) => (address >>> shift) & 255);
-}
-
 export function addressText(address: number): string {
   return `${address >>> 24}.${(address >>> 16) & 255}.${(address >>> 8) & 255}.${address & 255}`;
 }

@@ -54,7 +54,7 @@ onHosts("19.5 the MTU follows the host's, and a lower one gets through a path th
   await untilPaths("ok");
 });
 
-onHosts("19.5 a restarted agent changes nothing, and a new subnet or port leaves nothing of the old", async (t) => {
+onHosts("19.5 a restarted agent changes only what was damaged, and a new subnet or port leaves nothing of the old", async (t) => {
   const { a, b, untilPaths } = await twoHosts(t);
   await Promise.all([a.apply(1, BOTH), b.apply(2, BOTH)]);
   await untilPaths("ok");
@@ -63,6 +63,9 @@ onHosts("19.5 a restarted agent changes nothing, and a new subnet or port leaves
   await a.open(A, PLUGINS);
   await a.applyStored();
   t.is(await a.sh(identity), before);
+  await a.sh("ip link set mesarch-vx down; iptables -t mangle -F MESARCH-NET-2");
+  await a.applyStored();
+  await untilPaths("ok");
   await Promise.all([a.apply(0, { 0: A, 2: B }, { port: 7_000 }), b.apply(2, { 0: A, 2: B }, { port: 7_000 })]);
   await untilPaths("ok");
   t.notRegex(await a.sh(STATE), /dport 6051|10\.208\.1\.0/);
@@ -101,7 +104,7 @@ onHosts("19.5 a container's packets to the VXLAN port reach neither its own host
   await a.sh(`ip netns add task; ip link add mesarch1 up type veth peer name eth0 netns task; ip address add 10.208.1.1/24 dev mesarch1
     ip -n task link set eth0 up; ip -n task address add 10.208.1.2/24 dev eth0; ip -n task route add default via 10.208.1.1
     echo 1 > /proc/sys/net/ipv4/ip_forward`);
-  const send = `nsenter --net=/run/netns/task bash -c 'echo > /dev/udp/${A}/6051; echo > /dev/udp/${B}/6051'`;
+  const send = `nsenter --net=/run/netns/task bash --norc -c 'echo > /dev/udp/${A}/6051; echo > /dev/udp/${B}/6051'`;
   const dropping = async () => (await a.sh(`${send}; iptables-save -c -t mangle`)).match(/^\[[1-9].*mesarch\+ -j DROP/gm);
   await t.notThrowsAsync(eventually("both rules to drop a packet", async () => (await dropping())?.length === 2));
 });

@@ -9,8 +9,8 @@
  * All entries are permanent, so nothing is learned or broadcast.
  */
 import type { Membership } from "../../../core/interfaces/network-host.ts";
-import { addressBytes, addressText, type Routes, subnetText } from "../../../core/model/cluster-network.ts";
-import { runTool } from "./tools.ts";
+import { addressText, type Routes, subnetText } from "../../../core/model/cluster-network.ts";
+import { runTool, type VerifiedListings } from "./tools.ts";
 
 export const TUNNEL_DEVICE = "mesarch-vx";
 export const BRIDGE_DEVICE = "mesarch1";
@@ -55,7 +55,8 @@ const PEER_TABLES: readonly PeerTable[] = [
 ];
 
 function macOf(subnet: number): string {
-  return [0x02, 0x6d, ...addressBytes(subnet)].map((byte) => byte.toString(16).padStart(2, "0")).join(":");
+  const hex = subnet.toString(16).padStart(8, "0");
+  return `02:6d:${hex.slice(0, 2)}:${hex.slice(2, 4)}:${hex.slice(4, 6)}:00`;
 }
 
 export async function listDevices(): Promise<Device[]> {
@@ -96,9 +97,11 @@ export async function ensureTunnel({ settings, subnet }: Membership, endpoint: n
 }
 
 /** Changes only the entries that differ from the kernel's. */
-export async function ensurePeers(peers: Routes): Promise<void> {
+export async function ensurePeers(peers: Routes, verified: VerifiedListings): Promise<void> {
   for (const { program, object, marker, entry, flags } of PEER_TABLES) {
-    const listed = (await runTool(`${program} ${object} show dev ${TUNNEL_DEVICE}`)).split("\n").filter((line) => line.includes(marker));
+    const listing = await runTool(`${program} ${object} show dev ${TUNNEL_DEVICE}`);
+    if (listing === verified.get(object)) continue;
+    const listed = listing.split("\n").filter((line) => line.includes(marker));
     const stale = new Set(listed.map((line) => line.split(" ", 3).join(" ")));
     const additions: string[] = [];
     for (const [subnet, endpoint] of peers) {
@@ -107,6 +110,7 @@ export async function ensurePeers(peers: Routes): Promise<void> {
     }
     const commands = [...stale.values().map((each) => `${object} delete ${each} dev ${TUNNEL_DEVICE}`), ...additions];
     if (commands.length > 0) await runTool(`${program} -force -batch -`, commands);
+    else verified.set(object, listing);
   }
 }
 

@@ -3,7 +3,7 @@ import type { Membership } from "../../../core/interfaces/network-host.ts";
 import { addressText, type Routes, subnetText } from "../../../core/model/cluster-network.ts";
 import { BRIDGE_DEVICE, TUNNEL_DEVICE } from "./devices.ts";
 import { PROBE_PORT } from "./paths.ts";
-import { runTool } from "./tools.ts";
+import { runTool, type VerifiedListings } from "./tools.ts";
 
 const PREFIX = "MESARCH-NET";
 /** A packet is compared only with the endpoints that share its last six bits: about 128 rules at most for 4,096 agents. */
@@ -45,14 +45,17 @@ export function firewallRules({ settings: { range, port }, subnet }: Membership,
 }
 
 /** Rewrites the tables whose rules differ. Without rules, it removes the chains. */
-export async function ensureFirewall(rules: Rules): Promise<void> {
-  const sections = (await runTool(["sh", "-c", LIST])).split("*");
+export async function ensureFirewall(rules: Rules, verified?: VerifiedListings): Promise<void> {
+  const listing = await runTool(["sh", "-c", LIST]);
+  if (listing === verified?.get("firewall")) return;
+  const sections = listing.split("*");
   const input = ["mangle", "nat", "filter"].flatMap((table) => {
     const listed = sections.find((section) => section.startsWith(`${table}\n`))?.split("\n") ?? [];
     const changes = tableChanges(listed, rules[table] ?? []);
     return changes.length === 0 ? [] : [`*${table}`, ...changes, "COMMIT"];
   });
   if (input.length > 0) await runTool("iptables-restore --wait --noflush", input);
+  else verified?.set("firewall", listing);
 }
 
 /** Returns input for `iptables-restore`. Jumps from built-in chains keep their positions, so that an admin's rules can precede them. */

@@ -1,6 +1,6 @@
 /** Keeps the range of the cluster network apart from the networks that a host already uses. */
 import { addressText, parseRange } from "../../../core/model/cluster-network.ts";
-import { type HostRoute, routesInto } from "../host-routes.ts";
+import { type HostRoute, parseRoutes, routesInto } from "../host-routes.ts";
 import { BRIDGE_DEVICE, TUNNEL_DEVICE } from "./devices.ts";
 
 /** In order of preference. None overlaps a subnet of the network `bridge`. */
@@ -11,13 +11,14 @@ const routeText = ({ start, size }: HostRoute): string => `${addressText(start)}
 
 /** Returns the range that the host's tunnel already has, or else one that overlaps no route. `table` is the text of /proc/net/route. */
 export function chooseRange(table: string): string | undefined {
-  const present = routesInto({ start: 0, size: 2 ** 32 }, table).find(({ device, hasGateway }) => device === TUNNEL_DEVICE && !hasGateway);
-  return present === undefined ? RANGES.find((range) => routesInto(parseRange(range)!, table).every(isOwn)) : routeText(present);
+  const routes = parseRoutes(table);
+  const present = routes.find(({ device, hasGateway }) => device === TUNNEL_DEVICE && !hasGateway);
+  return present === undefined ? RANGES.find((range) => routesInto(parseRange(range)!, routes).every(isOwn)) : routeText(present);
 }
 
 /** A wider route through a gateway, such as 10.0.0.0/8, is no conflict: an admin may have set a part of it aside. */
 export function rangeConflict(text: string, table: string): string | undefined {
   const range = parseRange(text)!;
-  const route = routesInto(range, table).find((each) => !isOwn(each) && (!each.hasGateway || each.size <= range.size));
+  const route = routesInto(range, parseRoutes(table)).find((each) => !isOwn(each) && (!each.hasGateway || each.size <= range.size));
   return route && `the range ${text} overlaps the host's route ${routeText(route)} on ${route.device}`;
 }

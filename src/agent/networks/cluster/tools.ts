@@ -6,6 +6,9 @@ import { failureReason, runProgram } from "../../../util/programs/run-program.ts
 const TIMEOUT_MS = 60_000;
 const MAX_OUTPUT_BYTES = 8 * 1024 * 1024;
 
+/** The last listing of each kind that matched a membership. Comparing texts spares most periodic checks the parsing. */
+export type VerifiedListings = Map<string, string>;
+
 /** Returns the standard output. A command in one string is split at spaces. `input` has the lines of the standard input. */
 export async function runTool(command: string | readonly string[], input: readonly string[] = []): Promise<string> {
   const [program, ...args] = typeof command === "string" ? command.split(" ") : command;

@@ -20,10 +20,11 @@ import type { NetworkConfiguration } from "../configurations.ts";
 import { readRouteTable } from "../host-routes.ts";
 import { findPlugin } from "../plugins.ts";
 import { BRIDGE_DEVICE, detectMtu, ensurePeers, ensureTunnel, listDevices, removeDevices } from "./devices.ts";
-import { ensureFirewall, firewallRules } from "./firewall.ts";
+import { ensureFirewall, firewallRules, type Rules } from "./firewall.ts";
 import { becomeOwner, otherOwner, refuseOtherOwner } from "./host-owner.ts";
 import { testPaths } from "./paths.ts";
 import { rangeConflict } from "./ranges.ts";
+import type { VerifiedListings } from "./tools.ts";
 
 export interface VxlanHostOptions {
   /** The absolute path at which the membership is stored. */
@@ -36,11 +37,20 @@ export interface VxlanHostOptions {
   readonly clock: Clock;
 }
 
+/** The kernel entries that a membership requires. */
+interface Target {
+  readonly membership: Membership;
+  readonly peers: Routes;
+  readonly rules: Rules;
+  readonly verified: VerifiedListings;
+}
+
 export class VxlanHost implements NetworkHost {
   readonly endpoint: number;
   readonly stored: Membership | undefined;
   readonly #options: VxlanHostOptions;
   #written: Membership | undefined;
+  #target: Target | undefined;
   #active: { readonly subnet: number; readonly peers: Routes; readonly mtu: number } | undefined;
   #test: Promise<PathResult[]> | undefined;
 
@@ -71,11 +81,12 @@ export class VxlanHost implements NetworkHost {
       if (membership.subnet !== this.#written?.subnet) throw error;
     });
     await becomeOwner(this.#options.file);
-    const peers = peersOf(membership, this.endpoint);
+    if (this.#target?.membership !== membership) this.#target = targetOf(membership, this.endpoint);
+    const { peers, rules, verified } = this.#target;
     // The filter must exist before the tunnel opens its port.
-    await ensureFirewall(firewallRules(membership, peers));
+    await ensureFirewall(rules, verified);
     const mtu = await ensureTunnel(membership, this.endpoint);
-    await ensurePeers(peers);
+    await ensurePeers(peers, verified);
     this.#active = { subnet: membership.subnet, peers, mtu };
     await this.#checkContainers();
   }
@@ -125,6 +136,11 @@ export class VxlanHost implements NetworkHost {
     await rm(this.#options.file, { force: true });
     this.#written = undefined;
   }
+}
+
+function targetOf(membership: Membership, ownEndpoint: number): Target {
+  const peers = peersOf(membership, ownEndpoint);
+  return { membership, peers, rules: firewallRules(membership, peers), verified: new Map() };
 }
 
 /** Omits the subnets of an earlier range, and those of earlier agents on this host. */
