@@ -41,3 +41,15 @@ await build({
   plugins: [http],
   logLevel: "warning",
 });
+
+// A worker thread needs a file of its own, beside the chunk that starts it.
+await build({
+  entryPoints: [join(root, "src/frameworks/services/acme/order-worker.ts")],
+  outdir: join(commands, "../bundle"),
+  bundle: true,
+  packages: "external",
+  platform: "node",
+  format: "esm",
+  target: "node24",
+  logLevel: "warning",
+});

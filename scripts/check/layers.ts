@@ -29,6 +29,7 @@ const MASTER_FOLDERS = [
   "outbound",
   "offers",
   "hosts",
+  "network",
   "operations",
   "executors",
   "tasks",
@@ -41,7 +42,7 @@ const MASTER_FOLDERS = [
   "operator",
 ].map((name) => `core/master/${name}`);
 const MASTER_MACHINE = [...MACHINE, "core/authorization", "core/registry", "core/allocator", "core/views"];
-const AGENT_ADAPTERS = ["checkpoint", "sandboxes", "containers", "fetcher", "images", "networks", "health-checks", "volumes"].map(
+const AGENT_ADAPTERS = ["checkpoint", "sandboxes", "containers", "fetcher", "images", "networks", "dns", "health-checks", "volumes"].map(
   (name) => `agent/${name}`,
 );
 const SERVERS = ["security", "api", "api/host", "api/grpc", "api/http"];
@@ -108,9 +109,11 @@ export const layers: readonly Layer[] = [
   { path: "agent/volumes", imports: [...AGENT_ADAPTER, "agent/containers"] },
   { path: "agent/images", imports: AGENT_ADAPTER },
   { path: "agent/networks", imports: AGENT_ADAPTER },
+  // It reads resolv.conf as `networks` does.
+  { path: "agent/dns", imports: [...AGENT_ADAPTER, "agent/networks"] },
   { path: "agent/health-checks", imports: AGENT_ADAPTER },
   { path: "agent", imports: [...SHELL, ...MACHINE, "core/agent", "api", "agent/util"] },
-  { path: "agent/assembly", imports: [...ADAPTER, ...SERVERS, "core/agent", "core/authorization", "agent", ...AGENT_ADAPTERS] },
+  { path: "agent/assembly", imports: [...ADAPTER, ...SERVERS, "core/agent", "core/authorization", "agent", "agent/util", ...AGENT_ADAPTERS] },
 
   {
     path: "sdk",
@@ -119,16 +122,25 @@ export const layers: readonly Layer[] = [
   },
   // The bundled frameworks reach the cluster only through the SDK's entry point (see layer-rules.ts): what they lack there, users lack too.
   { path: "frameworks/common", imports: FRAMEWORK },
-  { path: "frameworks/services", imports: [...FRAMEWORK, "frameworks/common"] },
+  { path: "frameworks/routing", imports: FRAMEWORK },
+  { path: "frameworks/services", imports: [...FRAMEWORK, "frameworks/common", "frameworks/routing"] },
   { path: "frameworks/cron", imports: [...FRAMEWORK, "frameworks/common"] },
+  {
+    path: "ingress",
+    imports: ["util/base", "util/async", "util/programs", "util/files", "util/net", "core/model", "frameworks/routing"],
+    types: ["telemetry"],
+  },
   { path: "cli/config", imports: ["util/base", "core/model"], types: ["master/etcd", "master", "agent", "telemetry"] },
-  { path: "cli/dev", imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "wire", "master/etcd"] },
+  {
+    path: "cli/dev",
+    imports: ["util/base", "util/async", "util/programs", "util/files", "core/model", "cli/config", "sdk", "wire", "master/etcd", "ingress"],
+  },
   {
     path: "cli",
     imports: [
       ...[...ADAPTER, ...SERVERS, "core/authorization", "core/election", "core/registry", "core/master/step", "core/agent"],
-      ...["master", "master/etcd", "master/zookeeper", "master/assembly", "agent", "agent/assembly", ...AGENT_ADAPTERS],
-      ...["sdk", "frameworks/common", "frameworks/services", "frameworks/cron", "cli/config", "cli/dev"],
+      ...["master", "master/etcd", "master/zookeeper", "master/assembly", "agent", "agent/util", "agent/assembly", ...AGENT_ADAPTERS],
+      ...["sdk", "frameworks/common", "frameworks/routing", "frameworks/services", "frameworks/cron", "ingress", "cli/config", "cli/dev"],
     ],
   },
   // It runs in the browser, and reaches the cluster only over HTTP.
@@ -161,6 +173,7 @@ export const restrictions: readonly ModuleRestriction[] = [
   { name: "telemetry-sdk", modules: ["@opentelemetry", "pino"], paths: ["telemetry", "sdk/tracing"] },
   // containerd's hosts.toml has the same syntax as our configuration files.
   { name: "option-syntax", modules: ["smol-toml"], paths: ["cli/config", "agent/images"] },
+  { name: "acme", modules: ["acme-client"], paths: ["frameworks/services/acme/order-worker"] },
   { name: "command-line", modules: ["commander", "picocolors"], paths: ["cli"] },
   { name: "browser", modules: ["preact", "preact-iso", "@preact", "uplot", "@xterm"], paths: ["ui"] },
   { name: "documents", modules: ["yaml", "jsonc-parser"], paths: ["cli", "frameworks/common/documents"] },
@@ -178,6 +191,7 @@ export const restrictions: readonly ModuleRestriction[] = [
       "api/transport",
       "api/http/dead-peers",
       "sdk/discovery/remembered-masters",
+      "ingress",
       "cli",
       "testing",
     ],
@@ -195,6 +209,8 @@ export const restrictions: readonly ModuleRestriction[] = [
       "agent/containers/io/log-copier",
       "agent/containers/systemd",
       "agent/images/containerd-host",
+      "agent/dns/unbound",
+      "ingress/haproxy/process",
       "api/host/own-process",
       "cli/host/shell-supervisor",
       "cli/open-browser",
@@ -223,16 +239,23 @@ export const restrictions: readonly ModuleRestriction[] = [
       "api/host/tcp-host-prober",
       "agent/checkpoint",
       "agent/containers",
+      "agent/dns",
       "agent/health-checks",
+      "agent/networks/cluster/paths",
       "master/zookeeper",
       "frameworks/services/dns",
+      "ingress",
       "sdk",
       "cli/dev",
     ],
   },
-  { name: "http", modules: ["http", "https", "http2"], paths: ["api/http", "util/net", "agent/health-checks", "sdk", "master/etcd", "telemetry"] },
-  // A heartbeat from a worker thread would hide a stalled main loop (2.9).
-  { name: "threads", modules: ["worker_threads", "cluster", "vm"], paths: [] },
+  {
+    name: "http",
+    modules: ["http", "https", "http2"],
+    paths: ["api/http", "util/net", "agent/health-checks", "sdk", "master/etcd", "telemetry", "frameworks/services/acme"],
+  },
+  // A heartbeat from a worker thread would hide a stalled main loop (2.9). ACME orders send none.
+  { name: "threads", modules: ["worker_threads", "cluster", "vm"], paths: ["frameworks/services/acme"] },
 ];
 
 /** These use no npm package, no Node module and no clock. */

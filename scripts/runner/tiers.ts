@@ -5,6 +5,7 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
   programs: [
     "agent/containers/host/gpus",
     "agent/containers/oci/",
+    "agent/dns/forwarder",
     "agent/fetcher/",
     "agent/health-checks/namespace-connector",
     "agent/images/",
@@ -14,6 +15,7 @@ const NEED_TOOLS: Readonly<Record<string, readonly string[]>> = {
     "cli/completion/shells",
     "e2e/",
     "examples/",
+    "ingress/haproxy/",
     "master/etcd/snapshot",
   ],
   browser: ["ui/browser/"],

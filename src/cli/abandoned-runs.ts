@@ -1,13 +1,15 @@
 /** What agents that are dead left running: found and ended by what their work directories record. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { workPaths } from "../agent/checkpoint/paths.ts";
 import { ControlGroups } from "../agent/containers/cgroups/control-groups.ts";
 import { append, ledgerPath, parseLedger, type Ledger } from "../agent/containers/monitor/ledger.ts";
 import { bootId, isRunning, signalGroup } from "../agent/containers/host/process-identity.ts";
 import { TaskScope } from "../agent/containers/systemd/task-scope.ts";
-import { killOwnContainerd } from "../agent/images/end-own-containerd.ts";
+import { forwarderAddresses } from "../agent/dns/addresses.ts";
+import { removeLocalAddress } from "../agent/dns/container-path.ts";
+import { killOwnDaemon } from "../agent/util/own-daemon.ts";
 import { openNetworks } from "../agent/networks/networks.ts";
 import { DEFAULT_PLUGINS } from "../core/model/networks.ts";
 
@@ -35,7 +37,7 @@ export async function endAbandonedRuns(workDirectories: readonly string[], timeo
     const live = runs.filter(({ ledger }) => isLive(ledger));
     kill(live);
     for (const { runId } of live) ended.add(runId);
-    const clean = (await removeGroups(groups, runs)) && !endImageStores(workDirectories);
+    const clean = (await removeGroups(groups, runs)) && !endDaemons(workDirectories);
     if ((live.length === 0 && clean) || performance.now() > deadline) {
       if (TaskScope.isPossible) for (const workDirectory of workDirectories) await TaskScope.kill(workDirectory);
       await leaveNetworks(workDirectories);
@@ -57,13 +59,14 @@ async function removeGroups(groups: ControlGroups | undefined, runs: readonly Ru
 
 /** The same without waiting: for the exit of our own process. */
 export function killAbandonedRuns(workDirectories: readonly string[]): void {
-  endImageStores(workDirectories);
+  endDaemons(workDirectories);
   kill(runsIn(workDirectories));
 }
 
 /** False once none is there. */
-function endImageStores(workDirectories: readonly string[]): boolean {
-  return workDirectories.filter((workDirectory) => killOwnContainerd(workPaths(workDirectory).images)).length > 0;
+function endDaemons(workDirectories: readonly string[]): boolean {
+  const directories = workDirectories.map(workPaths).flatMap(({ images, unbound }) => [images, unbound]);
+  return directories.filter(killOwnDaemon).length > 0;
 }
 
 /** Namespaces stay mounted until then. Where plugins cannot do it, it is the next agent's to do. */
@@ -71,6 +74,7 @@ async function leaveNetworks(workDirectories: readonly string[]): Promise<void> 
   for (const workDirectory of workDirectories) {
     const networks = openNetworks({ directory: workPaths(workDirectory).networks, plugins: DEFAULT_PLUGINS });
     for (const runId of await networks.list()) await networks.leave(runId).catch(() => {});
+    await removeLocalAddress(forwarderAddresses(resolve(workDirectory)).linkLocal).catch(() => {});
   }
 }
 

@@ -42,6 +42,20 @@ const bugs: readonly SourceBug[] = [
     breaks: ["I45"],
   },
   {
+    name: "built-in: the routing table misses a change of readiness",
+    file: "src/frameworks/services/machine/instances.ts",
+    find: "backendsChanged(state, instance.service);",
+    replace: "",
+    breaks: ["I29"],
+  },
+  {
+    name: "built-in: the routing table is empty after a takeover",
+    file: "src/frameworks/services/machine/load.ts",
+    find: "indexRoutes(state, service);",
+    replace: "",
+    breaks: ["I29"],
+  },
+  {
     name: "built-in: a drain stops silent instances as if they had failed",
     file: "src/frameworks/services/machine/rollout.ts",
     find: "outdated?.isOutOfContact !== true",

@@ -4,6 +4,7 @@ import { Provisioner } from "../runs/provisioner.ts";
 import { HostChecks } from "../health-checks/checks.ts";
 import { findHostUser } from "../containers/host/account.ts";
 import { MountedGroupIpc } from "../containers/oci/group-ipc.ts";
+import type { Forwarder } from "../dns/forwarder.ts";
 import { openImages } from "../images/images.ts";
 import { type FirewallWatchOptions, watchFirewall } from "../networks/firewall-repair.ts";
 import { openNameFiles } from "../networks/name-files.ts";
@@ -11,6 +12,7 @@ import { openNetworks } from "../networks/networks.ts";
 import type { Images } from "../../core/interfaces/images.ts";
 import type { Assembly } from "./assembly.ts";
 import type { TaskHost } from "./open-task-host.ts";
+import type { ClusterNetwork } from "./open-cluster-network.ts";
 
 export interface Provisioning {
   readonly provisioner: Provisioner;
@@ -25,6 +27,8 @@ export async function openProvisioning(
   { options, paths, scope, clock, log }: Assembly,
   { runtime, containers }: TaskHost,
   activity: HostActivity,
+  forwarder: Forwarder,
+  cluster: ClusterNetwork,
 ): Promise<Provisioning> {
   const images =
     runtime &&
@@ -38,10 +42,11 @@ export async function openProvisioning(
         onPruneError: (error) => log.warn("cannot remove unused images", { error }),
       }),
     ));
-  const networks = openNetworks({ ...options.networks, directory: paths.networks });
+  const networks = openNetworks({ ...options.networks, directory: paths.networks, cluster: cluster.configuration });
   const nameFiles = openNameFiles({
     defaults: options.dnsDefaults,
     hostIp: options.ip,
+    forwarderFor: (joined) => forwarder.addressFor(joined),
     onUnreachableServers: (substitutes) => log.warn("containers cannot reach this host's name servers; set --default-container-dns", { substitutes }),
   });
   const checks = new HostChecks({

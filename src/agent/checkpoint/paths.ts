@@ -10,6 +10,7 @@
  *     ├── masters             those that masters named, for the next start
  *     ├── identity.pem        its certificate and key, if it got them by a token
  *     ├── revocations         its copy of the revoked tokens and identities
+ *     ├── cluster-network     its subnet, and the routes to the other agents
  *     ├── executor-key        makes the tokens of executors, if they have some
  *     ├── http-port           where it served HTTP, if it may choose
  *     ├── owners/<run id>     whose the sandbox of a forgotten task is, where anybody is asked who it is
@@ -20,6 +21,7 @@
  *     ├── launched/<run id>   the same, of containers that operators launched
  *     ├── runs/spare-*        directories for future runs, also in launched
  *     ├── images              a containerd of its own, if the host has none
+ *     ├── dns                 the state of the DNS forwarder, and its Unbound
  *     ├── networks/<run id>   the network namespace of a run that has one, and what it joined
  *     ├── ipc/<run id>        the IPC namespace and /dev/shm that the tasks of a group share
  *     ├── volumes/<name>      named volumes of Docker containers, until an operator removes them
@@ -41,6 +43,7 @@ export interface WorkPaths {
   readonly httpPort: string;
   readonly identity: string;
   readonly revocations: string;
+  readonly clusterNetwork: string;
   readonly executorKey: string;
   readonly owners: string;
   readonly quotas: string;
@@ -51,6 +54,8 @@ export interface WorkPaths {
   readonly networks: string;
   readonly ipc: string;
   readonly images: string;
+  readonly dns: string;
+  readonly unbound: string;
   readonly volumes: string;
   readonly sandboxes: string;
   sandbox(runId: string): string;
@@ -68,6 +73,7 @@ export function workPaths(root: string): WorkPaths {
     httpPort: join(root, "http-port"),
     identity: join(root, "identity.pem"),
     revocations: join(root, "revocations"),
+    clusterNetwork: join(root, "cluster-network"),
     executorKey: join(root, "executor-key"),
     owners: join(root, "owners"),
     quotas: join(root, "quotas"),
@@ -78,6 +84,8 @@ export function workPaths(root: string): WorkPaths {
     networks: join(root, "networks"),
     ipc: join(root, "ipc"),
     images: join(root, "images"),
+    dns: join(root, "dns"),
+    unbound: join(root, "dns/unbound"),
     volumes: join(root, "volumes"),
     sandboxes,
     sandbox: (runId) => join(sandboxes, runId),

@@ -71,7 +71,13 @@ export function masterSettings({ name, address, isolatesTenants }: HostRecord, p
 export function agentSettings({ name, address, isolatesTenants }: HostRecord, paths: HostPaths, masters: readonly string[]): Settings {
   return {
     managed: { masters, hostname: name, "advertise-host": address, "require-security": true },
-    defaults: { "work-dir": paths.state("agent"), ...(isolatesTenants === true && MASTER_HOST_AGENT), ...listenOn(address) },
+    defaults: {
+      "work-dir": paths.state("agent"),
+      // An installation below another root must not change the host's resolver.
+      ...(paths.root === "/" && { "service-names": "host" }),
+      ...(isolatesTenants === true && MASTER_HOST_AGENT),
+      ...listenOn(address),
+    },
   };
 }
 
@@ -110,4 +116,5 @@ export const PORT_OPTIONS: Readonly<Record<HostDaemon, Readonly<Record<string, n
   agent: { "grpc-port": 6051 },
   services: { "api-port": 8080, "dns-port": 8053 },
   cron: { "api-port": 4400 },
+  ingress: { "health-port": 8089, "http-port": 80, "https-port": 443 },
 };

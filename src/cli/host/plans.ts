@@ -31,10 +31,12 @@ import {
 } from "./daemons.ts";
 import { bootstrapEtcd, hasEtcdData, isBootstrapped, joinEtcd, ownEtcd, refuseLearner, resumeEtcd } from "./etcd-member.ts";
 import type { Host, Step } from "./host.ts";
+import { startIngress, stopProxy } from "./ingress.ts";
 import { type ClusterKeys, installKeys, newKeys, readKeys } from "./keys.ts";
 import { HOST_DAEMONS, USERS } from "./layout.ts";
 import { readRecord } from "./record.ts";
 import { timeoutSignal } from "../../util/async/abort.ts";
+import { networkRangeFor, networkStep } from "./network-step.ts";
 
 export interface Admin {
   readonly name: string;
@@ -47,12 +49,13 @@ export interface Backup {
   readonly authorityKey: string;
 }
 
-export async function planSetup(found: Host, admin: Admin, backup: Backup | undefined): Promise<Step[]> {
+export async function planSetup(found: Host, admin: Admin, backup: Backup | undefined, networkRange?: string): Promise<Step[]> {
   const { paths } = found;
   const isMember = await isBootstrapped(found);
   // An existing cluster keeps its settings, also when it is restored on a new host.
   const isolatesTenants = backup === undefined || backup.snapshot.meta.authorities?.separatesUsers === true;
-  const host = isMember ? found : found.withRecord({ isolatesTenants });
+  const pendingNetwork = await networkRangeFor(found, networkRange, !isMember && backup === undefined);
+  const host = found.withRecord({ pendingNetwork, ...(!isMember && { isolatesTenants }) });
   const present = await readKeys(paths);
   if (isMember && (present === undefined || !hasEtcdData(paths))) {
     throw new MesarchError("conflict", `this host has lost ${present === undefined ? "its keys" : "the data of its etcd member"}`, {
@@ -69,7 +72,15 @@ export async function planSetup(found: Host, admin: Admin, backup: Backup | unde
   const etcd = isMember
     ? { title: "Start etcd", run: () => resumeEtcd(host) }
     : { title: "Create etcd with one member", run: () => bootstrapEtcd(host) };
-  return [recordStep(host), keysStep(host, keys), etcd, ...(backup ? [restoreStep(host, backup.snapshot)] : []), ...masterSteps(host, admin)];
+  const network = pendingNetwork === undefined ? [] : [networkStep(host, admin.identity, pendingNetwork)];
+  return [
+    recordStep(host),
+    keysStep(host, keys),
+    etcd,
+    ...(backup ? [restoreStep(host, backup.snapshot)] : []),
+    ...masterSteps(host, admin),
+    ...network,
+  ];
 }
 
 /** Contacts the masters, so that a wrong address or token is reported before any change. */
@@ -151,7 +162,7 @@ async function refuseForeignAgent(host: Host, token: string): Promise<void> {
 }
 
 function recordStep(host: Host): Step {
-  const { record, paths, supervisor, files } = host;
+  const { record, paths, supervisor } = host;
   return {
     title: `Record this host as ${record.name} at ${record.address} in ${paths.record}`,
     async run() {
@@ -159,8 +170,9 @@ function recordStep(host: Host): Step {
       for (const daemon of HOST_DAEMONS.filter((each) => before.includes(each) && !record.daemons.includes(each))) {
         await supervisor.disable(daemon);
         await supervisor.stop(daemon);
+        if (daemon === "ingress") await stopProxy(host);
       }
-      await files.write(paths.record, `${JSON.stringify(record, undefined, 2)}\n`, { mode: 0o644 });
+      await host.writeRecord();
     },
   };
 }
@@ -211,6 +223,7 @@ function masterSteps(host: Host, admin: Admin, etcdPrefix?: string): Step[] {
     { title: `Log in as the admin ${admin.name}, with the certificate in ${admin.identity}`, run: () => logIn(host, admin.name, admin.identity) },
     ...(daemons.includes("agent") ? [{ title: startTitle(host, "agent"), run: agent }] : []),
     ...frameworks.map((name) => ({ title: startTitle(host, name), run: () => startFramework(host, name) })),
+    ...(daemons.includes("ingress") ? [{ title: startTitle(host, "ingress"), run: () => startIngress(host) }] : []),
     { title: "Wait until the cluster uses this host", run: () => waitUntilReady(host, admin.identity) },
   ];
 }

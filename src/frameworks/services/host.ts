@@ -1,7 +1,10 @@
 /** Runs one instance of the services framework: the common host, with the services' API and a DNS server. */
+import { hostPort } from "../../core/model/host-port.ts";
+import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
 import { ApiClient, OperatorClient } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
+import { startIssuer } from "./acme/issuer.ts";
 import { handleRequest } from "./api/api.ts";
 import { resolve, type Zones } from "./dns/answers.ts";
 import { Discovery } from "./dns/discovery.ts";
@@ -29,22 +32,26 @@ export async function hostServices(options: HostOptions, { port, domains, volume
   });
   const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
   using _dns = port === 0 ? undefined : await serveDns({ ip, port, resolve: (question) => resolve(question, zones) });
-  await hostFramework(servicesFramework(discovery, port, volumeRetentionMs), options);
+  const framework = servicesFramework(discovery, { port, domains, volumeRetentionMs });
+  const announcement = port === 0 ? undefined : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
+  await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, options);
 }
 
-function servicesFramework(discovery: Discovery, dnsPort: number, volumeRetentionMs: number): Framework {
+function servicesFramework(discovery: Discovery, { port: dnsPort, domains, volumeRetentionMs }: ServicesHostOptions): Framework {
   return {
     ...servicesInfo,
     async start(term, { log, count, principal, url }) {
       const { signal, session } = term;
       const dnsServer = dnsPort === 0 ? undefined : `${new URL(url).hostname}:${dnsPort}`;
-      const services = await Services.start(term, { log, count, principal, settings: { dnsServer, volumeRetentionMs } });
+      const dnsDomain = dnsPort === 0 ? undefined : domains[0];
+      const services = await Services.start(term, { log, count, principal, settings: { dnsServer, dnsDomain, volumeRetentionMs } });
       const names = new ServiceNames(services);
       if (!signal.aborted) discovery.names = names;
       services.subscribe(({ change }) => {
         if (change === "silence") discovery.invalidate();
       });
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
+      startIssuer(services.routing, log, signal);
       const context = { services, names, url, principal, signal, frameworkId: session.frameworkId };
       return { done: services.done, counts: () => services.queries.counts(), handle: (request) => handleRequest(context, request) };
     },

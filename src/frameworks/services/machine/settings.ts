@@ -7,12 +7,16 @@ export interface Settings {
   readonly principal: string | undefined;
   /** The address and port of the DNS server of this process, if it has one. */
   readonly dnsServer?: string | undefined;
+  /** The domain below which containers look up short names. */
+  readonly dnsDomain?: string | undefined;
   /** An instance without checks is ready when it has run this long, so that a command that fails at its start never counts. */
   readonly startupMs: number;
   /** The default of `minReadySeconds` for an update that replaces working instances. */
   readonly minReadyMs: number;
-  /** The time between leaving discovery and the kill. It must exceed the TTL of DNS answers. */
+  /** The time between leaving discovery and the kill. Unbound counts whole seconds, so it keeps a DNS answer for up to two. */
   readonly deregistrationMs: number;
+  /** The longest time for which a kill waits until the ingresses have finished their requests to the instance. */
+  readonly drainMs: number;
   /** An instance that has run this long resets the backoff of its index. */
   readonly stableMs: number;
   /** An instance is replaced when its host has been silent for this long. */
@@ -42,7 +46,8 @@ const MIB = 1024 * 1024;
 export const defaultSettings: Omit<Settings, "idPrefix" | "principal"> = {
   startupMs: 2_000,
   minReadyMs: 10_000,
-  deregistrationMs: 2_000,
+  deregistrationMs: 2_500,
+  drainMs: 30_000,
   stableMs: 30_000,
   silenceMs: 10_000,
   replacementsPerSecond: 20,

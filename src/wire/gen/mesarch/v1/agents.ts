@@ -22,8 +22,10 @@ import {
 import { AgentInfo, FrameworkInfo, TaskInfo, TaskStatus } from "../../mesos/v1/mesos.ts";
 import { MasterAddress } from "./cluster.ts";
 import { RevocationUpdate, RevocationVersion } from "./credentials.ts";
+import { NetworkClaim, NetworkUpdate } from "./network.ts";
 import { OperationFinished, OperationJournal, OperationRecord } from "./operations.ts";
 import { BatchMark, EpochId, Incarnation, RevocableResources, RunGrant, TaskGroup, TraceBaggage } from "./registry.ts";
+import { ServiceDns } from "./service_dns.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -50,6 +52,7 @@ export interface AgentMessage {
     | { $case: "heldPart"; value: HeldPart }
     | { $case: "operationFinished"; value: OperationFinished }
     | { $case: "preemption"; value: Preemption }
+    | { $case: "networkClaim"; value: NetworkClaim }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -67,7 +70,11 @@ export interface Greeting {
     | BatchMark
     | undefined;
   /** The revocations that it has. Absent: it wants none, like older agents (1.9). */
-  revocations?: RevocationVersion | undefined;
+  revocations?:
+    | RevocationVersion
+    | undefined;
+  /** It answers a NetworkUpdate (19.4). */
+  supportsNetwork?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -237,10 +244,14 @@ export interface MasterMessage {
     | { $case: "resendUpdates"; value: ResendUpdates }
     | { $case: "executorMessage"; value: ExecutorMessage }
     | { $case: "masters"; value: MasterList }
+    | //
+    /** Precedes the next confirmation, launch or ping once it has changed. Older agents ignore it. */
+    { $case: "serviceDns"; value: ServiceDns }
     | { $case: "revocations"; value: RevocationUpdate }
     | //
     /** From protocol 5 on. Repeatable (15.3). */
     { $case: "operation"; value: OperationRecord }
+    | { $case: "network"; value: NetworkUpdate }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -489,6 +500,9 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "preemption":
         Preemption.encode(message.body.value, writer.uint32(98).fork()).join();
         break;
+      case "networkClaim":
+        NetworkClaim.encode(message.body.value, writer.uint32(106).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -555,6 +569,11 @@ export const AgentMessage: MessageFns<AgentMessage> = {
           case 12: {
             if (tag !== 98) break;
             message.body = { $case: "preemption", value: Preemption.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) break;
+            message.body = { $case: "networkClaim", value: NetworkClaim.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -634,6 +653,12 @@ export const AgentMessage: MessageFns<AgentMessage> = {
         }
         break;
       }
+      case "networkClaim": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "networkClaim", value: NetworkClaim.fromPartial(object.body.value) };
+        }
+        break;
+      }
     }
     return message;
   },
@@ -649,6 +674,7 @@ function createBaseGreeting(): Greeting {
     address: "",
     actedOn: undefined,
     revocations: undefined,
+    supportsNetwork: undefined,
   };
 }
 
@@ -677,6 +703,9 @@ export const Greeting: MessageFns<Greeting> = {
     }
     if (message.revocations !== undefined) {
       RevocationVersion.encode(message.revocations, writer.uint32(66).fork()).join();
+    }
+    if (message.supportsNetwork !== undefined) {
+      writer.uint32(72).bool(message.supportsNetwork);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -730,6 +759,11 @@ export const Greeting: MessageFns<Greeting> = {
             message.revocations = RevocationVersion.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 72) break;
+            message.supportsNetwork = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -761,6 +795,7 @@ export const Greeting: MessageFns<Greeting> = {
     message.revocations = (object.revocations !== undefined && object.revocations !== null)
       ? RevocationVersion.fromPartial(object.revocations)
       : undefined;
+    message.supportsNetwork = object.supportsNetwork ?? undefined;
     return message;
   },
 };
@@ -1772,11 +1807,17 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "masters":
         MasterList.encode(message.body.value, writer.uint32(106).fork()).join();
         break;
+      case "serviceDns":
+        ServiceDns.encode(message.body.value, writer.uint32(162).fork()).join();
+        break;
       case "revocations":
         RevocationUpdate.encode(message.body.value, writer.uint32(114).fork()).join();
         break;
       case "operation":
         OperationRecord.encode(message.body.value, writer.uint32(122).fork()).join();
+        break;
+      case "network":
+        NetworkUpdate.encode(message.body.value, writer.uint32(130).fork()).join();
         break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
@@ -1856,6 +1897,11 @@ export const MasterMessage: MessageFns<MasterMessage> = {
             message.body = { $case: "masters", value: MasterList.decode(reader, reader.uint32()) };
             continue;
           }
+          case 20: {
+            if (tag !== 162) break;
+            message.body = { $case: "serviceDns", value: ServiceDns.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 14: {
             if (tag !== 114) break;
             message.body = { $case: "revocations", value: RevocationUpdate.decode(reader, reader.uint32()) };
@@ -1864,6 +1910,11 @@ export const MasterMessage: MessageFns<MasterMessage> = {
           case 15: {
             if (tag !== 122) break;
             message.body = { $case: "operation", value: OperationRecord.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) break;
+            message.body = { $case: "network", value: NetworkUpdate.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1960,6 +2011,12 @@ export const MasterMessage: MessageFns<MasterMessage> = {
         }
         break;
       }
+      case "serviceDns": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "serviceDns", value: ServiceDns.fromPartial(object.body.value) };
+        }
+        break;
+      }
       case "revocations": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "revocations", value: RevocationUpdate.fromPartial(object.body.value) };
@@ -1969,6 +2026,12 @@ export const MasterMessage: MessageFns<MasterMessage> = {
       case "operation": {
         if (object.body?.value !== undefined && object.body?.value !== null) {
           message.body = { $case: "operation", value: OperationRecord.fromPartial(object.body.value) };
+        }
+        break;
+      }
+      case "network": {
+        if (object.body?.value !== undefined && object.body?.value !== null) {
+          message.body = { $case: "network", value: NetworkUpdate.fromPartial(object.body.value) };
         }
         break;
       }

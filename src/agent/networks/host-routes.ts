@@ -1,0 +1,33 @@
+/** The IPv4 routes of this host's main table. */
+import { readFile } from "node:fs/promises";
+import { endianness } from "node:os";
+import { type AddressRange, contains } from "../../core/model/cluster-network.ts";
+
+export interface HostRoute extends AddressRange {
+  readonly device: string;
+  readonly hasGateway: boolean;
+}
+
+export function readRouteTable(): Promise<string> {
+  return readFile("/proc/net/route", "latin1");
+}
+
+/** Omits default routes. `table` is the text of /proc/net/route. */
+export function parseRoutes(table: string): HostRoute[] {
+  const lines = table.split("\n").slice(1);
+  return lines.flatMap((line) => {
+    const [device = "", destination = "", gateway, , , , , mask = ""] = line.split("\t");
+    if (mask === "" || Number(`0x${mask}`) === 0) return [];
+    return { device, start: parseRouteAddress(destination), size: 2 ** 32 - parseRouteAddress(mask), hasGateway: gateway !== "00000000" };
+  });
+}
+
+export function routesInto(range: AddressRange, routes: readonly HostRoute[]): HostRoute[] {
+  return routes.filter((route) => contains(range, route.start) || contains(route, range.start));
+}
+
+/** Parses an address written as eight hexadecimal digits in host byte order. */
+function parseRouteAddress(digits: string): number {
+  const bytes = Buffer.from(digits, "hex");
+  return endianness() === "LE" ? bytes.readUInt32LE() : bytes.readUInt32BE();
+}

@@ -1,0 +1,124 @@
+/**
+ * A client of HAProxy's master, which relays commands to the workers. Workers have no socket of their own: they would share it during
+ * a reload, and the old one could accept a command that is meant for its successor.
+ */
+import { open } from "node:fs/promises";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { withDeadline } from "../../util/async/abort.ts";
+import { systemClock } from "../../util/async/clock.ts";
+import { inTurns } from "../../util/async/in-turns.ts";
+import { MesarchError } from "../../util/base/errors.ts";
+import type { Command } from "./commands.ts";
+
+export const MASTER_SOCKET = "master.sock";
+
+const CURRENT_WORKER = "@1";
+const TIMEOUT_MS = 30_000;
+const MAX_SOCKET_PATH_BYTES = 103;
+/** A command must fit into one of HAProxy's buffers, which have 16 KiB. */
+const MAX_PAYLOAD_BYTES = 14_000;
+const EXIT_CHECK_MS = 20;
+const TURN_MS = 5;
+const STAT_TYPES = { frontends: 1, backends: 2, servers: 4 } as const;
+
+export interface Processes {
+  /** Counts failed reloads, too. */
+  readonly reloads: number;
+  readonly worker: number | undefined;
+  /** The workers that are finishing their connections, oldest first. */
+  readonly oldWorkers: readonly number[];
+}
+
+export interface StatQuery<Column extends string> {
+  readonly of: keyof typeof STAT_TYPES;
+  readonly columns: readonly Column[];
+  /** Default: all. */
+  readonly backend?: string | undefined;
+  /** Default: the current worker. */
+  readonly oldWorker?: number | undefined;
+}
+
+export type StatRow<Column extends string> = { readonly proxy: string; readonly server: string } & Readonly<Record<Column, number>>;
+
+export class Control {
+  readonly #directory: string;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  async run({ line, payload, success = /^$/ }: Command): Promise<void> {
+    if ((payload?.length ?? 0) > MAX_PAYLOAD_BYTES) throw new MesarchError("refused", `the payload of "${line}" is too large`);
+    const response = await this.#send(`${CURRENT_WORKER} ${line}${payload === undefined ? "" : ` <<\n${payload}\n`}`);
+    if (!success.test(response)) throw new MesarchError("refused", `HAProxy refused "${line}": ${response.slice(0, 300)}`);
+  }
+
+  /** The master drops the connection as it reloads, so only `processes` shows the result. */
+  async reload(): Promise<void> {
+    await this.#send("reload").catch(() => {});
+  }
+
+  async processes(): Promise<Processes> {
+    const response = await this.#send("show proc");
+    const rows = response.split("\n").map((line) => line.split(/ +/, 3));
+    const master = rows.find(([, type]) => type === "master");
+    if (master === undefined) throw new MesarchError("unavailable", "HAProxy did not list its processes");
+    const oldFrom = rows.findIndex(([, heading]) => heading === "old");
+    const workers = (part: string[][]): number[] =>
+      part
+        .filter(([, type]) => type === "worker")
+        .sort((a, b) => Number(b[2]) - Number(a[2]))
+        .map(([pid]) => Number(pid));
+    const oldWorkers = oldFrom < 0 ? [] : workers(rows.splice(oldFrom));
+    return { reloads: Number(master[2]), worker: workers(rows).at(-1), oldWorkers };
+  }
+
+  /** False once the worker has begun to stop. */
+  async isAccepting(worker: number): Promise<boolean> {
+    return /^Stopping: 0$/m.test(await this.#sendToOld(worker, "show info").catch(() => ""));
+  }
+
+  /** An old worker that has exited has no rows. */
+  async stats<Column extends string>({ of, columns, backend = "-1", oldWorker }: StatQuery<Column>): Promise<StatRow<Column>[]> {
+    const line = `show stat ${backend} ${STAT_TYPES[of]} -1`;
+    const response = await (oldWorker === undefined ? this.#send(`${CURRENT_WORKER} ${line}`) : this.#sendToOld(oldWorker, line));
+    const [header = "", ...lines] = response.split("\n");
+    if (!header.startsWith("# pxname,")) return [];
+    const indexes = columns.map((column) => header.split(",").indexOf(column));
+    const rows: StatRow<Column>[] = [];
+    await inTurns(systemClock, TURN_MS, lines, (each) => {
+      const cells = each.split(",", Math.max(1, ...indexes) + 1);
+      const values = Object.fromEntries(columns.map((column, at) => [column, Number(cells[indexes[at]!] ?? 0)]));
+      rows.push({ ...values, proxy: cells[0], server: cells[1] } as StatRow<Column>);
+    });
+    return rows;
+  }
+
+  /** The master may never respond to a command that it relays to an exiting worker. The response is then empty. */
+  async #sendToOld(worker: number, line: string): Promise<string> {
+    const exited = new AbortController();
+    using _timer = setInterval(() => {
+      if (!isRunning(worker)) exited.abort();
+    }, EXIT_CHECK_MS);
+    return await this.#send(`@!${worker} ${line}`, exited.signal).catch((error: unknown) => (isRunning(worker) ? Promise.reject(error) : ""));
+  }
+
+  async #send(request: string, signal?: AbortSignal): Promise<string> {
+    const path = join(this.#directory, MASTER_SOCKET);
+    await using directory = Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES ? await open(this.#directory, "r") : undefined;
+    using deadline = withDeadline(signal, TIMEOUT_MS);
+    const socket = connect({ path: directory === undefined ? path : `/proc/self/fd/${directory.fd}/${MASTER_SOCKET}`, signal: deadline.signal });
+    socket.write(`${request}\nquit\n`);
+    return (await text(socket)).trim();
+  }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
