@@ -1,5 +1,6 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
 import type { Owner, Silence, TaskStateName } from "../../sdk/index.ts";
+import type { Cause } from "../common/waiting/explanation.ts";
 import type { App } from "./definitions/app.ts";
 import type { FieldChange } from "./definitions/difference.ts";
 
@@ -60,6 +61,8 @@ export interface Notice {
   readonly code:
     | "min_ready"
     | "not_listening"
+    | "check_failing"
+    | "wrong_port"
     | "loopback"
     | "loopback_holds_rollout"
     | "restart_delayed"
@@ -85,6 +88,16 @@ export interface Waiting {
   readonly until?: number | undefined;
   /** For `offers`: the rejected offers, counted by `role`, `placement` or the missing resource. */
   readonly rejected?: Readonly<Record<string, number>> | undefined;
+  /** For `offers`, if the state of the cluster explains the wait. */
+  readonly causes?: readonly Cause[] | undefined;
+  readonly remedy?: string | undefined;
+}
+
+export interface CheckResult {
+  readonly kind: "health" | "readiness";
+  readonly isPassing: boolean;
+  /** Such as `GET /health: 404`. */
+  readonly result: string;
 }
 
 export interface Failure {
@@ -92,6 +105,7 @@ export interface Failure {
   readonly index: number;
   readonly state: TaskStateName;
   readonly message: string;
+  readonly remedy?: string | undefined;
   readonly agentId: string;
   readonly host: string;
   readonly version: string;
@@ -123,6 +137,8 @@ export interface InstanceView {
   readonly startedAt: number | undefined;
   /** Undefined without health checks, and before their first result. */
   readonly healthy: boolean | undefined;
+  /** The latest result of each check that has one, also during the grace period. */
+  readonly checks?: readonly CheckResult[] | undefined;
   /** Whether clients should be sent to it. This turns false shortly before the instance is killed. */
   readonly isReady: boolean;
   /** Why it is being stopped, if it is. */

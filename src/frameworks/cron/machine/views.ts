@@ -1,5 +1,6 @@
 /** Jobs and runs as the APIs show them. */
 import type { Owner } from "../../../sdk/index.ts";
+import type { Cause } from "../../common/waiting/explanation.ts";
 import type { JobSpec } from "../jobs/job.ts";
 import { dialectWarning } from "../schedules/dialects.ts";
 import { isInterval } from "../schedules/schedule.ts";
@@ -20,6 +21,9 @@ export interface RunView {
   readonly host?: string | undefined;
   /** Why it is waiting or being killed. */
   readonly message?: string | undefined;
+  /** Set if the state of the cluster explains the wait. */
+  readonly causes?: readonly Cause[] | undefined;
+  readonly remedy?: string | undefined;
 }
 
 export interface JobView extends Readonly<
