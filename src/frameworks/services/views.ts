@@ -22,6 +22,38 @@ export interface ServiceView {
   readonly notices?: readonly Notice[];
   /** Undefined if it has none. */
   readonly routes?: readonly RouteView[] | undefined;
+  /** Undefined if the last rollout has succeeded. */
+  readonly rollout?: RolloutView | undefined;
+  /** The latest one. */
+  readonly releaseStep?: StepView | undefined;
+}
+
+export interface RolloutView {
+  /** `blocked`: it waits for a dependency. The last two describe an automatic rollback, and `rolled_back` stays until the next change. */
+  readonly state: "blocked" | "step" | "rolling" | "failed" | "rolling_back" | "rolled_back";
+  /** When it fails unless it makes progress. */
+  readonly deadlineAt?: number | undefined;
+  /** Set in the last three states. */
+  readonly failure?: RolloutFailure | undefined;
+}
+
+export interface RolloutFailure {
+  readonly code: "deadline" | "step_failed" | "step_unknown" | "dependency";
+  readonly message: string;
+  readonly at: number;
+  /** The version that was being rolled out. */
+  readonly runVersion: string;
+  /** If false, the rollout keeps trying, and progress clears the failure. */
+  readonly isStopped: boolean;
+}
+
+export interface StepView {
+  readonly state: "waiting" | "starting" | "running" | "succeeded" | "failed" | "unknown";
+  readonly taskId: string;
+  /** Empty unless it was launched. */
+  readonly host: string;
+  readonly runVersion: string;
+  readonly message: string;
 }
 
 export interface RouteView {

@@ -54,6 +54,18 @@ export interface App {
   readonly routes?: readonly Route[] | undefined;
   /** The routes that the labels of marathon-lb got when the definition was applied. Definitions from older releases have none. */
   readonly labelRoutes?: readonly Route[] | undefined;
+  readonly releaseStep?: ReleaseStep | undefined;
+  /** A rollout without progress for this long fails and stops. */
+  readonly progressDeadlineSeconds?: number | undefined;
+  /** A rollout that fails returns to the version before it. */
+  readonly autoRollback?: true | undefined;
+}
+
+/** A command that must succeed before a new version gets instances. Without `cmd` and `args`, see `isStep`. */
+export interface ReleaseStep {
+  readonly cmd?: string | undefined;
+  readonly args?: readonly string[] | undefined;
+  readonly timeoutSeconds?: number | undefined;
 }
 
 export type Limit = number | "unlimited";
@@ -153,6 +165,11 @@ export function persistentVolumes({ container }: App): PersistentVolume[] {
 /** An instance of a stateful service owns volumes, so it runs on one agent and never twice at the same time. */
 export function isStateful(app: App): boolean {
   return persistentVolumes(app).length > 0;
+}
+
+/** A step of a group has no instances. Its own command runs once, before the services that depend on it. */
+export function isStep({ releaseStep }: Pick<App, "releaseStep">): boolean {
+  return releaseStep !== undefined && releaseStep.cmd === undefined && releaseStep.args === undefined;
 }
 
 export function usesHostNetwork({ networks }: Pick<App, "networks">): boolean {

@@ -49,7 +49,10 @@ function launchedPart(app: App): object {
     backoffSeconds,
     backoffFactor,
     maxLaunchDelaySeconds,
+    progressDeadlineSeconds,
+    autoRollback,
+    releaseStep,
     ...rest
   } = app;
-  return rest;
+  return { ...rest, releaseStep: releaseStep && { cmd: releaseStep.cmd, args: releaseStep.args } };
 }

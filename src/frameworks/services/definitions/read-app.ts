@@ -1,6 +1,6 @@
 /** Reads one of Marathon's app definitions. */
 import type { Field, Fields } from "../../common/documents/field.ts";
-import { type App, isStateful, type Limit, roleOf, usesHostNetwork } from "./app.ts";
+import { type App, isStateful, isStep, type Limit, roleOf, usesHostNetwork } from "./app.ts";
 import { parentOf, readDependencies, readId, ROOT } from "./ids.ts";
 import { labelRoutesOf } from "./label-routes.ts";
 import { limits } from "./limits.ts";
@@ -9,6 +9,7 @@ import { readConstraints } from "../../common/read-constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { readContainer } from "./read-container.ts";
 import { readNetworking } from "./read-networking.ts";
+import { checkStep, readRelease } from "./read-release.ts";
 import { readRoutes } from "./read-routes.ts";
 import { readLabels, readSecretName, SECONDS } from "./read-values.ts";
 import { readTemplates } from "./templates.ts";
@@ -39,9 +40,10 @@ function readFields(fields: Fields, base: string): App {
   const { container, networking } = readContainer(fields.nonEmpty("container"), secrets);
   const { networks, ports } = readNetworking(fields, networking);
   const hasVolumes = container?.volumes.some((volume) => "persistent" in volume) ?? false;
+  const release = readRelease(fields);
   const app: App = {
     id,
-    instances: fields.get("instances")?.integer({ max: limits.instances }) ?? 1,
+    instances: fields.get("instances")?.integer({ max: limits.instances }) ?? (isStep(release) ? 0 : 1),
     ...readCommand(fields, container?.docker !== undefined),
     user: fields.nonEmpty("user")?.string(255),
     tty: fields.get("tty")?.boolean() ?? false,
@@ -73,7 +75,9 @@ function readFields(fields: Fields, base: string): App {
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
     routes: readRoutes(fields.get("routes"), { networks, ports }),
+    ...release,
   };
+  checkStep(fields, app);
   checkRoles(fields, app);
   if (hasVolumes && app.killSelection === "OLDEST_FIRST") {
     fields.require("killSelection").warn("has no effect: a service with persistent volumes gives up its highest indexes", "Remove it.");

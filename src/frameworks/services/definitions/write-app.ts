@@ -4,7 +4,17 @@ import { type App, type Port, usesHostNetwork } from "./app.ts";
 export type Json = Readonly<Record<string, unknown>>;
 
 /** Marathon does not have these fields. Some of its clients reject unknown fields, so `/v2` leaves them out of responses. */
-export const EXTENSION_FIELDS = ["templates", "startOrder", "minReadySeconds", "spread", "routes", "labelRoutes"] as const;
+export const EXTENSION_FIELDS = [
+  "templates",
+  "startOrder",
+  "minReadySeconds",
+  "spread",
+  "routes",
+  "labelRoutes",
+  "releaseStep",
+  "progressDeadlineSeconds",
+  "autoRollback",
+] as const;
 
 /** The form since Marathon 1.5. Fields that are undefined disappear in `JSON.stringify`. */
 export function writeApp(app: App): Json {
