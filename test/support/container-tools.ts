@@ -15,10 +15,11 @@ export const ContainerHosts = { missing: Isolation.missing ?? NetworkTools.missi
 export const CONTAINER_AGENT = `resources: cpus:4;mem:4096\nnetwork-cni-plugins-dir: ${onHost(PLUGINS)}\n`;
 
 /** Call it after each boot of a host with `runsContainers`. Daemons search only the system's directories. */
-export async function installContainerTools(host: IsolatedHost): Promise<void> {
-  const paths = execFileSync("sh", ["-c", 'for name; do command -v "$name"; done', "sh", ...PROGRAMS], { env, encoding: "utf8" }).split("\n");
-  const wrappers = PROGRAMS.map((name, index) => `printf '#!/bin/sh\\nexec %s "$@"\\n' '${onHost(paths[index]!)}' > ${name}`);
+export async function installContainerTools(host: IsolatedHost, more: readonly string[] = []): Promise<void> {
+  const programs = [...PROGRAMS, ...more];
+  const paths = execFileSync("sh", ["-c", 'for name; do command -v "$name"; done', "sh", ...programs], { env, encoding: "utf8" }).split("\n");
+  const wrappers = programs.map((name, index) => `printf '#!/bin/sh\\nexec %s "$@"\\n' '${onHost(paths[index]!)}' > ${name}`);
   await host.sh(
-    ["mount -t tmpfs -o mode=755 tmpfs /usr/local/sbin", "cd /usr/local/sbin", ...wrappers, `chmod 755 ${PROGRAMS.join(" ")}`].join("\n"),
+    ["mount -t tmpfs -o mode=755 tmpfs /usr/local/sbin", "cd /usr/local/sbin", ...wrappers, `chmod 755 ${programs.join(" ")}`].join("\n"),
   );
 }

@@ -22,7 +22,8 @@ export class RemoteModule extends LocalProcess {
   constructor(wrapper: readonly string[], url: string) {
     super();
     const command = [...wrapper, process.execPath, "--disable-warning=ExperimentalWarning", "--eval", SERVE, url];
-    const child = this.spawn({ command, env: { NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] }, channel: true });
+    const { NODE_COMPILE_CACHE, PATH } = process.env;
+    const child = this.spawn({ command, env: { NODE_COMPILE_CACHE, PATH }, channel: true });
     for (const output of [child.stdout!, child.stderr!]) output.pipe(process.stderr);
     child.on("message", ({ id, result, error }: { id: number; result?: unknown; error?: string }) => {
       if (error === undefined) this.#calls.get(id)!.resolve(result);

@@ -5,8 +5,8 @@
 import { eventually } from "../eventually.ts";
 import { type IsolatedHost, isolatedHosts } from "../isolated-hosts.ts";
 import type { Remote } from "../remote-module.ts";
-import type * as Admin from "./admin.ts";
 import type * as Client from "./client.ts";
+import { HostCluster } from "./host-cluster.ts";
 
 export const FRAMEWORKS = ["services", "cron"] as const;
 
@@ -15,61 +15,16 @@ export const WEB_SERVER = "http.createServer((_, response) => response.end(proce
 
 export const isOn = (host: IsolatedHost, instance: string): boolean => instance.startsWith(`${host.address}:`);
 
-export class ThreeHosts implements AsyncDisposable {
-  readonly hosts: readonly IsolatedHost[];
-  readonly admin: Remote<typeof Admin>;
-  readonly client: Remote<typeof Client>;
-  readonly [Symbol.asyncDispose]: () => Promise<void>;
-
-  private constructor({ hosts, end }: Awaited<ReturnType<typeof isolatedHosts>>) {
-    this.hosts = hosts.slice(0, 3);
-    this.admin = hosts[3]!.load(import.meta.resolve("./admin.ts"));
-    this.client = hosts[3]!.load(import.meta.resolve("./client.ts"));
-    this[Symbol.asyncDispose] = end;
-  }
+export class ThreeHosts extends HostCluster {
+  readonly client: Remote<typeof Client> = this.outside.load(import.meta.resolve("./client.ts"));
 
   /** `configs` has the text of configuration files, by daemon. */
   static async start(configs: Readonly<Record<string, string>> = {}): Promise<ThreeHosts> {
     await using onFailure = new AsyncDisposableStack();
     const cluster = onFailure.use(new ThreeHosts(await isolatedHosts(4)));
-    for (const [daemon, text] of Object.entries({ agent: "cgroups: off\nresources: cpus:4;mem:4096\n", ...configs })) {
-      for (const host of cluster.hosts) host.write(`/etc/mesarch/${daemon}.yaml`, text);
-    }
-    const [first, ...others] = cluster.hosts;
-    const printed = await first!.sh("mesarch setup");
-    const join = printed.split("\n").find((line) => line.startsWith("mesarch join ") && line.includes("--master"));
-    for (const host of others) await host.sh(`${join} --timeout 2m`);
-    await cluster.admin.connect(cluster.addresses, first!.disk);
-    await cluster.untilComplete();
+    await cluster.setUp({ agent: "cgroups: off\nresources: cpus:4;mem:4096\n", ...configs });
     onFailure.move();
     return cluster;
-  }
-
-  get addresses(): string[] {
-    return this.hosts.map(({ address }) => address);
-  }
-
-  without(host: IsolatedHost): IsolatedHost[] {
-    return this.hosts.filter((each) => each !== host);
-  }
-
-  async untilComplete(): Promise<void> {
-    await eventually("three masters, agents and etcd members", async () => {
-      const { masters, agentsConfirmed, overview } = await this.admin.status();
-      return masters === 3 && agentsConfirmed === 3 && overview!.etcd.filter(({ healthy }) => healthy).length === 3;
-    });
-  }
-
-  async powerOn(host: IsolatedHost): Promise<void> {
-    await host.boot();
-    await host.sh("mesarch host start");
-    await this.untilComplete();
-  }
-
-  /** Signals a daemon. Its supervisor restarts it a second after it has exited. */
-  async signal(host: IsolatedHost, daemon: string, signal: "STOP" | "CONT" | "TERM" | "KILL"): Promise<void> {
-    const children = `grep -ls "^PPid:.$(cat /run/mesarch/${daemon}.pid)$" /proc/[0-9]*/status | cut -d/ -f3`;
-    await host.sh(`kill -${signal} $(${children})`);
   }
 
   /** Deploys three instances of a web server, and returns them when they are listed. */
@@ -99,34 +54,8 @@ export class ThreeHosts implements AsyncDisposable {
     });
   }
 
-  async moveLeader(to: IsolatedHost): Promise<void> {
-    await moveRole("the leader", to, this.admin.leader, () => this.admin.stepDown());
-  }
-
-  async moveEtcdLeader(to: IsolatedHost): Promise<void> {
-    await moveRole("etcd's leader", to, this.admin.etcdLeader, (from) => this.admin.moveEtcdLeader(from, to.address));
-  }
-
-  async moveFramework(name: string, to: IsolatedHost): Promise<void> {
-    const restartOthers = (): Promise<unknown> => Promise.all(this.without(to).map((host) => this.signal(host, name, "KILL")));
-    await moveRole(name, to, () => this.admin.active(name), restartOthers);
-  }
-
   async #untilDeployed(id: string): Promise<string[]> {
     await eventually("the end of all deployments", async () => ((await this.admin.callServices("GET", "/v2/deployments")) as unknown[]).length === 0);
     return this.untilListed(id, "three instances", ({ length }) => length === 3);
   }
-}
-
-async function moveRole(
-  role: string,
-  to: IsolatedHost,
-  find: () => Promise<string | undefined>,
-  move: (from: string) => Promise<unknown>,
-): Promise<void> {
-  await eventually(`${role} on ${to.name}`, async () => {
-    const from = await find();
-    if (from !== undefined && from !== to.address) await move(from);
-    return from === to.address;
-  });
 }
