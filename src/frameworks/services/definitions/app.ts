@@ -50,6 +50,8 @@ export interface App {
   readonly minReadySeconds?: number | undefined;
   /** Instances prefer different zones and hosts unless this is set. The default is not stored, so older definitions stay equal. */
   readonly spread?: false | undefined;
+  /** One instance runs on each agent that meets the constraints. `instances` is then 1, or 0 while the service is suspended. */
+  readonly everyHost?: true | undefined;
   /** If this is set, even to an empty list, the labels publish nothing. */
   readonly routes?: readonly Route[] | undefined;
   /** The routes that the labels of marathon-lb got when the definition was applied. Definitions from older releases have none. */

@@ -8,6 +8,7 @@ import { readChecks } from "./read-checks.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { readContainer } from "./read-container.ts";
+import { checkEveryHost, readHostUpgradeStrategy } from "./read-every-host.ts";
 import { readNetworking } from "./read-networking.ts";
 import { checkStep, readRelease } from "./read-release.ts";
 import { readRoutes } from "./read-routes.ts";
@@ -41,6 +42,7 @@ function readFields(fields: Fields, base: string): App {
   const { networks, ports } = readNetworking(fields, networking);
   const hasVolumes = container?.volumes.some((volume) => "persistent" in volume) ?? false;
   const release = readRelease(fields);
+  const everyHost = fields.get("everyHost")?.boolean() || undefined;
   const app: App = {
     id,
     instances: fields.get("instances")?.integer({ max: limits.instances }) ?? (isStep(release) ? 0 : 1),
@@ -63,7 +65,9 @@ function readFields(fields: Fields, base: string): App {
     ports,
     ...readChecks(fields, ports),
     dependencies: readDependencies(fields.get("dependencies"), parentOf(id)),
-    upgradeStrategy: readUpgradeStrategy(fields.get("upgradeStrategy"), hasVolumes),
+    upgradeStrategy: everyHost
+      ? readHostUpgradeStrategy(fields.get("upgradeStrategy"))
+      : readUpgradeStrategy(fields.get("upgradeStrategy"), hasVolumes),
     backoffSeconds: fields.get("backoffSeconds")?.number(SECONDS) ?? 1,
     backoffFactor: fields.get("backoffFactor")?.number({ min: 1, max: 1_000 }) ?? 1.15,
     maxLaunchDelaySeconds: fields.get("maxLaunchDelaySeconds")?.number(SECONDS) ?? 300,
@@ -74,10 +78,12 @@ function readFields(fields: Fields, base: string): App {
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,
+    everyHost,
     routes: readRoutes(fields.get("routes"), { networks, ports }),
     ...release,
   };
   checkStep(fields, app);
+  if (everyHost) checkEveryHost(fields, app);
   checkRoles(fields, app);
   if (hasVolumes && app.killSelection === "OLDEST_FIRST") {
     fields.require("killSelection").warn("has no effect: a service with persistent volumes gives up its highest indexes", "Remove it.");

@@ -9,6 +9,7 @@ export const EXTENSION_FIELDS = [
   "startOrder",
   "minReadySeconds",
   "spread",
+  "everyHost",
   "routes",
   "labelRoutes",
   "releaseStep",
