@@ -90,6 +90,11 @@ export const define: Define = (command, io) => {
 function defineAdd(command: Command, io: Io): void {
   clientCommand(command, undefined, jobOptions)
     .option("--env <NAME=value>", "set an environment variable of the task; may be repeated", repeatable)
+    .option(
+      "--service-secret <NAME=secret>",
+      "set a variable to a secret that you stored with mesarch service secret set; may be repeated",
+      repeatable,
+    )
     .option("--uri <URI>", "fetch this URI into the task's working directory, extracting archives; may be repeated", repeatable)
     .option("--volume <SOURCE:TARGET[:ro]>", "mount a host file or directory into the task; may be repeated", repeatable)
     .option(
@@ -196,13 +201,8 @@ function defineServe(command: Command, io: Io): void {
       await refuseUnwritable({ files: { "log-file": logFile, "audit-log": auditLog } });
       using signals = daemonSignals(io);
       // The client commands start without these modules.
-      const [{ runFramework }, { hostFramework }, { cronFramework }] = await Promise.all([
-        import("../daemons/run-framework.ts"),
-        import("../../frameworks/common/host.ts"),
-        import("../../frameworks/cron/host.ts"),
-      ]);
-      const framework = cronFramework({ launchRate, maxJobsPerPrincipal, unreachableTimeoutMs });
-      await runFramework("cron", compiled.values, signals, (options) => hostFramework(framework, options));
+      const [{ runFramework }, { hostCron }] = await Promise.all([import("../daemons/run-framework.ts"), import("../../frameworks/cron/host.ts")]);
+      await runFramework("cron", compiled.values, signals, (options) => hostCron(options, { launchRate, maxJobsPerPrincipal, unreachableTimeoutMs }));
     });
 }
 

@@ -60,4 +60,6 @@ export const jobOptions = {
   role: text({ doc: "Role whose offers are used", default: "*", group: task }),
   user: text({ doc: "User that runs the task; default: the first one of your identity, or the agent's", group: task }),
   image: text({ doc: "Run the task in this container image", placeholder: "reference", group: task }),
+  network: text({ doc: "Connect the task to this network, such as cluster; default: the host's network", placeholder: "name", group: task }),
+  serviceGroup: text({ doc: "Resolve the short names of your services in this group", placeholder: "group", group: task }),
 };

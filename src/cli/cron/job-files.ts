@@ -10,6 +10,7 @@ import { crontabAdvice } from "./crontab.ts";
 
 export interface JobFlags {
   readonly env?: string[];
+  readonly serviceSecret?: string[];
   readonly uri?: string[];
   readonly volume?: string[];
   readonly constraint?: string[];
@@ -28,6 +29,7 @@ const OPTION_NAMES: Readonly<Record<string, string>> = {
   constraints: "--constraint",
   container: "--image or --volume",
   runAsUser: "--user",
+  serviceGroup: "--service-group",
   uris: "--uri",
 };
 
@@ -45,14 +47,14 @@ export function jobsOfFile(path: string, content: Uint8Array): { readonly jobs: 
 }
 
 export function jobOfOptions(name: string, words: readonly string[], options: Values<typeof jobOptions>, flags: JobFlags): JobDefinition {
-  const { schedule, overlap, catchUp, epsilon, retries, retryDelay, timeLimit, cpus, mem, disk, gpus, role, image } = options;
+  const { schedule, overlap, catchUp, epsilon, retries, retryDelay, timeLimit, cpus, mem, disk, gpus, role, image, network, serviceGroup } = options;
   if (isBlank([...words]) && (words.length > 0 || image === undefined)) throw new UsageError("the command is empty (was a variable not set?)");
   const volumes = flags.volume?.map((text) => {
     const [hostPath, containerPath, mode] = split("--volume", text, /^([^:]+):([^:]+)(?::(ro|rw))?$/, "SOURCE:TARGET[:ro]");
     return { hostPath, containerPath, mode };
   });
   const job = {
-    ...{ name, schedule, overlap, catchUp, retries, cpus, mem, disk, gpus, role },
+    ...{ name, schedule, overlap, catchUp, retries, cpus, mem, disk, gpus, role, serviceGroup },
     ...(words.length > 1 ? { command: words[0], shell: false, arguments: words } : { command: words[0] }),
     scheduleTimeZone: options.timeZone,
     parents: options.after,
@@ -61,10 +63,8 @@ export function jobOfOptions(name: string, words: readonly string[], options: Va
     maxCompletionTime: timeLimit && timeLimit / 1_000,
     historyLimit: options.history,
     runAsUser: options.user,
-    container: (image ?? volumes) && { type: "MESOS", image, volumes },
-    environmentVariables: flags.env
-      ?.map((text) => split("--env", text, /^([^=]+)=(.*)$/s, "NAME=value"))
-      .map(([key, value]) => ({ name: key, value })),
+    container: (image ?? volumes ?? network) && { type: "MESOS", image, volumes, networkName: network },
+    environmentVariables: variablesOf(flags),
     uris: flags.uri,
     constraints: flags.constraint?.map((text) => split("--constraint", text, /^([^:]+):([^:]+):(.*)$/s, "field:OPERATOR:value")),
     disabled: flags.paused,
@@ -79,6 +79,12 @@ export function jobOfOptions(name: string, words: readonly string[], options: Va
     const top = field.split(/[.[]/)[0]!;
     throw new UsageError(`${top === "" ? "" : `${OPTION_NAMES[top] ?? `--${top}`} `}${message}. ${remedy}`);
   }
+}
+
+function variablesOf({ env = [], serviceSecret = [] }: JobFlags): object[] {
+  const values = env.map((text) => split("--env", text, /^([^=]+)=(.*)$/s, "NAME=value"));
+  const secrets = serviceSecret.map((text) => split("--service-secret", text, /^([^=]+)=(.+)$/s, "NAME=secret"));
+  return [...values.map(([name, value]) => ({ name, value })), ...secrets.map(([name, secret]) => ({ name, secret }))];
 }
 
 /** The message does not quote the text, which may be a password. */

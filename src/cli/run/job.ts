@@ -1,5 +1,6 @@
 /** The framework behind `mesarch run`: so many instances of one command, each run once. */
 import { attributesFromMesos } from "../../core/model/attributes.ts";
+import { networkRefusal } from "../../frameworks/common/cluster-network.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
 import { EXIT_INTERRUPTED } from "../exit-codes.ts";
 import { exitStatus, isTerminal, taskStateName, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
@@ -134,6 +135,7 @@ export class Job {
   }
 
   #allows(offer: Offer): boolean {
+    if (networkRefusal(offer, this.#sample.container?.networkInfos) !== undefined) return false;
     const attributes = attributesFromMesos(offer.attributes);
     return attributes.ok && satisfies({ hostname: offer.hostname ?? "", attributes: attributes.value }, this.#options.constraints);
   }

@@ -1,24 +1,29 @@
 /** Runs the cron machine during one term. It knows no transport and checks no permissions: the API on top of it does. */
-import { type Clock, type Owner, systemClock, type Term } from "../../sdk/index.ts";
+import { type Clock, type MesarchError, type Owner, systemClock, type Term } from "../../sdk/index.ts";
 import type { Framework, Log, ObjectCount } from "../common/framework.ts";
 import { loadStore } from "../common/load-store.ts";
 import { MachineRunner, type Output, pacer } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
+import type { ServiceAccess } from "../common/service-access.ts";
 import { TURN_MS } from "../common/steps.ts";
 import type { JobDefinition } from "./jobs/read-job.ts";
 import * as commands from "./machine/commands.ts";
+import { finishLookup } from "./machine/launches.ts";
 import { CronMachine } from "./machine/machine.ts";
 import { type HistoryEntry, keys, LOAD_ORDER, RECORD_FORMAT } from "./machine/records.ts";
 import { stopRuns } from "./machine/runs.ts";
 import { defaultSettings, type Settings } from "./machine/settings.ts";
-import type { Job, State, Time } from "./machine/state.ts";
+import type { Job, Lookup, State, Time } from "./machine/state.ts";
 import type { JobView } from "./machine/views.ts";
+import type { ReadAccess } from "./services-client.ts";
 
 export interface CronOptions {
   readonly log: Pick<Log, "warn">;
   /** Counts an event for the metrics. */
   readonly count?: ((event: string) => void) | undefined;
   readonly settings?: Partial<Settings> | undefined;
+  /** Required if any job uses secrets or short names. */
+  readonly readAccess?: ReadAccess | undefined;
   /** For tests and simulations. */
   readonly clock?: Clock | undefined;
 }
@@ -41,6 +46,8 @@ export class Cron {
   readonly #clock: Clock;
   readonly #machine: CronMachine;
   readonly #runner: MachineRunner<string>;
+  readonly #readAccess: ReadAccess | undefined;
+  readonly #lookupResults = new Map<Lookup, ServiceAccess | MesarchError>();
   #isLoaded = false;
 
   static async start(term: Term, options: CronOptions): Promise<Cron> {
@@ -49,10 +56,11 @@ export class Cron {
     return cron;
   }
 
-  private constructor(term: Term, { log, count = () => {}, settings, clock = systemClock }: CronOptions) {
+  private constructor(term: Term, { log, count = () => {}, settings, readAccess, clock = systemClock }: CronOptions) {
     const { generation, number, session } = term;
     this.#term = term;
     this.#clock = clock;
+    this.#readAccess = readAccess;
     const machine = new CronMachine({ ...defaultSettings, ...settings }, { generation, number, frameworkId: session.frameworkId }, this.#now());
     this.#machine = machine;
     this.#runner = new MachineRunner(
@@ -143,11 +151,20 @@ export class Cron {
     const startedAt = this.#clock.now();
     this.#machine.storeBytes = maxBytes;
     this.#machine.isStoreFull = bytes + pendingBytes > maxBytes * FULL_SHARE_OF_STORE;
+    for (const [lookup, result] of this.#lookupResults) this.#machine.command(this.#now(), (state) => finishLookup(state, lookup, result));
+    this.#lookupResults.clear();
     if (!this.#isLoaded || pendingBytes > MAX_BACKLOG_BYTES) return { ...this.#machine.take(this.#now()), wakeAt: startedAt + BACKLOG_POLL_MS };
     for (let steps = 0; steps < MAX_STEPS_PER_TURN && this.#clock.now() < startedAt + TURN_MS; steps += 1) {
       if (!this.#machine.advance(this.#now())) break;
     }
+    for (const lookup of this.#machine.takeLookups()) void this.#lookUp(lookup);
     return this.#machine.take(this.#now());
+  }
+
+  /** The result is applied in `#take`, where a failure of the machine ends the term. */
+  async #lookUp(lookup: Lookup): Promise<void> {
+    this.#lookupResults.set(lookup, await this.#readAccess!(lookup.request));
+    await this.#runner.flush();
   }
 
   #now(): Time {

@@ -1,18 +1,27 @@
-/** The cron framework, as `hostFramework` runs it. */
+/** Runs one instance of the cron framework. */
+import { OperatorClient } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
+import { hostFramework, type HostOptions } from "../common/host.ts";
 import { handleRequest } from "./api/api.ts";
 import { Cron, cronInfo } from "./cron.ts";
 import type { Settings } from "./machine/settings.ts";
 import { scheduleOf } from "./schedules/schedule.ts";
+import { accessReader, type ReadAccess } from "./services-client.ts";
 
-export function cronFramework(settings: Partial<Settings>): Framework {
+export async function hostCron(options: HostOptions, settings: Partial<Settings>): Promise<void> {
+  const { masters, mastersFile, identity } = options;
+  using operator = new OperatorClient({ masters, mastersFile, identity });
+  await hostFramework(cronFramework(settings, accessReader(operator, identity)), options);
+}
+
+function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess): Framework {
   // The first use of a time zone loads its data, which would otherwise block a step.
   scheduleOf("0 3 * * *", "Europe/Berlin", 0)(0);
   return {
     ...cronInfo,
     async start(term, { log, count, url }) {
-      const cron = await Cron.start(term, { log, count, settings });
-      return { done: cron.done, counts: () => cron.counts(), handle: (request) => handleRequest({ cron, url, log }, request) };
+      const cron = await Cron.start(term, { log, count, settings, readAccess });
+      return { done: cron.done, counts: () => cron.counts(), handle: (request) => handleRequest({ cron, url, log, readAccess }, request) };
     },
   };
 }

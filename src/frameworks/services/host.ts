@@ -1,7 +1,7 @@
 /** Runs one instance of the services framework: the common host, with the services' API and a DNS server. */
 import { hostPort } from "../../core/model/host-port.ts";
 import { DNS_SERVER_LABEL } from "../../core/model/service-dns.ts";
-import { ApiClient, OperatorClient } from "../../sdk/index.ts";
+import { ApiClient, MesarchError, OperatorClient } from "../../sdk/index.ts";
 import type { Framework } from "../common/framework.ts";
 import { hostFramework, type HostOptions } from "../common/host.ts";
 import { startIssuer } from "./acme/issuer.ts";
@@ -32,12 +32,16 @@ export async function hostServices(options: HostOptions, { port, domains, volume
   });
   const zones: Zones = { domains, server: options.advertiseHost, lookUp: (name) => discovery.lookUp(name) };
   using _dns = port === 0 ? undefined : await serveDns({ ip, port, resolve: (question) => resolve(question, zones) });
-  const framework = servicesFramework(discovery, { port, domains, volumeRetentionMs });
+  const framework = servicesFramework(discovery, operator, { port, domains, volumeRetentionMs });
   const announcement = port === 0 ? undefined : { [DNS_SERVER_LABEL]: [hostPort(options.advertiseHost, port), ...domains].join(" ") };
   await hostFramework({ ...framework, labels: { ...framework.labels, ...announcement } }, options);
 }
 
-function servicesFramework(discovery: Discovery, { port: dnsPort, domains, volumeRetentionMs }: ServicesHostOptions): Framework {
+function servicesFramework(
+  discovery: Discovery,
+  operator: OperatorClient,
+  { port: dnsPort, domains, volumeRetentionMs }: ServicesHostOptions,
+): Framework {
   return {
     ...servicesInfo,
     async start(term, { log, count, principal, url }) {
@@ -52,8 +56,18 @@ function servicesFramework(discovery: Discovery, { port: dnsPort, domains, volum
       });
       signal.addEventListener("abort", () => (discovery.names = undefined), { once: true });
       startIssuer(services.routing, log, signal);
-      const context = { services, names, url, principal, signal, frameworkId: session.frameworkId };
+      const context = { services, names, url, principal, signal, frameworkId: session.frameworkId, cronPrincipal: () => findCronPrincipal(operator) };
       return { done: services.done, counts: () => services.queries.counts(), handle: (request) => handleRequest(context, request) };
     },
   };
+}
+
+/** For an authenticated caller, the masters find only a framework whose name `--trusted-frameworks` binds to its principal. */
+async function findCronPrincipal(operator: OperatorClient): Promise<string | undefined> {
+  try {
+    return (await operator.findFramework("cron")).principal;
+  } catch (error) {
+    if (error instanceof MesarchError && error.code === "not_found") return undefined;
+    throw error;
+  }
 }

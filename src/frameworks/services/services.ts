@@ -177,7 +177,7 @@ export class Services {
     return this.#command((state) => commands.resetBackoff(state, id));
   }
 
-  /** Only services that `principal` owns can use the secret. No query returns its value. */
+  /** Only services and jobs that `principal` owns can use the secret. */
   putSecret(principal: string, name: string, value: Uint8Array): Promise<void> {
     return this.#command((state) => putSecret(state, principal, name, value), true);
   }

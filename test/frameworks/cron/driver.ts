@@ -2,10 +2,11 @@
 import { documentOf } from "../../../src/frameworks/common/documents/document.ts";
 import { readJob } from "../../../src/frameworks/cron/jobs/read-job.ts";
 import * as commands from "../../../src/frameworks/cron/machine/commands.ts";
+import { finishLookup } from "../../../src/frameworks/cron/machine/launches.ts";
 import { CronMachine } from "../../../src/frameworks/cron/machine/machine.ts";
 import { type HistoryEntry, keys, LOAD_ORDER } from "../../../src/frameworks/cron/machine/records.ts";
 import { defaultSettings, type Settings } from "../../../src/frameworks/cron/machine/settings.ts";
-import type { Job, State } from "../../../src/frameworks/cron/machine/state.ts";
+import type { Job, Lookup, State } from "../../../src/frameworks/cron/machine/state.ts";
 import { storeLimits, TaskState } from "../../../src/sdk/index.ts";
 import { Harness } from "../kit/harness.ts";
 import { type AgentOptions, type SimulatedTask, START } from "../kit/scripted-agent.ts";
@@ -27,6 +28,8 @@ export class SimulatedCluster extends Harness<string> {
   dieAfter = Infinity;
   /** Decides how a task ends as soon as it has started. Undefined leaves it running. */
   endOf: (start: Start) => TaskState | undefined = () => TaskState.TASK_FINISHED;
+  /** The response of the services framework. Undefined leaves the request unanswered. */
+  lookUp: (lookup: Lookup) => Parameters<typeof finishLookup>[2] | undefined = () => undefined;
   readonly starts: Start[] = [];
   /** Every history entry that was ever stored, by key. */
   readonly recorded = new Map<string, HistoryEntry>();
@@ -119,6 +122,10 @@ export class SimulatedCluster extends Harness<string> {
     const event = this.connection.inbox.shift();
     if (event !== undefined) this.machine.handle(event, this.now);
     const hasWorked = this.machine.advance(this.now);
+    for (const lookup of this.machine.takeLookups()) {
+      const result = this.lookUp(lookup);
+      if (result !== undefined) this.machine.command(this.now, (state) => finishLookup(state, lookup, result));
+    }
     return this.#flush() || hasWorked;
   }
 

@@ -7,17 +7,19 @@ import { pacer } from "../../common/machine-runner.ts";
 import { HIDDEN, parametersWithoutSecrets } from "../../common/redaction.ts";
 import { inTurns, takeTurn } from "../../common/turns.ts";
 import type { Cron } from "../cron.ts";
-import { type JobSpec, limits } from "../jobs/job.ts";
+import { accessRequestOf, type JobSpec, limits } from "../jobs/job.ts";
 import { readJob } from "../jobs/read-job.ts";
 import { isDownloaded, launchRequestOf } from "../jobs/task-info.ts";
 import { type ApplyAction, notFound, unknownParent } from "../machine/commands.ts";
 import type { JobView } from "../machine/views.ts";
+import type { ReadAccess } from "../services-client.ts";
 
 export interface ApiContext {
   readonly cron: Cron;
   /** The URL of this instance, which is the active one. */
   readonly url: string;
   readonly log: Pick<Log, "warn">;
+  readonly readAccess: ReadAccess;
 }
 
 export interface ApplyReport {
@@ -77,6 +79,7 @@ export async function applyAs(context: ApiContext, { user, body }: ApiRequest, i
   const hidden = parents.find((parent) => !visible.some((job) => job.name === parent));
   if (hidden !== undefined) throw unknownParent(hidden);
   const owner = await user.authorizeLaunch(launchRequestOf(definition.spec));
+  const accessWarnings = await checkAccess(context, definition.spec, (existing?.owner ?? owner).principal);
   await takeTurn();
   // The caller's own job may have appeared meanwhile, by a retry of this request.
   if (cron.view(name)?.owner.principal !== user.principal) requireUnchanged(context, name, existing);
@@ -88,7 +91,18 @@ export async function applyAs(context: ApiContext, { user, body }: ApiRequest, i
   if (schedule !== undefined && nextDueAt === undefined && !isPaused && runs.length === 0) {
     warnings.push("schedule: it has no further due time. Change it, or start the job with mesarch cron run.");
   }
-  return { name, action, nextDueAt, warnings };
+  return { name, action, nextDueAt, warnings: [...warnings, ...accessWarnings] };
+}
+
+/** Refuses a job whose secret is missing, so that a typo is not found by the first run. Returns warnings. */
+async function checkAccess({ readAccess }: ApiContext, spec: JobSpec, owner: string): Promise<string[]> {
+  const request = accessRequestOf(spec, owner);
+  if (request === undefined) return [];
+  const result = await readAccess(request);
+  if (!(result instanceof MesarchError))
+    return result.warning === undefined ? [] : [`serviceGroup: no short name resolves, because ${result.warning}.`];
+  if (result.code === "invalid") throw new MesarchError("invalid", result.message, { remedy: result.remedy });
+  return [`its runs will wait for the services framework, which has their secrets and names: ${result.message}.`];
 }
 
 /** Starts a run. Requests with the same Idempotency-Key header start one run. */

@@ -1,5 +1,6 @@
 /** A job's definition: Chronos' fields and a few more, normalized. As JSON it is a valid job file. */
 import type { Constraint } from "../../common/constraints.ts";
+import type { AccessRequest } from "../../common/service-access.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { meanLengthMs, parsePeriod } from "../schedules/interval.ts";
 
@@ -17,13 +18,28 @@ export interface Network {
   readonly portMappings: readonly { readonly hostPort: number; readonly containerPort: number; readonly protocol: string }[];
 }
 
+/** A `secret` is the name of one that the job's owner has stored in the services framework. */
+export interface Volume {
+  readonly containerPath: string;
+  readonly hostPath?: string | undefined;
+  readonly secret?: string | undefined;
+  readonly mode: "RO" | "RW";
+}
+
+/** It has either a `value` or a `secret`. */
+export interface Variable {
+  readonly name: string;
+  readonly value?: string;
+  readonly secret?: string;
+}
+
 export interface Container {
   readonly type: "DOCKER" | "MESOS";
   readonly image?: string | undefined;
   readonly network: "HOST" | "BRIDGE" | "USER" | "NONE";
   readonly networkInfos: readonly Network[];
   readonly forcePullImage: boolean;
-  readonly volumes: readonly { readonly containerPath: string; readonly hostPath?: string | undefined; readonly mode: "RO" | "RW" }[];
+  readonly volumes: readonly Volume[];
   readonly parameters: readonly KeyValue[];
 }
 
@@ -33,7 +49,9 @@ export interface JobSpec {
   readonly command: string;
   readonly shell: boolean;
   readonly arguments?: readonly string[] | undefined;
-  readonly environmentVariables?: readonly { readonly name: string; readonly value: string }[] | undefined;
+  readonly environmentVariables?: readonly Variable[] | undefined;
+  /** The absolute id of the group of services whose short names the task resolves. */
+  readonly serviceGroup?: string | undefined;
   readonly fetch?: readonly Artifact[] | undefined;
   readonly container?: Container | undefined;
   readonly runAsUser?: string | undefined;
@@ -96,4 +114,15 @@ export function roleOf({ role = "*" }: JobSpec): string {
 export function epsilonMsOf({ epsilon, catchUp }: JobSpec): number {
   if (epsilon === undefined) return catchUp === "none" ? 60_000 : Infinity;
   return Math.max(1_000, meanLengthMs(parsePeriod(epsilon)!));
+}
+
+/** Returns a name for each use of a secret. */
+export function secretsOf({ environmentVariables = [], container }: JobSpec): string[] {
+  return [...environmentVariables, ...(container?.volumes ?? [])].flatMap(({ secret }) => secret ?? []);
+}
+
+/** Returns undefined for a job that needs nothing from the services framework. */
+export function accessRequestOf(spec: JobSpec, owner: string): AccessRequest | undefined {
+  const secrets = secretsOf(spec);
+  return secrets.length === 0 && spec.serviceGroup === undefined ? undefined : { owner, secrets, group: spec.serviceGroup };
 }

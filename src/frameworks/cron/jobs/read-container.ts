@@ -61,10 +61,13 @@ function readVolume(fields: Fields, type: Container["type"]): Container["volumes
   fields.unsupported("persistent", "A job reserves no disk. Use hostPath, with a constraint on the hostname unless the path is shared storage.");
   const [hostPath, external] = [fields.nonEmpty("hostPath"), fields.nonEmpty("external")];
   if (hostPath && external) external.refuse("cannot be combined with hostPath", "Remove one of them.");
+  const secret = fields.nonEmpty("secret");
+  if (hostPath ?? external) secret?.refuse("cannot be combined with hostPath or external", "Remove one of them.");
   const volume = {
     containerPath: fields.require("containerPath").string(),
     hostPath: external === undefined ? hostPath?.string() : external.object((inner) => readExternalName(inner, type)),
-    mode: fields.nonEmpty("mode")?.oneOf(["RO", "RW"]) ?? "RW",
+    secret: secret?.string(255),
+    mode: fields.nonEmpty("mode")?.oneOf(["RO", "RW"]) ?? (secret === undefined ? "RW" : "RO"),
   };
   refuseMisspelled(fields, ["hostPath", "mode"]);
   return volume;

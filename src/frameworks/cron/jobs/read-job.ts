@@ -1,16 +1,18 @@
 /** Reads a job from Chronos' format. Every function throws `DocumentError`. */
+import { isDomainName } from "../../../core/model/service-dns.ts";
 import { MesarchError } from "../../../sdk/index.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
 import type { DocumentNode, Problem } from "../../common/documents/document.ts";
 import { Field, type Fields } from "../../common/documents/field.ts";
 import { HIDDEN, HIDDEN_QUERY } from "../../common/redaction.ts";
+import { MAX_JOB_SECRETS } from "../../common/service-access.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { fieldsOf, toParsable } from "../schedules/dialects.ts";
 import { parseInterval, parsePeriod } from "../schedules/interval.ts";
 import { isInterval, scheduleOf } from "../schedules/schedule.ts";
 import { TimeZone } from "../schedules/time-zone.ts";
 import { type AsRead, mergeArtifacts, readAsRead } from "./duplicated-fields.ts";
-import { CATCH_UP_POLICIES, type JobSpec, limits, OVERLAP_POLICIES } from "./job.ts";
+import { CATCH_UP_POLICIES, type JobSpec, limits, OVERLAP_POLICIES, secretsOf, type Variable } from "./job.ts";
 import { readContainer } from "./read-container.ts";
 import { listOf, refuseMisspelled } from "./read-values.ts";
 
@@ -41,6 +43,12 @@ const FOREIGN_FIELDS = {
   timezone: "scheduleTimeZone",
   timeout: "maxCompletionTime",
   paused: "disabled",
+} as const;
+/** Fields that people copy from a service's definition. */
+const SERVICE_FIELDS = {
+  secrets: "Write {name: VARIABLE, secret: NAME} in environmentVariables.",
+  networks: "Use container.networkName.",
+  group: "Use serviceGroup.",
 } as const;
 const ESSENTIAL_FIELDS = [
   ...["schedule", "scheduleTimeZone", "parents", "disabled", "epsilon", "retries", "retryDelay", "maxCompletionTime", "overlap", "catchUp"],
@@ -76,6 +84,7 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
   const spec: JobSpec = {
     name,
     ...readCommand(fields, asRead),
+    serviceGroup: readServiceGroup(fields),
     ...readPlacement(fields),
     ...readTrigger(fields, name),
     ...readPolicies(fields, asRead),
@@ -87,6 +96,8 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
   if (fields.self.has("asRead") && hasPlaceholder(spec)) {
     fields.self.refuse("has a placeholder for a hidden value", "Read the job as its owner or as an admin, or write the value itself.");
   }
+  if (secretsOf(spec).length > MAX_JOB_SECRETS) fields.self.refuse(`the job uses more than ${MAX_JOB_SECRETS} secrets`, "Remove some.");
+  for (const [other, remedy] of Object.entries(SERVICE_FIELDS)) fields.nonEmpty(other)?.warn("has no effect in a job", remedy);
   const disabled = fields.nonEmpty("disabled")?.boolean();
   refuseMisspelled(fields, ESSENTIAL_FIELDS);
   const text = JSON.stringify(spec);
@@ -134,13 +145,23 @@ function readCommand(
   };
 }
 
-function readVariable(fields: Fields): { name: string; value: string } {
+function readVariable(fields: Fields): Variable {
   const name = fields.require("name");
   if (name.string().includes("=")) name.refuse('must not contain "="', "Write the value in the field value.");
-  for (const other of ["secret", "valueFrom"]) fields.unsupported(other, "Write the value itself. Other users cannot read it.");
-  const variable = { name: name.string(), value: fields.get("value")?.string(limits.definitionBytes) ?? "" };
+  fields.unsupported("valueFrom", "Write the value itself, or name a stored secret in the field secret.");
+  const secret = fields.nonEmpty("secret");
+  const value = fields.get("value")?.string(limits.definitionBytes) ?? "";
+  if (value !== "") secret?.refuse("cannot be combined with value", "Remove one of them.");
   refuseMisspelled(fields, ["value"]);
-  return variable;
+  return secret === undefined ? { name: name.string(), value } : { name: name.string(), secret: secret.string(255) };
+}
+
+function readServiceGroup(fields: Fields): string | undefined {
+  const field = fields.nonEmpty("serviceGroup");
+  if (field === undefined) return undefined;
+  const segments = field.string(200).trim().split("/").filter(Boolean);
+  if (segments.every((segment) => isDomainName(segment) && !segment.includes("_"))) return `/${segments.join("/")}`;
+  return field.refuse("is not the id of a group", "For the service /shop/db, write shop. Ids have lower-case letters, digits, dashes and dots.");
 }
 
 /** Chronos lists each artifact in both `fetch` and `uris` when it responds. */

@@ -1,5 +1,7 @@
 /** Builds the task of one attempt from its job's definition. */
-import { type LaunchRequest, type TaskInfo, Volume_Mode } from "../../../sdk/index.ts";
+import { DNS_SEARCH_VARIABLE } from "../../../core/model/service-dns.ts";
+import { Environment_Variable_Type, type LaunchRequest, Secret_Type, type TaskInfo, Volume_Mode, Volume_Source_Type } from "../../../sdk/index.ts";
+import type { ServiceAccess } from "../../common/service-access.ts";
 import { containerInfoOf, scalarsOf, urisOf } from "../../common/task-parts.ts";
 import { type Container, type JobSpec, roleOf } from "./job.ts";
 
@@ -13,9 +15,12 @@ export interface Launch {
   readonly arguments?: string | undefined;
   /** In the order of `hostPortsOf`. */
   readonly hostPorts: readonly number[];
+  /** A sample of the task has none, and its secrets are empty. */
+  readonly access?: ServiceAccess | undefined;
 }
 
 type CommandInfo = NonNullable<TaskInfo["command"]>;
+type TaskVariable = NonNullable<CommandInfo["environment"]>["variables"][number];
 
 export function taskInfoOf(spec: JobSpec, launch: Launch): TaskInfo {
   const { name, container, maxCompletionTime } = spec;
@@ -26,7 +31,7 @@ export function taskInfoOf(spec: JobSpec, launch: Launch): TaskInfo {
     resources: scalarsOf(spec),
     limits: {},
     command: { ...commandOf(spec, launch.arguments), user: spec.runAsUser, environment: { variables: environmentOf(spec, launch) } },
-    container: container && containerOf(container, launch.hostPorts),
+    container: container && containerOf(container, launch),
     maxCompletionTime: maxCompletionTime === undefined ? undefined : { nanoseconds: BigInt(Math.ceil(maxCompletionTime * 1e3)) * 1_000_000n },
   };
 }
@@ -62,7 +67,7 @@ function commandOf({ command, shell, arguments: given = [], fetch = [], containe
 }
 
 /** As in Chronos, a job cannot replace the variables that every task gets. */
-function environmentOf(spec: JobSpec, { taskId, host, dueAt, attempt }: Launch): { name: string; value: string }[] {
+function environmentOf(spec: JobSpec, { taskId, host, dueAt, attempt, access }: Launch): TaskVariable[] {
   const decimal = (amount: number): string => (Number.isInteger(amount) ? amount.toFixed(1) : String(amount));
   const standard = {
     HOST: host,
@@ -75,14 +80,27 @@ function environmentOf(spec: JobSpec, { taskId, host, dueAt, attempt }: Launch):
     CHRONOS_RESOURCE_CPU: decimal(spec.cpus),
     CHRONOS_RESOURCE_MEM: decimal(spec.mem),
     CHRONOS_RESOURCE_DISK: decimal(spec.disk),
+    ...(access?.searchDomain !== undefined && { [DNS_SEARCH_VARIABLE]: access.searchDomain }),
   };
-  const own = (spec.environmentVariables ?? []).map(({ name, value }): [string, string] => [name, value]);
-  return Array.from(new Map([...own, ...Object.entries(standard)]), ([name, value]) => ({ name, value }));
+  const variables = new Map<string, TaskVariable>();
+  for (const { name, value, secret } of spec.environmentVariables ?? []) {
+    variables.set(name, secret === undefined ? { name, value } : { name, type: Environment_Variable_Type.SECRET, secret: secretOf(access, secret) });
+  }
+  for (const [name, value] of Object.entries(standard)) variables.set(name, { name, value });
+  return [...variables.values()];
 }
 
-function containerOf(container: Container, hostPorts: readonly number[]): TaskInfo["container"] {
+function secretOf(access: ServiceAccess | undefined, name: string): TaskVariable["secret"] {
+  return { type: Secret_Type.VALUE, value: { data: Buffer.from(access?.secrets[name] ?? "", "base64") } };
+}
+
+function containerOf(container: Container, { hostPorts, access }: Launch): TaskInfo["container"] {
   const { type, network } = container;
-  const volumes = container.volumes.map(({ mode, ...paths }) => ({ ...paths, mode: Volume_Mode[mode] }));
+  const volumes = container.volumes.map(({ mode, secret, ...paths }) => ({
+    ...paths,
+    mode: Volume_Mode[mode],
+    ...(secret !== undefined && { source: { type: Volume_Source_Type.SECRET, secret: secretOf(access, secret) } }),
+  }));
   const assigned = hostPorts.values();
   const named = network === "BRIDGE" && type === "MESOS" ? [{ name: "bridge", labels: [], portMappings: [] }] : container.networkInfos;
   const networks = named.map(({ name, labels, portMappings }) => ({

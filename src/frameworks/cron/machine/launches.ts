@@ -1,11 +1,16 @@
 /** Hands queued runs to the task tracker. */
-import { forOwner } from "../../../sdk/index.ts";
+import { forOwner, MesarchError } from "../../../sdk/index.ts";
+import type { ServiceAccess } from "../../common/service-access.ts";
 import { scalarsOf } from "../../common/task-parts.ts";
-import { roleOf } from "../jobs/job.ts";
+import { accessRequestOf, roleOf } from "../jobs/job.ts";
 import { hostPortsOf, taskInfoOf } from "../jobs/task-info.ts";
 import { placementOf } from "./placement.ts";
-import { holdReason, reviewRun, withdraw } from "./runs.ts";
-import { type ActiveRun, type Job, principalOf, type State } from "./state.ts";
+import { endAttempt, holdReason, reviewRun, withdraw } from "./runs.ts";
+import { type ActiveRun, type Job, type Lookup, principalOf, type State } from "./state.ts";
+
+/** A launch uses secrets that were read at most this long ago. */
+const LOOKUP_VALID_MS = 30_000;
+const LOOKUP_RETRY_MS = 2_000;
 
 /** The parts of a task's id. After a restore, that is all that is known about a run that began since the backup. */
 export interface TaskOrigin {
@@ -25,7 +30,7 @@ export function advanceQueue(state: State): boolean {
   const active = state.runs.get(key)!;
   if (next !== undefined) offer(state, active);
   else {
-    active.lastWaitReason = state.tracker.whyWaiting(key)?.message;
+    active.lastWaitReason = state.tracker.whyWaiting(key)?.message ?? active.lastWaitReason;
     withdraw(state, active);
     queue.add(key, principalOf(active.job), "stalled");
   }
@@ -35,6 +40,19 @@ export function advanceQueue(state: State): boolean {
 /** An offer must not launch a run whose epsilon has passed while its timer is still pending, or whose parent has become busy. */
 export function reviewOffered(state: State): void {
   for (const key of state.queue.offeredKeys()) reviewRun(state, state.runs.get(key)!);
+}
+
+/** Continues a run with the response of the services framework. The run waits out an outage, but a missing secret fails the attempt. */
+export function finishLookup(state: State, lookup: Lookup, result: ServiceAccess | MesarchError): void {
+  const active = state.runs.get(lookup.key);
+  if (active?.lookup !== lookup) return;
+  active.lookupProblem = undefined;
+  if (!(result instanceof MesarchError)) return requestOffer(state, active, result);
+  if (result.code === "invalid") return endAttempt(state, active, { outcome: "failed", message: result.message }, "retry");
+  withdraw(state, active);
+  active.lookupProblem = `it needs the services framework for its secrets or names: ${result.message}`;
+  active.readyAt = state.now.monotonic + LOOKUP_RETRY_MS;
+  reviewRun(state, active);
 }
 
 export function parseTaskId(taskId: string): TaskOrigin | undefined {
@@ -50,9 +68,20 @@ function taskIdOf(state: State, { name, definition }: Job, dueAt: number, attemp
 }
 
 function offer(state: State, active: ActiveRun): void {
-  const { key, job, run } = active;
-  const { spec, owner } = job.definition;
   if (holdReason(state, active) !== undefined) return withdraw(state, active);
+  const request = accessRequestOf(active.job.definition.spec, principalOf(active.job));
+  if (request === undefined) {
+    active.lookupProblem = undefined;
+    return requestOffer(state, active, undefined);
+  }
+  // The run keeps its place among the offered ones, so the limits of the queue also bound the lookups.
+  active.lookup = { key: active.key, request, expiresAt: state.now.monotonic + LOOKUP_VALID_MS };
+  active.lookupProblem ??= "it is waiting for its secrets or names from the services framework";
+  state.lookups.push(active.lookup);
+}
+
+function requestOffer(state: State, { key, job, run }: ActiveRun, access: ServiceAccess | undefined): void {
+  const { spec, owner } = job.definition;
   const role = roleOf(spec);
   state.calls.push(...state.roles.need(role, () => rolesInUse(state)));
   state.tracker.add({
@@ -66,7 +95,7 @@ function offer(state: State, active: ActiveRun): void {
     relaunch: "never",
     build: ({ offer: { hostname = "" }, ports }) => {
       const taskId = taskIdOf(state, job, run.dueAt, run.attempt);
-      return forOwner(taskInfoOf(spec, { ...run, taskId, host: hostname, hostPorts: ports }), owner);
+      return forOwner(taskInfoOf(spec, { ...run, taskId, host: hostname, hostPorts: ports, access }), owner);
     },
   });
 }

@@ -10,7 +10,7 @@ import { Loader } from "./load.ts";
 import { childrenOf } from "./parents.ts";
 import { reviewRun, wakeRuns } from "./runs.ts";
 import type { Settings } from "./settings.ts";
-import { State, type TermInfo, type Time } from "./state.ts";
+import { type Lookup, State, type TermInfo, type Time } from "./state.ts";
 import { applyChange, screenUpdate } from "./task-updates.ts";
 import { jobView, type JobView } from "./views.ts";
 
@@ -98,6 +98,11 @@ export class CronMachine {
       this.#trackerWakeAt ?? Infinity,
     );
     return { writes, calls, events, wakeAt };
+  }
+
+  /** Returns the requests for the services framework since the last call. Pass each result to `finishLookup`. */
+  takeLookups(): Lookup[] {
+    return this.#state.lookups.splice(0);
   }
 
   set isStoreFull(isFull: boolean) {

@@ -66,7 +66,7 @@ export function reviewRun(state: State, active: ActiveRun): void {
   const hasDeadline = run.attempt === 1 && run.trigger !== "manual";
   const remainingMs = hasDeadline ? run.dueAt + epsilonMsOf(job.definition.spec) - wall : Infinity;
   if (remainingMs < 0) {
-    const reason = holdReason(state, active) ?? state.tracker.whyWaiting(key)?.message ?? active.lastWaitReason;
+    const reason = holdReason(state, active) ?? active.lookupProblem ?? state.tracker.whyWaiting(key)?.message ?? active.lastWaitReason;
     return endAttempt(state, active, {
       outcome: "missed",
       message: `it was not launched within epsilon${reason === undefined ? "" : `: ${reason}`}`,
@@ -74,6 +74,7 @@ export function reviewRun(state: State, active: ActiveRun): void {
   }
   setTimer(state, key, Math.min(monotonic + remainingMs + 1, readyAt > monotonic ? readyAt : Infinity));
   if (holdReason(state, active) !== undefined) return withdraw(state, active);
+  if (active.lookup !== undefined && active.lookup.expiresAt <= monotonic) withdraw(state, active);
   if (readyAt > monotonic || state.queue.has(key)) return;
   state.queue.add(key, principalOf(job), job.definition.spec.highPriority ? "high" : "normal");
 }
@@ -91,7 +92,9 @@ function isBehindEarlierRun({ job, run }: ActiveRun): boolean {
 }
 
 /** Takes a waiting run out of the queue and the tracker. */
-export function withdraw(state: State, { key }: ActiveRun): void {
+export function withdraw(state: State, active: ActiveRun): void {
+  const { key } = active;
+  active.lookup = undefined;
   state.queue.delete(key);
   state.tracker.remove(key);
 }

@@ -4,6 +4,7 @@ import { recordBytes } from "../../common/accounts.ts";
 import { ConstraintChecker } from "../../common/constraints.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import { Roles } from "../../common/roles.ts";
+import type { AccessRequest } from "../../common/service-access.ts";
 import { LaunchQueue } from "./launch-queue.ts";
 import { type DefinitionRecord, type JobState, keys, type Run } from "./records.ts";
 import type { Settings } from "./settings.ts";
@@ -45,8 +46,19 @@ export interface ActiveRun {
   unreachableSince?: number | undefined;
   /** Why it fitted no offer in its previous turn. */
   lastWaitReason?: string | undefined;
+  /** Its latest request to the services framework, until it is launched or withdrawn. */
+  lookup?: Lookup | undefined;
+  /** Why it has no response from the services framework yet. */
+  lookupProblem?: string | undefined;
   /** Until this monotonic time, a final status that lacks the exit status is held back; see task-updates.ts. */
   awaitsDetailsUntil?: number | undefined;
+}
+
+export interface Lookup {
+  readonly key: string;
+  readonly request: AccessRequest;
+  /** After this monotonic time, a run that is still waiting reads its secrets again. */
+  readonly expiresAt: number;
 }
 
 /** A pass over many jobs, one in each step. */
@@ -87,6 +99,7 @@ export class State {
   /** Each inner list must be written atomically. */
   writes: PipelineChange[][] = [];
   calls: Call[] = [];
+  readonly lookups: Lookup[] = [];
   /** The names of events to count. */
   events: string[] = [];
   readonly #changed = new Map<Job, Map<string, PipelineChange>>();

@@ -32,6 +32,7 @@ export function applyChange(state: State, change: TaskChange): void {
     active.run.launch = { taskId, agentId, host, at: state.now.wall, generation, frameworkId, offerId: origin?.offerId };
     active.confirmedIn = state.subscription.number;
     state.runsByTaskId.set(taskId, active);
+    active.lookup = undefined;
     state.queue.delete(active.key);
     state.events.push("launched");
     state.save(active.job);

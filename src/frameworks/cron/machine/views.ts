@@ -85,7 +85,7 @@ function runView(state: State, active: ActiveRun): RunView {
 }
 
 function whyWaiting(state: State, active: ActiveRun): string {
-  const held = holdReason(state, active);
+  const held = holdReason(state, active) ?? active.lookupProblem;
   if (held !== undefined) return held;
   if ((active.readyAt ?? -Infinity) > state.now.monotonic) return active.run.drops ? "its launches keep being dropped" : "the retry is delayed";
   if (!state.isConnected) return "cron is not connected to a leader";

@@ -23,6 +23,8 @@ export interface ApiContext {
   readonly signal: AbortSignal;
   /** The framework's own principal. */
   readonly principal: string;
+  /** Asks the masters which principal they trust as the cron framework, if any. */
+  readonly cronPrincipal: () => Promise<string | undefined>;
 }
 
 /** A service that the caller may view. */

@@ -2,12 +2,14 @@
 import { type ApiRequest, type ApiResponse, MesarchError } from "../../../sdk/index.ts";
 import { DocumentError } from "../../common/documents/document.ts";
 import { dispatch, json, type Routes } from "../../common/routes.ts";
+import { SERVICE_ACCESS_PATH } from "../../common/service-access.ts";
 import { DeploymentConflictError } from "../services.ts";
 import type { ApiContext } from "./access.ts";
 import { appRoutes } from "./apps.ts";
 import { deploymentRoutes } from "./deployments.ts";
 import { eventStream } from "./events.ts";
 import { groupRoutes } from "./groups.ts";
+import { jobAccess } from "./job-access.ts";
 import { nativeRoutes } from "./native.ts";
 import { pageRoutes } from "./pages.ts";
 import { queueRoutes } from "./queue.ts";
@@ -31,6 +33,7 @@ const routes: Routes<ApiContext> = {
   ...nativeRoutes,
   ...pageRoutes,
   ...routingRoutes,
+  [`POST ${SERVICE_ACCESS_PATH}`]: jobAccess,
   "GET /v2/events": eventStream,
   "GET /v2/leader": ({ url }) => json({ leader: new URL(url).host }),
   "GET /v2/info": ({ url, frameworkId }) => {

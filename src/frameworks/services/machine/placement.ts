@@ -1,5 +1,6 @@
 /** Decides whether an agent may get an instance. */
 import { type Offer, type Placement, type Spend, zoneOf } from "../../../sdk/index.ts";
+import { networkRefusal } from "../../common/cluster-network.ts";
 import { type App, isStateful } from "../definitions/app.ts";
 import { describeConstraint, fieldOf, isHostField } from "../../common/constraints.ts";
 import { regionRefusal } from "../../common/regions.ts";
@@ -7,9 +8,6 @@ import { chooseDisks } from "./disks.ts";
 import { Counter } from "./indexes.ts";
 import type { Location } from "./records.ts";
 import type { Service, State } from "./state.ts";
-
-/** The masters add this attribute to the offers of agents that cannot provide the network `cluster`. */
-const NO_CLUSTER_NETWORK = "mesarch.no_cluster_network";
 
 export function placementOf(state: State, service: Service, runVersion: string): Placement {
   const { app } = service.versions.get(runVersion)!;
@@ -20,11 +18,8 @@ export function placementOf(state: State, service: Service, runVersion: string):
 }
 
 function judge(state: State, service: Service, runVersion: string, app: App, offer: Offer, spend: Spend): true | string {
-  const availability = regionRefusal(offer, state.region, app.constraints) ?? checkAvailability(state, offer);
+  const availability = regionRefusal(offer, state.region, app.constraints) ?? networkRefusal(offer, app.networks) ?? checkAvailability(state, offer);
   if (availability !== true) return availability;
-  if (app.networks.some(({ name }) => name === "cluster") && fieldOf(offer, NO_CLUSTER_NETWORK) !== undefined) {
-    return "it lacks the cluster network; see `mesarch network list`";
-  }
   if (state.isStoreFull) return "the framework's store is full; remove or scale down services, or see `mesarch store list`";
   const refusal = state.usage.launchRefusal(service.record.owner.principal, state.settings);
   if (refusal !== undefined) return refusal;

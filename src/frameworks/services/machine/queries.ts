@@ -1,5 +1,6 @@
 /** Read-only views of the state. Ids must be absolute; see `resolveId`. The caller filters the results by its user's permissions. */
 import type { Owner, RejectedOffer } from "../../../sdk/index.ts";
+import type { AccessRequest, ServiceAccess } from "../../common/service-access.ts";
 import type { App } from "../definitions/app.ts";
 import type {
   AcmeView,
@@ -17,6 +18,7 @@ import type {
 import { blockerOf, deploymentView } from "./deployments.ts";
 import { type DetailedImpact, drainImpact, servicesOn } from "./drain-impact.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
+import { jobAccess } from "./job-access.ts";
 import { appearsUnreachable, isListed } from "./listing.ts";
 import { noticesOf } from "./notices.ts";
 import { unplacedPeers } from "./peers.ts";
@@ -179,6 +181,11 @@ export class Queries {
   acme(): AcmeView {
     const { directory, email } = this.#state.routing.acme ?? {};
     return { isEnabled: directory !== undefined, directory, email };
+  }
+
+  /** The result has the values of secrets. */
+  jobAccess(request: AccessRequest): ServiceAccess {
+    return jobAccess(this.#state, request);
   }
 
   secretNames(principal: string): string[] {

@@ -1,4 +1,4 @@
-/** Stored secrets. Each belongs to one principal, and only that principal's services can use it. */
+/** Stored secrets. Each belongs to one principal, and only that principal's services and jobs can use it. */
 import { MesarchError, type Owner } from "../../../sdk/index.ts";
 import { keys, secretName } from "./records.ts";
 import { requireCertificate } from "./routing/secret-certificates.ts";
@@ -12,7 +12,7 @@ export function readSecret(state: State, { principal }: Owner, source: string): 
   if (value !== undefined) return value;
   const holder = principal === "" ? "there is" : `principal '${principal}' has`;
   throw new MesarchError("invalid", `${holder} no secret named ${JSON.stringify(source)}`, {
-    remedy: "Store the secret before you apply the service.",
+    remedy: "Store it first, with mesarch service secret set.",
   });
 }
 

@@ -1,0 +1,20 @@
+/** The request with which cron gets a job's secrets and short names from the services framework. */
+
+export const SERVICE_ACCESS_PATH = "/mesarch/v1/job-access";
+export const MAX_JOB_SECRETS = 64;
+
+export interface AccessRequest {
+  /** The principal that owns the job. */
+  readonly owner: string;
+  readonly secrets: readonly string[];
+  /** The group whose short names the job resolves. */
+  readonly group?: string | undefined;
+}
+
+export interface ServiceAccess {
+  /** In base64, by the names in the request. */
+  readonly secrets: Readonly<Record<string, string>>;
+  readonly searchDomain?: string | undefined;
+  /** Why no short name resolves at the moment. */
+  readonly warning?: string | undefined;
+}
