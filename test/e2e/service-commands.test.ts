@@ -60,7 +60,7 @@ test.serial("apply waits for the rollout, and scale, dry run, update and rollbac
   t.is((await service("rollback", "shop/web")).code, 0);
   // A standby repeats its previous answer while the active instance is slow to respond.
   await eventually("the standby lists the instance", async () => String(await texts("web.shop", standby)) === "one");
-  t.regex((await service("list")).out, /\/shop\/web +running +1\/1 /);
+  t.regex((await service("list")).out, /\/shop\/web +healthy +1\/1 /);
 });
 
 test.serial("a version that keeps failing ends apply with exit code 1, and the old one keeps serving", async (t) => {

@@ -25,6 +25,7 @@ import { readInput } from "../input-file.ts";
 import { daemonSignals, type Io, stopSignal, writeOn } from "../io.ts";
 import { addOptions, compileOptions, repeatable, showConfig } from "../options.ts";
 import { parseTail, startOf, tailOption } from "../task/tail.ts";
+import { noteReasons } from "../workload-health.ts";
 
 const JOBS = "/mesarch/v1/jobs";
 const MAX_FILE_BYTES = 1024 * 1024;
@@ -142,6 +143,7 @@ async function applyAll(client: Client, definitions: readonly JobDefinition[], i
 async function listJobs(client: Client): Promise<void> {
   const all = await call<JobView[]>(client, { path: JOBS });
   await client.list(jobs, all);
+  noteReasons(client, all);
   for (const { name, warning } of all) if (warning !== undefined) client.note(`warning: job ${name}: ${warning}`);
 }
 

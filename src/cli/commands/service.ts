@@ -18,6 +18,7 @@ import { readInput } from "../input-file.ts";
 import { daemonSignals, type Io, stopSignal } from "../io.ts";
 import { addOptions, compileOptions, showConfig } from "../options.ts";
 import { chooseInstance } from "../services/choose-instance.ts";
+import { defineEventsCommand } from "../services/events.ts";
 import { printServiceLogs } from "../services/logs.ts";
 import { API, call, details, pathOf } from "../services/requests.ts";
 import { followRollout } from "../services/rollout.ts";
@@ -26,6 +27,7 @@ import { changesText, services, statusText } from "../services/views.ts";
 import { confirmRemoval, defineVolumeCommands, removalNotes } from "../services/volumes.ts";
 import { execAndExit, execArguments, type ExecFlags, withExecOptions } from "../task/exec-command.ts";
 import { parseTail, tailOption } from "../task/tail.ts";
+import { noteReasons } from "../workload-health.ts";
 
 const MAX_FILE_BYTES = 1024 * 1024;
 const MAX_SECRET_BYTES = 64 * 1024;
@@ -62,7 +64,14 @@ export const define: Define = (command, io) => {
 
   const list = command.command("list").alias("ls").description("list services");
   clientCommand(list).action(() =>
-    withClient(list, io, async (client) => client.list(services, (await call(client, { path: `${API}/services` })) as ServiceView[])),
+    withClient(list, io, async (client) => {
+      const found = (await call(client, { path: `${API}/services` })) as ServiceView[];
+      await client.list(services, found);
+      noteReasons(
+        client,
+        found.map(({ id, health }) => ({ name: id, health })),
+      );
+    }),
   );
 
   const status = command.command("status <id>").description("show a service's instances and versions, and why an instance is waiting or failing");
@@ -73,6 +82,8 @@ export const define: Define = (command, io) => {
       else await client.document({ kind: "Service", ...found });
     }),
   );
+
+  defineEventsCommand(command, io);
 
   const logs = command.command("logs <id>").description("print the output of a service's instances");
   clientCommand(logs, connectionOptions, logOptions)

@@ -10,6 +10,7 @@ import type { Define } from "../commands.ts";
 import type { Io } from "../io.ts";
 import { Exit, exitCodeOf, explain } from "../exit-codes.ts";
 import { age, measuredSize } from "../output/render.ts";
+import { needsAttention, readWorkloads, workloadLines, type Workloads } from "../workload-health.ts";
 
 /** How long any master is asked for what it knows, when none leads. */
 const LAST_KNOWN_MS = 5_000;
@@ -17,15 +18,18 @@ const LAST_KNOWN_MS = 5_000;
 export const define: Define = (command, io) => {
   clientCommand(command, clientOptions)
     .option("--stale", "let any master answer, possibly with stale data")
+    .option("--workloads", "also exit with 5 if a service or job is unhealthy, or its health is unknown")
     .addHelpText("after", "\nThe exit code is 5 when the cluster has warnings, and 2 when it has no leader. Without a leader, the answer of each\nmaster is shown and, if a master can be reached, the last known state. With --stale, no leader is one of the warnings.")
-    .action((options: { stale?: boolean }) =>
+    .action((options: { stale?: boolean; workloads?: boolean }) =>
       withClient(command, io, async (client) => {
         const { stale = false } = options;
         const status = await client.operator.status({ allowStale: stale }).catch((error: unknown) => {
           if (stale || !OUTAGE.has(exitCodeOf(error))) throw error;
           return lastKnown(client, io, error);
         });
-        await show(status, client, io);
+        const workloads = status.leader === "" ? {} : await readWorkloads(client);
+        await show(status, client, io, workloads);
+        if (options.workloads === true && needsAttention(workloads)) throw new Exit(5);
         if (status.leader === "" || status.warnings.length > 0) throw new Exit(5);
       }),
     );
@@ -43,11 +47,11 @@ async function lastKnown(client: Client, io: Io, why: unknown): Promise<never> {
   throw new Exit(2);
 }
 
-async function show(status: Status, client: Client, io: Io): Promise<void> {
+async function show(status: Status, client: Client, io: Io, workloads: Workloads = {}): Promise<void> {
   const { output, color } = client.config;
-  if (output === "json" || output === "yaml") await client.document({ kind: "Status", status });
+  if (output === "json" || output === "yaml") await client.document({ kind: "Status", status, workloads });
   // As bytes: text would lose its colours.
-  else io.stdout.write(Buffer.from(screen(status, colors(color, io))));
+  else io.stdout.write(Buffer.from(screen(status, colors(color, io), workloads)));
 }
 
 /** A mixed cluster is normal during an upgrade, so it is not a warning. */
@@ -64,7 +68,7 @@ function versionLines(versions: Status["versions"]): [string, string][] {
 }
 
 /** For people. */
-export function screen(status: Status, pc: Colors): string {
+export function screen(status: Status, pc: Colors, workloads: Workloads = {}): string {
   const leader =
     status.leader === ""
       ? pc.red("none")
@@ -90,6 +94,7 @@ export function screen(status: Status, pc: Colors): string {
     ...(status.open === undefined ? [] : [["Security", pc.yellow(printable(status.open))] satisfies [string, string]]),
     ...(status.jwtWarning === undefined ? [] : [["Security", pc.yellow(`warning: ${printable(status.jwtWarning)}`)] satisfies [string, string]]),
     ...status.warnings.map((warning): [string, string] => ["Warning", pc.yellow(printable(warning))]),
+    ...workloadLines(workloads, pc),
   ];
   return lines.map(([name, value]) => `${pc.bold(name.padEnd(11))} ${value}\n`).join("");
 }

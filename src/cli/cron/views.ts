@@ -15,6 +15,7 @@ export const jobs: Kind<JobView> = {
     { header: "STATE", value: stateText },
     { header: "NEXT", value: ({ nextDueAt }) => nextDueAt && `in ${age(nextDueAt - Date.now())}` },
     { header: "LAST", value: ({ last }) => last && `${last.outcome} ${age(Date.now() - last.endedAt)} ago` },
+    { header: "HEALTH", value: ({ health }) => health?.state },
     { header: "OWNER", value: ({ owner }) => owner.principal, wide: true },
     { header: "COMMAND", value: ({ spec }) => ((!spec.shell && spec.arguments?.join(" ")) || spec.command || spec.container?.image)?.slice(0, 60) },
   ],

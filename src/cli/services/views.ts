@@ -1,5 +1,6 @@
 /** How services, their instances and their changes are shown to people. */
 import { printable } from "../../util/base/printable.ts";
+import { isUnhealthy } from "../../frameworks/common/health.ts";
 import type { ChangeReport, ServiceDetails } from "../../frameworks/services/api/native.ts";
 import type { InstanceView, ServiceView } from "../../frameworks/services/views.ts";
 import { age, type Column, type Kind, table } from "../output/render.ts";
@@ -8,8 +9,9 @@ export const services: Kind<ServiceView> = {
   name: "Service",
   columns: [
     { header: "ID", value: ({ id }) => id },
-    { header: "STATUS", value: ({ status }) => status },
-    { header: "READY", value: ({ counts, app }) => `${counts.ready}/${app.instances}` },
+    { header: "STATUS", value: ({ health, status }) => health?.state ?? status },
+    { header: "READY", value: ({ counts, app, desired = app.instances }) => `${counts.ready}/${desired}` },
+    { header: "RESTARTS", value: ({ restarts }) => restarts, align: "right", wide: true },
     { header: "CPUS", value: ({ app }) => app.cpus, align: "right" },
     { header: "MEM", value: ({ app }) => `${app.mem}MiB`, align: "right" },
     { header: "CHANGED", value: ({ version }) => `${age(Date.now() - Date.parse(version))} ago` },
@@ -26,12 +28,14 @@ const instanceColumns: readonly Column<InstanceView>[] = [
   { header: "PORTS", value: ({ ports }) => ports.flatMap(({ hostPort }) => hostPort ?? []).join(",") },
   { header: "AGE", value: ({ startedAt }) => (startedAt === undefined ? undefined : age(Date.now() - startedAt)) },
   { header: "VERSION", value: ({ runVersion }) => runVersion },
+  { header: "RESTARTS", value: ({ restarts }) => restarts, align: "right" },
 ];
 
 export function statusText(service: ServiceDetails): string {
-  const { id, status, owner, versions, instances, routes = [] } = service;
+  const { id, status, health, owner, versions, instances, routes = [] } = service;
   const lines = [
-    `${id}: ${status}, ${progressOf(service)}`,
+    `${id}: ${health?.state ?? status}, ${progressOf(service)}`,
+    ...(health !== undefined && isUnhealthy(health.state) ? [`reason: ${health.reason}`] : []),
     ...(owner.principal === "" ? [] : [`owner: ${owner.principal}`]),
     ...routes.map(({ url }) => `url: ${url}`),
     `versions: ${versions.slice(0, 5).join(", ")}${versions.length > 5 ? ", …" : ""}`,
@@ -41,7 +45,7 @@ export function statusText(service: ServiceDetails): string {
   return `${lines.map((line) => printable(line)).join("\n")}\n${instances.length === 0 ? "" : `\n${table(instanceColumns, instances)}`}`;
 }
 
-export function progressOf({ status, counts, app }: ServiceView): string {
+export function progressOf({ status, counts, app, desired = app.instances }: ServiceView): string {
   if (status === "removing") return `${counts.running + counts.staged + counts.unreachable} left`;
   const others = {
     "of an earlier version": counts.ready - counts.updated,
@@ -49,10 +53,9 @@ export function progressOf({ status, counts, app }: ServiceView): string {
     stopping: counts.stopping,
     unreachable: counts.unreachable,
   };
-  return [
-    `${counts.updated}/${app.instances} ready`,
-    ...Object.entries(others).flatMap(([what, count]) => (count > 0 ? [`${count} ${what}`] : [])),
-  ].join(", ");
+  return [`${counts.updated}/${desired} ready`, ...Object.entries(others).flatMap(([what, count]) => (count > 0 ? [`${count} ${what}`] : []))].join(
+    ", ",
+  );
 }
 
 /** Why instances wait, the notices, and the last failure unless it is older than `since`. */

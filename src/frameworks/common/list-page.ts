@@ -1,5 +1,6 @@
 /** Searches, filters, sorts and pages the summaries of services or jobs, so that a browser never loads all of them. */
 import { MesarchError, systemClock } from "../../sdk/index.ts";
+import { type Health, isUnhealthy } from "./health.ts";
 import { pacer } from "./machine-runner.ts";
 
 export interface ListPage<Row> {
@@ -19,13 +20,15 @@ export interface ListRules<Row> {
 const DEFAULT_LIMIT = 50;
 const MAX_LIMIT = 200;
 
-/** Reads the parameters `search`, `status`, `sort`, `descending`, `offset` and `limit`. `rows` may be lazy, and is read in slices. */
-export async function listPage<Row extends { readonly status: string }>(
+/** Reads the parameters `search`, `status`, `health`, `sort`, `descending`, `offset` and `limit`. `rows` may be lazy, and is read in slices. */
+export async function listPage<Row extends { readonly status: string; readonly health: Health }>(
   rows: Iterable<Row>,
   query: URLSearchParams,
   { searchIn, orders }: ListRules<Row>,
 ): Promise<ListPage<Row>> {
   const [search, status] = [(query.get("search") ?? "").trim().toLowerCase(), query.get("status") ?? ""];
+  const health = query.get("health") ?? "";
+  const hasHealth = ({ state }: Health): boolean => health === state || (health === "unhealthy" && isUnhealthy(state));
   const sort = query.get("sort") || Object.keys(orders)[0]!;
   if (!Object.hasOwn(orders, sort)) throw new MesarchError("invalid", `the parameter sort must be one of ${Object.keys(orders).join(", ")}`);
   const [wanted, limit] = [count(query, "offset", 0), Math.max(1, Math.min(MAX_LIMIT, count(query, "limit", DEFAULT_LIMIT)))];
@@ -33,7 +36,7 @@ export async function listPage<Row extends { readonly status: string }>(
   const pace = pacer(systemClock);
   for (const row of rows) {
     const isMatch = (status === "" || row.status === status) && searchIn(row).some((text) => text.toLowerCase().includes(search));
-    if (isMatch) matching.push({ key: orders[sort]!(row), row });
+    if (isMatch && (health === "" || hasHealth(row.health))) matching.push({ key: orders[sort]!(row), row });
     await pace();
   }
   const direction = query.get("descending") === "true" ? -1 : 1;

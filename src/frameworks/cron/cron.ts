@@ -80,7 +80,7 @@ export class Cron {
   }
 
   view(name: string): JobView | undefined {
-    return this.#machine.view(name);
+    return this.#machine.view(name, this.#clock.wall());
   }
 
   /** Returns the job's next due times, at most `count`. A paused job has none. */

@@ -1,6 +1,7 @@
 /** The views and events of the services framework. Times are milliseconds since 1970; versions are ISO 8601 times, as in Marathon. */
 import type { Owner, Silence, TaskStateName } from "../../sdk/index.ts";
 import type { Cause } from "../common/waiting/explanation.ts";
+import type { Health, HealthState } from "../common/health.ts";
 import type { App } from "./definitions/app.ts";
 import type { FieldChange } from "./definitions/difference.ts";
 
@@ -13,6 +14,13 @@ export interface ServiceView {
   readonly runVersion: string;
   /** `degraded`: no deployment is in progress, but fewer instances are ready than the definition asks for. */
   readonly status: "running" | "deploying" | "degraded" | "suspended" | "removing";
+  /** This and the next three are absent in the responses of release e87e5cc9. */
+  readonly health: Health;
+  /** The number of instances that it should have. */
+  readonly desired: number;
+  /** How many instances have ended unexpectedly since it was created. */
+  readonly restarts: number;
+  readonly unstable: UnstableIndexes;
   readonly deploymentId: string | undefined;
   readonly counts: InstanceCounts;
   /** Why instances are not launched. Empty if none is waiting. */
@@ -54,6 +62,32 @@ export interface StepView {
   readonly host: string;
   readonly runVersion: string;
   readonly message: string;
+}
+
+export interface UnstableIndexes {
+  /** Their instances have failed, and the replacements have not run for long yet. */
+  readonly restarting: readonly number[];
+  /** Those of them that fail repeatedly. */
+  readonly crashing: readonly number[];
+  /** Their instances were launched a while ago, and are not ready. */
+  readonly slow: readonly number[];
+}
+
+export interface HistoryEvent {
+  /** For a repeated event, the last time. */
+  readonly at: number;
+  readonly kind: "rollout" | "restart" | "check" | "move" | "health";
+  readonly message: string;
+  /** For `health`: the new state. */
+  readonly state?: HealthState | undefined;
+  /** The principal that made a change. Undefined on a cluster without authentication. */
+  readonly author?: string | undefined;
+  /** Up to ten of the instances that it concerns, and the task of the last one. */
+  readonly indexes?: readonly number[] | undefined;
+  readonly taskId?: string | undefined;
+  /** Set if it happened more than once. */
+  readonly count?: number | undefined;
+  readonly firstAt?: number | undefined;
 }
 
 export interface RouteView {
@@ -165,6 +199,8 @@ export interface InstanceView {
   /** The task's own addresses, as its agent reports them. */
   readonly addresses: readonly string[];
   readonly ports: readonly InstancePort[];
+  /** How many earlier instances of its index have ended unexpectedly. Absent in the responses of release e87e5cc9. */
+  readonly restarts?: number;
   readonly stagedAt: number | undefined;
   readonly startedAt: number | undefined;
   /** Undefined without health checks, and before their first result. */
@@ -287,6 +323,8 @@ export interface ChangeOptions {
   readonly authorized?: ChangeResult | undefined;
   /** The caller, if the masters have just recorded its rights. All of its services get its default user. */
   readonly renewedOwner?: Owner | undefined;
+  /** The caller's principal, for the history. */
+  readonly author?: string | undefined;
   /** The caller needs no grant to claim host names and public ports. */
   readonly isAdmin?: boolean | undefined;
 }

@@ -53,7 +53,7 @@ for (const [state, shown] of [
   });
 }
 
-test("a short silence launches nothing, and leaves no record", (t) => {
+test("a short silence launches nothing, and leaves no record except in the history", (t) => {
   const cluster = running(2, 1);
   const stored = new Map(cluster.store);
   cluster.cutOff("agent0");
@@ -61,6 +61,9 @@ test("a short silence launches nothing, and leaves no record", (t) => {
   cluster.reconnect("agent0");
   t.deepEqual(cluster.listed(), agents(0, 1));
   cluster.run(20 * SECOND);
+  const states = cluster.machine.queries.events("/web").flatMap(({ state }) => state ?? []);
+  t.deepEqual(states, ["degraded", "healthy"]);
+  stored.set("history/web", cluster.store.get("history/web"));
   t.deepEqual([cluster.tasks.size, cluster.store], [2, stored]);
 });
 

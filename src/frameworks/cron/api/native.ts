@@ -1,5 +1,7 @@
 /** The endpoints of `mesarch cron`, for what Chronos' API cannot express: history, reasons, warnings and pausing. */
 import { MesarchError } from "../../../sdk/index.ts";
+import type { HealthReport } from "../../common/health.ts";
+import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
 import { json, jsonList, type RouteHandler, type Routes } from "../../common/routes.ts";
 import type { HistoryEntry } from "../machine/records.ts";
 import type { JobView } from "../machine/views.ts";
@@ -31,6 +33,11 @@ export const nativeRoutes: Routes<ApiContext> = {
   },
   [`PUT ${JOBS}/:name/pause`]: setPaused(true),
   [`PUT ${JOBS}/:name/resume`]: setPaused(false),
+  "GET /mesarch/v1/health": async (context, { user, query }) => {
+    const survey = await surveyHealth(await visibleJobs(context, user));
+    const jobs = reportedOf(survey, query);
+    return json({ counts: survey.counts, workloads: jobs.map(({ name, health }) => ({ name, health })) } satisfies HealthReport);
+  },
 };
 
 /** A run that ends while the history is read is listed in the history only. */

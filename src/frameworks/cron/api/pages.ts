@@ -1,4 +1,5 @@
 /** The endpoints of the web UI: a paged list, and a job with the caller's permissions and its next due times. */
+import { rankOf } from "../../common/health.ts";
 import { listPage, type ListRules } from "../../common/list-page.ts";
 import { json, type Routes } from "../../common/routes.ts";
 import type { HistoryEntry } from "../machine/records.ts";
@@ -9,7 +10,8 @@ import { detailsOf, type JobDetails } from "./native.ts";
 /** `failing`: nothing is running, and no run has succeeded since the last error. */
 export type JobStatus = "running" | "waiting" | "paused" | "failing" | "idle";
 
-export interface JobSummary extends Pick<JobView, "name" | "nextDueAt">, Pick<JobView["spec"], "schedule" | "scheduleTimeZone" | "parents"> {
+export interface JobSummary
+  extends Pick<JobView, "name" | "health" | "nextDueAt">, Pick<JobView["spec"], "schedule" | "scheduleTimeZone" | "parents"> {
   readonly owner: string;
   readonly status: JobStatus;
   readonly last: Pick<HistoryEntry, "outcome" | "endedAt"> | undefined;
@@ -23,19 +25,23 @@ export interface JobReport extends JobDetails {
 
 const UPCOMING = 5;
 
-const RULES: ListRules<JobSummary> = {
-  searchIn: ({ name, owner }) => [name, owner],
+const RULES: ListRules<JobView & { readonly status: JobStatus }> = {
+  searchIn: ({ name, owner }) => [name, owner.principal],
   orders: {
     name: ({ name }) => name,
     status: ({ status }) => status,
+    health: ({ health }) => rankOf(health.state),
     next: ({ nextDueAt }) => nextDueAt ?? Infinity,
     last: ({ last }) => last?.endedAt ?? 0,
   },
 };
 
 export const pageRoutes: Routes<ApiContext> = {
-  "GET /mesarch/v1/pages/jobs": async (context, { user, query }) =>
-    json(await listPage((await visibleJobs(context, user)).values().map(summaryOf), query, RULES)),
+  "GET /mesarch/v1/pages/jobs": async (context, { user, query }) => {
+    const jobs = (await visibleJobs(context, user)).values().map((job) => ({ ...job, status: statusOf(job) }));
+    const page = await listPage(jobs, query, RULES);
+    return json({ ...page, rows: page.rows.map(summaryOf) });
+  },
   "GET /mesarch/v1/pages/jobs/:name": async (context, { user }, name) => {
     const job = await visibleJob(context, user, name);
     const [[stop], [change]] = await Promise.all([user.may("stop", [targetOf(job)]), user.may("change", [targetOf(job)])]);
@@ -46,10 +52,10 @@ export const pageRoutes: Routes<ApiContext> = {
 };
 
 function summaryOf(job: JobView): JobSummary {
-  const { name, owner, nextDueAt, last } = job;
+  const { name, owner, health, nextDueAt, last } = job;
   const { schedule, scheduleTimeZone, parents } = job.spec;
   const ended = last && { outcome: last.outcome, endedAt: last.endedAt };
-  return { name, owner: owner.principal, status: statusOf(job), nextDueAt, schedule, scheduleTimeZone, parents, last: ended };
+  return { name, owner: owner.principal, status: statusOf(job), health, nextDueAt, schedule, scheduleTimeZone, parents, last: ended };
 }
 
 function statusOf({ runs, isPaused, errorsSinceLastSuccess }: JobView): JobStatus {

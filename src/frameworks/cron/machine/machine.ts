@@ -119,9 +119,9 @@ export class CronMachine {
     return [...this.#state.jobs.keys()];
   }
 
-  view(name: string): JobView | undefined {
+  view(name: string, wall: number = this.#state.now.wall): JobView | undefined {
     const job = this.#state.jobs.get(name);
-    return job && jobView(this.#state, job);
+    return job && jobView(this.#state, job, wall);
   }
 
   upcoming(name: string, count: number): number[] {

@@ -1,6 +1,8 @@
 /** Jobs and runs as the APIs show them. */
 import type { Owner } from "../../../sdk/index.ts";
 import type { Cause } from "../../common/waiting/explanation.ts";
+import type { Health } from "../../common/health.ts";
+import { withHealth } from "../health.ts";
 import type { JobSpec } from "../jobs/job.ts";
 import { dialectWarning } from "../schedules/dialects.ts";
 import { isInterval } from "../schedules/schedule.ts";
@@ -19,6 +21,8 @@ export interface RunView {
   readonly startedAt?: number | undefined;
   readonly taskId?: string | undefined;
   readonly host?: string | undefined;
+  /** It should have been launched some seconds ago, and does not wait for another run. */
+  readonly isLate?: true | undefined;
   /** Why it is waiting or being killed. */
   readonly message?: string | undefined;
   /** Set if the state of the cluster explains the wait. */
@@ -32,6 +36,8 @@ export interface JobView extends Readonly<
   readonly name: string;
   readonly owner: Owner;
   readonly spec: JobSpec;
+  /** Absent in the responses of release e87e5cc9. */
+  readonly health: Health;
   readonly nextDueAt?: number | undefined;
   /** Set if the schedule is not due when its reader would expect. */
   readonly warning?: string | undefined;
@@ -45,11 +51,13 @@ export interface JobView extends Readonly<
   readonly durations: readonly number[];
 }
 
-export function jobView(state: State, job: Job): JobView {
+const LATE_MS = 3_000;
+
+export function jobView(state: State, job: Job, wall: number): JobView {
   const { spec, owner } = job.definition;
   const { isPaused, nextDueAt, last, successCount, errorCount, errorsSinceLastSuccess, lastSuccessAt, lastErrorAt, durations } = job.state;
   const parents = parentsOf(state, job);
-  return {
+  return withHealth({
     name: job.name,
     owner,
     spec,
@@ -58,7 +66,7 @@ export function jobView(state: State, job: Job): JobView {
     warning: warningOf(job.definition),
     awaitedParents: spec.parents?.filter((_, index) => !hasCompletedFor(job, parents[index]) || isBusy(state, parents[index])),
     removedParents: spec.parents?.filter((_, index) => parents[index] === undefined),
-    runs: activeRunsOf(state, job).map((active) => runView(state, active)),
+    runs: activeRunsOf(state, job).map((active) => runView(state, active, wall)),
     last,
     successCount,
     errorCount,
@@ -66,7 +74,7 @@ export function jobView(state: State, job: Job): JobView {
     lastSuccessAt,
     lastErrorAt,
     durations,
-  };
+  });
 }
 
 function warningOf({ spec: { schedule, scheduleTimeZone }, dialect }: DefinitionRecord): string | undefined {
@@ -75,13 +83,27 @@ function warningOf({ spec: { schedule, scheduleTimeZone }, dialect }: Definition
   return problem && `schedule: ${problem.message}. ${problem.remedy}`;
 }
 
-function runView(state: State, active: ActiveRun): RunView {
+function runView(state: State, active: ActiveRun, wall: number): RunView {
   const { number: run, attempt, trigger, dueAt, launch, stopReason } = active.run;
-  if (launch === undefined) return { run, attempt, trigger, dueAt, state: "waiting", message: whyWaiting(state, active) };
+  if (launch === undefined)
+    return {
+      run,
+      attempt,
+      trigger,
+      dueAt,
+      state: "waiting",
+      ...(isLate(state, active, wall) && { isLate: true }),
+      message: whyWaiting(state, active),
+    };
   const { taskId, host, startedAt } = launch;
   const progress = startedAt === undefined ? "starting" : "running";
   const shown = active.unreachableSince === undefined ? (stopReason === undefined ? progress : "killing") : "unreachable";
   return { run, attempt, trigger, dueAt, state: shown, startedAt, taskId, host, message: stopReason };
+}
+
+function isLate(state: State, active: ActiveRun, wall: number): boolean {
+  const { dueAt, notBefore = dueAt } = active.run;
+  return holdReason(state, active) === undefined && wall - notBefore >= LATE_MS;
 }
 
 function whyWaiting(state: State, active: ActiveRun): string {

@@ -156,7 +156,7 @@ async function commandAs(
   run: (options: ChangeOptions) => Promise<ChangeResult>,
 ): Promise<ChangeResult> {
   try {
-    const rights = { isAdmin: await isAdmin(user) };
+    const rights = { isAdmin: await isAdmin(user), author: user.principal || undefined };
     await takeTurn();
     const launchChecks: (() => void)[] = [];
     const planned = await run({ ...rights, force: true, dryRun: true, deferLaunchCheck: (check) => void launchChecks.push(check) });

@@ -10,6 +10,7 @@ import { deploymentRoutes } from "./deployments.ts";
 import { eventStream } from "./events.ts";
 import { groupRoutes } from "./groups.ts";
 import { jobAccess } from "./job-access.ts";
+import { healthRoutes } from "./health.ts";
 import { nativeRoutes } from "./native.ts";
 import { pageRoutes } from "./pages.ts";
 import { queueRoutes } from "./queue.ts";
@@ -31,6 +32,7 @@ const routes: Routes<ApiContext> = {
   ...deploymentRoutes,
   ...queueRoutes,
   ...nativeRoutes,
+  ...healthRoutes,
   ...pageRoutes,
   ...routingRoutes,
   [`POST ${SERVICE_ACCESS_PATH}`]: jobAccess,

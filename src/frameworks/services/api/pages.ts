@@ -1,14 +1,16 @@
 /** The endpoints of the web UI: a paged list, and a service with the caller's permissions and its versions. */
 import { systemClock } from "../../../sdk/index.ts";
+import { rankOf } from "../../common/health.ts";
 import { listPage, type ListRules } from "../../common/list-page.ts";
 import { pacer } from "../../common/machine-runner.ts";
 import { json, jsonList, type Routes } from "../../common/routes.ts";
 import { differences, type FieldChange } from "../definitions/difference.ts";
 import type { ServiceView } from "../views.ts";
-import { type ApiContext, targetOf, visibleService, visibleServices } from "./access.ts";
+import { type ApiContext, targetOf, visibleService } from "./access.ts";
+import { visibleViews } from "./health.ts";
 import { serviceDetails, type ServiceDetails } from "./native.ts";
 
-export interface ServiceSummary extends Pick<ServiceView, "id" | "status" | "counts" | "version"> {
+export interface ServiceSummary extends Pick<ServiceView, "id" | "status" | "health" | "restarts" | "counts" | "version"> {
   readonly owner: string;
   readonly instances: number;
   /** The resources of one instance. */
@@ -16,6 +18,8 @@ export interface ServiceSummary extends Pick<ServiceView, "id" | "status" | "cou
   readonly mem: number;
   /** The first reason why instances are not launched. */
   readonly waiting: string | undefined;
+  /** The URL of its first route. */
+  readonly url: string | undefined;
 }
 
 export interface ServiceReport extends ServiceDetails {
@@ -33,18 +37,22 @@ export interface VersionSummary {
 
 const MAX_CHANGES = 20;
 
-const RULES: ListRules<ServiceSummary> = {
-  searchIn: ({ id, owner }) => [id, owner],
-  orders: { id: ({ id }) => id, status: ({ status }) => status, instances: ({ instances }) => instances, version: ({ version }) => version },
+const RULES: ListRules<ServiceView> = {
+  searchIn: ({ id, owner }) => [id, owner.principal],
+  orders: {
+    id: ({ id }) => id,
+    status: ({ status }) => status,
+    health: ({ health }) => rankOf(health.state),
+    instances: ({ desired }) => desired,
+    restarts: ({ restarts }) => restarts,
+    version: ({ version }) => version,
+  },
 };
 
 export const pageRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/pages/services": async (context, { user, query }) => {
-    const { queries } = context.services;
-    // The list is read in slices, and an id may pass to another owner in between.
-    const owners = new Map((await visibleServices(context, user)).map(({ id }) => [id, queries.definition(id)?.owner.principal]));
-    const views = owners.keys().flatMap((id) => [queries.service(id)].filter((view) => view !== undefined));
-    return json(await listPage(views.filter(({ id, owner }) => owner.principal === owners.get(id)).map(summaryOf), query, RULES));
+    const page = await listPage(await visibleViews(context, user), query, RULES);
+    return json({ ...page, rows: page.rows.map(summaryOf) });
   },
   "GET /mesarch/v1/pages/services/*": async (context, { user }, name) => {
     const details = await serviceDetails(context, user, name);
@@ -66,6 +74,19 @@ export const pageRoutes: Routes<ApiContext> = {
   },
 };
 
-function summaryOf({ id, owner, status, counts, version, app: { instances, cpus, mem }, waiting }: ServiceView): ServiceSummary {
-  return { id, owner: owner.principal, status, counts, version, instances, cpus, mem, waiting: waiting[0]?.message };
+function summaryOf({
+  id,
+  owner,
+  status,
+  health,
+  counts,
+  version,
+  desired,
+  restarts,
+  app: { cpus, mem },
+  waiting,
+  routes,
+}: ServiceView): ServiceSummary {
+  const url = routes?.[0]?.url;
+  return { id, owner: owner.principal, status, health, counts, version, instances: desired, restarts, cpus, mem, waiting: waiting[0]?.message, url };
 }

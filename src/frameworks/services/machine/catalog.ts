@@ -16,6 +16,8 @@ export function addService(state: State, record: ServiceRecord): Service {
     healthRestarts: new Map(),
     readyCount: 0,
     lastFailure: undefined,
+    failureSeries: new Map(),
+    history: { events: [], restarts: 0, restartsByIndex: new Map(), health: "healthy", isChanged: false },
   };
   state.services.set(record.id, service);
   state.tree.add(record.id);
@@ -33,9 +35,11 @@ export function deleteService(state: State, service: Service): void {
   state.tree.delete(id);
   state.usage.add(owner.principal, { objects: -1 });
   state.deadlines.clear(`service:${id}`);
+  state.reviews.clear(id);
   state.dirty.delete(service);
   state.delete(keys.service(id));
   state.delete(keys.failure(id));
+  state.delete(keys.history(id));
   for (const each of service.versions.keys()) deleteVersion(state, service, each);
 }
 

@@ -6,6 +6,7 @@ import { limits } from "../definitions/limits.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from "../views.ts";
 import { change } from "./commit.ts";
 import { leaveDeployment } from "./deployments.ts";
+import { recordEvent } from "./history.ts";
 import { instanceView } from "./instance-view.ts";
 import { forgetInstance, stopInstance } from "./instances.ts";
 import type { Edit } from "./proposal.ts";
@@ -59,7 +60,7 @@ export function cancelDeployment(state: State, deploymentId: string, options: Ch
  * Ends the deployment without a rollback. Definitions stay, and instances keep their versions. No service can join a deployment, so
  * the caller's authorization of a dry run stays valid.
  */
-export function endDeployment(state: State, deploymentId: string, { dryRun }: ChangeOptions): ChangeResult {
+export function endDeployment(state: State, deploymentId: string, { dryRun, author }: ChangeOptions): ChangeResult {
   const services = servicesOf(state, deploymentId).filter(isDeploying);
   const { version } = state.deployments.get(deploymentId)!;
   const changes = services.map((service): ServiceChange => {
@@ -71,6 +72,7 @@ export function endDeployment(state: State, deploymentId: string, { dryRun }: Ch
   for (const service of services) {
     leaveDeployment(state, service, "superseded");
     updateService(state, service, { deployment: { ...service.record.deployment!, isHalted: true } });
+    recordEvent(state, service, { kind: "rollout", message: "cancelled the rollout", author });
     state.dirty.add(service);
   }
   return { ...result, deploymentId };

@@ -3,7 +3,9 @@ import type { Owner } from "../../../sdk/index.ts";
 import type { App } from "../definitions/app.ts";
 import type { Action, ChangeOptions, ChangeResult } from "../views.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
+import { summarizeChange } from "./change-summary.ts";
 import { emitDeployment, joinDeployment, leaveDeployment } from "./deployments.ts";
+import { recordEvent } from "./history.ts";
 import { forgetInstance, reviewInstance, stopInstance } from "./instances.ts";
 import { renewOwner } from "./owners.ts";
 import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
@@ -30,6 +32,9 @@ export function change(state: State, request: Request, options: ChangeOptions): 
   const deploymentId = state.newId();
   // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
   for (const proposed of proposal.changes) commit(state, proposed, { id: deploymentId, version: proposal.version }, request.owner);
+  for (const proposed of proposal.changes.filter(({ action }) => action !== "none")) {
+    recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
+  }
   const deployment = state.deployments.get(deploymentId);
   if (deployment === undefined) return { ...result, ...unchanged(state, result, deploymentId) };
   emitDeployment(state, deployment, "started");

@@ -3,6 +3,7 @@ import { isStateful } from "../definitions/app.ts";
 import { deleteService } from "./catalog.ts";
 import { awaitDependencies, leaveDeployment } from "./deployments.ts";
 import { restartUnhealthy } from "./health-restarts.ts";
+import { recordEvent } from "./history.ts";
 import { publishListing, stopInstance } from "./instances.ts";
 import { launchInstance } from "./launches.ts";
 import { replaceOrphans } from "./orphans.ts";
@@ -48,6 +49,7 @@ export function converge(state: State, service: Service): void {
   if (isDeploying(service) && !isBlocked && hasConverged(service)) {
     leaveDeployment(state, service, "succeeded");
     updateService(state, service, {});
+    recordEvent(state, service, { kind: "rollout", message: "the rollout has finished" });
   }
 }
 

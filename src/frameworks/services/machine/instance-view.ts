@@ -20,6 +20,7 @@ export function instanceView(instance: Instance): InstanceView {
     ...(silence && { hostState: silence.state }),
     hostAddress: location?.hostAddress,
     ports: portsOf(instance),
+    restarts: instance.service.history.restartsByIndex.get(index) ?? 0,
     stagedAt: launch?.stagedAt,
     healthy: healthOf(instance),
     volumes: volume?.disks.map(({ containerPath }, position) => ({ containerPath, persistenceId: persistenceId(volume, position) })) ?? [],

@@ -3,6 +3,7 @@ import { TaskState } from "../../../sdk/index.ts";
 import { isStateful } from "../definitions/app.ts";
 import { healthChecksOf } from "../launch/checks.ts";
 import type { InstanceChange, StopReason } from "../views.ts";
+import { recordInstanceEvent } from "./history.ts";
 import { healthOf, instanceView } from "./instance-view.ts";
 import { appearsUnreachable, isListed } from "./listing.ts";
 import { uncountLocations } from "./placement.ts";
@@ -110,6 +111,7 @@ export function reviewInstance(state: State, instance: Instance): void {
   const { lostAt, expungeAt } = unreachableDeadlines(instance);
   const isLost = isDue(lostAt) || (instance.record.isReplaced === true && (isSilent || instance.phase === "unreachable"));
   const holdsUpRemoval = isLost && stopReason === "removed" && instance.phase !== "unconfirmed";
+  if (isLost && !instance.isLost && stopReason === undefined) recordLoss(state, instance);
   if (isDue(expungeAt) || holdsUpRemoval) return forgetInstance(state, instance);
   if (isLost !== instance.isLost) {
     instance.isLost = isLost;
@@ -137,6 +139,13 @@ export function publishListing(state: State, instance: Instance): void {
   instance.wasReady = true;
   backendsChanged(state, instance.service);
   emitInstance(state, instance, "readiness");
+}
+
+function recordLoss(state: State, instance: Instance): void {
+  const { phase, record, service } = instance;
+  // After a takeover, lost instances become lost again, but they have their replacements already.
+  if (phase === "unconfirmed" || service.history.events.some(({ kind, taskId }) => kind === "move" && taskId === record.taskId)) return;
+  recordInstanceEvent(state, instance, "move", `replaced, because ${record.launch?.host} is ${phase === "unreachable" ? "unreachable" : "silent"}`);
 }
 
 function updateSilence(state: State, instance: Instance): void {

@@ -4,12 +4,14 @@ import { earliestOrigin } from "../../common/tracking.ts";
 import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./catalog.ts";
 import { joinDeployment } from "./deployments.ts";
+import { loadHistory } from "./history.ts";
 import { addInstance, reviewInstance } from "./instances.ts";
 import type {
   AcmeRecord,
   CertificateRecord,
   GrantRecord,
   GroupRecord,
+  HistoryRecord,
   InstanceRecord,
   RemovalRecord,
   ServiceRecord,
@@ -63,6 +65,10 @@ const loaders = {
     const service = state.services.get(key.slice(key.indexOf("/")));
     if (service !== undefined) service.lastFailure = parse<Failure>(value);
     return service?.record.owner.principal;
+  },
+  "history/": (state, value, key): Loaded => {
+    const service = state.services.get(key.slice(key.indexOf("/")));
+    return service !== undefined && loadHistory(service, parse<HistoryRecord>(value)) ? service.record.owner.principal : undefined;
   },
   "silent/": (state, value): Loaded => {
     const record = parse<SilenceRecord>(value);

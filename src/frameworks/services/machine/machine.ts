@@ -5,6 +5,7 @@ import { drainTracker } from "../../common/tracking.ts";
 import type { ServicesEvent } from "../views.ts";
 import { converge } from "./converge.ts";
 import { answerInverseOffers, awaitRenewals, forgetAgent, markDisplaced, receiveInverseOffer, rescindInverseOffer, reviewAgent } from "./draining.ts";
+import { reviewHealth, scheduleReview } from "./health-review.ts";
 import { reviewInstance } from "./instances.ts";
 import { finishLoading, loadEntry } from "./load.ts";
 import { killOrphans } from "./orphans.ts";
@@ -121,16 +122,19 @@ export class ServicesMachine {
     for (const service of state.dirty) {
       if (budget <= 0) break;
       state.dirty.delete(service);
+      scheduleReview(state, service);
       markDisplaced(state, service);
       converge(state, service);
       budget -= 1 + service.instances.size;
     }
     answerInverseOffers(state);
     this.#drainTracker();
+    reviewHealth(state, this.queries);
     pruneCertificates(state);
     if (this.isReconciled) state.routing.servingSince ??= now;
     const hasWork = state.dirty.size > 0 || state.changedHosts.size > 0;
-    const wakeAt = hasWork ? now : Math.min(state.deadlines.next() ?? Infinity, state.hosts.expiresAt ?? Infinity, this.#trackerWakeAt ?? Infinity);
+    const dueTimes = [state.deadlines.next(), state.reviews.next(), state.hosts.expiresAt, this.#trackerWakeAt];
+    const wakeAt = hasWork ? now : Math.min(...dueTimes.filter((time) => time !== undefined));
     const output = {
       writes: state.writes,
       calls: state.calls,

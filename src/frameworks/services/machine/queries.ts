@@ -2,11 +2,13 @@
 import type { Owner, RejectedOffer } from "../../../sdk/index.ts";
 import type { AccessRequest, ServiceAccess } from "../../common/service-access.ts";
 import type { App } from "../definitions/app.ts";
+import { withHealth } from "../health.ts";
 import type {
   AcmeView,
   DeploymentView,
   GrantView,
   GroupView,
+  HistoryEvent,
   InstanceCounts,
   InstanceView,
   RemovalView,
@@ -27,6 +29,7 @@ import { keys, type RemovalRecord } from "./records.ts";
 import { removalView } from "./removals.ts";
 import { acmeCounts, routeViews } from "./routing/route-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
+import { unstableIndexes } from "./stability.ts";
 import { backoffKey, currentVersion, isDeploying, isRemoving, type Service, type State } from "./state.ts";
 import { volumesOf } from "./storage-changes.ts";
 import { volumeProblem } from "./volume-waits.ts";
@@ -52,20 +55,28 @@ export class Queries {
     const counts = countsOf(service);
     const deploymentId = isDeploying(service) ? record.deployment!.id : undefined;
     const waiting = waitingOf(this.#state, service);
-    return {
+    return withHealth({
       id,
       owner: record.owner,
       app,
       version,
       runVersion,
       status: statusOf(service, counts),
+      desired: record.indexes.length,
+      restarts: service.history.restarts,
+      unstable: unstableIndexes(this.#state, service),
       deploymentId,
       counts,
       waiting,
       lastFailure,
       notices: [...silenceNotices(this.#state, service), ...noticesOf(service)],
       routes: routeViews(this.#state, id),
-    };
+    });
+  }
+
+  /** Oldest first. */
+  events(id: string): HistoryEvent[] {
+    return [...(this.#state.services.get(id)?.history.events ?? [])];
   }
 
   /** Takes constant time. Without a version, returns the current one. */

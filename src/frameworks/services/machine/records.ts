@@ -11,15 +11,17 @@
  *     instance/<task id>         InstanceRecord, written before the task is launched
  *     silent/<agent id>          SilenceRecord, while a host with instances is silent; release e87e5cc9 ignores it
  *     failure/<id>               Failure, encrypted because its message can quote the definition
+ *     history/<id>               HistoryRecord, encrypted for the same reason; release e87e5cc9 ignores it
  *     secret/<owner>/<name>      the value, encrypted
  *     grant/<target>             GrantRecord; release e87e5cc9 ignores this key and the next two
  *     acme/settings              AcmeRecord, encrypted
  *     certificate/<host>         CertificateRecord, encrypted; written before each order, and after it
  */
 import type { LaunchOrigin, Owner, Silence } from "../../../sdk/index.ts";
+import type { HealthState } from "../../common/health.ts";
 import type { Certificate } from "../../routing/table.ts";
 import type { App, Group } from "../definitions/app.ts";
-import type { Action, GrantView, StopReason } from "../views.ts";
+import type { Action, GrantView, HistoryEvent, StopReason } from "../views.ts";
 
 export const RECORD_FORMAT = 1;
 
@@ -118,6 +120,15 @@ export interface InstanceRecord {
   readonly isLoopbackOnly?: boolean | undefined;
 }
 
+export interface HistoryRecord extends Pick<ServiceRecord, "createdAt"> {
+  readonly owner: string;
+  /** Oldest first. */
+  readonly events: readonly HistoryEvent[];
+  readonly restarts: number;
+  readonly restartsByIndex: readonly (readonly [index: number, restarts: number])[];
+  readonly health: HealthState;
+}
+
 export interface SilenceRecord {
   readonly agentId: string;
   readonly state: Silence["state"];
@@ -192,6 +203,7 @@ export const keys = {
   instance: (taskId: string): string => `instance/${taskId}`,
   silence: (agentId: string): string => `silent/${agentId}`,
   failure: (id: string): string => `failure${id}`,
+  history: (id: string): string => `history${id}`,
   secret: (principal: string, name: string): string => `secret/${encodeURIComponent(principal)}/${name}`,
   grant: (target: string): string => `grant/${target}`,
   acme: "acme/settings",

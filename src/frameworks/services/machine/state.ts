@@ -1,10 +1,11 @@
 /** The state of the services machine, and the output that its handlers collect. */
 import { Deadlines, type PipelineChange, type Placement, type Silence, SilentHosts, TaskTracker, type TaskStatus } from "../../../sdk/index.ts";
 import { ConstraintChecker } from "../../common/constraints.ts";
+import type { HealthState } from "../../common/health.ts";
 import type { Call } from "../../common/machine-runner.ts";
 import { Roles } from "../../common/roles.ts";
 import type { App } from "../definitions/app.ts";
-import type { Failure, InstanceView, ServicesEvent } from "../views.ts";
+import type { Failure, HistoryEvent, InstanceView, ServicesEvent } from "../views.ts";
 import { Counter, IdTree, MultiMap } from "./indexes.ts";
 import { InverseOffers } from "./inverse-offers.ts";
 import {
@@ -48,8 +49,29 @@ export interface Service extends VolumeHolder {
   /** The number of instances with `isReady`. */
   readyCount: number;
   lastFailure: Failure | undefined;
+  /** By index; see stability.ts. */
+  failureSeries: Map<number, FailureSeries>;
+  history: History;
   /** It has had routes during this term, so an ingress may have connections to its instances. */
   wasRouted?: boolean;
+}
+
+export interface FailureSeries {
+  readonly runVersion: string;
+  readonly failures: number;
+  /** The series ends when an instance is ready, and has run for this long. */
+  readonly probationMs: number;
+}
+
+export interface History {
+  /** Oldest first. */
+  readonly events: HistoryEvent[];
+  restarts: number;
+  readonly restartsByIndex: Map<number, number>;
+  /** The state in the last event about health. */
+  health: HealthState;
+  /** It differs from its stored record. */
+  isChanged: boolean;
 }
 
 export interface Backoff {
@@ -146,6 +168,8 @@ export class State {
   readonly tracker = new TaskTracker({ orphans: "report" });
   readonly constraints: ConstraintChecker = new ConstraintChecker();
   readonly deadlines = new Deadlines<DeadlineKey>();
+  /** By service id; see health-review.ts. */
+  readonly reviews = new Deadlines<string>();
 
   readonly services = new Map<string, Service>();
   readonly groups = new Map<string, GroupRecord>();

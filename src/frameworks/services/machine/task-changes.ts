@@ -2,14 +2,17 @@
 import { showsNoRecord } from "../../../core/model/reconciliation.ts";
 import { type TaskChange, TaskState, type TaskStatus, TaskStatus_Reason } from "../../../sdk/index.ts";
 import { backoffMs } from "../../../util/base/backoff.ts";
+import { causeOf } from "../health.ts";
 import { isCheckPassed } from "../launch/checks.ts";
 import { isLoopbackOnly } from "../launch/loopback.ts";
+import { recordInstanceEvent, recordRestart } from "./history.ts";
 import { healthOf, stateName } from "./instance-view.ts";
 import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { addOrphan, forgetOrphan } from "./orphans.ts";
 import { millisecondsOf } from "./placement.ts";
 import { keys } from "./records.ts";
 import { backendsChanged } from "./routing/claims.ts";
+import { countFailure } from "./stability.ts";
 import { backoffKey, currentVersion, type Instance, type State, updateInstance } from "./state.ts";
 import { confirmVolume } from "./volumes.ts";
 
@@ -97,6 +100,9 @@ function end(state: State, instance: Instance, status: TaskStatus | undefined, e
   const wasIntended = !hasFailed || status?.reason === TaskStatus_Reason.REASON_AGENT_DRAINING;
   const isForgotten = status !== undefined && showsNoRecord(status);
   if (!wasIntended) fail(state, instance, taskState, isForgotten);
+  else if (record.stopReason === "requested") recordInstanceEvent(state, instance, "restart", "stopped at a user's request");
+  else if (hasFailed || record.stopReason === "drained")
+    recordInstanceEvent(state, instance, "move", `left ${record.launch?.host} for a drain or maintenance`);
   forgetInstance(state, instance);
 }
 
@@ -105,7 +111,8 @@ function healthFailureOf({ isHealthy, healthMessage }: Instance): string {
 }
 
 /** The first failure of an index is retried immediately. */
-function fail(state: State, { service, record, status, wasReady }: Instance, taskState: TaskState, isForgotten: boolean): void {
+function fail(state: State, instance: Instance, taskState: TaskState, isForgotten: boolean): void {
+  const { service, record, status, wasReady } = instance;
   const { taskId, index, version, runVersion, launch, startedAt } = record;
   const key = backoffKey(index, runVersion);
   const wasStable = wasReady && state.now - startedAt! >= state.settings.stableMs;
@@ -120,4 +127,6 @@ function fail(state: State, { service, record, status, wasReady }: Instance, tas
   const [agentId, host, message] = [launch?.agentId ?? "", launch?.host ?? "", status?.message ?? ""];
   service.lastFailure = { taskId, index, state: stateName(taskState), message, agentId, host, version, at: state.now };
   state.put(service.record.owner.principal, keys.failure(record.serviceId), service.lastFailure, { secret: true });
+  countFailure(state, instance);
+  recordRestart(state, instance, causeOf(service.lastFailure));
 }

@@ -1,0 +1,73 @@
+/** Reads the health of the caller's services and jobs from their frameworks, and shows it. */
+import { byUrgency, HEALTH_STATES, type HealthReport, isUnhealthy, unhealthyCount, type WorkloadHealth } from "../frameworks/common/health.ts";
+import { toMesarchError } from "../util/base/errors.ts";
+import { printable } from "../util/base/printable.ts";
+import type { Client } from "./client.ts";
+import { frameworkApi } from "./framework-api.ts";
+import type { Colors } from "./output/color.ts";
+
+type Reading = HealthReport | { readonly error: string };
+type Line = [label: string, text: string];
+
+/** A framework that the cluster does not have is undefined. */
+export interface Workloads {
+  readonly services?: Reading | undefined;
+  readonly jobs?: Reading | undefined;
+}
+
+/** A framework that does not respond must not hold up the status of the cluster for long. */
+const TIMEOUT_MS = 5_000;
+const MAX_REASONS = 20;
+
+/** Without `all`, the reports list only the most urgent unhealthy workloads. */
+export async function readWorkloads(client: Client, all: boolean = false): Promise<Workloads> {
+  const [services, jobs] = await Promise.all([read(client, "services", all), read(client, "cron", all)]);
+  return { services, jobs };
+}
+
+async function read(client: Client, name: "services" | "cron", all: boolean): Promise<Reading | undefined> {
+  const timeout = Math.min(client.config.timeout, TIMEOUT_MS);
+  let exists = false;
+  try {
+    const { isConnected } = await client.operator.findFramework(name, { allowStale: true, timeoutMs: timeout });
+    if (!isConnected) return { error: `the framework ${name} is not connected` };
+    exists = true;
+    const api = frameworkApi({ ...client, config: { ...client.config, timeout } }, name);
+    return (await api.call({ path: `/mesarch/v1/health?all=${all}` })).body as HealthReport;
+  } catch (error) {
+    const { code, message } = toMesarchError(error);
+    // Masters from before the built-in frameworks reject the lookup as invalid.
+    if (!exists && (code === "not_found" || code === "invalid")) return undefined;
+    return { error: code === "not_found" ? `the framework ${name} is of an earlier release` : message };
+  }
+}
+
+export function needsAttention({ services, jobs }: Workloads): boolean {
+  return [services, jobs].some((reading) => reading !== undefined && ("error" in reading || unhealthyCount(reading) > 0));
+}
+
+export function workloadLines({ services, jobs }: Workloads, colors: Colors): Line[] {
+  return [...linesOf("Services", services, colors, "`mesarch service status ID`"), ...linesOf("Jobs", jobs, colors, "`mesarch cron history NAME`")];
+}
+
+function linesOf(label: string, reading: Reading | undefined, colors: Colors, command: string): Line[] {
+  if (reading === undefined) return [];
+  if ("error" in reading) return [[label, colors.yellow(`health unknown: ${printable(reading.error)}`)]];
+  const { counts, workloads } = reading;
+  const summary = HEALTH_STATES.filter((state) => (counts[state] ?? 0) > 0).map((state) => `${counts[state]} ${state}`);
+  if (workloads.length === 0) return [[label, summary.join(", ") || "none"]];
+  const lines = workloads.map(({ name, health: { state, reason } }): Line => {
+    const color = state === "down" || state === "failing" ? colors.red : colors.yellow;
+    return [`  ${printable(state)}`, `${color(printable(name))}: ${printable(reason)}`];
+  });
+  const omitted = unhealthyCount(reading) - workloads.length;
+  if (omitted > 0) lines.push(["", `and ${omitted} more`]);
+  return [[label, `${summary.join(", ")}; ${command} has the details`], ...lines];
+}
+
+/** Follows a table with the reasons of its unhealthy rows, which are too long for a column. An earlier release sends no health. */
+export function noteReasons({ config, note }: Client, workloads: readonly WorkloadHealth[]): void {
+  if (config.output !== "table" && config.output !== "wide") return;
+  const unhealthy = workloads.filter(({ health }) => health !== undefined && isUnhealthy(health.state)).sort(byUrgency);
+  for (const { name, health } of unhealthy.slice(0, MAX_REASONS)) note(printable(`${name} is ${health.state}: ${health.reason}`));
+}

@@ -1,0 +1,42 @@
+/** The health of a service or job. services/health.ts and cron/health.ts compute it, and everything else only displays it. */
+
+/** Most urgent first. */
+export const HEALTH_STATES = ["down", "failing", "degraded", "waiting", "deploying", "removing", "healthy", "suspended"] as const;
+
+export type HealthState = (typeof HEALTH_STATES)[number];
+
+export interface Health {
+  readonly state: HealthState;
+  /** One line for people. Its wording may change. */
+  readonly reason: string;
+}
+
+export interface WorkloadHealth {
+  /** The id of a service, or the name of a job. */
+  readonly name: string;
+  readonly health: Health;
+}
+
+/** The response of `GET /mesarch/v1/health`. It covers the workloads that the caller may view. */
+export interface HealthReport {
+  readonly counts: Readonly<Partial<Record<HealthState, number>>>;
+  /** The most urgent unhealthy workloads. With `all=true`, every workload. */
+  readonly workloads: readonly WorkloadHealth[];
+}
+
+/** A lower rank is more urgent. */
+export function rankOf(state: HealthState): number {
+  return HEALTH_STATES.indexOf(state);
+}
+
+export function isUnhealthy(state: HealthState): boolean {
+  return rankOf(state) <= rankOf("waiting");
+}
+
+export function byUrgency(a: { readonly health: Health }, b: { readonly health: Health }): number {
+  return rankOf(a.health.state) - rankOf(b.health.state);
+}
+
+export function unhealthyCount({ counts }: HealthReport): number {
+  return HEALTH_STATES.filter(isUnhealthy).reduce((sum, state) => sum + (counts[state] ?? 0), 0);
+}

@@ -1,0 +1,28 @@
+/** The health of the caller's services, and the history of one. */
+import type { User } from "../../../sdk/index.ts";
+import type { HealthReport } from "../../common/health.ts";
+import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
+import { json, type Routes } from "../../common/routes.ts";
+import type { ServiceView } from "../views.ts";
+import { type ApiContext, visibleService, visibleServices } from "./access.ts";
+
+export const healthRoutes: Routes<ApiContext> = {
+  "GET /mesarch/v1/health": async (context, { user, query }) => {
+    const survey = await surveyHealth(await visibleViews(context, user));
+    const views = reportedOf(survey, query);
+    return json({ counts: survey.counts, workloads: views.map(({ id, health }) => ({ name: id, health })) } satisfies HealthReport);
+  },
+  "GET /mesarch/v1/events/*": async (context, { user }, name) => {
+    const { id } = await visibleService(context, user, name);
+    return json(context.services.queries.events(id));
+  },
+};
+
+/** The result is lazy, and its definitions are not redacted. */
+export async function visibleViews(context: ApiContext, user: User): Promise<Iterable<ServiceView>> {
+  const { queries } = context.services;
+  // The list is read in slices, and an id may pass to another owner in between.
+  const owners = new Map((await visibleServices(context, user)).map(({ id }) => [id, queries.definition(id)?.owner.principal]));
+  const views = owners.keys().flatMap((id) => [queries.service(id)].filter((view) => view !== undefined));
+  return views.filter(({ id, owner }) => owner.principal === owners.get(id));
+}
