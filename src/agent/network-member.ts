@@ -35,6 +35,10 @@ export class NetworkMember {
     this.#settings = host.stored?.settings;
   }
 
+  get isEnabled(): boolean {
+    return this.#settings !== undefined;
+  }
+
   /** `send` replies in the session of this update. */
   receive(update: NetworkUpdate, send: (claim: NetworkClaim) => void): void {
     // The settings become arguments of programs that run as root.

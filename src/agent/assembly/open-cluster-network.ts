@@ -1,6 +1,8 @@
 /** Opens the agent's part of the cluster network. It changes nothing on the host unless the cluster has enabled the network. */
 import type { PathResult } from "../../core/model/cluster-network.ts";
+import { isLoopback } from "../../core/model/host-port.ts";
 import { NetworkMember } from "../network-member.ts";
+import { bridgeNetwork } from "../networks/bridge.ts";
 import { VxlanHost } from "../networks/cluster/vxlan-host.ts";
 import type { NetworkConfiguration } from "../networks/configurations.ts";
 import type { Assembly } from "./assembly.ts";
@@ -21,5 +23,11 @@ export async function openClusterNetwork({ options, paths, scope, clock, log, ag
     if (agent.agent?.left?.reason !== "gone") return;
     await host.apply(undefined).catch((error: unknown) => log.warn("cannot remove the cluster network from this host", { error }));
   });
-  return { member, configuration: () => member.ready(scope.signal).then(() => host.configuration()), testPaths: () => host.testPaths() };
+  const configuration = async (): Promise<NetworkConfiguration> => {
+    // A cluster on loopback, such as `mesarch dev`, has one host, whose bridge already connects all containers.
+    if (isLoopback(ip) && !member.isEnabled) return bridgeNetwork();
+    await member.ready(scope.signal);
+    return host.configuration();
+  };
+  return { member, configuration, testPaths: () => host.testPaths() };
 }
