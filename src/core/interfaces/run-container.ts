@@ -1,4 +1,5 @@
 /** The isolation of a run, apart from resource limits. A run with these settings is a container; without them it is a plain process. */
+import type { FileAccess } from "../model/docker-annotations.ts";
 import type { DeviceMapping, NamedVolume, TmpfsMount } from "../model/docker-mounts.ts";
 import type { ResourceOverrides } from "../model/resource-overrides.ts";
 import type { UnknownUser } from "../model/run-user.ts";
@@ -24,6 +25,10 @@ export interface RunContainer {
   readonly images?: readonly { readonly target: string; readonly mounts: readonly RootMount[]; readonly isReadOnly: boolean }[];
   /** Secret files. Only the container's user can read them, and they are never on disk while it runs. */
   readonly secrets?: readonly { readonly target: string; readonly data: Uint8Array; readonly isReadOnly: boolean }[];
+  /** Other owners and modes for some of the secrets. */
+  readonly fileAccess?: readonly FileAccess[];
+  /** The targets of the volumes that get the image's files if they are empty. Host paths never do. */
+  readonly imageCopies?: readonly string[];
   readonly hostname?: string;
   readonly domainname?: string;
   /** The contents of the container's `hostname`, `hosts` and `resolv.conf`, by these names. Default: the host's files. */

@@ -30,7 +30,7 @@ const PATH_MAX = 4_096;
  * `in_root ROOT PATH` sets `found` to where PATH leads, following symbolic links as the container would. `copy_found DIRECTORY` creates
  * a copy of that, with its owner and permissions and without device nodes.
  */
-const FUNCTIONS = `in_root() {
+export const VOLUME_FUNCTIONS = `in_root() {
   found= rest=$2 steps=0
   while [ -n "$rest" ]; do
     [ $((steps += 1)) -le 256 ] || { printf 'volume %s: too many components or symbolic links\\n' "$2" >&2; return 1; }
@@ -83,7 +83,7 @@ export async function readyDockerVolumes(
     volumes.push({ source: join(namedVolumeDirectory(named, name), "data"), target, isReadOnly });
   }
   lines.push(...anonymousVolumeLines(container, directories));
-  return { volumes, lines: lines.length === 0 ? [] : [FUNCTIONS, ...lines] };
+  return { volumes, lines: lines.length === 0 ? [] : [VOLUME_FUNCTIONS, ...lines] };
 }
 
 /**

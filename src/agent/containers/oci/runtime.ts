@@ -48,6 +48,7 @@ import {
   shareNestedSandboxes,
   unmountNestedSandbox,
 } from "./nested-sandboxes.ts";
+import { imageCopyLines } from "./image-copies.ts";
 import { readOwnSeccompProfile, withEnvironmentFiles } from "./parameter-files.ts";
 import { hasRecursiveReadOnly, withReadOnlySubmounts } from "./read-only-mounts.ts";
 import { countsSwap } from "./resource-overrides.ts";
@@ -158,7 +159,8 @@ export class ContainerRuntime {
         ? { volumes: await prepareVolumes(container, sandbox, user), lines: [] }
         : await stageVolumes(container, { sandbox, grant }, user, join(bundle, VOLUMES));
     const images = await prepareImageVolumes(container.images, join(bundle, IMAGES));
-    const secrets = await prepareSecretVolumes(container.secrets, bundle, user);
+    const secrets = await prepareSecretVolumes(container, bundle, user, grant);
+    const copies = imageCopyLines(container, own.volumes, rootDirectory, grant && user);
     const docker = await readyDockerVolumes(spec.runId, container, { bundle, root: rootDirectory, named: namedVolumes });
     const all = [...images.volumes, ...secrets.volumes, ...docker.volumes, ...own.volumes];
     const volumes = hasRro ? all : await withReadOnlySubmounts(all);
@@ -203,7 +205,7 @@ export class ContainerRuntime {
       ...images.lines,
       ...secrets.lines,
       ...nested.lines,
-      ...(await inFile(join(bundle, MOUNTS), [...docker.lines, ...own.lines, ...points.lines])),
+      ...(await inFile(join(bundle, MOUNTS), [...docker.lines, ...own.lines, ...copies, ...points.lines])),
     ];
     const script = this.#script(bundle, spec, container, lines, groups.own);
     return { shell: false, value: "unshare", arguments: ["unshare", "--mount", "--propagation", "slave", "/bin/sh", "-c", script] };

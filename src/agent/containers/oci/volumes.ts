@@ -1,6 +1,6 @@
 /** Prepares the volumes of a container. Otherwise the runtime would create any missing paths as root. */
 import { existsSync } from "node:fs";
-import { chown, lstat } from "node:fs/promises";
+import { chmod, chown, lstat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { MesarchError } from "../../../util/base/errors.ts";
 import { fileTrouble } from "../../../util/base/file-errors.ts";
@@ -77,19 +77,25 @@ export async function prepareImageVolumes(
 /**
  * Prepares secrets that are mounted as files. The shell commands move them into a ramfs private to this run, which is never swapped out.
  * Storing them on disk until then is acceptable, because the journal on the same disk also contains them.
+ * The files of a restricted run always belong to its user.
  */
 export async function prepareSecretVolumes(
-  secrets: RunContainer["secrets"] = [],
+  { secrets = [], fileAccess = [] }: RunContainer,
   bundle: string,
   { uid, gid }: ContainerUser,
+  grant: RunGrant | undefined,
 ): Promise<{ volumes: RunVolume[]; lines: string[] }> {
   if (secrets.length === 0) return { volumes: [], lines: [] };
   const [staging, memory] = [join(bundle, "secrets"), join(bundle, "memory")];
   for (const directory of [staging, memory]) await makeDirectory(directory, 0o700);
-  for (const [at, { data, isReadOnly }] of secrets.entries()) {
+  const accessByPath = new Map(fileAccess.map((access) => [access.path, access]));
+  for (const [at, { target, data, isReadOnly }] of secrets.entries()) {
     const file = join(staging, String(at));
     await replaceFile(file, data, { mode: isReadOnly ? 0o400 : 0o600 });
-    await chown(file, uid, gid);
+    const access = accessByPath.get(target);
+    const owner = grant === undefined ? access : undefined;
+    await chown(file, owner?.uid ?? uid, owner?.gid ?? gid);
+    if (access !== undefined) await chmod(file, access.mode);
   }
   return {
     volumes: secrets.map(({ target, isReadOnly }, at) => ({ source: join(memory, String(at)), target, isReadOnly })),

@@ -1,6 +1,7 @@
 /** Parses the parameters of a DockerInfo, which are options of `docker run`. An option that is not listed here is rejected. */
 import { printable } from "../../../util/base/printable.ts";
 import { accept, type Checked, refuse } from "../../model/checked.ts";
+import { COPY_IMAGE_ANNOTATION, FILE_ACCESS_ANNOTATION, parseFileAccess } from "../../model/docker-annotations.ts";
 import { dockerParameterName } from "../../model/docker-parameter-name.ts";
 import { splitAssignment } from "../../model/docker-values.ts";
 import { parseStopTimeout } from "../../model/kill-grace.ts";
@@ -42,7 +43,13 @@ const PARAMETERS: ParameterTable = {
   },
   // `taskGraceOf` reads it.
   "stop-timeout": (value) => parseStopTimeout(value) !== undefined,
-  annotation: withoutEffect,
+  annotation: (text, settings) => {
+    const [name, value = ""] = splitAssignment(text);
+    if (name === COPY_IMAGE_ANNOTATION) return settings.add("imageCopies", value);
+    if (name !== FILE_ACCESS_ANNOTATION) return true;
+    const access = parseFileAccess(value);
+    return access === undefined ? "use MODE:UID:GID:PATH" : settings.add("fileAccess", access);
+  },
   label: withoutEffect,
   "label-file": withoutEffect,
   "log-driver": withoutEffect,

@@ -14,8 +14,8 @@ export interface Entry {
   readonly value: DocumentNode;
 }
 
-/** A node has no position if it was not read from text. */
-export type DocumentNode = { readonly position: Position | undefined } & (
+/** A node has no position if it was not read from text. `tag` is one of the YAML tags that the caller of the parser has allowed. */
+export type DocumentNode = { readonly position: Position | undefined; readonly tag?: string | undefined } & (
   | { readonly kind: "object"; readonly entries: Map<string, Entry> }
   | { readonly kind: "list"; readonly items: DocumentNode[] }
   /** `source` is how a number or boolean was written: `1.10` must stay "1.10" where a string is expected. */

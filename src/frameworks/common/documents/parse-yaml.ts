@@ -6,13 +6,14 @@ import { addEntry, DocumentError, type DocumentNode, type Entry, NodeBudget, typ
 /** A string that an alias repeats counts by its length. */
 const CHARACTERS_PER_VALUE = 32;
 
-export function* parseYaml(text: string): Steps<DocumentNode> {
+/** @param tags the local tags that are allowed, such as `!reset`. */
+export function* parseYaml(text: string, tags: readonly string[] = []): Steps<DocumentNode> {
   const lines = new LineCounter();
   const documents = yield* composeDocuments(text, lines);
-  const converter = new Converter(lines);
+  const converter = new Converter(lines, tags);
   const items: DocumentNode[] = [];
   for (const { errors, warnings, contents } of documents) {
-    const error = errors[0] ?? warnings.find(({ code }) => code === "TAG_RESOLVE_FAILED");
+    const error = errors[0] ?? warnings.find(({ code }) => code === "TAG_RESOLVE_FAILED" && tags.length === 0);
     if (error) converter.refuse(error.pos[0], error.message, syntaxRemedy(text, error.pos[0]));
     const node = yield* converter.convert(contents, 0);
     if (node.kind !== "scalar" || node.value !== null) items.push(node);
@@ -63,10 +64,12 @@ function syntaxRemedy(text: string, offset: number): string {
 
 class Converter {
   readonly #lines: LineCounter;
+  readonly #tags: readonly string[];
   readonly #budget = new NodeBudget();
   readonly #anchors = new Map<string, DocumentNode>();
 
-  constructor(lines: LineCounter) {
+  constructor(lines: LineCounter, tags: readonly string[]) {
+    this.#tags = tags;
     this.#lines = lines;
   }
 
@@ -92,7 +95,9 @@ class Converter {
       if (typeof source.value === "object" && source.value !== null) this.refuse(offset, "unsupported tag", "Write the value as a string.");
       node = { kind: "scalar", position, value: source.value as Scalar, source: source.source };
     }
-    const anchor = (source as Node | null)?.anchor;
+    const { anchor, tag = "" } = (source as Node | null) ?? {};
+    if (this.#tags.includes(tag)) node = { ...node, tag };
+    else if (/^!./.test(tag)) this.refuse(offset, `unknown tag ${tag}`, "Put a value that begins with ! in quotes.");
     if (anchor !== undefined) this.#anchors.set(anchor, node);
     return node;
   }

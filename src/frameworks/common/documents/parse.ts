@@ -6,11 +6,11 @@ import { parseJson } from "./parse-json.ts";
 import { parseYaml } from "./parse-yaml.ts";
 
 /** The content decides the format: a document that begins with a bracket or a JavaScript comment is JSON. Throws `DocumentError`. */
-export function parseDocument(content: string | Uint8Array): DocumentNode {
-  return runToEnd(parseDocumentInSteps(content));
+export function parseDocument(content: string | Uint8Array, yamlTags?: readonly string[]): DocumentNode {
+  return runToEnd(parseDocumentInSteps(content, yamlTags));
 }
 
-export function* parseDocumentInSteps(content: string | Uint8Array): Steps<DocumentNode> {
+export function* parseDocumentInSteps(content: string | Uint8Array, yamlTags?: readonly string[]): Steps<DocumentNode> {
   checkSize(content.length, documentLimits.jsonBytes, "Split it into smaller documents.");
   const text = decode(content)
     .replace(/^\ufeff/, "")
@@ -26,7 +26,7 @@ export function* parseDocumentInSteps(content: string | Uint8Array): Steps<Docum
   }
   if (/^(?:[{[]|\/[/*])/.test(text.trimStart())) return parseJson(text);
   checkSize(text.length, documentLimits.yamlBytes, "Split it into smaller documents, or write it as JSON, which may be larger.");
-  return yield* parseYaml(text);
+  return yield* parseYaml(text, yamlTags);
 }
 
 function checkSize(size: number, limit: number, remedy: string): void {

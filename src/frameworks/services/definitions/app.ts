@@ -1,4 +1,5 @@
 /** The normalized definition of a service, which Marathon calls an app. It is plain JSON data with all defaults filled in. */
+import type { FileAccess } from "../../../core/model/docker-annotations.ts";
 import type { Constraint } from "../../common/constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import type { Route } from "./routes.ts";
@@ -56,6 +57,11 @@ export interface App {
   readonly routes?: readonly Route[] | undefined;
   /** The routes that the labels of marathon-lb got when the definition was applied. Definitions from older releases have none. */
   readonly labelRoutes?: readonly Route[] | undefined;
+  readonly files?: readonly MountedFile[] | undefined;
+  /** Further short names in the service's group. */
+  readonly aliases?: readonly string[] | undefined;
+  /** Leaves out `HOST`, `PORT…` and `MARATHON_…`. Many images give the first two another meaning. */
+  readonly marathonVariables?: false | undefined;
   readonly releaseStep?: ReleaseStep | undefined;
   /** A rollout without progress for this long fails and stops. */
   readonly progressDeadlineSeconds?: number | undefined;
@@ -108,6 +114,13 @@ export interface SecretVolume {
   readonly secret: string;
 }
 
+/** It has one of `text`, `base64` and `secret`, which is a key of `secrets`. */
+export interface MountedFile extends FileAccess {
+  readonly text?: string | undefined;
+  readonly base64?: string | undefined;
+  readonly secret?: string | undefined;
+}
+
 export interface Network {
   readonly mode: "host" | "container/bridge" | "container";
   readonly name?: string | undefined;
@@ -130,7 +143,8 @@ export const HEALTH_PROTOCOLS = ["HTTP", "HTTPS", "TCP", "COMMAND", "MESOS_HTTP"
 
 export interface HealthCheck {
   readonly protocol: (typeof HEALTH_PROTOCOLS)[number];
-  readonly command?: { readonly value: string } | undefined;
+  /** With `shell: false`, `value` is the program, and `arguments` begins with its name, as in Mesos. */
+  readonly command?: { readonly value: string; readonly shell?: false; readonly arguments?: readonly string[] } | undefined;
   readonly path?: string | undefined;
   /** A check over the network has either `portIndex` or `port`. */
   readonly portIndex?: number | undefined;

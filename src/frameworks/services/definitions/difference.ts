@@ -42,6 +42,7 @@ function launchedPart(app: App): object {
     startOrder,
     minReadySeconds,
     spread,
+    aliases,
     routes,
     labelRoutes,
     killSelection,

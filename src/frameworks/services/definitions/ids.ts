@@ -53,3 +53,14 @@ function isLabel(text: string): boolean {
 export function readDependencies(field: Field | undefined, base: string): string[] {
   return [...new Set(field?.list(limits.dependencies).map((each) => readId(each, base)))];
 }
+
+export function readAliases(field: Field | undefined): string[] | undefined {
+  return field && [...new Set(field.list(limits.aliases).map((entry) => readAlias(entry)))];
+}
+
+/** No label may begin with an underscore, because those name ports and tenants. */
+export function readAlias(field: Field, text: string = field.string(limits.idLength)): string {
+  const alias = text.toLowerCase();
+  if (alias.split(".").every((label) => /^[a-z0-9][\w-]{0,62}$/.test(label))) return alias;
+  return field.refuse("is not a valid host name", "Begin with a letter or digit, and use up to 63 letters, digits, dashes and underscores.");
+}

@@ -13,6 +13,8 @@ export const limits = {
   ports: 128,
   routes: 32,
   volumes: 32,
+  files: 64,
+  aliases: 16,
   secrets: 64,
   artifacts: 64,
   dependencies: 64,

@@ -1,7 +1,7 @@
 /** Reads one of Marathon's app definitions. */
 import type { Field, Fields } from "../../common/documents/field.ts";
 import { type App, isStateful, isStep, type Limit, roleOf, usesHostNetwork } from "./app.ts";
-import { parentOf, readDependencies, readId, ROOT } from "./ids.ts";
+import { parentOf, readAliases, readDependencies, readId, ROOT } from "./ids.ts";
 import { labelRoutesOf } from "./label-routes.ts";
 import { limits } from "./limits.ts";
 import { readChecks } from "./read-checks.ts";
@@ -9,6 +9,7 @@ import { readConstraints } from "../../common/read-constraints.ts";
 import type { Artifact } from "../../common/task-parts.ts";
 import { readContainer } from "./read-container.ts";
 import { checkEveryHost, readHostUpgradeStrategy } from "./read-every-host.ts";
+import { readFiles } from "./read-files.ts";
 import { readNetworking } from "./read-networking.ts";
 import { checkStep, readRelease } from "./read-release.ts";
 import { readRoutes } from "./read-routes.ts";
@@ -75,6 +76,9 @@ function readFields(fields: Fields, base: string): App {
     unreachableStrategy: readUnreachableStrategy(fields, hasVolumes),
     taskKillGracePeriodSeconds: fields.get("taskKillGracePeriodSeconds")?.number(SECONDS),
     templates: readTemplates(fields.nonEmpty("templates"), container?.docker !== undefined),
+    files: readFiles(fields.nonEmpty("files"), container, secrets),
+    aliases: readAliases(fields.nonEmpty("aliases")),
+    marathonVariables: fields.get("marathonVariables")?.boolean() === false ? false : undefined,
     startOrder: readStartOrder(fields.nonEmpty("startOrder"), hasVolumes),
     minReadySeconds: fields.get("minReadySeconds")?.number(SECONDS),
     spread: fields.get("spread")?.boolean() === false ? false : undefined,

@@ -40,7 +40,7 @@ function readHealthCheck(fields: Fields, ports: readonly Port[]): HealthCheck {
   };
   // Exports have these fields for every protocol. The agent's HTTP client always waits for the final status.
   fields.ignore("ignoreHttp1xx", "path", "portIndex", "portName", "port", "ipProtocol");
-  if (protocol === "COMMAND") return { protocol, command: { value: readCommand(fields.require("command")) }, ...timing };
+  if (protocol === "COMMAND") return { protocol, command: readCommand(fields.require("command")), ...timing };
   fields.nonEmpty("command")?.refuse(`a check with the protocol ${protocol} runs no command`, "Set protocol to COMMAND, or remove the command.");
   return {
     protocol,
@@ -51,9 +51,14 @@ function readHealthCheck(fields: Fields, ports: readonly Port[]): HealthCheck {
   };
 }
 
-function readCommand(field: Field): string {
-  const value = field.node.kind === "object" ? field.object((command) => command.require("value")) : field;
-  return value.string(limits.definitionBytes);
+function readCommand(field: Field): HealthCheck["command"] {
+  if (field.node.kind !== "object") return { value: field.string(limits.definitionBytes) };
+  return field.object((fields) => {
+    const value = fields.require("value").string(limits.definitionBytes);
+    if (!field.has("arguments") || fields.get("shell")?.boolean() !== false) return { value };
+    const argv = fields.require("arguments").list(limits.entries);
+    return { value, shell: false, arguments: argv.map((argument) => argument.string(limits.definitionBytes)) };
+  });
 }
 
 function readPath(fields: Fields): string {

@@ -1,7 +1,7 @@
 /** Hides the secrets of a definition, and restores them when a client sends the redacted definition back. */
 import { uriWithoutSecrets } from "../../../sdk/index.ts";
 import { HIDDEN, HIDDEN_QUERY, parametersWithoutSecrets } from "../../common/redaction.ts";
-import type { App, Image } from "./app.ts";
+import type { App, Image, MountedFile } from "./app.ts";
 
 /** Hides the same fields as the masters hide in a task. */
 export function withoutSecrets(app: App): App {
@@ -10,6 +10,7 @@ export function withoutSecrets(app: App): App {
     env: Object.fromEntries(Object.entries(app.env).map(([name, value]) => [name, typeof value === "string" ? HIDDEN : value])),
     fetch: app.fetch.map((artifact) => ({ ...artifact, uri: uriWithoutSecrets(artifact.uri) })),
     templates: app.templates?.map((template) => ({ ...template, text: HIDDEN })),
+    files: app.files?.map((file) => (file.secret === undefined ? { ...file, text: HIDDEN, base64: undefined } : file)),
   };
 }
 
@@ -19,6 +20,7 @@ export function redactedField(app: App): string | undefined {
   if (variable !== undefined) return `env.${variable}`;
   if (app.fetch.some(({ uri }) => uri.endsWith(HIDDEN_QUERY))) return "fetch";
   if (parametersOf(app).some(({ value }) => value === HIDDEN)) return "container.docker.parameters";
+  if (app.files?.some(({ text }) => text === HIDDEN) === true) return "files";
   return app.templates?.some(({ text }) => text === HIDDEN) === true ? "templates" : undefined;
 }
 
@@ -32,10 +34,16 @@ export function withSecretsOf(stored: App, app: App): App {
     ...withParameters(app, parameters),
     env: Object.fromEntries(Object.entries(app.env).map(([name, value]) => [name, value === HIDDEN ? (variables.get(name) ?? value) : value])),
     fetch: app.fetch.map((artifact, index) => ({ ...artifact, uri: uris[index]! })),
+    files: app.files?.map((file) => (file.text === HIDDEN ? withContentOf(stored, file) : file)),
     templates:
       app.templates &&
       restore(app.templates, redacted.templates ?? [], stored.templates ?? [], ({ path, env, text }) => [path, env, text].join("\0")),
   };
+}
+
+function withContentOf(stored: App, file: MountedFile): MountedFile {
+  const { text, base64 } = stored.files?.find(({ path, secret }) => path === file.path && secret === undefined) ?? file;
+  return { ...file, text, base64 };
 }
 
 /** Entries that look alike when redacted, such as two `env` parameters, are restored in order, and only if their number is unchanged. */

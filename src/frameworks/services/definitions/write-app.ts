@@ -6,6 +6,9 @@ export type Json = Readonly<Record<string, unknown>>;
 /** Marathon does not have these fields. Some of its clients reject unknown fields, so `/v2` leaves them out of responses. */
 export const EXTENSION_FIELDS = [
   "templates",
+  "files",
+  "aliases",
+  "marathonVariables",
   "startOrder",
   "minReadySeconds",
   "spread",

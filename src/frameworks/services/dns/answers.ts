@@ -8,6 +8,7 @@
  *     web-shop               stands for `web.shop` in the domains of Mesos-DNS, except after an index
  *     10-0-0-7.addr          the target of an SRV record
  *     web.shop._<tenant>     the same as `web.shop` if the service belongs to that tenant; containers search here for short names
+ *     www.shop._<tenant>     that tenant's services in `/shop` that have the alias `www`
  *
  * The ancestors of these names, such as `shop`, `shop._tcp` and `_tcp.web.shop`, are empty non-terminals: they exist without records.
  * NXDOMAIN for one of them would let a resolver deny all names below it (RFC 8020).
@@ -92,9 +93,16 @@ async function recordsOf(local: string, domain: string, type: string, lookUp: Lo
 /** Groups do not exist here, not even as empty non-terminals, because musl ends its search at the first name that exists. */
 function withinTenant(lookUp: LookUp, tenant: string): LookUp {
   return async (name) => {
-    const { instances, tenants } = await lookUp(name);
+    const { instances, tenants, aliased = [] } = await lookUp(name);
+    const holders = aliased.filter((service) => service.tenants.includes(tenant));
+    if (holders.length > 0) return { instances: listedUnderAlias(holders.flatMap((service) => service.instances)) };
     return tenants?.includes(tenant) === true ? { instances } : {};
   };
+}
+
+/** While no instance is ready, all are listed. Programs that were written for Docker look up their own name in order to become ready. */
+function listedUnderAlias(instances: readonly DiscoveredInstance[]): readonly DiscoveredInstance[] {
+  return instances.some(({ isReady }) => isReady) ? instances : instances.map((instance) => ({ ...instance, isReady: true }));
 }
 
 function parse(local: string): Query {

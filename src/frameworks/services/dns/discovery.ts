@@ -29,7 +29,7 @@ export class Discovery {
 
   /** Rejects if there is neither an active instance nor an earlier answer. */
   async lookUp(name: string): Promise<NameEntry> {
-    if (!/^[a-z0-9][a-z0-9.-]*$/.test(name)) return {};
+    if (!/^[a-z0-9][a-z0-9_.-]*$/.test(name)) return {};
     const cached = this.#cache.get(name);
     if (cached !== undefined && cached.at > Math.max(this.#invalidatedAt, performance.now() - FRESH_MS)) return cached.entry;
     if (this.names !== undefined) return this.#remember(name, this.names.lookUp(name));
@@ -47,7 +47,7 @@ export class Discovery {
   }
 
   #remember(name: string, entry: NameEntry): NameEntry {
-    const exists = entry.instances !== undefined || entry.mesosDnsInstances !== undefined || entry.hasDescendants === true;
+    const exists = (entry.instances ?? entry.mesosDnsInstances ?? entry.aliased) !== undefined || entry.hasDescendants === true;
     this.#cache.delete(name);
     if (exists) this.#cache.set(name, { at: performance.now(), entry });
     if (this.#cache.size > MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!);

@@ -7,6 +7,7 @@ import { taskName } from "../launch/task-info.ts";
 import { tenantOf } from "../launch/tenant.ts";
 import type { Services } from "../services.ts";
 import type { InstanceView } from "../views.ts";
+import { AliasIndex } from "./alias-index.ts";
 import { type Claim, holderOf, mesosDnsLabel } from "./mesos-dns-names.ts";
 import { NameTree } from "./name-tree.ts";
 
@@ -18,6 +19,8 @@ export interface NameEntry {
   readonly mesosDnsInstances?: readonly DiscoveredInstance[] | undefined;
   /** The labels of the tenants that find `instances` by a short name. */
   readonly tenants?: readonly string[] | undefined;
+  /** If the name is an alias: all services that have it, as their alias or as their own name. */
+  readonly aliased?: readonly { readonly tenants: readonly string[]; readonly instances: readonly DiscoveredInstance[] }[] | undefined;
   /** The name of a service ends with this one. */
   readonly hasDescendants?: boolean | undefined;
 }
@@ -44,6 +47,7 @@ export class ServiceNames {
   /** By their label in Mesos-DNS. */
   readonly #idsByLabel = new Map<string, Set<string>>();
   readonly #tree = new NameTree();
+  readonly #aliases = new AliasIndex();
 
   constructor(services: Pick<Services, "queries" | "subscribe">) {
     this.#services = services;
@@ -74,6 +78,7 @@ export class ServiceNames {
       instances: id === undefined ? undefined : this.#instancesOf(id),
       mesosDnsInstances: holder === id ? undefined : instancesOfHolder(),
       tenants: id === undefined ? undefined : this.#tenantsOf(id),
+      aliased: this.#aliased(name, id),
       hasDescendants: this.#tree.hasDescendants(name),
     };
   }
@@ -88,7 +93,16 @@ export class ServiceNames {
     });
   }
 
+  #aliased(name: string, namedId: string | undefined): NameEntry["aliased"] {
+    const ids = new Set(this.#aliases.idsOf(name).filter((id) => this.#services.queries.definition(id) !== undefined));
+    if (ids.size === 0) return undefined;
+    if (namedId !== undefined) ids.add(namedId);
+    return Array.from(ids, (id) => ({ tenants: this.#tenantsOf(id), instances: this.#instancesOf(id) }));
+  }
+
   #add(id: string): void {
+    const { owner, app } = this.#services.queries.definition(id)!;
+    this.#aliases.set(id, owner.principal, app.aliases);
     const name = taskName(id);
     const label = mesosDnsLabel(name);
     this.#idsByLabel.set(label, (this.#idsByLabel.get(label) ?? new Set<string>()).add(id));
@@ -97,6 +111,7 @@ export class ServiceNames {
   }
 
   #remove(id: string): void {
+    this.#aliases.delete(id);
     const name = taskName(id);
     const label = mesosDnsLabel(name);
     const ids = this.#idsByLabel.get(label);

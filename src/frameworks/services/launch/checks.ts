@@ -31,7 +31,7 @@ export function isCheckPassed(app: App, { command, http, tcp }: NonNullable<Task
 function healthCheckInfo(launch: Launch, check: HealthCheck): TaskInfo["healthCheck"] {
   const { delaySeconds, intervalSeconds, timeoutSeconds, gracePeriodSeconds } = check;
   const timing = { delaySeconds, intervalSeconds, timeoutSeconds, gracePeriodSeconds, consecutiveFailures: NEVER };
-  if (check.command !== undefined) return { ...timing, type: HealthCheck_Type.COMMAND, command: shellCommand(check.command.value) };
+  if (check.command !== undefined) return { ...timing, type: HealthCheck_Type.COMMAND, command: commandOf(check.command) };
   const target = { port: portOf(launch, check), protocol: check.ipProtocol === "IPv6" ? NetworkInfo_Protocol.IPv6 : undefined };
   if (check.path === undefined) return { ...timing, type: HealthCheck_Type.TCP, tcp: target };
   const scheme = check.protocol.endsWith("HTTPS") ? "https" : "http";
@@ -40,7 +40,7 @@ function healthCheckInfo(launch: Launch, check: HealthCheck): TaskInfo["healthCh
 
 function secondaryCheckInfo(launch: Launch, check: HealthCheck): TaskInfo["check"] {
   const timing = { delaySeconds: check.delaySeconds, intervalSeconds: check.intervalSeconds, timeoutSeconds: check.timeoutSeconds };
-  if (check.command !== undefined) return { ...timing, type: CheckInfo_Type.COMMAND, command: { command: shellCommand(check.command.value) } };
+  if (check.command !== undefined) return { ...timing, type: CheckInfo_Type.COMMAND, command: { command: commandOf(check.command) } };
   const port = portOf(launch, check);
   if (check.path === undefined) return { ...timing, type: CheckInfo_Type.TCP, tcp: { port } };
   return { ...timing, type: CheckInfo_Type.HTTP, http: { port, path: check.path } };
@@ -61,6 +61,6 @@ function portOf(launch: Launch, { port, portIndex }: HealthCheck): number {
   return port ?? containerPortOf(launch, portIndex!);
 }
 
-function shellCommand(value: string): NonNullable<TaskInfo["command"]> {
-  return { shell: true, value, arguments: [], uris: [] };
+function commandOf({ value, shell, arguments: argv = [] }: NonNullable<HealthCheck["command"]>): NonNullable<TaskInfo["command"]> {
+  return { shell: shell ?? true, value, arguments: [...argv], uris: [] };
 }

@@ -1,8 +1,9 @@
 /** Builds the ContainerInfo of an instance. */
+import { fileAccessAnnotation } from "../../../core/model/docker-annotations.ts";
 import { type TaskInfo, Volume_Mode, Volume_Source_Type } from "../../../sdk/index.ts";
 import { type ContainerInfo, containerInfoOf, type NetworkInfo } from "../../common/task-parts.ts";
-import { type Labels, usesHostNetwork, type Volume } from "../definitions/app.ts";
-import { secretOf } from "./environment.ts";
+import { type Labels, type MountedFile, usesHostNetwork, type Volume } from "../definitions/app.ts";
+import { secretOf, secretValue } from "./environment.ts";
 import { containerPortOf, type Launch } from "./launch.ts";
 
 const DOCKER_NETWORKS = { host: "HOST", "container/bridge": "BRIDGE", container: "USER" } as const;
@@ -12,6 +13,11 @@ export function containerOf(launch: Launch): ContainerInfo | undefined {
   const { app } = launch;
   const image = app.container?.docker;
   const volumes = (app.container?.volumes ?? []).flatMap((volume) => volumeOf(launch, volume));
+  const parameters = [...(image?.parameters ?? [])];
+  for (const file of app.files ?? []) {
+    volumes.push(fileVolumeOf(launch, file));
+    parameters.push({ key: "annotation", value: fileAccessAnnotation(file) });
+  }
   if (image === undefined && volumes.length === 0 && usesHostNetwork(app) && !app.tty) return undefined;
   const type = app.container?.type === "DOCKER" && image !== undefined ? "DOCKER" : "MESOS";
   const networks = (usesHostNetwork(app) ? [] : app.networks).map(({ name, labels }, index) => ({
@@ -20,7 +26,7 @@ export function containerOf(launch: Launch): ContainerInfo | undefined {
     portMappings: index === 0 ? portMappingsOf(launch) : [],
   }));
   const pullConfig = type === "MESOS" ? image?.pullConfig && secretOf(launch, image.pullConfig.secret) : undefined;
-  const container = containerInfoOf({ ...image, type, volumes, networks, network: DOCKER_NETWORKS[app.networks[0]!.mode], pullConfig });
+  const container = containerInfoOf({ ...image, parameters, type, volumes, networks, network: DOCKER_NETWORKS[app.networks[0]!.mode], pullConfig });
   return { ...container, ttyInfo: app.tty ? {} : undefined };
 }
 
@@ -40,6 +46,12 @@ function volumeOf(launch: Launch, volume: Volume): ContainerInfo["volumes"] {
     return [{ containerPath, mode: Volume_Mode.RO, source: { type: Volume_Source_Type.SECRET, secret: secretOf(launch, volume.secret) } }];
   }
   return [{ containerPath, hostPath: volume.hostPath, mode: volumeMode(volume.mode) }];
+}
+
+function fileVolumeOf(launch: Launch, { path, text, base64 = "", secret: name }: MountedFile): ContainerInfo["volumes"][number] {
+  const data = text === undefined ? Buffer.from(base64, "base64") : Buffer.from(text);
+  const secret = name === undefined ? secretValue(data) : secretOf(launch, name);
+  return { containerPath: path, mode: Volume_Mode.RO, source: { type: Volume_Source_Type.SECRET, secret } };
 }
 
 function portMappingsOf(launch: Launch): NetworkInfo["portMappings"] {

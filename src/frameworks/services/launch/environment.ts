@@ -10,7 +10,11 @@ const MAX_LABEL_LENGTH = 512;
 
 /** The service's own variables take precedence. */
 export function environmentOf(launch: Launch): Variable[] {
-  const variables = new Map([...taskVariables(launch), ...portVariables(launch), ...Object.entries(launch.app.env)]);
+  const provided =
+    launch.app.marathonVariables === false
+      ? taskVariables(launch).filter(([name]) => name !== "HOST" && !name.startsWith("MARATHON_"))
+      : [...taskVariables(launch), ...portVariables(launch)];
+  const variables = new Map([...provided, ...Object.entries(launch.app.env)]);
   return Array.from(variables, ([name, value]) =>
     typeof value === "string" ? { name, value } : secretVariable(name, launch.readSecret(launch.app.secrets[value.secret]!.source)),
   );
