@@ -63,7 +63,7 @@ function optionRow(key: string, option: Option<unknown>): string[] {
   return [code(kebab(key)), option.placeholder || "switch", value, option.doc];
 }
 
-const scopes: Readonly<Record<Scope, string>> = { any: "yes", own: "own", roles: "listed roles", ownInRoles: "own, in listed roles", users: "listed users" };
+const scopes: Readonly<Record<Scope, string>> = { any: "yes", own: "own", roles: "listed roles", ownInRoles: "own, in listed roles", allRoles: "with the role `%`", users: "listed users" };
 
 function ruleTable(): string {
   const cells = (rule: Rule): string[] => KINDS.map((kind) => (rule.may[kind] === undefined ? "-" : scopes[rule.may[kind]]));

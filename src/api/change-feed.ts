@@ -74,7 +74,8 @@ export class ChangeFeed implements Disposable {
   }
 
   #wants({ event }: OperatorEvent): boolean {
-    if (event === undefined || event.$case === "heartbeat" || (this.#dropped && this.#changed.has(event.$case))) return false;
+    if (event === undefined || event.$case === "heartbeat" || event.$case === "preemption") return false;
+    if (this.#dropped && this.#changed.has(event.$case)) return false;
     const { kinds, id } = this.#filter;
     return kinds.includes(event.$case) && (id === "" || idsOf(event).includes(id));
   }

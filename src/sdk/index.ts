@@ -56,6 +56,8 @@ export type { FrameworkStore, StoreChange, StoreEntry, StoreListOptions, StorePa
 export { MemoryStore } from "./store/memory-store.ts";
 export { WritePipeline, type PipelineChange } from "./store/write-pipeline.ts";
 export { storeLimits } from "../core/model/store-limits.ts";
+export { PRIORITIES, type Priority } from "../core/model/priority.ts";
+export { wasPreempted } from "./tasks/tasks.ts";
 export { TaskTracker } from "./tracker/task-tracker.ts";
 export { makeCall, TrackerDriver, type TrackerDriverOptions } from "./tracker/tracker-driver.ts";
 export { type Allocation, OfferPool, ResourceRequest } from "./tracker/offer-pool.ts";

@@ -74,6 +74,7 @@ function record(news: Change): object {
   if (news.type === "agent") return { ...at, agent: agentRow(news.agent) };
   if (news.type === "framework") return { ...at, framework: frameworkRow(news.framework) };
   if (news.type === "operation") return { ...at, operation: operationRow(news.operation) };
+  if (news.type === "preemption") return { ...at, preemption: news.preemption };
   if (news.type === "quota") return { ...at, quota: news.quota };
   return { ...at, leader: news.leader };
 }
@@ -102,6 +103,10 @@ function words(news: Change): string {
     return `${at}${operation.uuid}  ${operation.state}  ${operation.type} ${operation.resources}  on ${operation.agentId}`;
   }
   if (news.type === "quota") return `${at}${news.quota.role}  guarantee ${amountsText(news.quota.guarantees) ?? "none"}  limit ${amountsText(news.quota.limits) ?? "none"}`;
+  if (news.type === "preemption") {
+    const { taskId, agentId, claimIds, claimPriority, claimantFrameworkId } = news.preemption;
+    return `${at}${taskId}  on ${agentId}  for ${claimIds.join(", ")} (${claimPriority}) of framework ${claimantFrameworkId}`;
+  }
   const { leader } = news;
   return `${at}${leader.master}  epoch ${epochText(leader.epoch ?? NO_EPOCH)}  ${leader.cause}`;
 }

@@ -91,6 +91,7 @@ const isInScope: { readonly [S in Scope]: (caller: Caller, about: ActionTarget, 
   own: ({ principal }, { owner, onBehalfOf }) => principal !== "" && (owner === principal || onBehalfOf === principal),
   roles: (caller, { roles = [] }) => roles.length > 0 && roles.every((role) => rolesOf(caller).some((listed) => covers(listed, role))),
   ownInRoles: (caller, about, policy) => isInScope.roles(caller, about, policy) && (!about.owner || about.owner === caller.principal),
+  allRoles: (caller) => rolesOf(caller).includes("%"),
   users: (caller, { user }, policy) => usersOf(policy, caller).includes(user || "root"),
 };
 

@@ -12,9 +12,10 @@ import type { AclName } from "./acls.ts";
  * - `own`: objects that belong to the caller's principal;
  * - `roles`: objects in the roles that are listed for the caller;
  * - `ownInRoles`: those of them that belong to the caller's principal, or to none;
+ * - `allRoles`: all objects, if the caller's roles include `%`;
  * - `users`: objects that run as the users that are listed for the caller.
  */
-export type Scope = "any" | "own" | "roles" | "ownInRoles" | "users";
+export type Scope = "any" | "own" | "roles" | "ownInRoles" | "allRoles" | "users";
 
 export interface Rule {
   /** Describes the action. It follows "may not" in error messages. */
@@ -45,6 +46,7 @@ export const rules = {
   registerFramework: { what: "subscribe in these roles", acl: "register_frameworks", may: { framework: "roles" } },
   resubscribe: { what: "subscribe as this framework", may: { framework: "own" } },
   runTask: { what: "run tasks as this user", acl: "run_tasks", may: { framework: "users" } },
+  raisePriority: { what: "use a priority above that of this role", may: { framework: "allRoles" } },
   useTasks: { what: "acknowledge, message or reconcile tasks of this framework", may: { framework: "own" } },
   killTask: { what: "kill this task", may: { framework: "own", ...operators } },
   teardownFramework: { what: "remove this framework", acl: "teardown_frameworks", may: { framework: "own", ...operators } },
@@ -62,6 +64,7 @@ export const rules = {
   resizeVolume: { what: "resize volumes in these roles", acl: "resize_volumes", may: byCreator },
   updateQuota: { what: "change the quota of these roles", acl: "update_quotas", may: operatorsByRole, explicit: true },
   updateWeight: { what: "change the weight of these roles", acl: "update_weights", may: operatorsByRole },
+  updatePriority: { what: "change the priority of these roles", acl: "update_weights", may: operatorsByRole, explicit: true },
   updateMaintenance: { what: "change the maintenance schedule", acl: "update_maintenance_schedules", may: operators, explicit: true },
   startMaintenance: { what: "take machines down", acl: "start_maintenances", may: operators, explicit: true },
   stopMaintenance: { what: "bring machines up", acl: "stop_maintenances", may: operators, explicit: true },

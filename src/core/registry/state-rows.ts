@@ -44,6 +44,7 @@ const SPECIFICATION_FIELDS = Object.keys({
   confidential: true,
   sealedDefinition: true,
   needsEncryption: true,
+  priority: true,
 } satisfies Record<SpecificationField, true>) as SpecificationField[];
 
 export function stateKey(launchId: string): string {

@@ -29,6 +29,7 @@ import { limits } from "../model/limits.ts";
 import { secretError, textOfSecret } from "../model/secrets.ts";
 import { checkError, healthCheckError } from "./checks.ts";
 import { portMappingError } from "./port-mappings.ts";
+import { priorityError } from "../model/priority.ts";
 
 /** What a task is launched on. */
 export interface Site {
@@ -56,6 +57,7 @@ function contentError(info: TaskInfo, resources: Resources, site: Site): string 
   return (
     taskIdError(info) ??
     agentError(info, site) ??
+    priorityError(info.priority) ??
     (isNegative(info.killPolicy?.gracePeriod) ? "Task's 'kill_policy.grace_period' must be non-negative" : undefined) ??
     (isNegative(info.maxCompletionTime) ? "Task's 'max_completion_time' must be non-negative" : undefined) ??
     (info.check === undefined ? undefined : checkError(info.check)) ??

@@ -3,11 +3,12 @@ import { versionOf } from "../registry/tables/agents.ts";
 import type { AgentDetails, FrameworkDetails, LeadershipDetails, TaskDetails, TaskTimes } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { AgentRecord, FrameworkRecord, LeaderRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import { TaskState } from "../../wire/gen/mesos/v1/mesos.ts";
+import { withPriority } from "../model/priority.ts";
 
 export function taskDetails(row: TaskRecord): TaskDetails {
-  const { launchId, frameworkId, info, agentId, agentTerm, generation, state, latestState, seq, uuid, status } = row;
+  const { launchId, frameworkId, agentId, agentTerm, generation, state, latestState, seq, uuid, status } = row;
   const { kill, traceparent, settled, settledTold, role, launchedAt, runId } = row;
-  const task = { launchId, frameworkId, info, agentId, agentTerm, generation, state, latestState, seq, uuid, status };
+  const task = { launchId, frameworkId, info: withPriority(row), agentId, agentTerm, generation, state, latestState, seq, uuid, status };
   return { ...task, kill, traceparent, settled, settledTold, role, launchedAt, runId, times: taskTimes(row) };
 }
 

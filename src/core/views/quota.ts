@@ -6,6 +6,7 @@ import type { Tables } from "../registry/tables.ts";
 import { QUOTA_ROW, unitsByName } from "../registry/tables/quota.ts";
 import type { QueryRows, RoleRow } from "./mesos/queries.ts";
 import type { ViewFilter } from "./view-filter.ts";
+import { configuredPriority } from "../model/priority.ts";
 
 type Units = Readonly<Record<string, number>>;
 
@@ -49,7 +50,7 @@ export function* quotaRows(tables: Tables): QueryRows {
 }
 
 /** Adds the visible roles after `after` to the page. It yields for each row that it examines, so that the caller can end its step. */
-export function* fillRolesPage(page: RoleViews, rows: QueryRows, after: string, filter: ViewFilter): Generator<undefined, void> {
+export function* fillRolesPage({ meta }: Tables, page: RoleViews, rows: QueryRows, after: string, filter: ViewFilter): Generator<undefined, void> {
   for (const row of rows) {
     yield undefined;
     if (row?.list !== "roles" || row.value.quota.role <= after || !filter.role(row.value.quota.role)) continue;
@@ -57,7 +58,8 @@ export function* fillRolesPage(page: RoleViews, rows: QueryRows, after: string, 
       page.next = page.roles.at(-1)?.role;
       return;
     }
-    page.roles.push(roleView(row.value));
+    const priority = configuredPriority(meta, row.value.quota.role);
+    page.roles.push({ ...roleView(row.value), ...(priority !== undefined && { priority }) });
   }
 }
 

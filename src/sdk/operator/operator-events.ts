@@ -8,7 +8,7 @@ import {
   type AgentView,
   type FrameworkView,
   type OperatorEvents,
-  type TaskView,
+  type TaskPreemption, TaskView,
 } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { RoleQuota } from "../../wire/gen/mesarch/v1/quota.ts";
 import type { Channels } from "../transport/channels.ts";
@@ -29,6 +29,7 @@ export type OperatorNews =
   | (At & { readonly type: "framework"; readonly framework: FrameworkView })
   | (At & { readonly type: "operation"; readonly operation: OperationView })
   /** A role's new quota; without guarantees and limits if it was removed. A snapshot omits quotas: read them with `quotas`. */
+  | (At & { readonly type: "preemption"; readonly preemption: TaskPreemption })
   | (At & { readonly type: "quota"; readonly quota: RoleQuota })
   | (At & { readonly type: "leader"; readonly leader: LeadershipDetails })
   /** The stream is open, at first or again (`resumed`: a snapshot follows, so that nothing of the gap is missing). */
@@ -89,6 +90,7 @@ function* news({ events }: OperatorEvents): Generator<OperatorNews> {
     else if (event?.$case === "agent") yield { ...at, type: "agent", agent: event.value };
     else if (event?.$case === "framework") yield { ...at, type: "framework", framework: event.value };
     else if (event?.$case === "operation") yield { ...at, type: "operation", operation: event.value };
+    else if (event?.$case === "preemption") yield { ...at, type: "preemption", preemption: event.value };
     else if (event?.$case === "quota") yield { ...at, type: "quota", quota: event.value };
     else if (event?.$case === "leader") yield { ...at, type: "leader", leader: event.value };
   }

@@ -31,6 +31,7 @@ import type { TaskView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { callTimeout } from "../../wire/call-timeout.ts";
 import { DEFAULT_VXLAN_PORT } from "../../core/model/cluster-network.ts";
 import type { NetworkSettings } from "../../wire/gen/mesarch/v1/network.ts";
+import type { Priority } from "../../core/model/priority.ts";
 
 export type { OperationFilter, OperatorOptions, ReadOptions, Request, Succession, TaskFilter } from "./options.ts";
 
@@ -255,6 +256,12 @@ export class OperatorClient extends OperatorQueries implements Disposable {
   /** Share of a role against others; 1 unless set. */
   async setWeight(role: string, weight: number, options: CallOptions = {}): Promise<string> {
     return this.connection.command({ $case: "setWeight", value: { role: stringOf("role", role), weight: numberOf("weight", weight) } }, options);
+  }
+
+  /** Sets the default priority of new tasks in a role and the roles below it. With `undefined`, the role inherits its priority again. */
+  async setRolePriority(role: string, priority: Priority | undefined, options: CallOptions = {}): Promise<string> {
+    const value = { role: stringOf("role", role), priority: stringOf("priority", priority ?? "") };
+    return this.connection.command({ $case: "setRolePriority", value }, options);
   }
 
   /** An agent that is not active gets no more tasks; those it has go on. */

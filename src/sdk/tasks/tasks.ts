@@ -14,13 +14,15 @@ import {
   type Offer_Operation_LaunchGroup,
   type Resource,
   type TaskStatus,
+  TaskStatus_Reason,
 } from "../../wire/gen/mesos/v1/mesos.ts";
-import { listOf, numberOf, objectOf, stringOf } from "../arguments.ts";
+import { invalidArgument, listOf, numberOf, objectOf, stringOf } from "../arguments.ts";
 import { completeMessage, type DeepPartial } from "../messages.ts";
 import { type CommandLine, commandLine } from "./command-line.ts";
 import { containerOf, type ContainerOptions, hostPorts } from "./container.ts";
 import { type HealthCheckOptions, healthCheckOf } from "./health.ts";
 import { countFitting } from "./matching.ts";
+import { isPriority, type Priority } from "../../core/model/priority.ts";
 
 export { isTerminal, stateName as taskStateName } from "../../core/model/task-state.ts";
 
@@ -41,6 +43,8 @@ export interface CommandTaskOptions {
   readonly gpus?: number;
   /** The amounts to take from revocable resources, such as `["cpus"]`. The framework needs the capability REVOCABLE_RESOURCES. */
   readonly revocable?: readonly ("cpus" | "mem" | "disk")[];
+  /** A `batch` task may be preempted for a higher priority. Default: the priority of the role, which is `normal` unless it was set. */
+  readonly priority?: Priority | undefined;
   readonly env?: Readonly<Record<string, string>>;
   /** Files to fetch into the sandbox first: `http`, `https` or `file` URIs, or Mesos `URI` messages for more options. Archives are unpacked. */
   readonly uris?: readonly (string | CommandInfo_URI)[];
@@ -89,12 +93,23 @@ export function commandTask(options: CommandTaskOptions): TaskInfo {
       uris: listOf("uris", options.uris ?? []).map((uri) => (typeof uri === "string" ? { value: uri } : uri)),
     },
     container: container(options),
+    priority: checkedPriority(options.priority),
     labels: options.labels === undefined ? undefined : { labels: pairs(objectOf("labels", options.labels), "key") },
     killPolicy: options.killGraceMs === undefined ? undefined : { gracePeriod: duration(numberOf("killGraceMs", options.killGraceMs)) },
     maxCompletionTime: options.maxCompletionMs === undefined ? undefined : duration(numberOf("maxCompletionMs", options.maxCompletionMs)),
     healthCheck: options.healthCheck === undefined ? undefined : healthCheckOf(options.healthCheck),
   };
   return TaskInfo.fromPartial(completeMessage<TaskInfo>("mesos.v1.TaskInfo", task, ""));
+}
+
+export function checkedPriority(value: unknown): Priority | undefined {
+  if (value === undefined || isPriority(value)) return value;
+  throw invalidArgument("priority", "batch, normal or critical", value);
+}
+
+/** Whether the master is ending, or has ended, the task to make room for a higher priority. */
+export function wasPreempted(status: TaskStatus | undefined): boolean {
+  return status?.reason === TaskStatus_Reason.REASON_CONTAINER_PREEMPTED;
 }
 
 function container({ container: wanted, tty }: CommandTaskOptions): ContainerInfo | undefined {

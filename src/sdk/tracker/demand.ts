@@ -3,6 +3,7 @@ import { invalidArgument, objectOf } from "../arguments.ts";
 import type { DeepPartial } from "../messages.ts";
 import { ResourceRequest } from "./offer-pool.ts";
 import type { DesiredTask, Spread } from "./types.ts";
+import { checkedPriority } from "../tasks/tasks.ts";
 
 /** A validated `DesiredTask`. */
 export interface Demand {
@@ -25,7 +26,7 @@ export function demandOf(task: DesiredTask | DeepPartial<TaskInfo>): Demand {
     id: desired.executor.executorId?.value ?? "",
     request: new ResourceRequest(desired.executor.resources ?? []),
   };
-  const signature = JSON.stringify([desired.role, request.signature, executor?.id, executor?.request.signature]);
+  const signature = JSON.stringify([desired.role, checkedPriority(desired.priority), request.signature, executor?.id, executor?.request.signature]);
   return { desired, request, executor, signature, rules: `${serialOf(desired.placement)} ${serialOf(desired.spread)}` };
 }
 
@@ -39,7 +40,8 @@ function desiredOf(task: DesiredTask | DeepPartial<TaskInfo>): DesiredTask {
   const given = objectOf("task", task);
   if (!("key" in given || "build" in given)) {
     const { taskId, agentId, resources = [], executor } = given;
-    return { key: taskId?.value ?? "", resources, executor, agentId: agentId?.value, build: () => given };
+    const priority = checkedPriority(given.priority);
+    return { key: taskId?.value ?? "", resources, executor, priority, agentId: agentId?.value, build: () => given };
   }
   if (typeof given.build !== "function") throw invalidArgument("build", "a function", given.build);
   if ("spread" in given && given.spread !== undefined) checkSpread(given.spread);

@@ -92,6 +92,7 @@ export class OfferPlan {
     const plan: LaunchPlan = "task" in built ? built : { operations: [], task: { ...built, resources: [...resources] } };
     const task = completeMessage<TaskInfo>("mesos.v1.TaskInfo", { ...plan.task, executor: plan.task.executor ?? desired.executor }, "task");
     task.agentId = this.offer.agentId;
+    if (desired.priority !== undefined) task.priority = desired.priority;
     const operations = listOf("operations", plan.operations).map((one, i) =>
       completeMessage<Offer_Operation>("mesos.v1.Offer.Operation", one, `operations[${i}]`),
     );

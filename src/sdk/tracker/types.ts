@@ -2,6 +2,7 @@
 import type { ExecutorInfo, Offer, Offer_Operation, Resource, TaskInfo, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
 import type { DeepPartial } from "../messages.ts";
 import type { LaunchOrigin, TaskReference } from "../scheduler/calls.ts";
+import type { Priority } from "../../core/model/priority.ts";
 
 /**
  * When a task is launched again, with a new task id.
@@ -61,6 +62,8 @@ export interface DesiredTask {
   readonly executor?: DeepPartial<ExecutorInfo> | undefined;
   /** Only offers for this role are used. Default: any. */
   readonly role?: string | undefined;
+  /** The tracker also sets it in the task that `build` returns. Default: the priority of the role. */
+  readonly priority?: Priority | undefined;
   /** Only offers of this agent are used, such as the one with the task's volume. Default: any. */
   readonly agentId?: string | undefined;
   /**

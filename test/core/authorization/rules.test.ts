@@ -547,6 +547,8 @@ const tries: Readonly<Record<string, Tries | string>> = {
     afterDeactivation,
   ),
   setLogLevel: mesos(Mesos.SET_LOGGING_LEVEL, () => ({ setLoggingLevel: { level: 0, duration: { nanoseconds: 0n } } })),
+  raisePriority: "tested in test/core/master/claims/priorities.test.ts",
+  updatePriority: { grpc: { setRolePriority: order((role) => ({ $case: "setRolePriority", value: { role, priority: "normal" } })) }, http: {} },
   configureNetwork: { grpc: { setNetwork: order(() => ({ $case: "setNetwork", value: {} })) }, http: {} },
   convertRegistry: { grpc: { convertRegistry: order(() => ({ $case: "convertRegistry", value: {} })) }, http: {} },
   stepDown: { grpc: { stepDown: order(() => ({ $case: "stepDown", value: {} })) }, http: {} },

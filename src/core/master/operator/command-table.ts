@@ -18,6 +18,7 @@ import * as maintenance from "./commands/maintenance.ts";
 import * as quota from "./commands/quota.ts";
 import * as weights from "./commands/weights.ts";
 import * as network from "./commands/network.ts";
+import * as priorities from "./commands/priorities.ts";
 
 /** Each module exports its entries under the names of their gRPC calls. */
 const entries = {
@@ -30,6 +31,7 @@ const entries = {
   ...network,
   ...operations,
   ...owners,
+  ...priorities,
   ...registry,
   ...sessions,
   ...stores,

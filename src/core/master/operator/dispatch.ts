@@ -36,7 +36,7 @@ export function call(state: MasterState, tx: Tx, input: Extract<Input, { kind: "
     if (denied !== undefined) return respond(state, tx, token, { refused: "refused", message: denied });
     const page: RoleViews = { roles: [] };
     const rows = runQuery(state.tables, state, { about: "roles" });
-    inSteps(state, tx, fillRolesPage(page, rows, asked.value.after ?? "", viewFilterFor(state.tables, state.policy, caller)), () => {});
+    inSteps(state, tx, fillRolesPage(state.tables, page, rows, asked.value.after ?? "", viewFilterFor(state.tables, state.policy, caller)), () => {});
     return afterwards(state, tx, (last) => respond(state, last, token, { $case: "roles", value: page }));
   }
   if (asked === undefined) return respond(state, tx, token, { refused: "invalid", message: "the request is empty" });

@@ -17,6 +17,7 @@ import { type AgentStream, type MasterState, confirmedStream } from "../state/st
 import { tell } from "../outbound/to-agent.ts";
 import type { Tx } from "../step/tx.ts";
 import { versionForLaunch } from "../operations/delivery.ts";
+import { withPriority } from "../../model/priority.ts";
 
 /** Version of the session's messages from which on agents remember the FrameworkInfo of launches (8.14). */
 const REMEMBERS_FRAMEWORKS = 2;
@@ -126,7 +127,8 @@ function orderNow(state: MasterState, tx: Tx, stream: AgentStream, record: TaskR
   const { tables, leadership } = state;
   if (!isDeliverable(tables, record, leadership.generation)) return;
   if (record.runId !== undefined && !tables.tasks.has(record.runId)) return end(state, tx, record, EXECUTOR_ENDED);
-  const { launchId, traceparent, role, frameworkId, info: task, runId, group, agentTerm, traceBaggage, grant } = record;
+  const { launchId, traceparent, role, frameworkId, runId, group, agentTerm, traceBaggage, grant } = record;
+  const task = withPriority(record);
   const framework = frameworkFor(state, tx, stream, frameworkId);
   const value = { launchId, framework, task, traceparent, role, frameworkId, runId, group, agentTerm, traceBaggage, ...(grant && { grant }) };
   const reservationsVersion = versionForLaunch(state, record.agentId);

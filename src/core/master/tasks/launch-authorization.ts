@@ -8,6 +8,7 @@ import { authorizeRun, memoryLimitDenial } from "../../authorization/run-grant.t
 import type { MasterState, Subscription } from "../state/state.ts";
 import { foreignReservationDenial } from "./owned-reservations.ts";
 import { launcherOf } from "./task-owners.ts";
+import { priorityDenial } from "../../authorization/priority.ts";
 
 /** A grant is undefined if the run is unrestricted. */
 export interface LaunchGrants {
@@ -30,6 +31,8 @@ export function authorizeLaunch(
   const launcher = found.value;
   const foreign = foreignReservationDenial([...info.resources, ...(info.executor?.resources ?? [])], launcher.owner);
   if (foreign !== undefined) return refuse(`Not authorized: ${foreign}`);
+  const tooHigh = priorityDenial(policy, state.tables.meta, launcher.caller, role, info.priority);
+  if (tooHigh !== undefined) return refuse(`Not authorized: ${tooHigh}`);
   const task = authorizeRun(policy, launcher, group ? { ...info, container: containerInGroup(info.container, group.container) } : info);
   if (!task.ok) return refuse(`Not authorized: ${task.error}`);
   const executor = info.executor === undefined ? accept(undefined) : authorizeRun(policy, launcher, info.executor);

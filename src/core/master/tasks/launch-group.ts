@@ -19,6 +19,7 @@ import {
   book,
   checkedResources,
   type Grant,
+  isSameTask,
   type NewTask,
   normalised,
   normalisedExecutor,
@@ -41,7 +42,7 @@ export function launchGroup(state: MasterState, tx: Tx, subscription: Subscripti
   };
   // For a repeated ACCEPT, report the current state of each task.
   const known = tasks.map((task) => state.tables.taskById(frameworkId, task.taskId?.value ?? ""));
-  if (known.length > 0 && known.every((row, i) => row !== undefined && sameContent(row.info, tasks[i]))) {
+  if (known.length > 0 && known.every((row, i) => row !== undefined && isSameTask(row, tasks[i]!))) {
     for (const [i, row] of known.entries()) answerTaken(state, tx, subscription, tasks[i]!, row!);
     return;
   }
@@ -54,6 +55,7 @@ export function launchGroup(state: MasterState, tx: Tx, subscription: Subscripti
   if (tasks.some(({ labels }) => labelledOwner(labels) !== labelledOwner(executor.labels))) {
     return refused(`All tasks of a group and their executor must have the same label ${OWNER_LABEL}`);
   }
+  if (tasks.some(({ priority }) => priority !== tasks[0]!.priority)) return refused("All tasks of a group must have the same priority");
   const grants: LaunchGrants[] = [];
   for (const [i, task] of tasks.entries()) {
     // The executor is the same for all tasks, so it is authorized only with the first.
@@ -61,7 +63,7 @@ export function launchGroup(state: MasterState, tx: Tx, subscription: Subscripti
     if (!authorized.ok) return refused(authorized.error, Reason.REASON_TASK_GROUP_UNAUTHORIZED);
     grants.push(authorized.value);
   }
-  const staging = (info: TaskInfo): NewTask["record"] => stagingRecord(state, tx.now, info, grant, trace, grants[0]?.executor);
+  const staging = (info: TaskInfo): NewTask["record"] => stagingRecord(state, tx.now, info, grant, trace, grants[0]?.executor, tasks[0]?.priority);
   const error = groupExecutorError(executor);
   const host = error === undefined ? place(state, grant, executor, staging, checked) : undefined;
   if (host === undefined) return refused(error!);

@@ -37,6 +37,7 @@ import { isConfidential } from "./encryption.ts";
 import { inferredType } from "../../validation/checks.ts";
 import { authorizeLaunch } from "./launch-authorization.ts";
 import { mixedRevocableError, taskError, taskIdError } from "../../validation/task.ts";
+import { priorityOfRole } from "../../model/priority.ts";
 
 const NO_UUID = new Uint8Array();
 
@@ -73,7 +74,7 @@ export function launch(
   if (!authorized.ok) {
     return refuse(state, tx, subscription, { ...info, agentId: { value: grant.agentId } }, authorized.error, Reason.REASON_TASK_UNAUTHORIZED);
   }
-  const staging = (each: TaskInfo, runGrant?: RunGrant): TaskRecord => stagingRecord(state, tx.now, each, grant, trace, runGrant);
+  const staging = (each: TaskInfo, runGrant?: RunGrant): TaskRecord => stagingRecord(state, tx.now, each, grant, trace, runGrant, info.priority);
   const host = info.executor && place(state, grant, info.executor, (each) => staging(each, authorized.value.executor), [resources.value]);
   if (host?.kind === "refused") {
     return host.isTerminating ? say(state, tx, subscription, info, terminating(host.why)) : refused(host.why);
@@ -157,7 +158,7 @@ export function launchWithoutOffer(
   if (known !== undefined) return answerTaken(state, tx, subscription, info, known);
   const finished = state.tables.finishedById(subscription.frameworkId, taskId)?.task;
   if (finished !== undefined) {
-    if (sameContent(finished.info, info)) return reconcile.answerFinished(state, tx, subscription, finished);
+    if (isSameTask(finished, info)) return reconcile.answerFinished(state, tx, subscription, finished);
     return refuse(state, tx, subscription, info, `Task ID '${taskId}' was used before, and the offer is no longer valid: ${why}`);
   }
   const verdict = {
@@ -181,8 +182,13 @@ export function refuse(
 }
 
 export function answerTaken(state: MasterState, tx: Tx, subscription: Subscription, info: TaskInfo, known: TaskRecord): void {
-  if (sameContent(known.info, info)) reconcile.answerKnown(state, tx, subscription, known);
+  if (isSameTask(known, info)) reconcile.answerKnown(state, tx, subscription, known);
   else refuse(state, tx, subscription, info, `Task ID '${info.taskId?.value ?? ""}' is in use by another task`);
+}
+
+/** The priority is not compared: a row that was adopted from its agent has the role's, and an older master drops it from JSON. */
+export function isSameTask({ info: stored }: TaskRecord, info: TaskInfo): boolean {
+  return sameContent(stored, { ...info, priority: stored?.priority });
 }
 
 /**
@@ -220,6 +226,7 @@ export function stagingRecord(
   { frameworkId, agentId, role }: Grant,
   trace: LaunchTrace,
   runGrant: RunGrant | undefined,
+  inheritedPriority: string = priorityOfRole(state.tables.meta, role),
 ): TaskRecord {
   return {
     launchId: state.random.hex(16),
@@ -242,6 +249,7 @@ export function stagingRecord(
     role,
     launchedAt: clusterClock(state, now),
     grant: runGrant,
+    ...(info.priority === undefined && inheritedPriority !== "normal" && { priority: inheritedPriority }),
     ...(isConfidential(state, frameworkId, info) && { confidential: true }),
     ...(trace.call !== undefined && { call: trace.call }),
     ...(trace.traceBaggage !== undefined && { traceBaggage: trace.traceBaggage }),

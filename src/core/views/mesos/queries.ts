@@ -278,6 +278,7 @@ function* roles(tables: Tables, live: LiveFacts): QueryRows {
     for (const { role, offered } of live.allocator.talliesOf(id)) add(totals.offered, role, offered);
   }
   for (const role of [...tables.weights.keys(), ...tables.quota.byRole.keys()]) addRole(role);
+  for (const { role } of tables.meta?.priorities?.roles ?? []) addRole(role);
   for (const record of existingValues(tables.agents)) {
     yield undefined;
     for (const { role, name, value } of standingOf(record) === "in" ? reservedOn(record) : []) {

@@ -40,7 +40,7 @@ import { AgentNetwork, NetworkStatus, SetNetwork } from "./network.ts";
 import { ApplyOperation, ListOperations, Operations, OperationView } from "./operations.ts";
 import { Overview } from "./overview.ts";
 import { ListQuotas, ListRoles, QuotaViews, RoleQuota, RoleViews, UpdateQuota } from "./quota.ts";
-import { Authorities, EpochId, OwnerRecord } from "./registry.ts";
+import { Authorities, EpochId, OwnerRecord, RolePriority } from "./registry.ts";
 
 export const protobufPackage = "mesarch.v1";
 
@@ -100,6 +100,7 @@ export interface OperatorRequest {
     | { $case: "endSession"; value: EndSession }
     | { $case: "convertRegistry"; value: ConvertRegistry }
     | { $case: "setNetwork"; value: SetNetwork }
+    | { $case: "setRolePriority"; value: RolePriority }
     | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -812,7 +813,19 @@ export interface OperatorEvent {
     /** Without guarantees and limits if the quota was removed. */
     { $case: "quota"; value: RoleQuota }
     | { $case: "operation"; value: OperationView }
+    | { $case: "preemption"; value: TaskPreemption }
     | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Sent to callers that may see both the task and the claimant. */
+export interface TaskPreemption {
+  taskId: string;
+  frameworkId: string;
+  agentId: string;
+  claimantFrameworkId: string;
+  claimIds: string[];
+  claimPriority: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -949,6 +962,9 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
         break;
       case "setNetwork":
         SetNetwork.encode(message.call.value, writer.uint32(1122).fork()).join();
+        break;
+      case "setRolePriority":
+        RolePriority.encode(message.call.value, writer.uint32(1282).fork()).join();
         break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
@@ -1175,6 +1191,11 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
           case 140: {
             if (tag !== 1122) break;
             message.call = { $case: "setNetwork", value: SetNetwork.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 160: {
+            if (tag !== 1282) break;
+            message.call = { $case: "setRolePriority", value: RolePriority.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1437,6 +1458,12 @@ export const OperatorRequest: MessageFns<OperatorRequest> = {
       case "setNetwork": {
         if (object.call?.value !== undefined && object.call?.value !== null) {
           message.call = { $case: "setNetwork", value: SetNetwork.fromPartial(object.call.value) };
+        }
+        break;
+      }
+      case "setRolePriority": {
+        if (object.call?.value !== undefined && object.call?.value !== null) {
+          message.call = { $case: "setRolePriority", value: RolePriority.fromPartial(object.call.value) };
         }
         break;
       }
@@ -6325,6 +6352,9 @@ export const OperatorEvent: MessageFns<OperatorEvent> = {
       case "operation":
         OperationView.encode(message.event.value, writer.uint32(402).fork()).join();
         break;
+      case "preemption":
+        TaskPreemption.encode(message.event.value, writer.uint32(1282).fork()).join();
+        break;
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -6381,6 +6411,11 @@ export const OperatorEvent: MessageFns<OperatorEvent> = {
           case 50: {
             if (tag !== 402) break;
             message.event = { $case: "operation", value: OperationView.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 160: {
+            if (tag !== 1282) break;
+            message.event = { $case: "preemption", value: TaskPreemption.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -6445,7 +6480,111 @@ export const OperatorEvent: MessageFns<OperatorEvent> = {
         }
         break;
       }
+      case "preemption": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "preemption", value: TaskPreemption.fromPartial(object.event.value) };
+        }
+        break;
+      }
     }
+    return message;
+  },
+};
+
+function createBaseTaskPreemption(): TaskPreemption {
+  return {
+    taskId: "",
+    frameworkId: "",
+    agentId: "",
+    claimantFrameworkId: "",
+    claimIds: [],
+    claimPriority: "",
+  };
+}
+
+export const TaskPreemption: MessageFns<TaskPreemption> = {
+  encode(message: TaskPreemption, writer: Writer = new Writer()): Writer {
+    if (message.taskId !== "") {
+      writer.uint32(10).string(message.taskId);
+    }
+    if (message.frameworkId !== "") {
+      writer.uint32(18).string(message.frameworkId);
+    }
+    if (message.agentId !== "") {
+      writer.uint32(26).string(message.agentId);
+    }
+    if (message.claimantFrameworkId !== "") {
+      writer.uint32(34).string(message.claimantFrameworkId);
+    }
+    for (const v of message.claimIds) {
+      writer.uint32(42).string(v!);
+    }
+    if (message.claimPriority !== "") {
+      writer.uint32(50).string(message.claimPriority);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): TaskPreemption {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseTaskPreemption();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.taskId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.frameworkId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.agentId = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) break;
+            message.claimantFrameworkId = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.claimIds = appended(message.claimIds, reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) break;
+            message.claimPriority = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<TaskPreemption>): TaskPreemption {
+    return TaskPreemption.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TaskPreemption>): TaskPreemption {
+    const message = createBaseTaskPreemption();
+    message.taskId = object.taskId ?? "";
+    message.frameworkId = object.frameworkId ?? "";
+    message.agentId = object.agentId ?? "";
+    message.claimantFrameworkId = object.claimantFrameworkId ?? "";
+    message.claimIds = object.claimIds?.map((e) => e) || [];
+    message.claimPriority = object.claimPriority ?? "";
     return message;
   },
 };

@@ -115,6 +115,8 @@ export interface RoleView {
   allocated: { [key: string]: number };
   offered: { [key: string]: number };
   reserved: { [key: string]: number };
+  /** Its own or an inherited one. Absent if no operator has set one. */
+  priority?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -940,6 +942,7 @@ function createBaseRoleView(): RoleView {
     allocated: globalThis.Object.create(null),
     offered: globalThis.Object.create(null),
     reserved: globalThis.Object.create(null),
+    priority: undefined,
   };
 }
 
@@ -972,6 +975,9 @@ export const RoleView: MessageFns<RoleView> = {
     globalThis.Object.entries(message.reserved).forEach(([key, value]: [string, number]) => {
       RoleView_ReservedEntry.encode({ key: key as any, value }, writer.uint32(74).fork()).join();
     });
+    if (message.priority !== undefined) {
+      writer.uint32(82).string(message.priority);
+    }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
   },
@@ -1053,6 +1059,11 @@ export const RoleView: MessageFns<RoleView> = {
             }
             continue;
           }
+          case 10: {
+            if (tag !== 82) break;
+            message.priority = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -1125,6 +1136,7 @@ export const RoleView: MessageFns<RoleView> = {
       },
       {},
     );
+    message.priority = object.priority ?? undefined;
     return message;
   },
 };

@@ -57,6 +57,21 @@ export interface MetaRecord {
     | undefined;
   /** Absent if the cluster network was never enabled. */
   network?: NetworkRecord | undefined;
+  priorities?: RolePriorities | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface RolePriorities {
+  /** Sorted by role. */
+  roles: RolePriority[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** It also applies to the roles below that have none of their own. */
+export interface RolePriority {
+  role: string;
+  /** batch | normal | critical. In a command, an empty string removes the role's own priority. */
+  priority: string;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -291,7 +306,23 @@ export interface AgentRecord {
     | RevocableResources
     | undefined;
   /** Its part of the cluster network. Older masters preserve it, so it needs no new format (19.1). */
-  network?: SubnetRecord | undefined;
+  network?:
+    | SubnetRecord
+    | undefined;
+  /** Present from a preemption on this agent until its claimant has answered the offer. Older masters ignore it. */
+  hold?: HoldRecord | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** Resources that are held back for claims. */
+export interface HoldRecord {
+  frameworkId: string;
+  claimIds: string[];
+  role: string;
+  priority: string;
+  resources: Resource[];
+  /** Cluster clock at which it expires. */
+  until: number;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -346,7 +377,11 @@ export interface KillMark {
     | boolean
     | undefined;
   /** Its end is reported as TASK_GONE_BY_OPERATOR. */
-  reportsGone?: boolean | undefined;
+  reportsGone?:
+    | boolean
+    | undefined;
+  /** Present if the task is preempted: the message of its last status. */
+  preemption?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -461,7 +496,11 @@ export interface TaskRecord {
     | Uint8Array
     | undefined;
   /** Set only in a master's memory, if the previous key decrypted the definition. */
-  needsEncryption?: boolean | undefined;
+  needsEncryption?:
+    | boolean
+    | undefined;
+  /** The priority that a task has from its role, or an executor from its first task. Absent if that is `normal`, or `info` has one. */
+  priority?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -682,6 +721,7 @@ function createBaseMetaRecord(): MetaRecord {
     issued: undefined,
     endedSessions: undefined,
     network: undefined,
+    priorities: undefined,
   };
 }
 
@@ -716,6 +756,9 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     }
     if (message.network !== undefined) {
       NetworkRecord.encode(message.network, writer.uint32(1122).fork()).join();
+    }
+    if (message.priorities !== undefined) {
+      RolePriorities.encode(message.priorities, writer.uint32(1282).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -779,6 +822,11 @@ export const MetaRecord: MessageFns<MetaRecord> = {
             message.network = NetworkRecord.decode(reader, reader.uint32());
             continue;
           }
+          case 160: {
+            if (tag !== 1282) break;
+            message.priorities = RolePriorities.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -818,6 +866,110 @@ export const MetaRecord: MessageFns<MetaRecord> = {
     message.network = (object.network !== undefined && object.network !== null)
       ? NetworkRecord.fromPartial(object.network)
       : undefined;
+    message.priorities = (object.priorities !== undefined && object.priorities !== null)
+      ? RolePriorities.fromPartial(object.priorities)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseRolePriorities(): RolePriorities {
+  return { roles: [] };
+}
+
+export const RolePriorities: MessageFns<RolePriorities> = {
+  encode(message: RolePriorities, writer: Writer = new Writer()): Writer {
+    for (const v of message.roles) {
+      RolePriority.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): RolePriorities {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseRolePriorities();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.roles = appended(message.roles, RolePriority.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<RolePriorities>): RolePriorities {
+    return RolePriorities.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RolePriorities>): RolePriorities {
+    const message = createBaseRolePriorities();
+    message.roles = object.roles?.map((e) => RolePriority.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRolePriority(): RolePriority {
+  return { role: "", priority: "" };
+}
+
+export const RolePriority: MessageFns<RolePriority> = {
+  encode(message: RolePriority, writer: Writer = new Writer()): Writer {
+    if (message.role !== "") {
+      writer.uint32(10).string(message.role);
+    }
+    if (message.priority !== "") {
+      writer.uint32(18).string(message.priority);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): RolePriority {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseRolePriority();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.role = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.priority = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<RolePriority>): RolePriority {
+    return RolePriority.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RolePriority>): RolePriority {
+    const message = createBaseRolePriority();
+    message.role = object.role ?? "";
+    message.priority = object.priority ?? "";
     return message;
   },
 };
@@ -1824,6 +1976,7 @@ function createBaseAgentRecord(): AgentRecord {
     reservations: undefined,
     revocable: undefined,
     network: undefined,
+    hold: undefined,
   };
 }
 
@@ -1896,6 +2049,9 @@ export const AgentRecord: MessageFns<AgentRecord> = {
     }
     if (message.network !== undefined) {
       SubnetRecord.encode(message.network, writer.uint32(1122).fork()).join();
+    }
+    if (message.hold !== undefined) {
+      HoldRecord.encode(message.hold, writer.uint32(1282).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2019,6 +2175,11 @@ export const AgentRecord: MessageFns<AgentRecord> = {
             message.network = SubnetRecord.decode(reader, reader.uint32());
             continue;
           }
+          case 160: {
+            if (tag !== 1282) break;
+            message.hold = HoldRecord.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2086,6 +2247,100 @@ export const AgentRecord: MessageFns<AgentRecord> = {
     message.network = (object.network !== undefined && object.network !== null)
       ? SubnetRecord.fromPartial(object.network)
       : undefined;
+    message.hold = (object.hold !== undefined && object.hold !== null)
+      ? HoldRecord.fromPartial(object.hold)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseHoldRecord(): HoldRecord {
+  return { frameworkId: "", claimIds: [], role: "", priority: "", resources: [], until: 0 };
+}
+
+export const HoldRecord: MessageFns<HoldRecord> = {
+  encode(message: HoldRecord, writer: Writer = new Writer()): Writer {
+    if (message.frameworkId !== "") {
+      writer.uint32(10).string(message.frameworkId);
+    }
+    for (const v of message.claimIds) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.role !== "") {
+      writer.uint32(26).string(message.role);
+    }
+    if (message.priority !== "") {
+      writer.uint32(34).string(message.priority);
+    }
+    for (const v of message.resources) {
+      Resource.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.until !== 0) {
+      writer.uint32(48).uint64(message.until);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): HoldRecord {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseHoldRecord();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.frameworkId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.claimIds = appended(message.claimIds, reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.role = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) break;
+            message.priority = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.resources = appended(message.resources, Resource.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) break;
+            message.until = reader.uint64Number();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<HoldRecord>): HoldRecord {
+    return HoldRecord.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HoldRecord>): HoldRecord {
+    const message = createBaseHoldRecord();
+    message.frameworkId = object.frameworkId ?? "";
+    message.claimIds = object.claimIds?.map((e) => e) || [];
+    message.role = object.role ?? "";
+    message.priority = object.priority ?? "";
+    message.resources = object.resources?.map((e) => Resource.fromPartial(e)) || [];
+    message.until = object.until ?? 0;
     return message;
   },
 };
@@ -2327,6 +2582,7 @@ function createBaseKillMark(): KillMark {
     ownGrace: undefined,
     draining: undefined,
     reportsGone: undefined,
+    preemption: undefined,
   };
 }
 
@@ -2349,6 +2605,9 @@ export const KillMark: MessageFns<KillMark> = {
     }
     if (message.reportsGone !== undefined) {
       writer.uint32(48).bool(message.reportsGone);
+    }
+    if (message.preemption !== undefined) {
+      writer.uint32(1282).string(message.preemption);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2392,6 +2651,11 @@ export const KillMark: MessageFns<KillMark> = {
             message.reportsGone = reader.bool();
             continue;
           }
+          case 160: {
+            if (tag !== 1282) break;
+            message.preemption = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2413,6 +2677,7 @@ export const KillMark: MessageFns<KillMark> = {
     message.ownGrace = object.ownGrace ?? undefined;
     message.draining = object.draining ?? undefined;
     message.reportsGone = object.reportsGone ?? undefined;
+    message.preemption = object.preemption ?? undefined;
     return message;
   },
 };
@@ -2696,6 +2961,7 @@ function createBaseTaskRecord(): TaskRecord {
     confidential: undefined,
     sealedDefinition: undefined,
     needsEncryption: undefined,
+    priority: undefined,
   };
 }
 
@@ -2784,6 +3050,9 @@ export const TaskRecord: MessageFns<TaskRecord> = {
     }
     if (message.needsEncryption !== undefined) {
       writer.uint32(224).bool(message.needsEncryption);
+    }
+    if (message.priority !== undefined) {
+      writer.uint32(1282).string(message.priority);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2937,6 +3206,11 @@ export const TaskRecord: MessageFns<TaskRecord> = {
             message.needsEncryption = reader.bool();
             continue;
           }
+          case 160: {
+            if (tag !== 1282) break;
+            message.priority = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2990,6 +3264,7 @@ export const TaskRecord: MessageFns<TaskRecord> = {
     message.confidential = object.confidential ?? undefined;
     message.sealedDefinition = object.sealedDefinition ?? undefined;
     message.needsEncryption = object.needsEncryption ?? undefined;
+    message.priority = object.priority ?? undefined;
     return message;
   },
 };

@@ -1058,6 +1058,12 @@ export interface Request {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** mesarch's own. */
+export interface ClaimIDs {
+  ids: string[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 /** Resources of one agent, held for one framework and one role until answered. */
 export interface Offer {
   id?: OfferID | undefined;
@@ -1067,6 +1073,8 @@ export interface Offer {
   url?: URL | undefined;
   domain?: DomainInfo | undefined;
   resources: Resource[];
+  /** mesarch's own: the claims that this offer meets. Only a framework that made claims receives it. */
+  claims?: ClaimIDs | undefined;
   attributes: Attribute[];
   executorIds: ExecutorID[];
   unavailability?: Unavailability | undefined;
@@ -1212,6 +1220,8 @@ export interface TaskInfo {
   discovery?: DiscoveryInfo | undefined;
   maxCompletionTime?: DurationInfo | undefined;
   limits: { [key: string]: Value_Scalar };
+  /** mesarch's own: batch | normal | critical. Absent: the priority of the task's role. */
+  priority?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -10504,6 +10514,54 @@ export const Request: MessageFns<Request, "mesos.v1.Request"> = {
   },
 };
 
+function createBaseClaimIDs(): ClaimIDs {
+  return { ids: [] };
+}
+
+export const ClaimIDs: MessageFns<ClaimIDs, "mesos.v1.ClaimIDs"> = {
+  $type: "mesos.v1.ClaimIDs" as const,
+
+  encode(message: ClaimIDs, writer: Writer = new Writer()): Writer {
+    for (const v of message.ids) {
+      writer.uint32(10).string(v!);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): ClaimIDs {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseClaimIDs();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.ids = appended(message.ids, reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<ClaimIDs>): ClaimIDs {
+    return ClaimIDs.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ClaimIDs>): ClaimIDs {
+    const message = createBaseClaimIDs();
+    message.ids = object.ids?.map((e) => e) || [];
+    return message;
+  },
+};
+
 function createBaseOffer(): Offer {
   return {
     id: undefined,
@@ -10513,6 +10571,7 @@ function createBaseOffer(): Offer {
     url: undefined,
     domain: undefined,
     resources: [],
+    claims: undefined,
     attributes: [],
     executorIds: [],
     unavailability: undefined,
@@ -10544,6 +10603,9 @@ export const Offer: MessageFns<Offer, "mesos.v1.Offer"> = {
     }
     for (const v of message.resources) {
       Resource.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.claims !== undefined) {
+      ClaimIDs.encode(message.claims, writer.uint32(8002).fork()).join();
     }
     for (const v of message.attributes) {
       Attribute.encode(v!, writer.uint32(58).fork()).join();
@@ -10604,6 +10666,11 @@ export const Offer: MessageFns<Offer, "mesos.v1.Offer"> = {
             message.resources = appended(message.resources, Resource.decode(reader, reader.uint32()));
             continue;
           }
+          case 1000: {
+            if (tag !== 8002) break;
+            message.claims = ClaimIDs.decode(reader, reader.uint32());
+            continue;
+          }
           case 7: {
             if (tag !== 58) break;
             message.attributes = appended(message.attributes, Attribute.decode(reader, reader.uint32()));
@@ -10652,6 +10719,9 @@ export const Offer: MessageFns<Offer, "mesos.v1.Offer"> = {
       ? DomainInfo.fromPartial(object.domain)
       : undefined;
     message.resources = object.resources?.map((e) => Resource.fromPartial(e)) || [];
+    message.claims = (object.claims !== undefined && object.claims !== null)
+      ? ClaimIDs.fromPartial(object.claims)
+      : undefined;
     message.attributes = object.attributes?.map((e) => Attribute.fromPartial(e)) || [];
     message.executorIds = object.executorIds?.map((e) => ExecutorID.fromPartial(e)) || [];
     message.unavailability = (object.unavailability !== undefined && object.unavailability !== null)
@@ -11538,6 +11608,7 @@ function createBaseTaskInfo(): TaskInfo {
     discovery: undefined,
     maxCompletionTime: undefined,
     limits: globalThis.Object.create(null),
+    priority: undefined,
   };
 }
 
@@ -11590,6 +11661,9 @@ export const TaskInfo: MessageFns<TaskInfo, "mesos.v1.TaskInfo"> = {
     globalThis.Object.entries(message.limits).forEach(([key, value]: [string, Value_Scalar]) => {
       TaskInfo_LimitsEntry.encode({ key: key as any, value }, writer.uint32(122).fork()).join();
     });
+    if (message.priority !== undefined) {
+      writer.uint32(8002).string(message.priority);
+    }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
   },
@@ -11681,6 +11755,11 @@ export const TaskInfo: MessageFns<TaskInfo, "mesos.v1.TaskInfo"> = {
             }
             continue;
           }
+          case 1000: {
+            if (tag !== 8002) break;
+            message.priority = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -11741,6 +11820,7 @@ export const TaskInfo: MessageFns<TaskInfo, "mesos.v1.TaskInfo"> = {
       },
       {},
     );
+    message.priority = object.priority ?? undefined;
     return message;
   },
 };

@@ -23,6 +23,7 @@ import {
   OperationID,
   OperationStatus,
   Request,
+  Resource,
   ResourceProviderID,
   TaskID,
   TaskStatus,
@@ -316,6 +317,48 @@ export interface OfferConstraints_RoleConstraintsEntry {
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
+/** mesarch's own: similar tasks that no offer fits. The master makes room for them. */
+export interface Claim {
+  /** One for each task, unique among the framework's claims. */
+  ids: string[];
+  /** Of one task. A resource that names a role, a reservation or a disk, or is revocable, is needed in exactly that form. */
+  resources: Resource[];
+  /** The number of arbitrary host ports that a task needs in addition. */
+  ports?:
+    | number
+    | undefined;
+  /** Absent: the framework's first role. */
+  role?:
+    | string
+    | undefined;
+  /** As in TaskInfo. */
+  priority?:
+    | string
+    | undefined;
+  /** The user that a trusted framework will launch the tasks for. */
+  owner?: string | undefined;
+  agentId?:
+    | AgentID
+    | undefined;
+  /** Unlike offer constraints, these compare attributes of every type, by their text. */
+  constraints?:
+    | OfferConstraints_RoleConstraints
+    | undefined;
+  /** Among agents with equally few victims, these come last. */
+  avoidedHosts: string[];
+  onePerHost?:
+    | boolean
+    | undefined;
+  /** Excludes agents from this long before their maintenance window until its end. Absent: windows do not matter. */
+  maintenanceLeadSeconds?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export interface Claims {
+  claims: Claim[];
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
 /** One request from a scheduler to the master; the type tells which field is read. */
 export interface Call {
   frameworkId?: FrameworkID | undefined;
@@ -502,6 +545,8 @@ export interface Call_Message {
 
 export interface Call_Request {
   requests: Request[];
+  /** mesarch's own: replaces all claims of the framework. They expire unless they are repeated within 30 seconds. */
+  claims?: Claims | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -2270,6 +2315,208 @@ export const OfferConstraints_RoleConstraintsEntry: MessageFns<
   },
 };
 
+function createBaseClaim(): Claim {
+  return {
+    ids: [],
+    resources: [],
+    ports: undefined,
+    role: undefined,
+    priority: undefined,
+    owner: undefined,
+    agentId: undefined,
+    constraints: undefined,
+    avoidedHosts: [],
+    onePerHost: undefined,
+    maintenanceLeadSeconds: undefined,
+  };
+}
+
+export const Claim: MessageFns<Claim, "mesos.v1.scheduler.Claim"> = {
+  $type: "mesos.v1.scheduler.Claim" as const,
+
+  encode(message: Claim, writer: Writer = new Writer()): Writer {
+    for (const v of message.ids) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.resources) {
+      Resource.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.ports !== undefined) {
+      writer.uint32(24).uint32(message.ports);
+    }
+    if (message.role !== undefined) {
+      writer.uint32(34).string(message.role);
+    }
+    if (message.priority !== undefined) {
+      writer.uint32(42).string(message.priority);
+    }
+    if (message.owner !== undefined) {
+      writer.uint32(50).string(message.owner);
+    }
+    if (message.agentId !== undefined) {
+      AgentID.encode(message.agentId, writer.uint32(58).fork()).join();
+    }
+    if (message.constraints !== undefined) {
+      OfferConstraints_RoleConstraints.encode(message.constraints, writer.uint32(66).fork()).join();
+    }
+    for (const v of message.avoidedHosts) {
+      writer.uint32(74).string(v!);
+    }
+    if (message.onePerHost !== undefined) {
+      writer.uint32(80).bool(message.onePerHost);
+    }
+    if (message.maintenanceLeadSeconds !== undefined) {
+      writer.uint32(89).double(message.maintenanceLeadSeconds);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Claim {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseClaim();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.ids = appended(message.ids, reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) break;
+            message.resources = appended(message.resources, Resource.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.ports = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) break;
+            message.role = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.priority = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) break;
+            message.owner = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) break;
+            message.agentId = AgentID.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) break;
+            message.constraints = OfferConstraints_RoleConstraints.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) break;
+            message.avoidedHosts = appended(message.avoidedHosts, reader.string());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) break;
+            message.onePerHost = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 89) break;
+            message.maintenanceLeadSeconds = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Claim>): Claim {
+    return Claim.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Claim>): Claim {
+    const message = createBaseClaim();
+    message.ids = object.ids?.map((e) => e) || [];
+    message.resources = object.resources?.map((e) => Resource.fromPartial(e)) || [];
+    message.ports = object.ports ?? undefined;
+    message.role = object.role ?? undefined;
+    message.priority = object.priority ?? undefined;
+    message.owner = object.owner ?? undefined;
+    message.agentId = (object.agentId !== undefined && object.agentId !== null)
+      ? AgentID.fromPartial(object.agentId)
+      : undefined;
+    message.constraints = (object.constraints !== undefined && object.constraints !== null)
+      ? OfferConstraints_RoleConstraints.fromPartial(object.constraints)
+      : undefined;
+    message.avoidedHosts = object.avoidedHosts?.map((e) => e) || [];
+    message.onePerHost = object.onePerHost ?? undefined;
+    message.maintenanceLeadSeconds = object.maintenanceLeadSeconds ?? undefined;
+    return message;
+  },
+};
+
+function createBaseClaims(): Claims {
+  return { claims: [] };
+}
+
+export const Claims: MessageFns<Claims, "mesos.v1.scheduler.Claims"> = {
+  $type: "mesos.v1.scheduler.Claims" as const,
+
+  encode(message: Claims, writer: Writer = new Writer()): Writer {
+    for (const v of message.claims) {
+      Claim.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Claims {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseClaims();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.claims = appended(message.claims, Claim.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Claims>): Claims {
+    return Claims.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Claims>): Claims {
+    const message = createBaseClaims();
+    message.claims = object.claims?.map((e) => Claim.fromPartial(e)) || [];
+    return message;
+  },
+};
+
 function createBaseCall(): Call {
   return {
     frameworkId: undefined,
@@ -3576,7 +3823,7 @@ export const Call_Message: MessageFns<Call_Message, "mesos.v1.scheduler.Call.Mes
 };
 
 function createBaseCall_Request(): Call_Request {
-  return { requests: [] };
+  return { requests: [], claims: undefined };
 }
 
 export const Call_Request: MessageFns<Call_Request, "mesos.v1.scheduler.Call.Request"> = {
@@ -3585,6 +3832,9 @@ export const Call_Request: MessageFns<Call_Request, "mesos.v1.scheduler.Call.Req
   encode(message: Call_Request, writer: Writer = new Writer()): Writer {
     for (const v of message.requests) {
       Request.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.claims !== undefined) {
+      Claims.encode(message.claims, writer.uint32(8002).fork()).join();
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -3603,6 +3853,11 @@ export const Call_Request: MessageFns<Call_Request, "mesos.v1.scheduler.Call.Req
             message.requests = appended(message.requests, Request.decode(reader, reader.uint32()));
             continue;
           }
+          case 1000: {
+            if (tag !== 8002) break;
+            message.claims = Claims.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -3619,6 +3874,9 @@ export const Call_Request: MessageFns<Call_Request, "mesos.v1.scheduler.Call.Req
   fromPartial(object: DeepPartial<Call_Request>): Call_Request {
     const message = createBaseCall_Request();
     message.requests = object.requests?.map((e) => Request.fromPartial(e)) || [];
+    message.claims = (object.claims !== undefined && object.claims !== null)
+      ? Claims.fromPartial(object.claims)
+      : undefined;
     return message;
   },
 };
