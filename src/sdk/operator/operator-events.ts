@@ -8,7 +8,8 @@ import {
   type AgentView,
   type FrameworkView,
   type OperatorEvents,
-  type TaskPreemption, TaskView,
+  type TaskPreemption,
+  type TaskView,
 } from "../../wire/gen/mesarch/v1/operator.ts";
 import type { RoleQuota } from "../../wire/gen/mesarch/v1/quota.ts";
 import type { Channels } from "../transport/channels.ts";
