@@ -1,4 +1,5 @@
 /** `mesarch service`: runs the services framework, and manages services through it. */
+import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import { MesarchError } from "../../util/base/errors.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
@@ -173,7 +174,7 @@ function defineChange(
           const { path, query, source, mayRemove, ...rest } = await request(command.args, flags);
           const api = frameworkApi(client, "services");
           const send = async (dryRun: boolean): Promise<ChangeReport> => {
-            const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun) });
+            const parameters = new URLSearchParams({ ...query, force: "true", dryRun: String(dryRun), requestId: randomUUID() });
             const reply = await api.call({ ...rest, path: `${path}?${parameters}` }).catch((error: unknown) => {
               const isInFile = source !== undefined && error instanceof MesarchError && error.code === "invalid";
               throw isInFile ? new MesarchError("invalid", `${source}: ${error.message}`, { remedy: error.remedy }) : error;
@@ -188,7 +189,7 @@ function defineChange(
           else await client.document({ kind: "ServiceChange", ...report });
           if (flags.dryRun === true || flags.detach === true) return noteRoutes(client, report);
           using stop = stopSignal(io);
-          await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note });
+          await followRollout(api, report, { waitMs, signal: stop.signal, note: client.note, operator: client.operator });
           await noteRoutes(client, report);
         },
         rolloutOptions,

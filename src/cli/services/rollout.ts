@@ -3,18 +3,24 @@ import { delay } from "../../util/async/abort.ts";
 import { errorTable, MesarchError, toMesarchError } from "../../util/base/errors.ts";
 import { printable } from "../../util/base/printable.ts";
 import type { ChangeReport } from "../../frameworks/services/api/native.ts";
+import { isStep } from "../../frameworks/services/definitions/app.ts";
 import type { Notice, ServiceChange, ServiceView } from "../../frameworks/services/views.ts";
 import type { ApiClient } from "../../sdk/delegation/api-client.ts";
+import type { OperatorClient } from "../../sdk/operator/operator.ts";
 import { age } from "../output/render.ts";
+import { lastOutput, outputLines } from "../task/last-output.ts";
+import { hasEnded, rolloutError, stepLine } from "./release.ts";
 import { problemsOf, progressOf } from "./views.ts";
 
 export interface RolloutOptions {
   readonly waitMs: number;
   readonly signal: AbortSignal;
   readonly note: (line: string) => void;
+  readonly operator: Pick<OperatorClient, "logs">;
 }
 
 const POLL_MS = 200;
+const STEP_OUTPUT_LINES = 40;
 /** The rollout is reported as failed when this many failures of a service's new version were seen without any progress. */
 const MAX_FAILURES = 3;
 /** A program may open its published address a little later than its loopback address. */
@@ -23,8 +29,9 @@ const LOOPBACK_WAIT_MS = 15_000;
 const MAX_NAMED = 20;
 
 /** Resolves when every service has all its instances ready, or is removed. The rollout continues whatever this reports. */
-export async function followRollout(api: ApiClient, { changes }: ChangeReport, { waitMs, signal, note }: RolloutOptions): Promise<void> {
-  const watches = new Map(changes.map(({ id, action }) => [id, new Watch(id, action, note)]));
+export async function followRollout(api: ApiClient, { changes, steps = [] }: ChangeReport, options: RolloutOptions): Promise<void> {
+  const { waitMs, signal, note } = options;
+  const watches = new Map(changes.map(({ id, action }) => [id, new Watch(id, action, steps.includes(id), options)]));
   const deadline = performance.now() + waitMs;
   while (watches.size > 0) {
     const query = watches.size > MAX_NAMED ? "" : `?${new URLSearchParams([...watches.keys()].map((id): [string, string] => ["id", id]))}`;
@@ -35,7 +42,15 @@ export async function followRollout(api: ApiClient, { changes }: ChangeReport, {
     });
     if (reply !== undefined) {
       const views = new Map((reply.body as ServiceView[]).map((view) => [view.id, view]));
-      for (const [id, watch] of watches) if (watch.isDone(views.get(id))) watches.delete(id);
+      for (const [id, watch] of watches) {
+        await watch.showStep(views.get(id));
+        if (watch.isDone(views.get(id))) watches.delete(id);
+      }
+      await throwIfFailed(
+        [...watches.keys()].flatMap((id) => views.get(id) ?? []),
+        performance.now() > deadline,
+        options,
+      );
     }
     const [late] = watches.keys();
     if (late === undefined) return;
@@ -45,33 +60,65 @@ export async function followRollout(api: ApiClient, { changes }: ChangeReport, {
   }
 }
 
+/** Waits for automatic rollbacks to end. Dependencies come first in `views`, so the first failure is the cause of the others. */
+async function throwIfFailed(views: readonly ServiceView[], isLate: boolean, { operator, note }: RolloutOptions): Promise<void> {
+  const failed = views.find(({ rollout }) => rollout?.failure !== undefined);
+  if (failed === undefined || (!isLate && views.some(({ rollout }) => rollout?.state === "rolling_back"))) return;
+  const failure = failed.rollout!.failure!;
+  const { lastFailure } = failed;
+  if (lastFailure !== undefined && lastFailure.version >= failure.runVersion)
+    for (const line of outputLines(await lastOutput(operator, lastFailure.taskId))) note(line);
+  throw rolloutError(failed, failure);
+}
+
 class Watch {
   readonly #id: string;
   readonly #action: ServiceChange["action"];
   readonly #note: RolloutOptions["note"];
+  readonly #operator: RolloutOptions["operator"];
+  #showsStep: boolean;
+  #shownStep: string | undefined;
   readonly #failures = new Set<string>();
   #shown: readonly string[] = [];
   #version: string | undefined;
   #updated = 0;
   #heldSince: number | undefined;
 
-  constructor(id: string, action: ServiceChange["action"], note: RolloutOptions["note"]) {
+  constructor(id: string, action: ServiceChange["action"], runsStep: boolean, { note, operator }: RolloutOptions) {
     this.#id = id;
     this.#action = action;
     this.#note = note;
+    this.#operator = operator;
+    this.#showsStep = runsStep;
   }
 
-  /** Prints what is new. Throws if the rollout has failed. */
+  /** Prints each state of the release step, and then its output. A step that had ended before this change is left out. */
+  async showStep(view: ServiceView | undefined): Promise<void> {
+    const step = view?.releaseStep;
+    if (view === undefined || step === undefined) return;
+    this.#showsStep ||= !hasEnded(step) || view.rollout?.failure?.code === "step_failed";
+    const isEarlier = hasEnded(step) && step.runVersion !== (view.rollout?.failure ?? view).runVersion;
+    const line = stepLine(step, view);
+    if (!this.#showsStep || isEarlier || line === this.#shownStep) return;
+    this.#shownStep = line;
+    this.#note(printable(`${this.#id}: ${line}`));
+    if (hasEnded(step)) for (const each of outputLines(await lastOutput(this.#operator, step.taskId, STEP_OUTPUT_LINES))) this.#note(each);
+  }
+
+  /** Prints what is new. Throws if the rollout keeps failing, and the framework will not end it. */
   isDone(view: ServiceView | undefined): boolean {
     const id = this.#id;
     if (view === undefined && this.#action !== "stop") throw new MesarchError("conflict", `${id} was removed during its rollout`);
-    const lines = view === undefined ? ["removed"] : [progressOf(view), ...problemsOf(view, Date.parse(view.version))];
+    const lines = view === undefined ? ["removed"] : linesOf(view);
     for (const line of lines) if (!this.#shown.includes(line)) this.#note(printable(`${id}: ${line}`));
     this.#shown = lines;
     if (view === undefined) return true;
 
-    const { status, counts, lastFailure, runVersion, version } = view;
+    const { status, counts, lastFailure, runVersion, version, rollout } = view;
+    // Scaling down works although an earlier rollout has failed.
+    if (rollout?.failure !== undefined) return this.#action === "scale" && rollout.failure.isStopped && counts.ready >= view.app.instances;
     if ((this.#version ??= runVersion) !== runVersion) throw new MesarchError("conflict", `${id} was changed again during its rollout`);
+    if (rollout?.rollsBack === true) return false;
     if (counts.updated > this.#updated) this.#failures.clear();
     this.#updated = Math.max(this.#updated, counts.updated);
     if (lastFailure !== undefined && lastFailure.at >= Date.parse(version) && lastFailure.version >= runVersion)
@@ -94,6 +141,15 @@ class Watch {
       remedy: `Make it listen on 0.0.0.0 and apply it again, or run mesarch service rollback ${id}.`,
     });
   }
+}
+
+function linesOf(view: ServiceView): string[] {
+  const { app, rollout, version } = view;
+  return [
+    ...(rollout?.state === "rolling_back" ? [`rolling back: ${rollout.failure!.message}`] : []),
+    ...(isStep(app) ? [] : [progressOf(view)]),
+    ...problemsOf(view, Date.parse(version)),
+  ];
 }
 
 function remedyFor(id: string): string {

@@ -4,6 +4,7 @@ import { isUnhealthy } from "../../frameworks/common/health.ts";
 import type { ChangeReport, ServiceDetails } from "../../frameworks/services/api/native.ts";
 import type { InstanceView, ServiceView } from "../../frameworks/services/views.ts";
 import { age, type Column, type Kind, table } from "../output/render.ts";
+import { releaseLines } from "./release.ts";
 
 export const services: Kind<ServiceView> = {
   name: "Service",
@@ -39,6 +40,7 @@ export function statusText(service: ServiceDetails): string {
     ...(owner.principal === "" ? [] : [`owner: ${owner.principal}`]),
     ...routes.map(({ url }) => `url: ${url}`),
     `versions: ${versions.slice(0, 5).join(", ")}${versions.length > 5 ? ", …" : ""}`,
+    ...releaseLines(service),
     ...problemsOf(service),
     ...routes.flatMap(({ url, problem }) => (problem === undefined ? [] : [`warning (${url}): ${problem.message}`])),
   ];
@@ -62,14 +64,14 @@ export function progressOf({ status, counts, app, desired = app.instances }: Ser
 export function problemsOf({ waiting, notices = [], lastFailure: failure }: ServiceView, since: number = 0): string[] {
   const which = (indexes: readonly number[]): string => (indexes.length === 1 ? `instance ${indexes[0]}` : `${indexes.length} instances`);
   const lines = [
-    ...waiting.map(({ indexes, message }) => `waiting (${which(indexes)}): ${message}`),
+    ...waiting.map(({ indexes, message }) => (indexes.length === 0 ? message : `waiting (${which(indexes)}): ${message}`)),
     ...notices.map(({ code, indexes, message }) => (code === "min_ready" ? message : `warning (${which(indexes)}): ${message}`)),
   ];
   if (failure === undefined || failure.at < since) return lines;
   return [...lines, `last failure: ${failure.taskId} on ${failure.host}, ${failure.state}: ${failure.message}`];
 }
 
-export function changesText({ changes }: ChangeReport): string {
+export function changesText({ changes, steps = [] }: ChangeReport): string {
   const actions = {
     start: "create",
     scale: "scale",
@@ -80,7 +82,7 @@ export function changesText({ changes }: ChangeReport): string {
   };
   const show = (value: unknown): string => (value === undefined ? "(none)" : JSON.stringify(value));
   const lines = changes.flatMap(({ id, action, differences }) => [
-    `${id}: ${actions[action]}`,
+    `${id}: ${steps.includes(id) ? `${action === "start" ? "create" : "new release"}, with a release step` : actions[action]}`,
     ...differences.map(({ field, from, to }) => `  ${field}: ${show(from)} -> ${show(to)}`),
   ]);
   return lines.map((line) => `${printable(line)}\n`).join("");

@@ -12,7 +12,7 @@ export interface ServiceView {
   readonly version: string;
   /** The version that last changed what runs. Instances with another `runVersion` are being replaced. */
   readonly runVersion: string;
-  /** `degraded`: no deployment is in progress, but fewer instances are ready than the definition asks for. */
+  /** `degraded`: the rollout has failed; or no deployment is in progress, but fewer instances are ready than the definition asks for. */
   readonly status: "running" | "deploying" | "degraded" | "suspended" | "removing";
   /** This and the next three are absent in the responses of release e87e5cc9. */
   readonly health: Health;
@@ -41,12 +41,14 @@ export interface RolloutView {
   readonly state: "blocked" | "step" | "rolling" | "failed" | "rolling_back" | "rolled_back";
   /** When it fails unless it makes progress. */
   readonly deadlineAt?: number | undefined;
+  /** If it fails while it replaces instances, it is rolled back. */
+  readonly rollsBack?: boolean | undefined;
   /** Set in the last three states. */
   readonly failure?: RolloutFailure | undefined;
 }
 
 export interface RolloutFailure {
-  readonly code: "deadline" | "step_failed" | "step_unknown" | "dependency";
+  readonly code: "deadline" | "crash_loop" | "step_failed" | "step_unknown" | "dependency";
   readonly message: string;
   readonly at: number;
   /** The version that was being rolled out. */
@@ -281,8 +283,8 @@ export type ServicesEvent =
       readonly app: App;
       readonly version: string;
     }
-  /** `superseded`: a forced command has taken over at least one of its services. */
-  | { readonly type: "deployment"; readonly change: "started" | "succeeded" | "superseded"; readonly deployment: DeploymentView };
+  /** `superseded`: a forced command has taken over at least one of its services. `failed`: the rollout of one has stopped. */
+  | { readonly type: "deployment"; readonly change: "started" | "succeeded" | "superseded" | "failed"; readonly deployment: DeploymentView };
 
 export interface ServiceChange {
   readonly id: string;
@@ -295,6 +297,8 @@ export interface ServiceChange {
   readonly after: App | undefined;
   /** Empty unless there is both a `before` and an `after`. */
   readonly differences: readonly FieldChange[];
+  /** Its release step runs first. */
+  readonly runsStep?: true | undefined;
   /** The volumes of a service that the command removes. */
   readonly volumes?: readonly VolumeView[] | undefined;
 }
@@ -310,6 +314,8 @@ export interface ChangeResult {
 }
 
 export interface ChangeOptions {
+  /** Identifies an `apply`, so that repeating it after a lost response does not begin another attempt. */
+  readonly requestId?: string | undefined;
   /** Receives the check that a definition can be launched, which builds a task, so that the caller can run it later. Default: it runs now. */
   readonly deferLaunchCheck?: ((check: () => void) => void) | undefined;
   /** Takes over services that are part of a deployment. Without it, such a command fails with `DeploymentConflictError`. */

@@ -21,6 +21,8 @@ export interface ChangeReport {
   readonly deploymentId?: string | undefined;
   readonly version: string;
   readonly changes: readonly Pick<ServiceChange, "id" | "action" | "differences" | "volumes">[];
+  /** The services whose release steps the change runs. Absent if there are none. */
+  readonly steps?: readonly string[];
   /** How long the volumes of removed services are kept. Absent in the responses of release e87e5cc9, which destroys them. */
   readonly volumeRetentionMs?: number;
   readonly warnings: readonly string[];
@@ -123,12 +125,14 @@ function viewOf({ queries }: Services, { id, redact }: Visible): ServiceView | u
 
 function report({ services }: ApiContext, { deploymentId, version, changes, warnings }: ChangeResult, earlier: readonly string[] = []): ApiResponse {
   const listed = changes.map(({ id, action, differences, volumes }) => ({ id, action, differences, volumes }));
+  const steps = changes.flatMap(({ id, runsStep }) => (runsStep === true ? [id] : []));
   const { volumeRetentionMs } = services.queries;
   const routes = deploymentId === undefined ? [] : changes.flatMap(({ id }) => services.queries.routes(id));
   return json({
     deploymentId,
     version,
     changes: listed,
+    ...(steps.length > 0 && { steps }),
     volumeRetentionMs,
     warnings: [...earlier, ...warnings],
     ...(routes.length > 0 && { routes }),

@@ -14,7 +14,7 @@ export function flag({ query }: ApiRequest, name: string, absent: boolean = fals
 }
 
 export function changeOptions(request: ApiRequest): ChangeOptions {
-  return { force: flag(request, "force"), dryRun: flag(request, "dryRun") };
+  return { force: flag(request, "force"), dryRun: flag(request, "dryRun"), requestId: request.query.get("requestId")?.slice(0, 64) || undefined };
 }
 
 export async function bodyOf({ body }: ApiRequest): Promise<Field> {

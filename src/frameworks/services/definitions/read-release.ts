@@ -21,13 +21,17 @@ function readStep(field: Field | undefined): ReleaseStep | undefined {
     if (typeof field.node.value !== "boolean") return { cmd };
     return field.boolean() ? {} : undefined;
   }
+  if (field.node.kind === "list") field.refuse("must be a command or an object, but is a list", "Write it as { args: [...] }.");
   return field.object((fields) => {
     const [cmd, args] = [fields.get("cmd"), fields.get("args")].map((each) => each && notEmpty(each));
     if (cmd && args) args.refuse("cannot be combined with cmd", "Use cmd for a shell command, or args for a program and its arguments.");
+    const timeoutSeconds = fields.get("timeoutSeconds")?.number(TIMEOUT);
+    // A misspelled command would turn the service into a step.
+    for (const name of fields.unknownNames()) fields.unsupported(name, "Use cmd, args or timeoutSeconds.");
     return {
       cmd: cmd?.string(limits.definitionBytes),
       args: args?.list(limits.entries).map((argument) => argument.string(limits.definitionBytes)),
-      timeoutSeconds: fields.get("timeoutSeconds")?.number(TIMEOUT),
+      timeoutSeconds,
     };
   });
 }
@@ -38,10 +42,12 @@ function notEmpty(command: Field): Field {
 }
 
 export function checkStep(fields: Fields, app: App): void {
+  if (app.releaseStep !== undefined && isStateful(app))
+    fields.get("releaseStep")!.warn("runs without the persistent volumes", "If it needs their files, run it at the start of cmd instead.");
   if (!isStep(app)) return;
   const refuse = (what: string): never =>
     fields
-      .require("releaseStep")
+      .get("releaseStep")!
       .refuse(`has no command, so ${app.id} itself runs once and cannot have ${what}`, `Remove the ${what}, or give releaseStep a cmd.`);
   if (app.instances > 0) refuse("instances");
   if (isStateful(app)) refuse("persistent volumes");

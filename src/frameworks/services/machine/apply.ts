@@ -1,13 +1,13 @@
 /** Creates and updates the services and groups of a document. It throws before it changes anything. The caller checks permissions. */
 import { MesarchError, type Owner } from "../../../sdk/index.ts";
-import type { Group } from "../definitions/app.ts";
+import type { App, Group } from "../definitions/app.ts";
 import { ancestorsOf, ROOT } from "../definitions/ids.ts";
 import type { Definitions, GroupUpdate } from "../definitions/read-definitions.ts";
 import type { ChangeOptions, ChangeResult } from "../views.ts";
 import { removalOf } from "./commands.ts";
 import { change } from "./commit.ts";
 import type { Edit } from "./proposal.ts";
-import type { State } from "./state.ts";
+import { currentVersion, type State } from "./state.ts";
 
 export interface ApplyOptions extends ChangeOptions {
   /** The owner of the services and groups that are new. Existing ones keep theirs. */
@@ -26,12 +26,21 @@ export function apply(state: State, { apps, groups, rollbacks }: Definitions, op
   const listed = new Set([...apps, ...groups].flatMap(({ id }) => [id, ...ancestorsOf(id)]));
   const below = groups.flatMap((group) => replacedChildren(state, group, listed, options)).flatMap((id) => [...state.tree.subtree(id)]);
   const removal = removalOf(state, new Set(below).difference(listed));
-  const edits = [...apps.map((app): Edit => ({ id: app.id, app, resumes: true, isRollback: rollbacks?.has(app.id) === true })), ...removal.edits];
+  const editOf = (app: App): Edit =>
+    repeatedEdit(state, app.id, options) ?? { id: app.id, app, resumes: true, isRollback: rollbacks?.has(app.id) === true };
+  const edits = [...apps.map(editOf), ...removal.edits];
   const defined = groups.map(({ id, dependencies, omitted = [] }): [string, Group | undefined] => {
     const kept = omitted.includes("dependencies") && options.prune !== true ? state.groups.get(id)?.dependencies : undefined;
     return [id, { id, dependencies: kept ?? dependencies }];
   });
   return change(state, { edits, groups: new Map([...defined, ...removal.groups]), owner: options.owner }, options);
+}
+
+/** A service that this request has changed already stays as it is, even if its rollout has failed or was rolled back since. */
+function repeatedEdit(state: State, id: string, { requestId }: ApplyOptions): Edit | undefined {
+  const service = state.services.get(id);
+  if (requestId === undefined || service?.record.deployment?.requestId !== requestId) return undefined;
+  return { id, app: currentVersion(service).app };
 }
 
 function replacedChildren(state: State, { id, omitted = [] }: GroupUpdate, listed: ReadonlySet<string>, options: ApplyOptions): string[] {

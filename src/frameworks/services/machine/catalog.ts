@@ -66,7 +66,12 @@ export function pruneVersions(state: State, service: Service): void {
   const { versions, record, instances } = service;
   const old = [...versions.keys()].slice(0, -state.settings.keptVersions);
   if (old.length === 0) return;
-  const pinned = new Set([...record.proven, record.deployment?.previousVersion, ...instances.values().map((each) => each.record.runVersion)]);
+  const pinned = new Set([
+    ...record.proven,
+    record.deployment?.previousVersion,
+    record.deployment?.rollbackTo,
+    ...instances.values().map((each) => each.record.runVersion),
+  ]);
   const kept = [...versions.values()].filter(({ version }, position) => position >= old.length || pinned.has(version));
   const needed = new Set(kept.flatMap(({ version, runVersion }) => [version, runVersion]));
   for (const version of old) if (!needed.has(version)) deleteVersion(state, service, version);

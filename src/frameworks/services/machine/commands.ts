@@ -5,13 +5,14 @@ import { ROOT } from "../definitions/ids.ts";
 import { limits } from "../definitions/limits.ts";
 import type { ChangeOptions, ChangeResult, InstanceView, ServiceChange } from "../views.ts";
 import { change } from "./commit.ts";
-import { leaveDeployment } from "./deployments.ts";
+import { dependenciesOf, leaveDeployment } from "./deployments.ts";
 import { recordEvent } from "./history.ts";
 import { instanceView } from "./instance-view.ts";
 import { forgetInstance, stopInstance } from "./instances.ts";
 import type { Edit } from "./proposal.ts";
 import type { VersionRecord } from "./records.ts";
 import { removalKeyOf } from "./removals.ts";
+import { isStopped, needsStep } from "./rollout-view.ts";
 import { currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
 import { retireVolume } from "./volumes.ts";
 
@@ -62,6 +63,12 @@ export function cancelDeployment(state: State, deploymentId: string, options: Ch
  */
 export function endDeployment(state: State, deploymentId: string, { dryRun, author }: ChangeOptions): ChangeResult {
   const services = servicesOf(state, deploymentId).filter(isDeploying);
+  const held = services.find((service) => isHeldBack(state, service));
+  if (held !== undefined) {
+    throw new MesarchError("conflict", `${held.record.id} must not start, because a release step or a dependency has not succeeded`, {
+      remedy: "Cancel the deployment without force, which rolls it back, or apply a corrected definition.",
+    });
+  }
   const { version } = state.deployments.get(deploymentId)!;
   const changes = services.map((service): ServiceChange => {
     const { app } = currentVersion(service);
@@ -76,6 +83,13 @@ export function endDeployment(state: State, deploymentId: string, { dryRun, auth
     state.dirty.add(service);
   }
   return { ...result, deploymentId };
+}
+
+/** Without its deployment, the service would start its new version in every empty index. */
+function isHeldBack(state: State, service: Service): boolean {
+  if (service.record.deployment!.phase !== "blocked") return false;
+  const dependencies = dependenciesOf(state, service).flatMap((id) => state.services.get(id) ?? []);
+  return isStopped(service) || [service, ...dependencies].some(needsStep);
 }
 
 /** Stops instances, which are then replaced. With `wipe`, their volumes are destroyed, and the replacements get new ones. */

@@ -1,26 +1,30 @@
 /** Carries out a change of definitions as one deployment. */
 import type { Owner } from "../../../sdk/index.ts";
 import type { App } from "../definitions/app.ts";
-import type { Action, ChangeOptions, ChangeResult } from "../views.ts";
+import type { Action, ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
 import { addService, addVersion, countCurrent, pruneVersions, setGroup, storedBytes } from "./catalog.ts";
 import { summarizeChange } from "./change-summary.ts";
-import { emitDeployment, joinDeployment, leaveDeployment } from "./deployments.ts";
+import { awaitDependencies, emitDeployment, joinDeployment, leaveDeployment } from "./deployments.ts";
 import { recordEvent } from "./history.ts";
 import { forgetInstance, reviewInstance, stopInstance } from "./instances.ts";
 import { renewOwner } from "./owners.ts";
 import { onlyScalesDown, type Proposed, propose, type Request } from "./proposal.ts";
-import { type DeploymentPart, keys, type VersionRecord } from "./records.ts";
+import { type DeploymentPart, keys } from "./records.ts";
 import { transferVolumes } from "./removals.ts";
+import { attemptFor, pendingStepsAfter } from "./rollout-attempts.ts";
+import { stopAbandonedDependents } from "./rollout-failures.ts";
 import { isHalted, rulesFor } from "./rollout-rules.ts";
 import { indexRoutes } from "./routing/claims.ts";
 import { indexesFor } from "./scaling.ts";
 import { currentVersion, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
+import { dropWaitingStep } from "./step-launches.ts";
+import { writeVersion } from "./stored-versions.ts";
 import { Usage } from "./usage.ts";
 
 /** Throws before it changes anything. */
 export function change(state: State, request: Request, options: ChangeOptions): ChangeResult {
   const proposal = propose(state, request, options);
-  const result = { ...proposal, changes: proposal.changes.map(({ edit: _edit, runVersion: _runVersion, ...rest }) => rest) };
+  const result = { ...proposal, changes: proposal.changes.map((proposed) => changeView(state, proposed)) };
   if (options.dryRun === true) return result;
   if (options.renewedOwner !== undefined) renewOwner(state, options.renewedOwner);
   for (const [id, group] of request.groups ?? []) {
@@ -29,9 +33,10 @@ export function change(state: State, request: Request, options: ChangeOptions): 
     if (record === undefined) state.delete(keys.group(id));
     else state.put(record.owner.principal, keys.group(id), record);
   }
+  stopAbandonedDependents(state, proposal.changes);
   const deploymentId = state.newId();
   // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
-  for (const proposed of proposal.changes) commit(state, proposed, { id: deploymentId, version: proposal.version }, request.owner);
+  for (const proposed of proposal.changes) commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner);
   for (const proposed of proposal.changes.filter(({ action }) => action !== "none")) {
     recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
   }
@@ -41,6 +46,12 @@ export function change(state: State, request: Request, options: ChangeOptions): 
   return { ...result, deploymentId };
 }
 
+function changeView(state: State, proposed: Proposed): ServiceChange {
+  const { edit: _edit, runVersion, ...view } = proposed;
+  const isRollout = view.action === "start" || view.action === "restart";
+  return isRollout && pendingStepsAfter(state.services.get(view.id), proposed)?.includes(runVersion) ? { ...view, runsStep: true } : view;
+}
+
 /** A repeated command gets the deployment and the version of the first one, so a client can retry after a lost response. */
 function unchanged(state: State, { changes, version }: ChangeResult, newId: string): Pick<ChangeResult, "deploymentId" | "version"> {
   const services = changes.map(({ id }) => state.services.get(id)!);
@@ -48,11 +59,15 @@ function unchanged(state: State, { changes, version }: ChangeResult, newId: stri
   return { deploymentId: record?.deployment?.id ?? newId, version: record?.version ?? version };
 }
 
-function commit(state: State, proposed: Proposed, { id, version }: Pick<DeploymentPart, "id" | "version">, creator: Owner | undefined): void {
+function commit(
+  state: State,
+  proposed: Proposed,
+  { id, version, requestId }: Pick<DeploymentPart, "id" | "version" | "requestId">,
+  creator: Owner | undefined,
+): void {
   const { action, after, runVersion, edit } = proposed;
   const existing = state.services.get(proposed.id);
-  // The dependencies of its group may have changed.
-  if (action === "none") return void state.dirty.add(existing!);
+  if (action === "none") return confirm(state, existing!, requestId);
   const service = existing ?? addService(state, { id: proposed.id, owner: creator!, version, createdAt: version, indexes: [], proven: [] });
   // The removal may not have stopped them yet, and they run on the volumes that it keeps.
   if (isRemoving(service)) for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
@@ -63,8 +78,12 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
   const restored = state.removals.get(edit.restores ?? "")?.record.indexes;
   const indexes = after === undefined ? [] : (restored ?? indexesFor(existing, after, edit.dropped));
   const rules = existing && after && rulesFor(state, existing, { app: after, runVersion, indexes, isRollback: edit.isRollback === true });
+  const pendingSteps = pendingStepsAfter(service, proposed);
+  const isStepPending = after !== undefined && pendingSteps?.includes(runVersion) === true;
   const deployment: DeploymentPart = {
     ...rules,
+    ...attemptFor(state, service, proposed, isStepPending),
+    requestId,
     isHalted: action !== "restart" && isHalted(service),
     removedIndexes: after === undefined ? service.record.indexes : undefined,
     restores: edit.restores,
@@ -72,15 +91,18 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
     version,
     previousVersion,
     action: actionOf(proposed, service),
-    phase: waits ? "blocked" : "rolling",
+    phase: waits || isStepPending ? "blocked" : "rolling",
   };
+  dropWaitingStep(state, service);
   leaveDeployment(state, service, "superseded");
   if (after === undefined) updateService(state, service, { deployment, indexes });
   else {
     if (existing !== undefined) countCurrent(state, service, -1);
     const stored = onlyScalesDown(proposed) && !hasRoomFor(state, service, after) ? service.record.version : version;
-    storeVersion(state, service, { version: stored, runVersion, app: after });
-    updateService(state, service, { version: stored, deployment, indexes });
+    const record = { version: stored, runVersion, app: after };
+    addVersion(state, service, record, storedBytes(after));
+    writeVersion(state, service, record, isStepPending);
+    updateService(state, service, { version: stored, deployment, pendingSteps, indexes });
     countCurrent(state, service, 1);
     pruneVersions(state, service);
     service.backoffs.clear();
@@ -88,8 +110,18 @@ function commit(state: State, proposed: Proposed, { id, version }: Pick<Deployme
   }
   indexRoutes(state, service);
   joinDeployment(state, service);
+  awaitDependencies(state, service);
   reviewInstances(state, service);
   transferVolumes(state, service);
+  state.dirty.add(service);
+}
+
+/** A user who asks for the definition that an automatic rollback has restored accepts that rollback. */
+function confirm(state: State, service: Service, requestId: string | undefined): void {
+  const { deployment } = service.record;
+  const isRepeated = requestId !== undefined && requestId === deployment?.requestId;
+  if (deployment?.rolledBack !== undefined && !isRepeated) updateService(state, service, { deployment: { ...deployment, rolledBack: undefined } });
+  // The dependencies of its group may have changed.
   state.dirty.add(service);
 }
 
@@ -113,9 +145,4 @@ function hasRoomFor(state: State, { record }: Service, app: App): boolean {
   const growth = new Usage();
   growth.add(record.owner.principal, { bytes: storedBytes(app) });
   return state.usage.exceededBy(growth, state.settings) === undefined;
-}
-
-function storeVersion(state: State, service: Service, record: VersionRecord): void {
-  addVersion(state, service, record, storedBytes(record.app));
-  state.put(service.record.owner.principal, keys.version(service.record.id, record.version), record, { secret: true });
 }

@@ -8,9 +8,13 @@ import { publishListing, stopInstance } from "./instances.ts";
 import { launchInstance } from "./launches.ts";
 import { replaceOrphans } from "./orphans.ts";
 import { unplacedPeers } from "./peers.ts";
+import { advanceStep, giveUpStep } from "./release-steps.ts";
 import { transferVolumes } from "./removals.ts";
 import { queueReplacements, silentInstances } from "./replacements.ts";
+import { rollBackIfAsked, watchProgress } from "./rollout-deadline.ts";
+import { followDependencies } from "./rollout-failures.ts";
 import { fallbackIndexesOf, isHalted } from "./rollout-rules.ts";
+import { isStopped, needsStep } from "./rollout-view.ts";
 import { type Member, type Plan, planRollout } from "./rollout.ts";
 import { backoffKey, currentVersion, type Instance, isDeploying, isRemoving, type Service, type State, updateService } from "./state.ts";
 import { resolveSurplus } from "./surplus.ts";
@@ -29,9 +33,12 @@ export function converge(state: State, service: Service): void {
   // After a takeover, nothing is decided on partial knowledge. The master answers a reconciliation immediately.
   if (service.instances.values().some(({ phase }) => phase === "unconfirmed")) return;
   restartUnhealthy(state, service);
+  advanceRollout(state, service);
+  if (rollBackIfAsked(state, service)) return;
   const { app, runVersion } = currentVersion(service);
-  const isBlocked = awaitDependencies(state, service);
-  resolveSurplus(state, service, isBlocked || isHalted(service));
+  const isBlocked = service.record.deployment?.phase === "blocked";
+  if (isStopped(service)) withdrawFailedVersion(state, service);
+  resolveSurplus(state, service, isBlocked || isHalted(service) || isStopped(service));
   const { stops, launches } = planOf(service, isBlocked);
   for (const [{ instance }, reason] of stops) stopInstance(state, instance, reason);
   let [wakeAt, launched] = [Infinity, 0];
@@ -50,6 +57,29 @@ export function converge(state: State, service: Service): void {
     leaveDeployment(state, service, "succeeded");
     updateService(state, service, {});
     recordEvent(state, service, { kind: "rollout", message: "the rollout has finished" });
+  }
+}
+
+/** A rollout waits for its dependencies, then for its release step, and then replaces instances. The last two have a deadline. */
+function advanceRollout(state: State, service: Service): void {
+  followDependencies(state, service);
+  if (!isDeploying(service) || isStopped(service) || awaitDependencies(state, service)) {
+    service.progress = undefined;
+    return;
+  }
+  const part = service.record.deployment!;
+  if (needsStep(service)) advanceStep(state, service);
+  else if (part.phase === "blocked") updateService(state, service, { deployment: { ...part, phase: "rolling" } });
+  watchProgress(state, service);
+}
+
+/** Frees the indexes that the version which worked last may take again. */
+function withdrawFailedVersion(state: State, service: Service): void {
+  const { runVersion } = currentVersion(service);
+  const indexes = fallbackIndexesOf(service);
+  for (const instance of service.instances.values()) {
+    const { record } = instance;
+    if (record.runVersion === runVersion && record.stopReason === undefined && indexes.has(record.index)) stopInstance(state, instance, "updated");
   }
 }
 
@@ -72,7 +102,7 @@ function planOf(service: Service, isBlocked: boolean): Plan<InstanceMember> {
   const { app, runVersion } = currentVersion(service);
   const { indexes, proven } = service.record;
   const fallbackIndexes = fallbackIndexesOf(service);
-  const isPaused = isBlocked || isHalted(service);
+  const isPaused = isBlocked || isHalted(service) || isStopped(service);
   const instances = [...service.instances.values()].filter(({ isLost, record }) => !isLost && record.isReplaced !== true);
   const isProven = ({ record }: Instance): number => Number(record.runVersion === proven[0]);
   if (isPaused) instances.sort((a, b) => isProven(b) - isProven(a));
@@ -86,9 +116,13 @@ function planOf(service: Service, isBlocked: boolean): Plan<InstanceMember> {
     mayFallBack: (index) => fallbackIndexes.has(index),
   });
   if (!isPaused) return { stops, launches };
-  // The new version must not start before its dependencies.
+  // The new version must not start before its dependencies and its release step.
   const allowed = launches.filter(({ index }) => !isBlocked || fallbackIndexes.has(index));
-  return { stops, launches: allowed.map(({ index }) => ({ index, runVersion: fallbackIndexes.has(index) ? proven[0]! : runVersion })) };
+  const defersScaling = isBlocked && service.record.deployment!.defersScaling === true;
+  return {
+    stops: stops.filter(([, reason]) => reason !== "scaled" || !defersScaling),
+    launches: allowed.map(({ index }) => ({ index, runVersion: fallbackIndexes.has(index) ? proven[0]! : runVersion })),
+  };
 }
 
 /** While a rollout is paused, every instance passes for the target, so that none is replaced because of its version. */
@@ -122,6 +156,7 @@ function hasConverged(service: Service): boolean {
 
 function remove(state: State, service: Service): void {
   for (const instance of service.instances.values()) stopInstance(state, instance, "removed");
+  giveUpStep(state, service, "its service was removed");
   transferVolumes(state, service);
   if (service.instances.size > 0) return;
   leaveDeployment(state, service, "succeeded");

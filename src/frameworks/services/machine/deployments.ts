@@ -1,13 +1,14 @@
 /** Tracks which services belong to which deployment, and which services wait for others. */
 import { ancestorsOf } from "../definitions/ids.ts";
 import type { DeploymentView } from "../views.ts";
-import { currentVersion, type Deployment, isDeploying, type Service, type State, updateService } from "./state.ts";
+import { failureOf } from "./rollout-view.ts";
+import { currentVersion, type Deployment, isDeploying, type Service, type State } from "./state.ts";
 
 export function deploymentView({ id, version, parts }: Deployment): DeploymentView {
   return { id, version, services: Array.from(parts.values(), (part) => ({ ...part })) };
 }
 
-export function emitDeployment(state: State, deployment: Deployment, change: "started" | "succeeded" | "superseded"): void {
+export function emitDeployment(state: State, deployment: Deployment, change: "started" | "succeeded" | "superseded" | "failed"): void {
   state.events.push({ type: "deployment", change, deployment: deploymentView(deployment) });
 }
 
@@ -20,6 +21,7 @@ export function joinDeployment(state: State, service: Service): void {
   deployment.parts.set(serviceId, { id: serviceId, owner, action: part.action, isDone: !isDeploying(service) });
   if (!isDeploying(service)) return;
   deployment.pending += 1;
+  countFailure(state, service, 1);
   for (const id of [serviceId, ...ancestorsOf(serviceId)]) state.deploying.add(id, 1);
 }
 
@@ -27,7 +29,9 @@ export function joinDeployment(state: State, service: Service): void {
 export function leaveDeployment(state: State, service: Service, outcome: "succeeded" | "superseded"): void {
   if (!isDeploying(service)) return;
   const { id: serviceId, deployment: part } = service.record;
-  service.record = { ...service.record, deployment: { ...part!, phase: "done" } };
+  countFailure(state, service, -1);
+  service.progress = undefined;
+  service.record = { ...service.record, deployment: { ...part!, phase: "done", failure: undefined } };
   for (const id of [serviceId, ...ancestorsOf(serviceId)]) if (state.deploying.add(id, -1) === 0) wakeDependents(state, id);
   const deployment = state.deployments.get(part!.id)!;
   deployment.parts.get(serviceId)!.isDone = true;
@@ -47,20 +51,28 @@ export function blockerOf(state: State, service: Service): string | undefined {
   return service.record.deployment?.phase === "blocked" ? dependenciesOf(state, service).find((id) => state.deploying.has(id)) : undefined;
 }
 
-/** Starts the service's rollout unless a dependency is being deployed. Returns whether it has to wait. */
+/** Returns whether a dependency is being deployed. The service is converged again when that ends or fails. */
 export function awaitDependencies(state: State, service: Service): boolean {
   const { id, deployment } = service.record;
   if (deployment?.phase !== "blocked") return false;
-  const blocker = blockerOf(state, service);
-  if (blocker === undefined) updateService(state, service, { deployment: { ...deployment, phase: "rolling" } });
-  else state.dependents.set(blocker, (state.dependents.get(blocker) ?? new Set<string>()).add(id));
-  return blocker !== undefined;
+  const blockers = dependenciesOf(state, service).filter((each) => state.deploying.has(each));
+  for (const blocker of blockers) state.dependents.set(blocker, (state.dependents.get(blocker) ?? new Set<string>()).add(id));
+  return blockers.length > 0;
 }
 
-function wakeDependents(state: State, id: string): void {
+export function wakeDependents(state: State, id: string): void {
   for (const dependent of state.dependents.get(id) ?? []) {
     const service = state.services.get(dependent);
     if (service !== undefined) state.dirty.add(service);
   }
-  state.dependents.delete(id);
+  if (!state.deploying.has(id)) state.dependents.delete(id);
+}
+
+export function countFailure(state: State, service: Service, sign: 1 | -1): void {
+  const failure = failureOf(service);
+  if (failure === undefined) return;
+  for (const id of [service.record.id, ...ancestorsOf(service.record.id)]) {
+    state.failedRollouts.add(id, sign);
+    if (failure.isStopped) state.stoppedRollouts.add(id, sign);
+  }
 }

@@ -11,7 +11,7 @@ import {
 } from "../../../sdk/index.ts";
 import { scalarsOf } from "../../common/task-parts.ts";
 import { type App, isStateful, persistentVolumes, roleOf } from "../definitions/app.ts";
-import { assignHostPorts, wantedHostPorts } from "../launch/launch.ts";
+import { assignHostPorts, type Launch, wantedHostPorts } from "../launch/launch.ts";
 import { reservingTaskOf, taskInfoOf } from "../launch/task-info.ts";
 import { searchDomainOf } from "../launch/tenant.ts";
 import { chooseDisks } from "./disks.ts";
@@ -19,7 +19,7 @@ import { isNeededOn } from "./drain-capacity.ts";
 import { addInstance, emitInstance } from "./instances.ts";
 import { portKey, readPeer, withReservedPorts } from "./peers.ts";
 import { checkAvailability, countLocation, locationOf, placementOf } from "./placement.ts";
-import type { VolumeRecord } from "./records.ts";
+import type { Location, VolumeRecord } from "./records.ts";
 import { needsGrowth } from "./reservation-plan.ts";
 import { needRole } from "./roles.ts";
 import { readSecret } from "./secrets.ts";
@@ -59,10 +59,14 @@ export function requestOffer(state: State, instance: Instance, reservesOnly: boo
     owner: service.record.owner.principal,
     role: roleOf(app),
     ports: wantedHostPorts(app),
-    buildCost: TEMPLATE_COST * (app.templates ?? []).reduce((length, { text }) => length + text.length, 0),
+    buildCost: buildCostOf(app),
     relaunch: "never",
     ...requirements,
   });
+}
+
+export function buildCostOf({ templates = [] }: App): number {
+  return TEMPLATE_COST * templates.reduce((length, { text }) => length + text.length, 0);
 }
 
 function stateless(state: State, instance: Instance): Requirements {
@@ -155,11 +159,27 @@ function resourcesOn(volume: VolumeRecord, app: App): Resource[] {
 }
 
 /** Applies `acceptedResourceRoles`. A resource without a role is taken from the role's reservations or from unreserved resources. */
-function restricted(app: App, resource: Resource): Resource {
+export function restricted(app: App, resource: Resource): Resource {
   const role = roleOf(app);
   const accepted = app.acceptedResourceRoles ?? [role, "*"];
   if (role === "*" || (accepted.includes(role) && accepted.includes("*"))) return resource;
   return { ...resource, role: accepted.includes(role) ? role : "*" };
+}
+
+/** The part of a launch that is the same for instances and release steps. */
+export function launchContextOf(
+  state: State,
+  service: Service,
+  { host, hostAddress }: Location,
+): Pick<Launch, "host" | "hostAddress" | "dnsServer" | "searchDomain" | "readSecret"> {
+  const { id, owner } = service.record;
+  return {
+    host,
+    hostAddress,
+    dnsServer: state.settings.dnsServer,
+    searchDomain: searchDomainOf(id, owner, (group) => state.groups.get(group)?.owner, state.settings.dnsDomain),
+    readSecret: (source) => readSecret(state, owner, source),
+  };
 }
 
 /** Records the launch. It throws before it changes anything if a secret or a value for a template is missing. */
@@ -172,12 +192,8 @@ function place(state: State, instance: Instance, { offer, ports }: LaunchContext
   const task = (reservesOnly ? reservingTaskOf : taskInfoOf)({
     ...record,
     app,
-    host: location.host,
-    hostAddress: location.hostAddress,
-    dnsServer: state.settings.dnsServer,
-    searchDomain: searchDomainOf(app.id, owner, (group) => state.groups.get(group)?.owner, state.settings.dnsDomain),
+    ...launchContextOf(state, service, location),
     hostPorts,
-    readSecret: (source) => readSecret(state, owner, source),
     readPeer: (reference) => readPeer(state, instance, volume, reference),
   });
   if (volume !== undefined) saveVolume(state, service, volume);

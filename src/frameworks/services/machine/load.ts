@@ -3,7 +3,7 @@ import { type LaunchOrigin, MesarchError } from "../../../sdk/index.ts";
 import { earliestOrigin } from "../../common/tracking.ts";
 import type { Failure } from "../views.ts";
 import { addService, addVersion, countCurrent, setGroup, storedBytes } from "./catalog.ts";
-import { joinDeployment } from "./deployments.ts";
+import { awaitDependencies, joinDeployment } from "./deployments.ts";
 import { loadHistory } from "./history.ts";
 import { addInstance, reviewInstance } from "./instances.ts";
 import type {
@@ -19,6 +19,7 @@ import type {
   VersionRecord,
   VolumeRecord,
 } from "./records.ts";
+import { adoptStep } from "./release-steps.ts";
 import { addRemoval, purgeRemoval, transferVolumes } from "./removals.ts";
 import { indexesRunning } from "./rollout-rules.ts";
 import { rememberCertificate } from "./routing/acme-orders.ts";
@@ -26,6 +27,7 @@ import { indexRoutes } from "./routing/claims.ts";
 import { beginDrain } from "./routing/ingresses.ts";
 import { rememberSecret } from "./secrets.ts";
 import { isDeploying, type Service, type State } from "./state.ts";
+import { readVersion } from "./stored-versions.ts";
 import { parseTaskId, predatesRestore } from "./task-ids.ts";
 import { attachVolume, beginRelease } from "./volumes.ts";
 
@@ -51,7 +53,7 @@ const loaders = {
     return record.owner.principal;
   },
   "version/": (state, value): Loaded => {
-    const record = parse<VersionRecord>(value);
+    const record = readVersion(parse<VersionRecord>(value));
     const service = state.services.get(record.app.id);
     if (service === undefined || record.version > service.record.version) return undefined;
     addVersion(state, service, record, storedBytes(record.app));
@@ -141,6 +143,8 @@ export function finishLoading(state: State): void {
   for (const { id, pending } of state.deployments.values()) if (pending === 0) state.deployments.delete(id);
   for (const service of state.services.values()) {
     if (isDeploying(service)) completeRules(service);
+    awaitDependencies(state, service);
+    adoptStep(state, service);
     transferVolumes(state, service);
   }
   for (const removal of state.removals.values()) if (removal.volumes.size === 0) purgeRemoval(state, removal);

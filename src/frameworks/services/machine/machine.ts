@@ -88,6 +88,8 @@ export class ServicesMachine {
     state.now = now;
     followHosts(state, event);
     if (event.type === "subscribed") state.region = event.region;
+    if (event.type === "subscribed") state.subscribedAt = now;
+    if (event.type === "disconnected") state.subscribedAt = undefined;
     if (event.type === "subscribed") awaitRenewals(state);
     if (event.type === "inverseOffers") for (const offer of event.offers) receiveInverseOffer(state, offer);
     else if (event.type === "inverseOfferRescinded") rescindInverseOffer(state, event.offerId);

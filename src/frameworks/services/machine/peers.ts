@@ -6,6 +6,9 @@ import { parseTemplate, type PeerReference } from "../definitions/templates.ts";
 import type { VolumeRecord } from "./records.ts";
 import { currentVersion, type Instance, type Service, type State } from "./state.ts";
 
+/** An instance, or a release step, which has no index. */
+type PeerReader = Pick<Instance, "service" | "app"> & Partial<Pick<Instance, "record">>;
+
 /** The key of a port in `VolumeRecord.ports`. The prefixes keep names and positions apart. */
 export function portKey({ name }: Port, position: number): string {
   return name === undefined ? `#${position}` : `:${name}`;
@@ -30,10 +33,10 @@ export function unplacedPeers({ record, volumes }: Service, app: App): Set<numbe
 }
 
 /** `own` is the volume that the instance is about to get. The error is the same for a service of another owner as for one that does not exist. */
-export function readPeer(state: State, instance: Instance, own: VolumeRecord | undefined, { serviceId, index, portName }: PeerReference): string {
+export function readPeer(state: State, instance: PeerReader, own: VolumeRecord | undefined, { serviceId, index, portName }: PeerReference): string {
   const service = state.services.get(serviceId);
   const isOwned = service?.record.owner.principal === instance.service.record.owner.principal;
-  const isSelf = service === instance.service && index === instance.record.index;
+  const isSelf = service === instance.service && index === instance.record?.index;
   const volume = isSelf ? own : service?.volumes.get(index);
   if (!isOwned || volume === undefined || !(isSelf || volume.isConfirmed)) {
     throw new MesarchError("invalid", `a template names instance ${index} of ${serviceId}, which has no fixed address`, {

@@ -17,13 +17,18 @@ export function placementOf(state: State, service: Service, runVersion: string):
   return placement;
 }
 
-function judge(state: State, service: Service, runVersion: string, app: App, offer: Offer, spend: Spend): true | string {
+/** A release step meets the constraints as if the service had no instances. */
+export function stepPlacementOf(state: State, service: Service, app: App): Placement {
+  return (offer, _planned, spend) => judge(state, service, undefined, app, offer, spend);
+}
+
+function judge(state: State, service: Service, runVersion: string | undefined, app: App, offer: Offer, spend: Spend): true | string {
   const availability = regionRefusal(offer, state.region, app.constraints) ?? networkRefusal(offer, app.networks) ?? checkAvailability(state, offer);
   if (availability !== true) return availability;
   if (state.isStoreFull) return "the framework's store is full; remove or scale down services, or see `mesarch store list`";
   const refusal = state.usage.launchRefusal(service.record.owner.principal, state.settings);
   if (refusal !== undefined) return refusal;
-  const spreads = spreadsOf(service, runVersion, app);
+  const spreads = runVersion === undefined ? undefined : spreadsOf(service, runVersion, app);
   const violated = state.constraints.violated(app.constraints, offer, spend, spreads, service.record.indexes.length);
   if (violated !== undefined) return `it does not meet the constraint ${describeConstraint(violated)}`;
   return !isStateful(app) || chooseDisks(app, offer) !== undefined || "it has no free disk of the volume's type and size";

@@ -1,14 +1,16 @@
 /** Checks a change of definitions and works out its effects, without changing any state. */
 import { MesarchError, type Owner, sameContent } from "../../../sdk/index.ts";
-import { type App, type Group } from "../definitions/app.ts";
+import { type App, type Group, isStep } from "../definitions/app.ts";
 import { differences, needsRestart } from "../definitions/difference.ts";
 import { ancestorsOf } from "../definitions/ids.ts";
 import { checkLaunchable } from "../launch/launchable.ts";
-import type { ChangeOptions, ChangeResult, ServiceChange } from "../views.ts";
+import { stepAppOf } from "../launch/release-step.ts";
+import type { ChangeOptions, ChangeResult, RolloutFailure, ServiceChange } from "../views.ts";
 import { groupBytes, storedBytes } from "./catalog.ts";
 import { dependenciesAfter, dependencyOrder, type Overlay } from "./dependency-order.ts";
 import { checkRoles } from "./owners.ts";
 import { isHalted } from "./rollout-rules.ts";
+import { isStopped } from "./rollout-view.ts";
 import { RouteAdmission, withServicePorts } from "./routing/admission.ts";
 import { readSecret } from "./secrets.ts";
 import { servicePortAssigner } from "./service-ports.ts";
@@ -25,7 +27,9 @@ export interface Edit {
   readonly runVersion?: string | undefined;
   /** The version that the service leaves is not started again. */
   readonly isRollback?: boolean | undefined;
-  /** If the definition is unchanged, a rollout of it that was cancelled continues. */
+  /** The failure that causes this automatic rollback. */
+  readonly rolledBack?: RolloutFailure | undefined;
+  /** If the definition is unchanged, a rollout of it that was cancelled or has stopped continues. */
   readonly resumes?: boolean | undefined;
   /** The key of a removal whose volumes the service gets back. */
   readonly restores?: string | undefined;
@@ -81,10 +85,12 @@ export function propose(state: State, request: Request, options: ChangeOptions):
   const overlay: Overlay = { apps: new Map(changes.map(({ id, after }) => [id, after])), groups };
   checkNames(state, overlay);
   const order = dependencyOrder(state, overlay, overlay.apps.keys());
+  changes.sort((a, b) => order.get(a.id)! - order.get(b.id)!);
+  repeatSteps(state, changes, overlay, version);
   const proposal = {
     deploymentId: undefined,
     version,
-    changes: changes.sort((a, b) => order.get(a.id)! - order.get(b.id)!),
+    changes,
     groups: Array.from(groups.keys(), (id) => ({ id, owner: state.groups.get(id)?.owner })),
     warnings: [
       ...routes.warnings,
@@ -128,9 +134,27 @@ function effectOf(service: Service | undefined, edit: Edit, version: string): Pr
   // The two stored numbers differ if a takeover interrupted a change that overwrote its version.
   const isScaled = after.instances !== current.app.instances || after.instances !== service.record.indexes.length || isRemoving(service);
   const isUnfinished = isHalted(service) && service.instances.values().some(({ record }) => record.runVersion !== runVersion);
-  const resumes = edit.resumes === true && changed.length === 0 && isUnfinished;
+  // An autoscaler must not repeat a release step that has failed.
+  const retries = isStopped(service) && !(isScaled && changed.length === 1);
+  const resumes = edit.resumes === true && (retries || (changed.length === 0 && isUnfinished));
   const action = runVersion !== current.runVersion || resumes ? "restart" : isScaled ? "scale" : changed.length > 0 ? "update" : "none";
   return { ...common, action, runVersion, differences: changed };
+}
+
+/** An unchanged step of the document runs again if one of its dependents gets a new version. `changes` has dependencies first. */
+function repeatSteps(state: State, changes: Proposed[], overlay: Overlay, version: string): void {
+  if (!changes.some(({ after }) => after !== undefined && isStep(after))) return;
+  const awaited = new Set<string>();
+  for (const [position, change] of [...changes.entries()].reverse()) {
+    const { id, action, after, edit, runVersion } = change;
+    if (after === undefined || edit.resumes !== true || edit.isRollback === true) continue;
+    const service = state.services.get(id);
+    const hasRun = runVersion !== version && service?.record.pendingSteps?.includes(runVersion) !== true;
+    const repeats = isStep(after) && hasRun && awaited.has(id);
+    if (repeats) changes[position] = { ...change, action: "restart", runVersion: version };
+    const isUnproven = (action === "start" || action === "restart") && runVersion !== service?.record.proven[0];
+    if (repeats || isUnproven) for (const dependency of dependenciesAfter(state, overlay, after)) awaited.add(dependency);
+  }
 }
 
 /** Applying the definition that worked last keeps the instances that still run it. */
@@ -166,18 +190,24 @@ function targetsOf({ changes, groups }: ChangeResult): string[] {
 }
 
 function checkRunnable(state: State, { id, action, before, after, edit }: Proposed, owner: Owner, options: ChangeOptions): void {
+  if (after !== undefined && isStep(after) && after.instances > 0)
+    throw new MesarchError("invalid", `${id} is a release step, so it has no instances`, {
+      remedy: `To run it again: mesarch service restart ${id}`,
+    });
   if (after === undefined || (action !== "start" && action !== "restart")) return;
   for (const { source } of Object.values(after.secrets)) readSecret(state, owner, source);
   const isStoredDefinition = edit.runVersion !== undefined || edit.restores !== undefined;
   const { deferLaunchCheck = (check: () => void): void => check() } = options;
   if (!isStoredDefinition) deferLaunchCheck(() => checkLaunchable(after, (source) => readSecret(state, owner, source), before));
+  if (!isStoredDefinition && after.releaseStep !== undefined)
+    deferLaunchCheck(() => checkLaunchable(stepAppOf(after), (source) => readSecret(state, owner, source), before));
   if (before !== undefined) checkStorageChange(state.services.get(id)!, after, edit.isRollback === true);
 }
 
 function checkLocks(state: State, changes: readonly Proposed[]): void {
   const locked = changes.flatMap(({ id, action }) => {
     const service = state.services.get(id);
-    return action !== "none" && service !== undefined && isDeploying(service) ? [service.record] : [];
+    return action !== "none" && service !== undefined && isDeploying(service) && !isStopped(service) ? [service.record] : [];
   });
   if (locked.length > 0) throw new DeploymentConflictError(locked[0]!.id, [...new Set(locked.map(({ deployment }) => deployment!.id))]);
 }

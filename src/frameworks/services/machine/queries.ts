@@ -27,6 +27,7 @@ import { unplacedPeers } from "./peers.ts";
 import { checkAvailability } from "./placement.ts";
 import { keys, type RemovalRecord } from "./records.ts";
 import { removalView } from "./removals.ts";
+import { failureOf, rolloutView, stepView } from "./rollout-view.ts";
 import { acmeCounts, routeViews } from "./routing/route-views.ts";
 import { silenceNotices } from "./silence-notices.ts";
 import { unstableIndexes } from "./stability.ts";
@@ -71,6 +72,8 @@ export class Queries {
       lastFailure,
       notices: [...silenceNotices(this.#state, service), ...noticesOf(service)],
       routes: routeViews(this.#state, id),
+      rollout: rolloutView(service),
+      releaseStep: stepView(this.#state, service),
     });
   }
 
@@ -218,7 +221,7 @@ export class Queries {
 function statusOf(service: Service, { ready }: InstanceCounts): ServiceView["status"] {
   const wanted = service.record.indexes.length;
   if (isRemoving(service)) return "removing";
-  if (isDeploying(service)) return "deploying";
+  if (isDeploying(service)) return failureOf(service) === undefined ? "deploying" : "degraded";
   return wanted === 0 ? "suspended" : ready < wanted ? "degraded" : "running";
 }
 
@@ -241,7 +244,7 @@ function countsOf(service: Service): InstanceCounts {
 
 function waitingOf(state: State, service: Service): Waiting[] {
   const { indexes } = service.record;
-  const blocker = blockerOf(state, service);
+  const blocker = failureOf(service)?.isStopped === true ? undefined : blockerOf(state, service);
   const waiting: Waiting[] = blocker === undefined ? [] : [{ code: "dependency", message: `waiting for the deployment of ${blocker}`, indexes }];
   const unplaced = unplacedPeers(service, currentVersion(service).app);
   const present = new Set(service.instances.values().map(({ record }) => record.index));

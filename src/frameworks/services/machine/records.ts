@@ -5,7 +5,7 @@
  *     lineage                    see lineage.ts
  *     group/<id>                 GroupRecord
  *     version/<id>@<version>     VersionRecord, encrypted because environments often hold passwords
- *     service/<id>               ServiceRecord, written after the versions that it names
+ *     service/<id>               ServiceRecord, written after the versions that it names; encrypted if it has messages of tasks
  *     removed/<id>@<version>     RemovalRecord, encrypted; written before its volumes name it, and deleted when none does
  *     volume/<token>             VolumeRecord, written before the resources are reserved
  *     instance/<task id>         InstanceRecord, written before the task is launched
@@ -21,7 +21,7 @@ import type { LaunchOrigin, Owner, Silence } from "../../../sdk/index.ts";
 import type { HealthState } from "../../common/health.ts";
 import type { Certificate } from "../../routing/table.ts";
 import type { App, Group } from "../definitions/app.ts";
-import type { Action, GrantView, HistoryEvent, StopReason } from "../views.ts";
+import type { Action, GrantView, HistoryEvent, RolloutFailure, StepView, StopReason } from "../views.ts";
 
 export const RECORD_FORMAT = 1;
 
@@ -48,6 +48,38 @@ export interface ServiceRecord {
   readonly proven: readonly string[];
   /** The latest one, which may be done. */
   readonly deployment?: DeploymentPart | undefined;
+  /** The run versions whose release steps have not succeeded. */
+  readonly pendingSteps?: readonly string[] | undefined;
+  /** The latest release step, stored before it is launched. */
+  readonly step?: StepRecord | undefined;
+}
+
+/** The optional fields describe the launch. There is none if the task could not be built. */
+export interface StepRecord {
+  readonly taskId: string;
+  readonly attemptId: string;
+  readonly runVersion: string;
+  readonly state: Exclude<StepView["state"], "waiting">;
+  readonly message?: string | undefined;
+  readonly agentId?: string;
+  readonly host?: string;
+  readonly timeoutMs?: number;
+  readonly origin?: LaunchOrigin | undefined;
+}
+
+/** One try to roll out a version. It can span several deployments; see rollout-attempts.ts. */
+export interface RolloutAttempt {
+  /** The id of the deployment that began it. Undefined if this one did. */
+  readonly attemptId?: string | undefined;
+  /** The version that an automatic rollback returns to. */
+  readonly rollbackTo?: string | undefined;
+  /** A lower number of instances takes effect only after the release step. */
+  readonly defersScaling?: true | undefined;
+  readonly failure?: RolloutFailure | undefined;
+  /** The best score before the failure; see rollout-deadline.ts. */
+  readonly failedAtProgress?: number | undefined;
+  /** For an automatic rollback: the failure that caused it. */
+  readonly rolledBack?: RolloutFailure | undefined;
 }
 
 /** The limits of a rollout, decided from the instances that ran when it began; see rollout-rules.ts. */
@@ -63,8 +95,10 @@ export interface RolloutRules {
 }
 
 /** One service's part of a deployment. */
-export interface DeploymentPart extends RolloutRules {
+export interface DeploymentPart extends RolloutRules, RolloutAttempt {
   readonly id: string;
+  /** See `ChangeOptions`. */
+  readonly requestId?: string | undefined;
   readonly version: string;
   readonly action: Action;
   /** The version that cancelling returns to. Undefined if the deployment created the service. */
@@ -73,7 +107,7 @@ export interface DeploymentPart extends RolloutRules {
   readonly removedIndexes?: readonly number[] | undefined;
   /** The key of the removal whose volumes the service gets back. */
   readonly restores?: string | undefined;
-  /** `blocked`: its dependencies are being deployed. */
+  /** `blocked`: its dependencies are being deployed, or its release step has not succeeded. */
   readonly phase: "blocked" | "rolling" | "done";
 }
 

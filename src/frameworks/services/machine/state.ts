@@ -54,6 +54,12 @@ export interface Service extends VolumeHolder {
   history: History;
   /** It has had routes during this term, so an ingress may have connections to its instances. */
   wasRouted?: boolean;
+  /** The task id of the release step that waits for an offer. */
+  waitingStep?: string | undefined;
+  /** When a step whose launch was dropped is launched again. */
+  stepRetryAt?: number;
+  /** The best score of the rollout, and when it was reached. A takeover resets it. */
+  progress?: { best: number; at: number; deadlineAt?: number } | undefined;
 }
 
 export interface FailureSeries {
@@ -132,6 +138,8 @@ export interface Deployment {
   >;
   pending: number;
   isSuperseded: boolean;
+  /** This term has emitted the event `failed`. */
+  hasFailed?: boolean;
 }
 
 /** The known state of the volumes that a waiting instance needs. */
@@ -165,6 +173,8 @@ export class State {
   isStoreFull: boolean = false;
   /** The region of the masters. */
   region: string | undefined;
+  /** Undefined while the framework is disconnected. */
+  subscribedAt: number | undefined;
   readonly tracker = new TaskTracker({ orphans: "report" });
   readonly constraints: ConstraintChecker = new ConstraintChecker();
   readonly deadlines = new Deadlines<DeadlineKey>();
@@ -186,6 +196,7 @@ export class State {
 
   /** Task ids by service id; see orphans.ts. */
   readonly orphans = new MultiMap<string, string>();
+  readonly orphanSteps = new MultiMap<string, string>();
 
   readonly tree = new IdTree();
   readonly usage = new Usage();
@@ -199,6 +210,9 @@ export class State {
   readonly waitingByAgent = new MultiMap<string, Instance>();
   /** For each service or group: how many services at or below it are being deployed. */
   readonly deploying = new Counter<string>();
+  /** How many of those have failed, and how many have also stopped. */
+  readonly failedRollouts = new Counter<string>();
+  readonly stoppedRollouts = new Counter<string>();
   /** For each service or group: the services to look at when its deployments have ended. */
   readonly dependents = new Map<string, Set<string>>();
   readonly inverseOffers = new InverseOffers();
@@ -258,7 +272,9 @@ export function isRemoving({ record }: Service): boolean {
 
 export function updateService(state: State, service: Service, changes: Partial<ServiceRecord>): void {
   service.record = { ...service.record, ...changes };
-  state.put(service.record.owner.principal, keys.service(service.record.id), service.record);
+  const { id, owner, step, deployment } = service.record;
+  const hasMessages = (step?.message ?? deployment?.failure ?? deployment?.rolledBack) !== undefined;
+  state.put(owner.principal, keys.service(id), service.record, hasMessages ? { secret: true } : {});
 }
 
 export function updateInstance(state: State, instance: Instance, changes: Partial<InstanceRecord>): void {

@@ -11,6 +11,7 @@ import { emitInstance, forgetInstance, reviewInstance } from "./instances.ts";
 import { addOrphan, forgetOrphan } from "./orphans.ts";
 import { millisecondsOf } from "./placement.ts";
 import { keys } from "./records.ts";
+import { applyStepChange } from "./release-steps.ts";
 import { backendsChanged } from "./routing/claims.ts";
 import { countFailure } from "./stability.ts";
 import { backoffKey, currentVersion, type Instance, type State, updateInstance } from "./state.ts";
@@ -32,6 +33,7 @@ const MAY_NOT_HAVE_LAUNCHED: ReadonlySet<TaskState | undefined> = new Set([
 ]);
 
 export function applyTaskChange(state: State, change: TaskChange): void {
+  if (applyStepChange(state, change)) return;
   if (change.type === "orphan") return addOrphan(state, change.status.taskId?.value ?? "");
   if (change.type !== "updated" && change.type !== "ended") return;
   const instance = state.instances.get(change.task.key);

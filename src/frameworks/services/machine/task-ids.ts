@@ -13,6 +13,17 @@ export function parseTaskId(taskId: string): { readonly serviceId: string; reado
   return { serviceId: `/${taskId.slice(0, dot).replaceAll("_", "/")}`, uuid: taskId.slice(dot + 1) };
 }
 
+/** In `shop_web_.release-<uuid>`, release e87e5cc9 finds neither a service nor its own lineage, so it leaves the task running. */
+const STEP_MARK = "_.release-";
+
+export function newStepTaskId(state: State, serviceId: string): string {
+  return `${segmentsOf(serviceId).join("_")}${STEP_MARK}${state.newId()}`;
+}
+
+export function parseStepTaskId(taskId: string): ReturnType<typeof parseTaskId> | undefined {
+  return taskId.includes(STEP_MARK) ? parseTaskId(taskId.replace(STEP_MARK, ".")) : undefined;
+}
+
 /** Whether the store may have lost writes since this id was created. */
 export function predatesRestore({ settings }: State, uuid: string): boolean {
   return !uuid.startsWith(settings.idPrefix.slice(0, LINEAGE_LENGTH));
