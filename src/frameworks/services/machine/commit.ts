@@ -36,7 +36,8 @@ export function change(state: State, request: Request, options: ChangeOptions): 
   stopAbandonedDependents(state, proposal.changes);
   const deploymentId = state.newId();
   // A large change takes several writes. With dependencies first, no prefix of them starts a service too early.
-  for (const proposed of proposal.changes) commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner);
+  for (const proposed of proposal.changes)
+    commit(state, proposed, { id: deploymentId, version: proposal.version, requestId: options.requestId }, request.owner);
   for (const proposed of proposal.changes.filter(({ action }) => action !== "none")) {
     recordEvent(state, state.services.get(proposed.id)!, { kind: "rollout", message: summarizeChange(proposed), author: options.author });
   }
