@@ -10,11 +10,13 @@ const ONE_WAY_DETECTION_MS = 10_000;
 const PROBE_MS = 1_500;
 /** This is below the shortest ping timeout of the simulation, so the handover precedes any verdict of unreachability. */
 const HANDOVER_DEADLINE_MS = 15_000;
+/** The time to suspect a host, probe it, and wait 5 s before the handover. */
+const LASTING_CUT_MARGIN_MS = 12_000;
 
 export function hostDetection(evidence: Evidence, options: CheckOptions): readonly Verdict[] {
   const timeline = new HostTimeline(evidence);
   const { unreachableAfterMs } = { ...PRODUCTION, ...options.policy };
-  return [reports(timeline, unreachableAfterMs), falseSuspicions(evidence, timeline), handovers(timeline)];
+  return [reports(timeline, unreachableAfterMs), falseSuspicions(evidence, timeline), handovers(timeline, unreachableAfterMs)];
 }
 
 /** I49. Tested: periods in which a host was down, overdue or healthy. */
@@ -51,8 +53,8 @@ function falseSuspicions(evidence: Evidence, timeline: HostTimeline): Verdict {
   return tally.verdict();
 }
 
-/** I51. Tested: periods in which a leader reached fewer than half as many agents as a standby. */
-function handovers(timeline: HostTimeline): Verdict {
+/** I51. Tested: periods in which a leader reached fewer agents than a standby. */
+function handovers(timeline: HostTimeline, pingTimeoutMs: number): Verdict {
   const tally = new Tally("I51");
   const { hosts, masters } = timeline;
   const reaches = (master: string, count: number): Periods => {
@@ -63,6 +65,10 @@ function handovers(timeline: HostTimeline): Verdict {
     const behind = masters.flatMap((standby) => hosts.map((_, count) => reaches(standby, 2 * count + 1).without(reaches(leader, count + 1))));
     const during = Periods.any(behind).and(timeline.leading(leader)).and(timeline.stable);
     checkRule(tally, { during, mustNot: during.after(HANDOVER_DEADLINE_MS) }, `${leader} is cut off from most agents, but still leads`);
+    const fewer = masters.flatMap((standby) => hosts.map((_, count) => reaches(standby, count + 1).without(reaches(leader, count + 1))));
+    const lasting = Periods.any(fewer).and(timeline.leading(leader)).and(timeline.stable);
+    const deadlineMs = pingTimeoutMs / 3 + LASTING_CUT_MARGIN_MS;
+    checkRule(tally, { during: lasting, mustNot: lasting.after(deadlineMs) }, `${leader} is cut off from an agent, but still leads`);
   }
   return tally.verdict();
 }

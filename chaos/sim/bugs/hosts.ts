@@ -52,6 +52,14 @@ const bugs: readonly Omit<PlantedBug, "seeds">[] = [
     firstSeed: 3,
   },
   {
+    name: "a leader that is cut off from a few agents keeps leading",
+    file: "src/master/election/reach.ts",
+    find: "if (hasLastingCut &&",
+    replace: "if (false &&",
+    breaks: ["I51"],
+    firstSeed: 414,
+  },
+  {
     name: "silent instances stay in discovery",
     file: `${MACHINE}/listing.ts`,
     find: "service.readyCount === 0",

@@ -20,8 +20,12 @@ export interface Others {
   readonly told: readonly Reach[];
 }
 
-/** Whether the leader is the one cut off. A row may be some seconds old, so it counts only against one who is alone. */
-export function isOutreached(own: Reach, { heard, told }: Others): boolean {
+/**
+ * Whether the leader is the one cut off. A row may be some seconds old, so it counts only against a leader that hears no peer.
+ * `hasLastingCut`: probes show that some host has long been reachable only for a standby. Any advantage of a peer then counts.
+ */
+export function isOutreached(own: Reach, { heard, told }: Others, hasLastingCut: boolean = false): boolean {
+  if (hasLastingCut && own.agents < (heard ?? 0)) return true;
   if (heard !== undefined && own.agents * 2 < heard) return true;
   const agents = Math.max(0, ...told.map((reach) => reach.agents));
   if (own.agents > 0) return heard === undefined && own.agents * 2 < agents;

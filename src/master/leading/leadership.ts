@@ -381,12 +381,12 @@ export class Leadership {
     const look = (): void => {
       this.#heads = [this.#heads[1], this.loop.committer.headModRevision];
       const [own, others] = [report.reach(), report.reachOfOthers()];
-      const on = isOutreached(own, others);
+      const on = isOutreached(own, others, this.loop.machine.state.hosts.longCutOff.size > 0);
       if (on !== this.loop.machine.state.isOutreached) this.loop.deliver({ kind: "outreached", on });
       if (!on) since = undefined;
       else since ??= clock.now();
       if (since !== undefined && clock.now() - since >= options.cutOffMs && report.mayHandOver()) {
-        telemetry.log.warn("handing over leadership: another master reaches more than twice as many agents or, without agents, reaches clients", {
+        telemetry.log.warn("handing over leadership: another master reaches more agents or, without agents, reaches clients", {
           own,
           ...others,
         });

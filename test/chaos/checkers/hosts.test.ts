@@ -115,6 +115,14 @@ test("I51: a leader that reaches fewer than half of a standby's agents must hand
   rejects(cutOff().reach("s2", []).reach("s3", []), /m1 is cut off/);
 });
 
+test("I51: a leader must hand over before it gives up a single agent that a standby reaches", (t) => {
+  const { accepts, rejects } = assertions(t, "I51");
+  const cutOff = () => new Hosts().reach("s1", ["m2"]).after(30_000);
+  accepts(cutOff().failsOver("m2", "1-50"));
+  accepts(cutOff().reach("s2", ["m1"]).after(60_000));
+  rejects(cutOff().after(30_000), /m1 is cut off from an agent/);
+});
+
 test("I52: discovery must drop a silent instance, restore it, and keep the last ones", (t) => {
   const { accepts, rejects } = assertions(t, "I52");
   const dropped = () => new Hosts().loses("s1").lists("b").after(5_000);

@@ -73,6 +73,9 @@ export function probed(state: MasterState, tx: Tx, { agentId, outcome }: Extract
 function concludeProbe(state: MasterState, tx: Tx, agentId: string, outcome: ProbeOutcome): void {
   if (outcome === "standby" && state.agents.confirmed.has(agentId)) state.hosts.cutOff.add(agentId);
   else state.hosts.cutOff.delete(agentId);
+  const suspectedMs = tx.now - state.hosts.suspects.get(agentId)!;
+  if (outcome === "standby" && suspectedMs >= state.settings.agentPingTimeoutMs / 3) state.hosts.longCutOff.add(agentId);
+  else state.hosts.longCutOff.delete(agentId);
   // A refusal ends no silence: the host may have restarted and lost its tasks.
   if (outcome === "accepted" || outcome === "standby") return endSilence(state, tx, agentId, "its port accepts connections again");
   const isLeaderInTrouble = state.stalled || state.listening.wokeLately(tx.now);

@@ -38,6 +38,7 @@ export function clearSuspicion(state: MasterState, tx: Tx, agentId: string): voi
   if (!hosts.suspects.delete(agentId)) return;
   hosts.nextProbes.clear(agentId);
   hosts.cutOff.delete(agentId);
+  hosts.longCutOff.delete(agentId);
   if (hosts.unconfirmed.delete(agentId)) noteChange(state, agentId, tx.now);
   endSilence(state, tx, agentId, "the agent responds again");
 }

@@ -20,6 +20,8 @@ export class Hosts {
   readonly unconfirmed: Set<string> = new Set();
   /** Suspects with a stream whose hosts only a standby reaches (2.16). */
   readonly cutOff: Set<string> = new Set();
+  /** Agents that have been suspects for a third of the ping timeout, and whose hosts only a standby reaches (2.16). */
+  readonly longCutOff: Set<string> = new Set();
   /** The verdicts on suspects. */
   readonly silences: Map<string, Silence> = new Map();
   /** Agents that answered a ping while their port did not, as behind a firewall. */
