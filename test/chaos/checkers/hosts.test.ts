@@ -110,7 +110,7 @@ test("I51: a leader that reaches fewer than half of a standby's agents must hand
   const { accepts, rejects } = assertions(t, "I51");
   const cutOff = () => new Hosts().reach("s1", ["m2"]).reach("s2", ["m2"]).after(10_000);
   accepts(cutOff().failsOver("m2", "1-50"));
-  accepts(cutOff().reach("s2", []));
+  accepts(cutOff().reach("s2", []).after(20_000).failsOver("m2", "1-50"));
   rejects(cutOff(), /m1 is cut off/);
   rejects(cutOff().reach("s2", []).reach("s3", []), /m1 is cut off/);
 });
