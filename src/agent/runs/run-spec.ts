@@ -90,7 +90,7 @@ export function commandOf(command: CommandInfo): RunCommand {
   return command.shell === false ? { shell: false, value, arguments: command.arguments } : { shell: true, value };
 }
 
-type Order = Readonly<Pick<TaskInfo, "limits">> & { readonly resources: readonly Resource[] };
+type Order = Readonly<Pick<TaskInfo, "limits" | "priority">> & { readonly resources: readonly Resource[] };
 
 /**
  * Processor time is shared by request, and bounded by a limit only; memory by the limit where there is one, else by the request,
@@ -108,7 +108,7 @@ function withLeastMemory({ memoryBytes, keptMemoryBytes, ...others }: RunLimits)
   };
 }
 
-function limitsAskedBy({ resources, limits }: Order): RunLimits {
+function limitsAskedBy({ resources, limits, priority }: Order): RunLimits {
   const requested = (name: string): number | undefined => {
     const amounts = resources.filter((resource) => resource.name === name).map((resource) => resource.scalar?.value ?? 0);
     return amounts.length === 0 ? undefined : amounts.reduce((sum, amount) => sum + amount);
@@ -124,13 +124,14 @@ function limitsAskedBy({ resources, limits }: Order): RunLimits {
     ...(isBound(mem) && { memoryBytes: Math.round(mem * MEBIBYTE) }),
     ...(requestedMem !== undefined && { keptMemoryBytes: Math.round(requestedMem * MEBIBYTE) }),
     ...(gpus > 0 && { gpus }),
+    ...(priority === "batch" && { isBatch: true }),
   };
 }
 
 /** What several launches may use together. */
 export function limitsOfAll(launches: readonly TaskInfo[]): RunLimits {
   const all = launches.map(limitsAskedBy);
-  const sum = (name: keyof RunLimits): number => all.reduce((total, limits) => total + (limits[name] ?? 0), 0);
+  const sum = (name: Exclude<keyof RunLimits, "isBatch">): number => all.reduce((total, limits) => total + (limits[name] ?? 0), 0);
   const isLimited = all.some(({ cpuLimit }) => cpuLimit !== undefined);
   // As in Mesos, an executor adds what it asks for itself to the limits of its tasks; one of them without a limit lifts that of all.
   const cpuLimits = all.map(({ cpus = 0, cpuLimit }, at) => cpuLimit ?? (cpus === 0 || launches[at]!.taskId === undefined ? cpus : Infinity));
@@ -141,6 +142,7 @@ export function limitsOfAll(launches: readonly TaskInfo[]): RunLimits {
     ...(sum("memoryBytes") > 0 && { memoryBytes: launches.some(({ limits }) => limits["mem"]?.value === Infinity) ? Infinity : sum("memoryBytes") }),
     ...(sum("keptMemoryBytes") > 0 && { keptMemoryBytes: sum("keptMemoryBytes") }),
     ...(sum("gpus") > 0 && { gpus: sum("gpus") }),
+    ...(all.length > 0 && all.every(({ isBatch }) => isBatch) && { isBatch: true }),
   });
 }
 

@@ -62,6 +62,8 @@ export interface RunLimits {
   readonly keptMemoryBytes?: number;
   /** Whole devices, for it alone. */
   readonly gpus?: number;
+  /** The run yields processor time and I/O to all others, and is the first to be killed if its host runs out of memory. */
+  readonly isBatch?: boolean;
 }
 
 /** A command beside those of a run that is running: with its limits, and where there are control groups ended with it. */

@@ -223,7 +223,8 @@ export class ControlGroups {
   }
 
   /** Changes the limits of an existing group. The kernel does not lower a memory limit below the current usage. */
-  async resize(runId: string, limits: GroupLimits): Promise<void> {
+  async resize(runId: string, wanted: GroupLimits): Promise<void> {
+    const limits = { isBatch: false, ...wanted };
     const files = this.#of(runId).flatMap(({ parent, limitFiles }) => [
       ...limitFiles(shareOf(limits)).map(([file, value]) => [join(parent, runId, file), value] as const),
       ...limitFiles(limits).map(([file, value]) => [join(limitedGroup(parent, runId), file), value] as const),
@@ -434,8 +435,12 @@ function limitedGroup(parent: string, runId: string): string {
 }
 
 /** Selects the values that must also be set on the run's group, because those of a container's group count only among its siblings. */
-function shareOf({ cpus, keptMemoryBytes }: RunLimits): RunLimits {
-  return { ...(cpus !== undefined && { cpus }), ...(keptMemoryBytes !== undefined && { keptMemoryBytes }) };
+function shareOf({ cpus, keptMemoryBytes, isBatch }: RunLimits): RunLimits {
+  return {
+    ...(cpus !== undefined && { cpus }),
+    ...(keptMemoryBytes !== undefined && { keptMemoryBytes }),
+    ...(isBatch !== undefined && { isBatch }),
+  };
 }
 
 /** Retries, because killed processes take a moment to leave the group. */

@@ -65,6 +65,7 @@ export const GPUS = "gpus";
 export const SOFT_LIMITS = "soft memory limits";
 /** Version 2 has this file since Linux 4.19. */
 export const OOM_GROUP = "memory.oom.group";
+const IDLE = "cpu.idle";
 /** Exists only in cgroup v1. */
 const SOFT_LIMIT_FILE = "memory.soft_limit_in_bytes";
 /** More bytes than any host has, but fewer than the number that stands for no limit. */
@@ -144,6 +145,7 @@ async function openUnified(root: string, base: string, name: string, countsProce
   await mkdir(parent).catch(ignoreExisting);
   await control(parent);
   const weights = ["io.weight", "io.bfq.weight"].filter((file) => existsSync(join(parent, file)));
+  const weighProcessor = processorWeight(parent, "cpu.weight", weightOf);
   const countsSwap = existsSync(join(parent, "memory.swap.max"));
   return [
     {
@@ -159,9 +161,9 @@ async function openUnified(root: string, base: string, name: string, countsProce
         isExceeded: (read, limiting = read) =>
           arePositive(read("memory.events"), "oom_kill") && arePositive(limiting("memory.events"), "oom") && limiting("memory.events.local").get("oom") !== 0,
       },
-      limitFiles: ({ cpus, cpuLimit, memoryBytes, keptMemoryBytes, swaps, processes }) => [
-        ...settings(cpus, (share) => [["cpu.weight", weightOf(share)]]),
-        ...settings(cpus, (share) => weights.map((file) => [file, diskWeightOf(share)])),
+      limitFiles: ({ cpus, isBatch, cpuLimit, memoryBytes, keptMemoryBytes, swaps, processes }) => [
+        ...weighProcessor(cpus, isBatch),
+        ...weights.flatMap((file) => diskWeight(file, cpus, isBatch)),
         ...settings(cpuLimit, (limit) => [["cpu.max", `${Number.isFinite(limit) ? quotaOf(limit) : "max"} ${PERIOD_US}`]]),
         ...settings(memoryBytes, (max) => [["memory.max", Number.isFinite(max) ? max : "max"]]),
         ...settings(keptMemoryBytes, (reserved) => [["memory.low", reserved]]),
@@ -199,14 +201,15 @@ async function openLegacy(root: string, name: string, others: readonly string[])
   for (const controller of controllers) await access(join(root, controller, "cgroup.procs"));
   const [cpu, memory] = controllers.map((controller) => join(root, controller, name));
   for (const controller of controllers) await mkdir(join(root, controller, name)).catch(ignoreExisting);
+  const weighProcessor = processorWeight(cpu!, "cpu.shares", sharesOf);
   const hasSoftLimit = await supportsSoftLimit(join(memory!, SOFT_LIMIT_FILE));
   return [
     {
       mount: join(root, "cpu"),
       parent: cpu!,
       enforces: PROCESSOR,
-      limitFiles: ({ cpus, cpuLimit }) => [
-        ...settings(cpus, (share) => [["cpu.shares", sharesOf(share)]]),
+      limitFiles: ({ cpus, isBatch, cpuLimit }) => [
+        ...weighProcessor(cpus, isBatch),
         ...settings(cpuLimit, (limit) => [["cpu.cfs_period_us", PERIOD_US], ["cpu.cfs_quota_us", Number.isFinite(limit) ? quotaOf(limit) : -1]]),
       ],
       usage: (read) => {
@@ -288,7 +291,7 @@ function disks(mount: string, name: string): Hierarchy | [] {
   const parent = join(mount, name);
   const weight = ["blkio.bfq.weight", "blkio.weight"].find((file) => existsSync(join(parent, file)));
   if (weight === undefined) return [];
-  const limitFiles: Hierarchy["limitFiles"] = ({ cpus }) => settings(cpus, (share) => [[weight, diskWeightOf(share)]]);
+  const limitFiles: Hierarchy["limitFiles"] = ({ cpus, isBatch }) => diskWeight(weight, cpus, isBatch);
   return { mount, parent, enforces: [], limitFiles, usage: () => ({}) };
 }
 
@@ -324,6 +327,25 @@ export function weightOf(processors: number): number {
 
 export function sharesOf(processors: number): number {
   return Math.max(2, Math.round(processors * 1024));
+}
+
+/**
+ * A batch run's group is idle (Linux 5.15), or else has the least weight. The kernel rejects a weight for an idle group, so a group
+ * that may have been idle needs `isBatch: false`.
+ */
+function processorWeight(parent: string, file: string, weigh: (cpus: number) => number): (cpus?: number, isBatch?: boolean) => Setting[] {
+  const canIdle = existsSync(join(parent, IDLE));
+  return (cpus, isBatch) => {
+    if (isBatch === true) return [canIdle ? [IDLE, 1] : [file, weigh(0)]];
+    const reset: Setting[] = canIdle && isBatch === false ? [[IDLE, 0]] : [];
+    return settings(cpus, (share) => [...reset, [file, weigh(share)]]);
+  };
+}
+
+function diskWeight(file: string, cpus: number | undefined, isBatch: boolean | undefined): Setting[] {
+  // Only the file of the old CFQ scheduler rejects weights below 10.
+  if (isBatch === true) return [[file, file === "blkio.weight" ? 10 : 1]];
+  return settings(cpus, (share) => [[file, diskWeightOf(share)]]);
 }
 
 /** The I/O weight is proportional to the CPU share, clamped to the range that every I/O scheduler accepts. */

@@ -11,6 +11,7 @@ export async function withSharedLimits(spec: RunSpec, groups: ControlGroups | un
   const { cpuLimit = Infinity, memoryBytes = Infinity, keptMemoryBytes } = await groups.joinShared(runId, sharedGroup, limitsOf(sharedGroup) ?? own);
   const limits = {
     ...(own.cpus !== undefined && { cpus: own.cpus }),
+    ...(own.isBatch === true && { isBatch: true }),
     ...(own.gpus !== undefined && { gpus: own.gpus }),
     ...(Number.isFinite(cpuLimit) && { cpuLimit }),
     ...(Number.isFinite(memoryBytes) && { memoryBytes }),

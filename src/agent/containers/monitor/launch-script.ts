@@ -31,10 +31,16 @@ const resetState = (limits: RunLimits | undefined): readonly string[] => [
   // The agent has raised its own limit to the hard limit, which is too high for programs that close every descriptor or use select(2).
   "ulimit -S -n 1024",
   `echo ${oomScoreOf(limits)} > /proc/self/oom_score_adj`,
+  // These take effect on a host without control groups. There the kernel may schedule each session as a group.
+  ...(limits?.isBatch === true ? ["renice -n 19 -p $$ > /dev/null", "echo 19 > /proc/self/autogroup"] : []),
 ];
 
-/** As in Mesos, a host-wide OOM kills tasks first whose limit exceeds their request. A container inherits the score from its runtime. */
-function oomScoreOf({ memoryBytes = Infinity, keptMemoryBytes = memoryBytes }: RunLimits = {}): number {
+/**
+ * A host-wide OOM kills batch tasks first and then, as in Mesos, tasks whose limit exceeds their request. A container inherits the score
+ * from its runtime.
+ */
+function oomScoreOf({ memoryBytes = Infinity, keptMemoryBytes = memoryBytes, isBatch }: RunLimits = {}): number {
+  if (isBatch === true) return 1000;
   return keptMemoryBytes < memoryBytes ? Math.max(0, 1000 - Math.floor((1000 * keptMemoryBytes) / totalmem())) : 0;
 }
 

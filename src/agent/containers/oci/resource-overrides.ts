@@ -87,5 +87,5 @@ export const resourceOverrides: Isolator = ({ process, linux: { resources } }, {
     Object.assign(memory, swappiness !== undefined && { swappiness }, disablesOomKill === true && { disableOOMKiller: true });
   }
   if (maxProcesses !== undefined) resources["pids"] = { limit: maxProcesses };
-  if (oomScoreAdjustment !== undefined) process.oomScoreAdj = oomScoreAdjustment;
+  if (oomScoreAdjustment !== undefined && spec.limits?.isBatch !== true) process.oomScoreAdj = oomScoreAdjustment;
 };

@@ -213,7 +213,8 @@ export function deliverTasks(state: AgentState, step: Step, run: Run, candidates
     else if (agentTerm !== term || generation !== state.epoch.generation || all.some(({ ended }) => ended)) makeUpdate(state, step, task, TOO_LATE);
     else if (all.length === (group?.size ?? 1)) {
       for (const each of all) each.given = true;
-      const tasks = all.flatMap(({ accepted }) => accepted.task ?? []);
+      // Mesos has no such field, and some executors reject JSON with unknown ones.
+      const tasks = all.flatMap(({ accepted }) => accepted.task ?? []).map((info) => (info.priority ? { ...info, priority: undefined } : info));
       if (group === undefined) send(step, run, { type: EventType.LAUNCH, launch: { task: tasks[0] } });
       else send(step, run, { type: EventType.LAUNCH_GROUP, launchGroup: { taskGroup: { tasks } } });
     }
