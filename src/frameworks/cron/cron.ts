@@ -28,7 +28,10 @@ export interface CronOptions {
   readonly clock?: Clock | undefined;
 }
 
-export const cronInfo: Omit<Framework, "start"> = { name: "cron", capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT"] };
+export const cronInfo: Omit<Framework, "start"> = {
+  name: "cron",
+  capabilities: ["GPU_RESOURCES", "REGION_AWARE", "RESERVATION_REFINEMENT", "REVOCABLE_RESOURCES"],
+};
 
 /** Bounds the output of one turn, also under a clock that stands still. */
 const MAX_STEPS_PER_TURN = 100;

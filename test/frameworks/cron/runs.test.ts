@@ -44,6 +44,8 @@ test("a job counts its successes and errors, but not the attempts that are retri
 for (const [what, job, state, reason, outcome, willRetry] of [
   ["times out", {}, TASK_FAILED, Reason.REASON_MAX_COMPLETION_TIME_REACHED, "timed_out", true],
   ["is drained", {}, TASK_KILLED, Reason.REASON_AGENT_DRAINING, "killed", true],
+  ["is preempted", {}, TASK_KILLED, Reason.REASON_CONTAINER_PREEMPTED, "killed", true],
+  ["is preempted without retries", { retries: 0 }, TASK_KILLED, Reason.REASON_CONTAINER_PREEMPTED, "killed", undefined],
   ["is killed", {}, TASK_KILLED, undefined, "killed", undefined],
   ["is lost", {}, TASK_GONE, undefined, "unknown", undefined],
   ["is lost with retryUnknown", { retryUnknown: true }, TASK_GONE, undefined, "unknown", true],

@@ -1,4 +1,5 @@
 /** A job's definition: Chronos' fields and a few more, normalized. As JSON it is a valid job file. */
+import type { Priority } from "../../../sdk/index.ts";
 import type { Constraint } from "../../common/constraints.ts";
 import type { AccessRequest } from "../../common/service-access.ts";
 import type { Artifact } from "../../common/task-parts.ts";
@@ -61,6 +62,11 @@ export interface JobSpec {
   readonly disk: number;
   readonly gpus?: number | undefined;
   readonly constraints?: readonly (readonly [field: string, operator: Constraint["operator"], value: string])[] | undefined;
+  /** Absent: the priority of the role. */
+  readonly priority?: Priority | undefined;
+  /** Whether `cpus` are taken from revocable resources. */
+  readonly revocableCpus?: true | undefined;
+  /** Orders the owner's waiting runs. It is unrelated to `priority`. */
   readonly highPriority?: true | undefined;
 
   /** A job has a schedule, or parents, or neither. */

@@ -2,6 +2,7 @@
 import { isDomainName } from "../../../core/model/service-dns.ts";
 import { MesarchError } from "../../../sdk/index.ts";
 import { readConstraints } from "../../common/read-constraints.ts";
+import { readPriority } from "../../common/read-priority.ts";
 import type { DocumentNode, Problem } from "../../common/documents/document.ts";
 import { Field, type Fields } from "../../common/documents/field.ts";
 import { HIDDEN, HIDDEN_QUERY } from "../../common/redaction.ts";
@@ -86,6 +87,7 @@ function readDefinition(fields: Fields, findStored?: FindStored): JobDefinition 
     ...readCommand(fields, asRead),
     serviceGroup: readServiceGroup(fields),
     ...readPlacement(fields),
+    ...readPriorityFields(fields),
     ...readTrigger(fields, name),
     ...readPolicies(fields, asRead),
     owner: fields.nonEmpty("owner")?.string(),
@@ -199,6 +201,14 @@ function readPlacement(fields: Fields): Pick<JobSpec, "role" | "cpus" | "mem" | 
     constraints: constraints.length === 0 ? undefined : constraints.map(({ field, operator, value }) => [field, operator, value!]),
     highPriority: flag(fields, "highPriority"),
   };
+}
+
+/** Revocable cpus are safe only for tasks that yield to all others. */
+function readPriorityFields(fields: Fields): Pick<JobSpec, "priority" | "revocableCpus"> {
+  const priority = readPriority(fields.nonEmpty("priority"));
+  const revocableCpus = flag(fields, "revocableCpus");
+  if (revocableCpus && priority !== "batch") fields.require("revocableCpus").refuse("needs the priority batch", "Add priority: batch.");
+  return { priority, revocableCpus };
 }
 
 function readTrigger(fields: Fields, name: string): Pick<JobSpec, "schedule" | "scheduleTimeZone" | "parents"> {

@@ -28,12 +28,17 @@ export function taskInfoOf(spec: JobSpec, launch: Launch): TaskInfo {
     name,
     taskId: { value: launch.taskId },
     agentId: undefined,
-    resources: scalarsOf(spec),
+    resources: resourcesOf(spec),
+    priority: spec.priority,
     limits: {},
     command: { ...commandOf(spec, launch.arguments), user: spec.runAsUser, environment: { variables: environmentOf(spec, launch) } },
     container: container && containerOf(container, launch),
     maxCompletionTime: maxCompletionTime === undefined ? undefined : { nanoseconds: BigInt(Math.ceil(maxCompletionTime * 1e3)) * 1_000_000n },
   };
+}
+
+export function resourcesOf(spec: JobSpec): TaskInfo["resources"] {
+  return scalarsOf(spec).map((resource) => (spec.revocableCpus && resource.name === "cpus" ? { ...resource, revocable: {} } : resource));
 }
 
 /** 0 stands for any port. A port that is mapped for both TCP and UDP is listed once. */

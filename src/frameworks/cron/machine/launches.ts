@@ -1,9 +1,8 @@
 /** Hands queued runs to the task tracker. */
 import { forOwner, MesarchError } from "../../../sdk/index.ts";
 import type { ServiceAccess } from "../../common/service-access.ts";
-import { scalarsOf } from "../../common/task-parts.ts";
 import { accessRequestOf, roleOf } from "../jobs/job.ts";
-import { hostPortsOf, taskInfoOf } from "../jobs/task-info.ts";
+import { hostPortsOf, resourcesOf, taskInfoOf } from "../jobs/task-info.ts";
 import { placementOf } from "./placement.ts";
 import { endAttempt, holdReason, reviewRun, withdraw } from "./runs.ts";
 import { type ActiveRun, type Job, type Lookup, principalOf, type State } from "./state.ts";
@@ -88,7 +87,8 @@ function requestOffer(state: State, { key, job, run }: ActiveRun, access: Servic
     key,
     owner: owner.principal,
     role,
-    resources: scalarsOf(spec),
+    resources: resourcesOf(spec),
+    priority: spec.priority,
     ports: hostPortsOf(spec),
     placement: placementOf(state, spec),
     // The machine relaunches, because the run must pass its deadline and the queue again.

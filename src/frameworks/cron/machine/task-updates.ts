@@ -64,7 +64,8 @@ function onEnded(state: State, active: ActiveRun, change: Ended): void {
     if (run.stopReason === undefined) return relaunch(state, active);
     return endAttempt(state, active, { outcome: "skipped", message: run.stopReason });
   }
-  const isFailure = outcome === "failed" || outcome === "never_started" || status?.reason === Reason.REASON_AGENT_DRAINING;
+  const wasEvicted = status?.reason === Reason.REASON_AGENT_DRAINING || status?.reason === Reason.REASON_CONTAINER_PREEMPTED;
+  const isFailure = outcome === "failed" || outcome === "never_started" || wasEvicted;
   const retries = outcome === "unknown" ? job.definition.spec.retryUnknown : isFailure;
   endAttempt(state, active, result, retries ? "retry" : "final");
 }
