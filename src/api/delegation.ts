@@ -62,7 +62,10 @@ export class Delegation {
     });
   }
 
-  #checkDenial(caller: EdgeCaller, { action, owner, user }: PermissionCheck): string | undefined {
+  #checkDenial(caller: EdgeCaller, { action, owner, user, role = "" }: PermissionCheck): string | undefined {
+    if (action === CheckAction.ACTION_VIEW_ROLE) {
+      return denial(this.#policy, caller, "viewRole", { roles: [role] }) ?? denial(this.#policy, caller, "viewQuota", { roles: [role] });
+    }
     const known = actions.get(action);
     return known === undefined ? "this master does not know the action" : denial(this.#policy, caller, known, { owner, user });
   }

@@ -146,7 +146,7 @@ test("who waits for a place longer than --wait ends with 124, and nothing stays"
     master.onOperator = () => ({ $case: "agents", value: Agents.fromPartial({ agents: [{ confirmed: true, record: { info: { hostname: "a1" } }, total: [scalar("cpus", 4)] }] }) });
     const io = memoryIo({ MESARCH_MASTERS: master.address });
     t.is(await runCli(["run", ...mode, "--cpus", "5", "--wait", "100ms", "true"], io), 124);
-    t.regex(io.err(), /^error: the task could not be placed within 100ms: no agent has 5 cpus \(largest: 4 on a1\)$/m);
+    t.regex(io.err(), /^error: the task could not be placed within 100ms: not enough CPUs: needs 5; the largest agent has 4$/m);
     t.true(master.calls.all.some(({ kind }) => kind === "TEARDOWN"));
   }
 });

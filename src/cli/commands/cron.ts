@@ -17,6 +17,7 @@ import { integer } from "../config/declare.ts";
 import { checkFramework } from "../config/framework-options.ts";
 import { UsageError } from "../config/usage-error.ts";
 import type { JobFlags } from "../cron/job-files.ts";
+import { causeLines, waitText } from "../cron/causes.ts";
 import { jobs, rowsOf, type RunRow, runs, timeText } from "../cron/views.ts";
 import { refuseUnwritable } from "../daemons/written-paths.ts";
 import { Exit } from "../exit-codes.ts";
@@ -63,9 +64,7 @@ export const define: Define = (command, io) => {
     .option("--arguments <text>", "append this text to the command, for this run only")
     .option("--idempotency-key <key>", "commands with the same key start one run; default: a random key")
     .option("--wait", "wait for the run and its retries; the exit code is 0 only if it succeeded");
-  onJob("history <name>", "list a job's runs, newest first, with the reason why one waits, failed or was missed", async (client, name) =>
-    client.list(runs, rowsOf(await call(client, { path: pathOf(name) }))),
-  );
+  onJob("history <name>", "list a job's runs, newest first, with the reason why one waits, failed or was missed", showHistory);
   defineLogs(command.command("logs <name>").description("print the output of a run"), io);
   onJob("pause <name>", "start no further runs; those that are waiting or running continue", async (client, name) => {
     await call(client, { method: "PUT", path: pathOf(name, "/pause") });
@@ -147,6 +146,15 @@ async function listJobs(client: Client): Promise<void> {
   for (const { name, warning } of all) if (warning !== undefined) client.note(`warning: job ${name}: ${warning}`);
 }
 
+async function showHistory(client: Client, name: string): Promise<void> {
+  const job = await call<JobDetails>(client, { path: pathOf(name) });
+  await client.list(runs, rowsOf(job));
+  if (client.config.output !== "table" && client.config.output !== "wide") return;
+  const warnings = job.warning === undefined ? [] : [`warning: ${printable(job.warning)}`];
+  const lines = [...warnings, ...(await causeLines(client, rowsOf(job)))];
+  if (lines.length > 0) client.io.stdout.write(`\n${lines.join("\n")}\n`);
+}
+
 async function runNow(client: Client, name: string, flags: { arguments?: string; idempotencyKey?: string; wait?: boolean }): Promise<void> {
   const { run } = await call<{ run: number }>(client, {
     method: "POST",
@@ -159,12 +167,16 @@ async function runNow(client: Client, name: string, flags: { arguments?: string;
   using stop = stopSignal(client.io);
   const api = frameworkApi(client, "cron");
   let row: RunRow | undefined;
+  let shown: string | undefined;
   do {
     await delay(POLL_MS, stop.signal);
     row = rowsOf((await api.call({ path: pathOf(name), signal: stop.signal })).body as JobDetails).find((each) => each.run === run);
     if (row === undefined) throw new MesarchError("not_found", `run ${run} is no longer in the history of job ${name}`);
+    if (row.causes !== undefined && row.message !== shown) client.note(waitText(row));
+    shown = row.message;
   } while (row.outcome === undefined || row.willRetry);
   client.note(`run ${run}: ${row.outcome}${row.message === undefined ? "" : `: ${printable(row.message)}`}`);
+  for (const line of await causeLines(client, [row])) client.note(line);
   if (row.outcome !== "succeeded") throw new Exit(row.exitStatus || 1);
 }
 

@@ -8,6 +8,7 @@ import { parseCores, parseMebibytes } from "../../util/base/units.ts";
 import { UsageError } from "../config/usage-error.ts";
 import { parseConstraint } from "../run/constraints.ts";
 import { DETACHED_LABEL } from "../../core/model/labels.ts";
+import { readSnapshot } from "../../frameworks/common/waiting/snapshot.ts";
 import type { ContainerOptions } from "../../sdk/tasks/container.ts";
 import { connectScheduler, OperatorClient, type SchedulerSession } from "../../sdk/index.ts";
 import { traceOfEnvironment } from "../../sdk/tracing.ts";
@@ -160,7 +161,9 @@ async function run(command: Command, words: string[], flags: RunFlags, io: Io): 
   });
   void watchPlaces({
     next: () => job.waiting,
-    agents: async () => agentsWithVolumes(await operator.agents({ signal: over.signal }), volumes.uses, config.role),
+    cluster: async () => agentsWithVolumes(await readSnapshot(operator, over.signal), volumes.uses, config.role),
+    role: config.role,
+    ports: ports.map(({ port }) => port),
     constraints,
     waitMs: config.wait,
     note,

@@ -1,4 +1,6 @@
 /** The framework behind `mesarch run`: so many instances of one command, each run once. */
+import { checkResultText } from "../../core/model/check-result.ts";
+import { HEALTH_FAILURE_LABEL, labelOf } from "../../core/model/labels.ts";
 import { attributesFromMesos } from "../../core/model/attributes.ts";
 import { networkRefusal } from "../../frameworks/common/cluster-network.ts";
 import { satisfies, type Constraint } from "./constraints.ts";
@@ -35,6 +37,7 @@ interface Instance {
   /** The id of its latest launch. */
   taskId: string;
   state: number | undefined;
+  checkFailure?: string | undefined;
   healthy?: boolean | undefined;
   /** Set when the task first runs; resolves when its output has been read. */
   output: Promise<void> | undefined;
@@ -174,6 +177,9 @@ export class Job {
       note(`${instance.taskId}: ${status.healthy ? "healthy" : "unhealthy"}`);
       instance.healthy = status.healthy;
     }
+    const checkFailure = labelOf(status, HEALTH_FAILURE_LABEL);
+    if (checkFailure && checkFailure !== instance.checkFailure) note(`${instance.taskId}: ${checkFailureText(this.#sample, checkFailure)}`);
+    instance.checkFailure = checkFailure;
     instance.state = state;
     if (state !== TaskState.TASK_STAGING) this.#unplaced.delete(instance);
     const hasOutput = state === TaskState.TASK_RUNNING || (isTerminal(state) && exitStatus(status) !== undefined);
@@ -198,6 +204,10 @@ export class Job {
 /** Whether its exit status says it all: a command that fails by itself has no other reason. */
 function isExplained(status: TaskStatus): boolean {
   return exitStatus(status) !== undefined && status.reason === undefined;
+}
+
+function checkFailureText({ healthCheck }: TaskInfo, failure: string): string {
+  return `the health check fails: ${checkResultText({ path: healthCheck?.http?.path, command: healthCheck?.command }, failure)}`;
 }
 
 function describe(status: TaskStatus): string {

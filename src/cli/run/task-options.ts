@@ -2,6 +2,7 @@
 import { parseCores } from "../../util/base/units.ts";
 import { textOfSecret } from "../../core/model/secrets.ts";
 import { commandTask, type CommandTaskOptions } from "../../sdk/tasks/tasks.ts";
+import { DIAGNOSE_LABEL } from "../../core/model/labels.ts";
 import type { HealthCheckOptions } from "../../sdk/tasks/health.ts";
 import { type Environment_Variable, Environment_Variable_Type, Secret_Type, type TaskInfo, Value_Type } from "../../wire/gen/mesos/v1/mesos.ts";
 import { decimal, duration, integer, onOff, text, type Values } from "../config/declare.ts";
@@ -144,6 +145,7 @@ export function buildTask(
     ...(healthCheck && { healthCheck }),
   });
   task.command!.environment!.variables.push(...secrets);
+  if (healthCheck !== undefined) task.labels = { labels: [...(task.labels?.labels ?? []), { key: DIAGNOSE_LABEL, value: "true" }] };
   if (cpuLimit !== undefined) task.limits = { cpus: { value: cpuLimit } };
   const range = [...new Set(numbers)].filter((port) => port > 0).map((port) => ({ begin: BigInt(port), end: BigInt(port) }));
   const others = task.resources.filter(({ name }) => name !== "ports");

@@ -1,10 +1,9 @@
 /** The persistent volumes of `mesarch run`. */
 import { pathComponents } from "../../core/model/privileges.ts";
 import type { Resources } from "../../core/model/resources/resources.ts";
+import type { ClusterSnapshot } from "../../frameworks/common/waiting/snapshot.ts";
 import type { VolumeUse } from "../../sdk/resources/volume-plans.ts";
-import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
 import { UsageError } from "../config/usage-error.ts";
-import { selectAgents } from "../resources/agent-resources.ts";
 
 export interface RunVolumes {
   readonly uses: readonly VolumeUse[];
@@ -32,13 +31,13 @@ export function parseRunVolumes(texts: readonly string[], role: string): RunVolu
 }
 
 /** Returns the agents that have all the volumes free, or else why there is none. */
-export function agentsWithVolumes(views: readonly AgentView[], uses: readonly VolumeUse[], role: string): readonly AgentView[] | string {
-  if (uses.length === 0) return views;
+export function agentsWithVolumes(cluster: ClusterSnapshot, uses: readonly VolumeUse[], role: string): ClusterSnapshot | string {
+  if (uses.length === 0) return cluster;
   const named = (resources: Resources, id: string): Resources => resources.usableBy(role).filter(({ traits }) => traits?.volume?.id === id);
-  const holders = selectAgents(views, undefined).filter(({ total }) => uses.every(({ id }) => !named(total, id).isEmpty));
+  const holders = cluster.agents.filter(({ total }) => uses.every(({ id }) => !named(total, id).isEmpty));
   const what = `${uses.length === 1 ? "the volume" : "all of the volumes"} ${uses.map(({ id }) => id).join(", ")}`;
   if (holders.length === 0) return `no agent has ${what} for the role ${role}`;
   const idle = holders.filter(({ used }) => uses.every(({ id }) => named(used, id).exclusive().isEmpty));
-  if (idle.length === 0) return `another task uses a volume on ${holders[0]!.hostname}`;
-  return views.filter((view) => idle.some(({ id }) => id === view.id));
+  if (idle.length === 0) return `another task uses a volume on ${holders[0]!.offer.hostname}`;
+  return { ...cluster, agents: idle };
 }

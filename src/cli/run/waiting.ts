@@ -1,83 +1,73 @@
-/** Why a task has no place yet: said to who waits for it, and the reason when that takes too long. */
+/** Reports why a task of `mesarch run` has no agent yet, and ends the wait when it takes too long. */
+import { attributesFromMesos } from "../../core/model/attributes.ts";
+import { runToEnd } from "../../frameworks/common/steps.ts";
+import { constraintObstacle, type Demand, type Obstacle } from "../../frameworks/common/waiting/demand.ts";
+import { describe } from "../../frameworks/common/waiting/describe.ts";
+import type { ClusterSnapshot } from "../../frameworks/common/waiting/snapshot.ts";
+import { Trial } from "../../frameworks/common/waiting/trial.ts";
 import { delay } from "../../util/async/abort.ts";
 import { MesarchError } from "../../util/base/errors.ts";
 import { formatDuration } from "../../util/base/units.ts";
-import { attributesFromMesos } from "../../core/model/attributes.ts";
-import { satisfies, type Constraint } from "./constraints.ts";
-import { differenceOf, includesRanges, NO_RANGES, rangesText } from "../../core/model/resources/ranges.ts";
-import { amounts, rangesIn } from "../../sdk/tasks/tasks.ts";
-import type { AgentView } from "../../wire/gen/mesarch/v1/operator.ts";
-import type { TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import type { Offer, TaskInfo } from "../../wire/gen/mesos/v1/mesos.ts";
+import { type Constraint, satisfies } from "./constraints.ts";
 
-export interface Waiting {
-  /** One that has no place; undefined: all have. */
-  readonly next: () => TaskInfo | undefined;
-  /** Returns the agents that come into question, or the reason why none does. */
-  readonly agents: () => Promise<readonly AgentView[] | string>;
+export interface RunRequest extends Pick<Demand, "role" | "ports"> {
   readonly constraints: readonly Constraint[];
-  /** Longest wait; for ever if not said. */
+}
+
+export interface Waiting extends RunRequest {
+  /** Returns a task that has no agent, if there is one. */
+  readonly next: () => TaskInfo | undefined;
+  /** Returns the agents to consider, or the reason why there is none. */
+  readonly cluster: () => Promise<ClusterSnapshot | string>;
+  /** Default: no limit. */
   readonly waitMs?: number | undefined;
   readonly note: (line: string) => void;
   readonly signal: AbortSignal;
 }
 
-const FIRST_LOOK_MS = 1_000;
-const LOOK_MS = 10_000;
+interface Reason {
+  readonly message: string;
+  readonly remedy?: string;
+}
 
-/** Says after a second why a task waits, and again when that changes. Rejects with "timed_out" after `waitMs`, and with the signal's reason. */
-export async function watchPlaces({ next, agents, constraints, waitMs = Infinity, note, signal }: Waiting): Promise<never> {
+const FIRST_CHECK_MS = 1_000;
+const CHECK_MS = 10_000;
+const HAS_ROOM = "an agent has room for it, but the master has not assigned that room to it yet";
+
+/** Reports the reason after a second, and again when it changes. Rejects with "timed_out" after `waitMs`, and with the signal's reason. */
+export async function watchPlaces(options: Waiting): Promise<never> {
+  const { next, cluster, waitMs = Infinity, note, signal } = options;
   let since = performance.now();
-  let said = "";
-  for (let pauseMs = FIRST_LOOK_MS; ; pauseMs = LOOK_MS) {
+  let shown = "";
+  for (let pauseMs = FIRST_CHECK_MS; ; pauseMs = CHECK_MS) {
     await delay(Math.max(1, Math.min(pauseMs, since + waitMs - performance.now())), signal);
     const task = next();
     if (task === undefined) {
       since = performance.now();
       continue;
     }
-    const reason = await agents().then((all) => (typeof all === "string" ? all : whyWaiting(task, constraints, all)), (error: Error) => error.message);
+    const snapshot = await cluster().catch((error: unknown) => (error as Error).message);
+    const { message, remedy }: Reason = typeof snapshot === "string" ? { message: snapshot } : whyWaiting(task, options, snapshot);
     if (next() === undefined) continue;
-    if (reason !== said) note(`waiting: ${reason}`);
-    said = reason;
-    if (performance.now() - since >= waitMs) throw new MesarchError("timed_out", `the task could not be placed within ${formatDuration(waitMs)}: ${reason}`);
+    if (message !== shown) note(`waiting: ${message}${remedy ? `\n  ${remedy}` : ""}`);
+    shown = message;
+    if (performance.now() - since >= waitMs) {
+      throw new MesarchError("timed_out", `the task could not be placed within ${formatDuration(waitMs)}: ${message}`, { remedy });
+    }
   }
 }
 
-/** What is asked, what the best agent has, and what fails. */
-export function whyWaiting(task: TaskInfo, constraints: readonly Constraint[], agents: readonly AgentView[]): string {
-  const present = agents.filter(({ confirmed, record }) => confirmed && record?.deactivated !== true);
-  if (present.length === 0) return "no active agent is connected";
-  const allowed = present.filter((agent) => isAllowed(agent, constraints));
-  if (allowed.length === 0) return `none of the ${present.length} agents meets the constraints`;
-  const places = allowed.map(({ record, total, used }) => ({ host: record?.info?.hostname ?? "", total: amounts({ resources: total }), used: amounts({ resources: used }) }));
-  const who = constraints.length === 0 ? "no agent has" : "no agent that meets the constraints has";
-  const asked = Object.entries(amounts(task));
-  const free = (place: (typeof places)[number], name: string): number => thousandths((place.total[name] ?? 0) - (place.used[name] ?? 0));
-  for (const [name, amount] of asked) {
-    const largest = places.reduce((best, place) => ((place.total[name] ?? 0) > (best.total[name] ?? 0) ? place : best));
-    const most = largest.total[name] ?? 0;
-    if (most < amount) return `${who} ${amount} ${name} (largest: ${most} on ${largest.host})`;
-  }
-  for (const [name, amount] of asked) {
-    const emptiest = places.reduce((best, place) => (free(place, name) > free(best, name) ? place : best));
-    const most = free(emptiest, name);
-    if (most < amount) return `${who} ${amount} ${name} free (most: ${most} of ${emptiest.total[name]} on ${emptiest.host})`;
-  }
-  for (const [name, numbers] of rangesIn(task)) {
-    const isFree = ({ total, used }: AgentView): boolean =>
-      includesRanges(differenceOf(rangesIn({ resources: total }).get(name) ?? NO_RANGES, rangesIn({ resources: used }).get(name) ?? NO_RANGES), numbers);
-    if (!allowed.some(isFree)) return `${who} ${name} ${rangesText(numbers)} free`;
-  }
-  const fitting = places.find((place) => asked.every(([name, amount]) => free(place, name) >= amount));
-  if (fitting === undefined) return `${who} ${asked.map(([name, amount]) => `${amount} ${name}`).join(" and ")} free at the same time`;
-  return `${fitting.host} has enough resources, but they are offered to other frameworks, reserved, or withheld by quota`;
+/** The masters have left out of the snapshot what the user may not see. */
+export function whyWaiting(task: TaskInfo, { role, ports, constraints }: RunRequest, snapshot: ClusterSnapshot): Reason {
+  const scalars = task.resources.filter(({ scalar }) => scalar !== undefined);
+  const outcome = runToEnd(new Trial(snapshot).place({ role, ports, scalars, rules: (offer) => unmetConstraint(offer, constraints) }, 0));
+  return typeof outcome === "string" ? { message: HAS_ROOM } : describe(outcome);
 }
 
-function isAllowed({ record }: AgentView, constraints: readonly Constraint[]): boolean {
-  const attributes = attributesFromMesos(record?.info?.attributes ?? []);
-  return attributes.ok && satisfies({ hostname: record?.info?.hostname ?? "", attributes: attributes.value }, constraints);
-}
-
-function thousandths(amount: number): number {
-  return Math.round(amount * 1_000) / 1_000;
+function unmetConstraint(offer: Offer, constraints: readonly Constraint[]): Obstacle | undefined {
+  const attributes = attributesFromMesos(offer.attributes);
+  const agent = { hostname: offer.hostname ?? "", attributes: attributes.ok ? attributes.value : [] };
+  const unmet = constraints.find((constraint) => !satisfies(agent, [constraint]));
+  return unmet && constraintObstacle(unmet, offer);
 }

@@ -4,8 +4,9 @@
  */
 import { sameContent } from "../../util/base/same-content.ts";
 import type { ListeningSocket, ProbeResult } from "../interfaces/checks.ts";
-import { LOOPBACK_ONLY_LABEL } from "../model/labels.ts";
-import { type CheckStatusInfo, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
+import { labelOf, LOOPBACK_ONLY_LABEL } from "../model/labels.ts";
+import { type CheckStatusInfo, type Label, type TaskStatus, TaskStatus_Reason as Reason } from "../../wire/gen/mesos/v1/mesos.ts";
+import { failureLabel, otherPortsLabel, withLabels } from "./diagnosis.ts";
 import { orderKill } from "./launches.ts";
 import { listensOnlyOnLoopback, publishedPorts, scheduleScan } from "./loopback.ts";
 import { type AgentState, type AgentTask, type CheckKind, idOf, latestUpdate, phaseOf } from "./state.ts";
@@ -69,15 +70,20 @@ export function needsScanBefore(task: AgentTask | undefined, which: CheckKind, f
 }
 
 /** Reports the result of a scan if it differs from the previous one. While nothing listens, the previous one stays. */
-export function handleScanResult(state: AgentState, step: Step, launchId: string, sockets: readonly ListeningSocket[]): void {
+export function handleScanResult(
+  state: AgentState,
+  step: Step,
+  launchId: string,
+  sockets: readonly ListeningSocket[],
+  otherPorts: readonly number[] = [],
+): void {
   const task = state.tasks.get(launchId);
   if (task === undefined || !isChecked(task)) return;
   scheduleScan(state, task, step.now);
   const isLoopbackOnly = listensOnlyOnLoopback(state, task, sockets);
-  const last = latestUpdate(task)?.status?.labels?.labels.find(({ key }) => key === LOOPBACK_ONLY_LABEL);
-  if (isLoopbackOnly === undefined || last?.value === String(isLoopbackOnly)) return;
-  const labels = { labels: [{ key: LOOPBACK_ONLY_LABEL, value: String(isLoopbackOnly) }] };
-  report(state, step, task, { labels, reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
+  const isNew = isLoopbackOnly !== undefined && labelOf(latestUpdate(task)?.status, LOOPBACK_ONLY_LABEL) !== String(isLoopbackOnly);
+  const loopback = isNew ? [{ key: LOOPBACK_ONLY_LABEL, value: String(isLoopbackOnly) }] : [];
+  reportLabels(state, step, task, [...loopback, ...otherPortsLabel(task, otherPorts)]);
 }
 
 function checkStatusOf(task: AgentTask, finding: ProbeResult): CheckStatusInfo {
@@ -87,28 +93,42 @@ function checkStatusOf(task: AgentTask, finding: ProbeResult): CheckStatusInfo {
 /** Reports the result of a check if it differs from the previous one. */
 function recordCheckResult(state: AgentState, step: Step, task: AgentTask, finding: ProbeResult): void {
   const checkStatus = checkStatusOf(task, finding);
-  if (sameContent(checkStatus, latestUpdate(task)?.status?.checkStatus)) return;
-  report(state, step, task, { checkStatus, reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
+  const labels = failureLabel(task, "check", isHealthy(finding) ? undefined : finding);
+  if (sameContent(checkStatus, latestUpdate(task)?.status?.checkStatus)) return reportLabels(state, step, task, labels);
+  report(state, step, task, { ...withLabels(task, labels), checkStatus, reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
 }
 
 /** Reports the first success, and the first one after a failure. A success ends the grace period. */
 function passed(state: AgentState, step: Step, task: AgentTask): void {
   task.checking = { ...task.checking!, failures: 0, graceUntil: -Infinity };
-  if (latestUpdate(task)?.status?.healthy === true) return;
-  report(state, step, task, { healthy: true, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message: "Healthy" });
+  const labels = failureLabel(task, "health", undefined);
+  if (latestUpdate(task)?.status?.healthy === true) return reportLabels(state, step, task, labels);
+  report(state, step, task, {
+    ...withLabels(task, labels),
+    healthy: true,
+    reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED,
+    message: "Healthy",
+  });
 }
 
 /** Reports each failure after the grace period, and kills the task after too many consecutive failures. */
 function failed(state: AgentState, step: Step, task: AgentTask, finding: ProbeResult): void {
   const { failures: before, graceUntil } = task.checking!;
-  if (step.now < graceUntil) return;
+  const labels = failureLabel(task, "health", finding);
+  if (step.now < graceUntil) return reportLabels(state, step, task, labels);
   const failures = before + 1;
   task.checking = { ...task.checking!, failures };
   const what = `its health check failed${failures === 1 ? "" : ` ${failures} times in a row`}: ${describeResult(finding)}`;
-  report(state, step, task, { healthy: false, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message: `Unhealthy, because ${what}` });
+  const message = `Unhealthy, because ${what}`;
+  report(state, step, task, { ...withLabels(task, labels), healthy: false, reason: Reason.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED, message });
   if (failures >= (task.accepted.task!.healthCheck!.consecutiveFailures ?? DEFAULT_FAILURES)) {
     orderKill(state, step, task, { reason: what });
   }
+}
+
+/** The reason differs from that of a health check, so that frameworks do not count the update as a failure. */
+function reportLabels(state: AgentState, step: Step, task: AgentTask, changed: readonly Label[]): void {
+  if (changed.length > 0) report(state, step, task, { ...withLabels(task, changed), reason: Reason.REASON_TASK_CHECK_STATUS_UPDATED });
 }
 
 /** Adds an update that copies the latest status and applies `changes`. */

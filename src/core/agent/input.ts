@@ -42,7 +42,7 @@ export type Input =
   /** What a check, or health check, of a task has found. */
   | { readonly kind: "checked"; readonly launchId: string; readonly which: CheckKind; readonly finding: ProbeResult }
   /** The listening TCP sockets in a task's network. */
-  | { readonly kind: "scanned"; readonly launchId: string; readonly sockets: readonly ListeningSocket[] }
+  | { readonly kind: "scanned"; readonly launchId: string; readonly sockets: readonly ListeningSocket[]; readonly otherPorts?: readonly number[] }
   /** Answers `changeVolumes`. `warning` describes a volume that could not be created or resized, or is empty. */
   | { readonly kind: "volumesChanged"; readonly uuid: string; readonly warning: string }
   | { readonly kind: "subnetLost"; readonly subnet: number }

@@ -49,7 +49,7 @@ const handlers: { readonly [K in Input["kind"]]: Handler<K> } = {
   executorCall: handleExecutorCall,
   executorClosed: closed,
   checked: (state, step, { launchId, which, finding }) => handleCheckResult(state, step, launchId, which, finding),
-  scanned: (state, step, { launchId, sockets }) => handleScanResult(state, step, launchId, sockets),
+  scanned: (state, step, { launchId, sockets, otherPorts }) => handleScanResult(state, step, launchId, sockets, otherPorts),
   volumesChanged: (state, step, { uuid, warning }) => volumesChanged(state, step, { uuid, warning }),
   subnetLost: (state, step, { subnet }) => subnetLost(state, step, subnet),
   preemption: (state, step, { remainingMs }) => preemptionChanged(state, step, remainingMs),

@@ -17,3 +17,25 @@ export const LOOPBACK_ONLY_LABEL = "mesarch.loopback_only";
 
 /** On a framework, with any value: it moves its tasks off draining agents itself, so a safe drain never kills them (17.8). */
 export const MOVES_TASKS_LABEL = "mesarch.moves_tasks";
+
+/** A task label with any value. It asks the agent for the next three status labels, each of which is emptied when its problem is gone. */
+export const DIAGNOSE_LABEL = "mesarch.diagnose";
+
+/** Why the latest run of the task's `health_check` failed: an HTTP status, an exit status, or else a text. */
+export const HEALTH_FAILURE_LABEL = "mesarch.health_failure";
+
+/** The same for the task's `check`. */
+export const CHECK_FAILURE_LABEL = "mesarch.check_failure";
+
+/** The TCP ports on which the task listens while none of its published ports is open, separated by commas. */
+export const OTHER_PORTS_LABEL = "mesarch.other_ports";
+
+interface Labelled {
+  readonly labels?: { readonly labels: readonly { readonly key?: string | undefined; readonly value?: string | undefined }[] } | undefined;
+}
+
+/** Returns undefined if there is no such label, and the empty string if it has no value. */
+export function labelOf(message: Labelled | undefined, key: string): string | undefined {
+  const label = message?.labels?.labels.find((each) => each.key === key);
+  return label && (label.value ?? "");
+}

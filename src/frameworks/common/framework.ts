@@ -1,5 +1,6 @@
 /** What a built-in framework implements, and what its process provides. `host.ts` connects the two. */
 import type { ApiRequest, ApiResponse, FrameworkCapability, Term } from "../../sdk/index.ts";
+import type { SnapshotCache } from "./waiting/snapshot.ts";
 
 export interface Log {
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void;
@@ -31,6 +32,7 @@ export interface FrameworkContext {
   readonly principal: string;
   /** The URL of this instance's API. */
   readonly url: string;
+  readonly cluster: SnapshotCache;
 }
 
 /** The framework during one term. */

@@ -19,6 +19,7 @@ import type { ActiveFramework, Framework, FrameworkContext, Reporting } from "./
 import { json } from "./routes.ts";
 import { FAILURE_PAUSE_MS, runTerm } from "./run-term.ts";
 import { isRead, Turns } from "./turns.ts";
+import { SnapshotCache } from "./waiting/snapshot.ts";
 
 export interface HostOptions {
   readonly masters: readonly string[];
@@ -98,7 +99,8 @@ export async function hostFramework(framework: Framework, options: HostOptions):
   const stop = (): void => void joined.close();
   signal.addEventListener("abort", stop, { once: true });
   const stopObserving = reporting.observe(() => [["process", "active", active === undefined ? 0 : 1], ...(active?.framework.counts() ?? [])]);
-  const context: FrameworkContext = { log, count: (event) => reporting.count(event), principal: options.principal, url };
+  const cluster = new SnapshotCache(operator, systemClock, () => active !== undefined && !isCutOff(active));
+  const context: FrameworkContext = { log, cluster, count: (event) => reporting.count(event), principal: options.principal, url };
   try {
     for await (const term of joined) {
       await runTerm(term, {

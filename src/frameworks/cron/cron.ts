@@ -6,6 +6,8 @@ import { MachineRunner, type Output, pacer } from "../common/machine-runner.ts";
 import { withRecordFormat } from "../common/record-format.ts";
 import type { ServiceAccess } from "../common/service-access.ts";
 import { TURN_MS } from "../common/steps.ts";
+import type { Demand } from "../common/waiting/demand.ts";
+import type { JobSpec } from "./jobs/job.ts";
 import type { JobDefinition } from "./jobs/read-job.ts";
 import * as commands from "./machine/commands.ts";
 import { finishLookup } from "./machine/launches.ts";
@@ -89,6 +91,10 @@ export class Cron {
   /** Returns the job's next due times, at most `count`. A paused job has none. */
   upcoming(name: string, count: number): number[] {
     return this.#machine.upcoming(name, count);
+  }
+
+  demandOf(spec: JobSpec): Demand {
+    return this.#machine.demandOf(spec, this.#now().wall);
   }
 
   hasDependents(name: string): boolean {

@@ -19,9 +19,9 @@ function cronFramework(settings: Partial<Settings>, readAccess: ReadAccess): Fra
   scheduleOf("0 3 * * *", "Europe/Berlin", 0)(0);
   return {
     ...cronInfo,
-    async start(term, { log, count, url }) {
+    async start(term, { log, count, url, cluster }) {
       const cron = await Cron.start(term, { log, count, settings, readAccess });
-      return { done: cron.done, counts: () => cron.counts(), handle: (request) => handleRequest({ cron, url, log, readAccess }, request) };
+      return { done: cron.done, counts: () => cron.counts(), handle: (request) => handleRequest({ cron, url, log, readAccess, cluster }, request) };
     },
   };
 }

@@ -43,6 +43,8 @@ export interface User {
   readonly principal: string;
   /** Returns one decision for each target. Targets with the same owner and user cost one check. */
   may(action: UserAction, targets: readonly OwnedTarget[]): Promise<boolean[]>;
+  /** Returns for each role whether the user may see its reservations and its quota. Every user from `Users` has this method. */
+  mayViewRoles?(roles: readonly string[]): Promise<boolean[]>;
   /** Rejects with "refused" and the reason. */
   require(action: UserAction, target: OwnedTarget): Promise<void>;
   /** Rejects with "refused" unless the user could launch this task itself. Resolves with the owner to store for `forOwner`. */
@@ -145,6 +147,11 @@ class AuthorizedUser implements User {
     return (await this.#check(action, targets)).map((denial) => denial === "");
   }
 
+  async mayViewRoles(roles: readonly string[]): Promise<boolean[]> {
+    const denials = await this.#decide(roles.map((role) => ({ action: CheckAction.ACTION_VIEW_ROLE, owner: "", user: "", role })));
+    return denials.map((denial) => denial === "");
+  }
+
   async require(action: UserAction, target: OwnedTarget): Promise<void> {
     const [denial] = await this.#check(action, [target]);
     if (denial !== "") throw new MesarchError("refused", denial!);
@@ -170,11 +177,15 @@ class AuthorizedUser implements User {
     return owner;
   }
 
-  async #check(action: UserAction, targets: readonly OwnedTarget[]): Promise<string[]> {
-    if (this.isOpen) return targets.map(() => "");
+  #check(action: UserAction, targets: readonly OwnedTarget[]): Promise<string[]> {
+    const userOf = ({ owner, user }: OwnedTarget): string => user || owner.defaultUser || this.#frameworkUser;
+    return this.#decide(targets.map((target) => ({ action: actions[action], owner: target.owner.principal, user: userOf(target) })));
+  }
+
+  async #decide(checks: readonly PermissionCheck[]): Promise<string[]> {
+    if (this.isOpen) return checks.map(() => "");
     const missing = new Map<string, PermissionCheck>();
-    const keys = targets.map(({ owner, user }) => {
-      const check = { action: actions[action], owner: owner.principal, user: user || owner.defaultUser || this.#frameworkUser };
+    const keys = checks.map((check) => {
       const key = JSON.stringify(check);
       if (!this.#denials.has(key)) missing.set(key, check);
       return key;

@@ -6,6 +6,7 @@ import type { Log } from "../../common/framework.ts";
 import { pacer } from "../../common/machine-runner.ts";
 import { HIDDEN, parametersWithoutSecrets } from "../../common/redaction.ts";
 import { inTurns, takeTurn } from "../../common/turns.ts";
+import type { SnapshotCache } from "../../common/waiting/snapshot.ts";
 import type { Cron } from "../cron.ts";
 import { accessRequestOf, type JobSpec, limits } from "../jobs/job.ts";
 import { readJob } from "../jobs/read-job.ts";
@@ -19,6 +20,7 @@ export interface ApiContext {
   /** The URL of this instance, which is the active one. */
   readonly url: string;
   readonly log: Pick<Log, "warn">;
+  readonly cluster: SnapshotCache;
   readonly readAccess: ReadAccess;
 }
 

@@ -1,11 +1,12 @@
 /** The endpoints of `mesarch cron`, for what Chronos' API cannot express: history, reasons, warnings and pausing. */
-import { MesarchError } from "../../../sdk/index.ts";
+import { MesarchError, type User } from "../../../sdk/index.ts";
 import type { HealthReport } from "../../common/health.ts";
 import { reportedOf, surveyHealth } from "../../common/health-survey.ts";
 import { json, jsonList, type RouteHandler, type Routes } from "../../common/routes.ts";
 import type { HistoryEntry } from "../machine/records.ts";
 import type { JobView } from "../machine/views.ts";
 import { type ApiContext, applyAs, commandAs, requireUnchanged, runAs, visibleJob, visibleJobs } from "./access.ts";
+import { explainJobs, placementWarnings } from "./explain.ts";
 
 export interface JobDetails extends JobView {
   /** Newest first. */
@@ -15,9 +16,12 @@ export interface JobDetails extends JobView {
 const JOBS = "/mesarch/v1/jobs";
 
 export const nativeRoutes: Routes<ApiContext> = {
-  [`GET ${JOBS}`]: async (context, { user }) => jsonList(await visibleJobs(context, user)),
-  [`PUT ${JOBS}`]: async (context, request) => json(await applyAs(context, request, request.query.get("createOnly") === "true")),
-  [`GET ${JOBS}/:name`]: async (context, { user }, name) => json(await detailsOf(context, await visibleJob(context, user, name))),
+  [`GET ${JOBS}`]: async (context, { user }) => jsonList(await explainJobs(context, user, await visibleJobs(context, user))),
+  [`PUT ${JOBS}`]: async (context, request) => {
+    const report = await applyAs(context, request, request.query.get("createOnly") === "true");
+    return json({ ...report, warnings: [...report.warnings, ...(await placementWarnings(context, request.user, report.name))] });
+  },
+  [`GET ${JOBS}/:name`]: async (context, { user }, name) => json(await detailsOf(context, user, await visibleJob(context, user, name))),
   [`DELETE ${JOBS}/:name`]: (context, { user, query }, name) =>
     commandAs(context, user, "stop", name, async () => {
       if (query.get("force") !== "true" && context.cron.hasDependents(name)) {
@@ -35,13 +39,14 @@ export const nativeRoutes: Routes<ApiContext> = {
   [`PUT ${JOBS}/:name/resume`]: setPaused(false),
   "GET /mesarch/v1/health": async (context, { user, query }) => {
     const survey = await surveyHealth(await visibleJobs(context, user));
-    const jobs = reportedOf(survey, query);
+    const jobs = await explainJobs(context, user, reportedOf(survey, query));
     return json({ counts: survey.counts, workloads: jobs.map(({ name, health }) => ({ name, health })) } satisfies HealthReport);
   },
 };
 
 /** A run that ends while the history is read is listed in the history only. */
-export async function detailsOf(context: ApiContext, job: JobView): Promise<JobDetails> {
+export async function detailsOf(context: ApiContext, user: User, view: JobView): Promise<JobDetails> {
+  const [job = view] = await explainJobs(context, user, [view]);
   const history = await context.cron.history(job.name);
   requireUnchanged(context, job.name, job);
   const runs = job.runs.filter(({ run, attempt }) => !history.some((entry) => entry.run === run && entry.attempt === attempt));

@@ -5,6 +5,7 @@ import { json, type Routes } from "../../common/routes.ts";
 import type { HistoryEntry } from "../machine/records.ts";
 import type { JobView } from "../machine/views.ts";
 import { type ApiContext, targetOf, visibleJob, visibleJobs } from "./access.ts";
+import { explainJobs } from "./explain.ts";
 import { detailsOf, type JobDetails } from "./native.ts";
 
 /** `failing`: nothing is running, and no run has succeeded since the last error. */
@@ -40,12 +41,12 @@ export const pageRoutes: Routes<ApiContext> = {
   "GET /mesarch/v1/pages/jobs": async (context, { user, query }) => {
     const jobs = (await visibleJobs(context, user)).values().map((job) => ({ ...job, status: statusOf(job) }));
     const page = await listPage(jobs, query, RULES);
-    return json({ ...page, rows: page.rows.map(summaryOf) });
+    return json({ ...page, rows: (await explainJobs(context, user, page.rows)).map(summaryOf) });
   },
   "GET /mesarch/v1/pages/jobs/:name": async (context, { user }, name) => {
     const job = await visibleJob(context, user, name);
     const [[stop], [change]] = await Promise.all([user.may("stop", [targetOf(job)]), user.may("change", [targetOf(job)])]);
-    const details = await detailsOf(context, job);
+    const details = await detailsOf(context, user, job);
     const upcoming = context.cron.upcoming(name, UPCOMING);
     return json({ ...details, status: statusOf(details), upcoming, may: { stop: stop!, change: change! } } satisfies JobReport);
   },

@@ -1,5 +1,7 @@
 /** The decisions of cron: events, commands and the time in, writes and calls out. It does no I/O and reads no clock. */
 import type { SchedulerEvent, TrackerCall } from "../../../sdk/index.ts";
+import type { Demand } from "../../common/waiting/demand.ts";
+import type { JobSpec } from "../jobs/job.ts";
 import type { ObjectCount } from "../../common/framework.ts";
 import type { Output } from "../../common/machine-runner.ts";
 import { drainTracker } from "../../common/tracking.ts";
@@ -7,6 +9,7 @@ import { triggerIfReady } from "./dependencies.ts";
 import { CLOCK_TOLERANCE_MS, followClockBack, onDue, upcomingTimes } from "./due-times.ts";
 import { advanceQueue, reviewOffered } from "./launches.ts";
 import { Loader } from "./load.ts";
+import { demandOf } from "./placement.ts";
 import { childrenOf } from "./parents.ts";
 import { reviewRun, wakeRuns } from "./runs.ts";
 import type { Settings } from "./settings.ts";
@@ -122,6 +125,10 @@ export class CronMachine {
   view(name: string, wall: number = this.#state.now.wall): JobView | undefined {
     const job = this.#state.jobs.get(name);
     return job && jobView(this.#state, job, wall);
+  }
+
+  demandOf(spec: JobSpec, wall: number): Demand {
+    return demandOf(this.#state, spec, wall);
   }
 
   upcoming(name: string, count: number): number[] {

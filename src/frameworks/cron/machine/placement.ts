@@ -1,19 +1,43 @@
 /** Decides on which agents a job may run. */
 import { type Offer, type Placement, timeWindowOf } from "../../../sdk/index.ts";
 import { networkRefusal } from "../../common/cluster-network.ts";
-import { describeConstraint } from "../../common/constraints.ts";
+import { type Constraint, describeConstraint } from "../../common/constraints.ts";
 import { regionRefusal } from "../../common/regions.ts";
-import type { JobSpec } from "../jobs/job.ts";
+import { scalarsOf } from "../../common/task-parts.ts";
+import { constraintObstacle, type Demand } from "../../common/waiting/demand.ts";
+import { type JobSpec, roleOf } from "../jobs/job.ts";
+import { hostPortsOf } from "../jobs/task-info.ts";
 import type { State } from "./state.ts";
 
-export function placementOf(state: State, { constraints: given = [], container }: JobSpec): Placement {
-  const constraints = given.map(([field, operator, value]) => ({ field, operator, value }));
+export function placementOf(state: State, spec: JobSpec): Placement {
+  const constraints = constraintsOf(spec);
   return (offer, _planned, spend) => {
     if (isInMaintenance(offer, state.now.wall)) return "it is in its maintenance window";
     const violated = state.constraints.violated(constraints, offer, spend);
     if (violated !== undefined) return `it does not meet the constraint ${describeConstraint(violated)}`;
-    return regionRefusal(offer, state.localRegion, constraints) ?? networkRefusal(offer, container?.networkInfos) ?? true;
+    return locationRefusal(state, spec, constraints, offer) ?? true;
   };
+}
+
+/** The same rules for a trial placement, which explains a wait. */
+export function demandOf(state: State, spec: JobSpec, now: number): Demand {
+  const constraints = constraintsOf(spec);
+  const rules: Demand["rules"] = (offer) => {
+    const violated = state.constraints.violated(constraints, offer, () => {});
+    if (violated !== undefined) return constraintObstacle(violated, offer);
+    if (isInMaintenance(offer, now)) return { code: "maintenance" };
+    const refusal = locationRefusal(state, spec, constraints, offer);
+    return refusal === undefined ? undefined : { code: "placement", subject: refusal };
+  };
+  return { role: roleOf(spec), scalars: scalarsOf(spec), ports: hostPortsOf(spec), rules };
+}
+
+function constraintsOf({ constraints = [] }: JobSpec): Constraint[] {
+  return constraints.map(([field, operator, value]) => ({ field, operator, value }));
+}
+
+function locationRefusal(state: State, { container }: JobSpec, constraints: readonly Constraint[], offer: Offer): string | undefined {
+  return regionRefusal(offer, state.localRegion, constraints) ?? networkRefusal(offer, container?.networkInfos);
 }
 
 /** A window without a duration lasts until it is removed from the schedule. */

@@ -25,6 +25,8 @@ export interface RunView {
   readonly isLate?: true | undefined;
   /** Why it is waiting or being killed. */
   readonly message?: string | undefined;
+  /** Nothing but the lack of an agent keeps it waiting. */
+  readonly needsAgent?: true | undefined;
   /** Set if the state of the cluster explains the wait. */
   readonly causes?: readonly Cause[] | undefined;
   readonly remedy?: string | undefined;
@@ -39,7 +41,7 @@ export interface JobView extends Readonly<
   /** Absent in the responses of release e87e5cc9. */
   readonly health: Health;
   readonly nextDueAt?: number | undefined;
-  /** Set if the schedule is not due when its reader would expect. */
+  /** Set if the schedule is not due when its reader would expect, or if no agent can take its runs. */
   readonly warning?: string | undefined;
   /** The parents that have not completed a run since this job was last triggered, or have one that has not ended. */
   readonly awaitedParents?: readonly string[] | undefined;
@@ -93,7 +95,7 @@ function runView(state: State, active: ActiveRun, wall: number): RunView {
       dueAt,
       state: "waiting",
       ...(isLate(state, active, wall) && { isLate: true }),
-      message: whyWaiting(state, active),
+      ...whyWaiting(state, active),
     };
   const { taskId, host, startedAt } = launch;
   const progress = startedAt === undefined ? "starting" : "running";
@@ -106,10 +108,15 @@ function isLate(state: State, active: ActiveRun, wall: number): boolean {
   return holdReason(state, active) === undefined && wall - notBefore >= LATE_MS;
 }
 
-function whyWaiting(state: State, active: ActiveRun): string {
+function whyWaiting(state: State, active: ActiveRun): Pick<RunView, "message" | "needsAgent"> {
+  const delay = delayOf(state, active);
+  const lack = delay === undefined ? (state.tracker.whyWaiting(active.key)?.message ?? active.lastWaitReason) : undefined;
+  return lack === undefined ? { message: delay ?? "other runs are being launched first" } : { message: lack, needsAgent: true };
+}
+
+function delayOf(state: State, active: ActiveRun): string | undefined {
   const held = holdReason(state, active) ?? active.lookupProblem;
   if (held !== undefined) return held;
   if ((active.readyAt ?? -Infinity) > state.now.monotonic) return active.run.drops ? "its launches keep being dropped" : "the retry is delayed";
-  if (!state.isConnected) return "cron is not connected to a leader";
-  return state.tracker.whyWaiting(active.key)?.message ?? active.lastWaitReason ?? "other runs are being launched first";
+  return state.isConnected ? undefined : "cron is not connected to a leader";
 }

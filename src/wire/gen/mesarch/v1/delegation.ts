@@ -49,6 +49,8 @@ export interface PermissionCheck {
   owner: string;
   /** The user that its tasks run as. */
   user: string;
+  /** Only for ACTION_VIEW_ROLE. */
+  role?: string | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -61,6 +63,8 @@ export const PermissionCheck_Action = {
   ACTION_CHANGE: 3,
   /** ACTION_READ_SECRETS - Read its environment, its URIs with their credentials, and its secrets. */
   ACTION_READ_SECRETS: 4,
+  /** ACTION_VIEW_ROLE - See the reservations and the quota of `role`. */
+  ACTION_VIEW_ROLE: 10,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -72,6 +76,7 @@ export namespace PermissionCheck_Action {
   export type ACTION_STOP = typeof PermissionCheck_Action.ACTION_STOP;
   export type ACTION_CHANGE = typeof PermissionCheck_Action.ACTION_CHANGE;
   export type ACTION_READ_SECRETS = typeof PermissionCheck_Action.ACTION_READ_SECRETS;
+  export type ACTION_VIEW_ROLE = typeof PermissionCheck_Action.ACTION_VIEW_ROLE;
   export type UNRECOGNIZED = typeof PermissionCheck_Action.UNRECOGNIZED;
 }
 
@@ -183,7 +188,7 @@ export const AuthorizeRequest: MessageFns<AuthorizeRequest> = {
 };
 
 function createBasePermissionCheck(): PermissionCheck {
-  return { action: 0, owner: "", user: "" };
+  return { action: 0, owner: "", user: "", role: undefined };
 }
 
 export const PermissionCheck: MessageFns<PermissionCheck> = {
@@ -196,6 +201,9 @@ export const PermissionCheck: MessageFns<PermissionCheck> = {
     }
     if (message.user !== "") {
       writer.uint32(26).string(message.user);
+    }
+    if (message.role !== undefined) {
+      writer.uint32(82).string(message.role);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -224,6 +232,11 @@ export const PermissionCheck: MessageFns<PermissionCheck> = {
             message.user = reader.string();
             continue;
           }
+          case 10: {
+            if (tag !== 82) break;
+            message.role = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -242,6 +255,7 @@ export const PermissionCheck: MessageFns<PermissionCheck> = {
     message.action = object.action ?? 0;
     message.owner = object.owner ?? "";
     message.user = object.user ?? "";
+    message.role = object.role ?? undefined;
     return message;
   },
 };

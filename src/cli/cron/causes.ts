@@ -1,0 +1,18 @@
+/** Adds to a job's history what its table has no room for: a remedy for a wait, and the last output of a failed run. */
+import { printable } from "../../util/base/printable.ts";
+import type { Client } from "../client.ts";
+import { lastOutput, outputLines } from "../task/last-output.ts";
+import type { RunRow } from "./views.ts";
+
+/** `rows` are newest first. A failure is left out once a later run has succeeded. */
+export async function causeLines({ operator }: Client, rows: readonly RunRow[]): Promise<string[]> {
+  const waiting = rows.find(({ remedy }) => remedy);
+  const ended = rows.find(({ outcome, taskId }) => outcome !== undefined && taskId !== undefined);
+  const hasFailed = ended?.outcome === "failed" || ended?.outcome === "timed_out";
+  const output = hasFailed ? outputLines(await lastOutput(operator, ended.taskId!)) : [];
+  return [...(waiting ? [waitText(waiting)] : []), ...(output.length > 0 ? [`last output of run ${ended!.run}:`, ...output] : [])];
+}
+
+export function waitText({ run, message, remedy = "" }: RunRow): string {
+  return printable(`run ${run} is waiting: ${message}. ${remedy}`.trim());
+}
