@@ -33,7 +33,7 @@ const routes: Routes<ApiContext> = {
   "GET /jobs": async (context, { user }) => jsonList((await visibleJobs(context, user)).values().map(chronosJob)),
   "GET /jobs/summary": async (context, { user }) => jsonList((await visibleJobs(context, user)).values().map(summaryOf), '{"jobs":', "}"),
   "GET /jobs/search": async (context, { user, query }) => jsonList(search(await visibleJobs(context, user), query).map(chronosJob)),
-  "GET /job/stat/:name": async (context, { user }, name) => json(statsOf(await detailsOf(context, await visibleJob(context, user, name)))),
+  "GET /job/stat/:name": async (context, { user }, name) => json(statsOf(await detailsOf(context, user, await visibleJob(context, user, name)))),
   "GET /job/:name": async (context, { user }, name) => json(chronosJob(await visibleJob(context, user, name))),
   "PUT /job/:name": (context, request, name) => runAs(context, request, name).then(() => NO_CONTENT),
   "PUT /job/success/:name": async (context, { user }, name) => {
