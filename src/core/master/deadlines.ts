@@ -1,6 +1,7 @@
 /** What happens when a deadline is due. */
 import * as agents from "./agents/sessions.ts";
 import * as allocation from "./offers/allocation.ts";
+import { sendAgentEvent } from "./outbound/agent-events.ts";
 import type { ClusterDeadline, OwnedDeadline } from "./state/deadline-keys.ts";
 import * as delivery from "./tasks/delivery.ts";
 import * as lifetime from "./frameworks/lifetime.ts";
@@ -39,6 +40,7 @@ const table: { readonly [K in ClusterDeadline | OwnedDeadline]: Handler } = {
   feedback: feedback.resendDue,
   framework: lifetime.due,
   heartbeat: frameworks.heartbeat,
+  agentEvents: sendAgentEvent,
   hostEvents: hostWatchers.due,
   hosts: hostChecks.due,
   launch: delivery.launchOverdue,

@@ -5,6 +5,7 @@ import type { LeaderRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import * as allocation from "./offers/allocation.ts";
 import { drop } from "./agents/disconnection.ts";
 import * as lifetime from "./frameworks/lifetime.ts";
+import { repeatAgentLists } from "./outbound/agent-events.ts";
 import type { Input } from "./step/input.ts";
 import * as liveness from "./agents/liveness.ts";
 import * as maintenance from "./maintenance/review.ts";
@@ -65,6 +66,7 @@ export function readOnly(state: MasterState, tx: Tx, { on, reason }: Of<"readOnl
   state.readOnly = on ? reason || "etcd accepts no writes" : "";
   if (on) {
     recount(state, tx);
+    repeatAgentLists(state, tx.now);
     return;
   }
   lifetime.catchUp(state, tx);

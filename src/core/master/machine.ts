@@ -13,6 +13,8 @@ import type { Tables } from "../registry/tables.ts";
 import * as allocation from "./offers/allocation.ts";
 import * as agents from "./agents/sessions.ts";
 import * as deadlines from "./deadlines.ts";
+import { noteAgentChanges } from "./outbound/agent-events.ts";
+import { AgentWatch } from "./state/agent-watch.ts";
 import * as delivery from "./tasks/delivery.ts";
 import { FAILED_MIDWAY, failureReplies } from "./failure-replies.ts";
 import * as inSteps from "./state/in-steps.ts";
@@ -161,6 +163,7 @@ export class MasterMachine {
       pacing: { withOrders: new FairQueue(), others: new FairQueue(), led: new Set(), offersPausedUntil: now },
       pings: new Pings(settings.hostCheckIntervalMs > 0),
       hosts: new Hosts(),
+      agentWatch: new AgentWatch(),
       network: new NetworkRounds(),
       losses: [],
       unaccounted: new UnaccountedTasks(),
@@ -196,6 +199,7 @@ export class MasterMachine {
       countChanges(this.#state, tx);
       if (this.#state.tables.consumption.version !== consumption) allocation.consumptionChanged(this.#state, now);
       maintenance.noteChanges(this.#state, tx);
+      noteAgentChanges(this.#state, tx);
       network.noteChanges(this.#state, now);
       mesosEvents.emitChanges(this.#state, tx);
     } catch (error) {

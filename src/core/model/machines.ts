@@ -20,3 +20,6 @@ export function machineKey({ hostname = "", ip = "" }: MachineID): string {
 export function machineId({ hostname, ip }: MachineID): MachineID {
   return { ...(hostname && { hostname }), ...(ip && { ip }) };
 }
+
+/** On a task without an executor, with any value: a drain kills it only after everything else on the agent has ended (17.9). */
+export const STOPS_LAST_LABEL = "mesarch.stops_last";

@@ -1,10 +1,11 @@
 /** Derives what maintenance and draining mean for an agent from its row and the schedule (section 17). */
 import { sameContent } from "../../util/base/same-content.ts";
 import type { InverseOfferResponse } from "../../wire/gen/mesarch/v1/maintenance.ts";
-import type { AgentRecord } from "../../wire/gen/mesarch/v1/registry.ts";
+import type { AgentRecord, TaskRecord } from "../../wire/gen/mesarch/v1/registry.ts";
 import type { Unavailability } from "../../wire/gen/mesos/v1/mesos.ts";
 import { fromMilliseconds } from "../model/duration.ts";
 import { MOVES_TASKS_LABEL } from "../model/labels.ts";
+import { STOPS_LAST_LABEL } from "../model/machines.ts";
 import { isTerminal } from "../model/task-state.ts";
 import type { Tables } from "./tables.ts";
 import { mayRun } from "./task-view.ts";
@@ -33,6 +34,11 @@ export function isSpared(tables: Tables, agent: AgentRecord, frameworkId: string
   const safe = agent.drain?.safe;
   if (safe === undefined || tables.maintenance.schedule.isDown(agent)) return false;
   return movesTasks(tables, frameworkId) || safe.declinedBy.includes(frameworkId);
+}
+
+/** An executor outlives its tasks, so one of them cannot be the last to stop. */
+export function stopsLast(record: TaskRecord): boolean {
+  return record.info?.labels?.labels.some(({ key }) => key === STOPS_LAST_LABEL) === true && record.runId === undefined && record.group === undefined;
 }
 
 export function movesTasks({ frameworks }: Tables, frameworkId: string): boolean {

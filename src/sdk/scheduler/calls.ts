@@ -30,8 +30,8 @@ function filters(options: FilterOptions): Filters | undefined {
 /** What a framework says of itself, the same in both calls. */
 type Presence = NonNullable<Call["updateFramework"]>;
 
-export function subscribeCall(presence: Presence, watchHosts: boolean = false): SchedulerCall {
-  const subscribe = watchHosts ? { ...presence, watchHosts } : presence;
+export function subscribeCall(presence: Presence, watchHosts: boolean = false, watchAgents: boolean = false): SchedulerCall {
+  const subscribe = { ...presence, ...(watchHosts && { watchHosts }), ...(watchAgents && { watchAgents }) };
   return { kind: "SUBSCRIBE", body: { subscribe }, repeatable: true };
 }
 

@@ -36,6 +36,7 @@ export interface ConnectionOptions extends Outside {
   readonly framework: FrameworkOptions;
   readonly autoAcknowledge: boolean;
   readonly watchHosts?: boolean | undefined;
+  readonly watchAgents?: boolean | undefined;
   readonly timeoutMs: number;
   readonly maxQueuedEvents: number;
   readonly maxPendingCalls: number;
@@ -334,7 +335,7 @@ export class SchedulerConnection {
   /** Subscribes with one leader and stays until that ends. True if it was of use: subscribed for a while, or until a reader caught up. */
   async #serve(leader: Leader, timeouts: AttemptTimeouts): Promise<boolean> {
     const { clock, transport } = this.#options;
-    const call = subscribeCall(this.#presence(this.#framework), this.#options.watchHosts);
+    const call = subscribeCall(this.#presence(this.#framework), this.#options.watchHosts, this.#options.watchAgents);
     const bytes = this.#encode(++this.#lastNumber, call, {}, { epoch: leader.epoch, told: this.#told, instance: this.#instance() });
     const tooLarge = beyondBounds(call.kind, bytes);
     if (tooLarge !== undefined) throw tooLarge;

@@ -1,6 +1,13 @@
 /** What a scheduler is told: the events of the Mesos v1 API, and the comings and goings of leaders. */
 import type { InverseOffer, Offer, OperationStatus, TaskStatus } from "../../wire/gen/mesos/v1/mesos.ts";
-import { Event_Hosts_State, Event_Type, type Event, type Event_Hosts_Host } from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
+import {
+  Event_Agents_State,
+  Event_Hosts_State,
+  Event_Type,
+  type Event,
+  type Event_Agents_Agent,
+  type Event_Hosts_Host,
+} from "../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import type { Leader } from "../discovery/leader.ts";
 
 export type SchedulerEvent =
@@ -27,6 +34,8 @@ export type SchedulerEvent =
   | { readonly type: "inverseOffers"; readonly offers: readonly InverseOffer[] }
   | { readonly type: "inverseOfferRescinded"; readonly offerId: string }
   | { readonly type: "operationUpdate"; readonly status: OperationStatus }
+  /** Only with `watchAgents`. The events from `beginsList` to `endsList` name every registered agent, and later ones report changes. */
+  | { readonly type: "agents"; readonly agents: readonly AgentReport[]; readonly beginsList: boolean; readonly endsList: boolean }
   /** Only with `watchHosts`; see `SilentHosts`. `isComplete`: every registered agent that this subscription has not named is responding. */
   | { readonly type: "hosts"; readonly hosts: readonly HostReport[]; readonly isComplete: boolean };
 
@@ -53,6 +62,27 @@ const HOST_STATES: ReadonlyMap<Event_Hosts_State | undefined, HostReport["state"
 /** A state of a newer version counts as unconfirmed. */
 function hostReport({ agentId, state, seconds = 0 }: Event_Hosts_Host): HostReport {
   return { agentId: agentId?.value ?? "", state: HOST_STATES.get(state) ?? "unconfirmed", seconds };
+}
+
+export interface AgentReport extends Pick<Offer, "hostname" | "attributes" | "domain"> {
+  readonly agentId: string;
+  /**
+   * - `inactive`: the agent is deactivated or draining.
+   * - `emptied`: it is draining, and runs only tasks with the label `mesarch.stops_last`.
+   * - `removed`: it is unreachable or gone.
+   */
+  readonly state: "active" | "inactive" | "emptied" | "removed";
+}
+
+const AGENT_STATES: ReadonlyMap<Event_Agents_State | undefined, AgentReport["state"]> = new Map([
+  [Event_Agents_State.ACTIVE, "active"],
+  [Event_Agents_State.EMPTIED, "emptied"],
+  [Event_Agents_State.REMOVED, "removed"],
+]);
+
+/** A state of a newer version counts as inactive. */
+function agentReport({ agentId, state, hostname, attributes, domain }: Event_Agents_Agent): AgentReport {
+  return { agentId: agentId?.value ?? "", state: AGENT_STATES.get(state) ?? "inactive", hostname, attributes, domain };
 }
 
 /** The event as shown to users; undefined for those the session deals with itself, and for kinds not known here. */
@@ -87,6 +117,10 @@ export function schedulerEvent(event: Event): SchedulerEvent | undefined {
       };
     case Event_Type.UPDATE_OPERATION_STATUS:
       return event.updateOperationStatus?.status && { type: "operationUpdate", status: event.updateOperationStatus.status };
+    case Event_Type.AGENTS: {
+      const { agents = [], beginsList = false, endsList = false } = event.agents ?? {};
+      return { type: "agents", agents: agents.map(agentReport), beginsList, endsList };
+    }
     case Event_Type.HOSTS:
       return { type: "hosts", hosts: event.hosts?.hosts.map(hostReport) ?? [], isComplete: event.hosts?.complete === true };
     default:

@@ -52,6 +52,8 @@ export interface SchedulerOptions {
   readonly autoAcknowledge?: boolean;
   /** Asks for `hosts` events, which report a silent host within seconds. Older masters and Apache Mesos send none. Default false. */
   readonly watchHosts?: boolean | undefined;
+  /** Asks for `agents` events, which also list the agents that have nothing to offer. Older masters and Apache Mesos send none. Default false. */
+  readonly watchAgents?: boolean | undefined;
   /** Longest wait for the first subscription, in milliseconds. Default 30,000. */
   readonly connectTimeoutMs?: number;
   /** Longest wait for the answer to a call unless it says otherwise, in milliseconds. Default 30,000. */
@@ -143,6 +145,7 @@ export function newConnection(options: SchedulerOptions, outside: Outside, insta
     framework: options.framework,
     autoAcknowledge: options.autoAcknowledge ?? false,
     watchHosts: options.watchHosts,
+    watchAgents: options.watchAgents,
     timeoutMs,
     maxQueuedEvents: options.maxQueuedEvents ?? 50_000,
     maxPendingCalls: options.maxPendingCalls ?? 20_000,

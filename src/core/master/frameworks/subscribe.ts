@@ -1,6 +1,7 @@
 /** Frameworks and their subscriptions: who is subscribed, who was lost, and what each of them is told. */
 import { Event_Type as EventType } from "../../../wire/gen/mesos/v1/scheduler/scheduler.ts";
 import * as allocation from "../offers/allocation.ts";
+import { addAgentWatcher } from "../outbound/agent-events.ts";
 import { say } from "../outbound/to-framework.ts";
 import { capabilitiesOf } from "../../model/framework-info.ts";
 import * as lifetime from "./lifetime.ts";
@@ -87,6 +88,7 @@ export function establish(
   state.deadlines.setEarlier("heartbeat", tx.now + state.settings.schedulerHeartbeatMs);
   reconcile.tellStandings(state, tx, subscription);
   if (call.subscribe?.watchHosts === true) afterwards(state, tx, (last) => addWatcher(state, id, last.now));
+  if (call.subscribe?.watchAgents === true) afterwards(state, tx, (last) => addAgentWatcher(state, id, last.now));
   updates.resendFor(state, tx, frameworkId);
   // A new subscription has received no inverse offers yet.
   reviewAffected(state, tx, state.tables.frameworkIndex(frameworkId).agents.keys());

@@ -3,6 +3,7 @@ import {
   isEvicting,
   isOfferable,
   isSpared,
+  stopsLast,
   isUnderMaintenance,
   runsAnything,
   sameUnavailability,
@@ -38,7 +39,7 @@ export function checkMaintenance(state: MasterState, report: Report): void {
     if (!isEvicting(tables, agent)) continue;
     for (const launchId of tables.agentIndex(id).launches) {
       const record = tables.tasks.get(launchId)!;
-      if (isSpared(tables, agent, record.frameworkId)) continue;
+      if (isSpared(tables, agent, record.frameworkId) || (stopsLast(record) && !state.agentWatch.emptied.has(id))) continue;
       report("17.5 every task of an evicting agent is being killed", isExecutor(record) || !mayRun(record) || record.kill !== undefined, launchId);
     }
   }

@@ -3,10 +3,11 @@
  * so a new leader resumes every drain by reviewing the agents again (17.6).
  */
 import type { AgentRecord, TaskRecord } from "../../../wire/gen/mesarch/v1/registry.ts";
-import { frameworksOn, isEvicting, responsesOf, runsAnything } from "../../registry/agent-maintenance.ts";
+import { frameworksOn, isEvicting, responsesOf, runsAnything, stopsLast } from "../../registry/agent-maintenance.ts";
 import { mayRun } from "../../registry/task-view.ts";
 import * as liveness from "../agents/liveness.ts";
 import * as agents from "../agents/sessions.ts";
+import { setEmptied } from "../outbound/agent-events.ts";
 import * as notices from "../outbound/operator-events.ts";
 import { inSteps } from "../state/in-steps.ts";
 import { type MasterState, whenClockShows } from "../state/state.ts";
@@ -85,12 +86,25 @@ function* review(state: MasterState, agentId: string, now: () => number): Genera
   for (const frameworkId of inverseOffers.frameworksToUpdate(state, agentId)) {
     yield (tx) => inverseOffers.update(state, tx, agentId, frameworkId, users.has(frameworkId));
   }
-  yield* evict(state, agentId, now);
+  const isEmptied = yield* findIfEmptied(state, agentId);
+  yield withRow((tx, { drain }) => setEmptied(state, agentId, isEmptied && drain !== undefined, tx.now));
+  yield* evict(state, agentId, now, isEmptied);
   yield withRow((tx, agent) => conclude(state, tx, agentId, agent));
 }
 
+/** Returns whether only tasks that stop last are left on the agent (17.9). */
+function* findIfEmptied({ tables, unaccounted }: MasterState, agentId: string): Generator<Job, boolean> {
+  let examined = 0;
+  for (const launchId of tables.agentIndex(agentId).launches) {
+    const record = tables.tasks.get(launchId);
+    if (record !== undefined && mayRun(record) && !stopsLast(record)) return false;
+    if (++examined % ROWS_PER_JOB === 0) yield PAUSE;
+  }
+  return unaccounted.launchesOn(agentId).length === 0;
+}
+
 /** `inSteps` runs each job as soon as it is yielded, so the rows that it uses are current. */
-function* evict(state: MasterState, agentId: string, now: () => number): Generator<Job> {
+function* evict(state: MasterState, agentId: string, now: () => number, isEmptied: boolean): Generator<Job> {
   const { tables } = state;
   const evicting = (): AgentRecord | undefined => {
     const agent = tables.agents.get(agentId);
@@ -100,6 +114,7 @@ function* evict(state: MasterState, agentId: string, now: () => number): Generat
   for (const [index, launchId] of [...tables.agentIndex(agentId).launches, ...state.unaccounted.launchesOn(agentId)].entries()) {
     if (index % ROWS_PER_JOB === ROWS_PER_JOB - 1) yield PAUSE;
     const record = tables.tasks.get(launchId);
+    if (record !== undefined && record.kill === undefined && !isEmptied && stopsLast(record)) continue;
     if (record !== undefined && !eviction.needsKill(state, now(), tables.agents.get(agentId)!, record)) continue;
     const agent = evicting();
     if (agent === undefined) return;

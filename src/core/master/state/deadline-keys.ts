@@ -5,6 +5,7 @@ export type ClusterDeadline =
   | "deleteStores"
   | "encryptStores"
   | "heartbeat"
+  | "agentEvents"
   | "hostEvents"
   | "hosts"
   | "maintenance"

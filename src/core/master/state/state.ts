@@ -14,6 +14,7 @@ import type { Policy } from "../../authorization/policy.ts";
 import type { Deadlines } from "../../deadlines.ts";
 import type { Tables } from "../../registry/tables.ts";
 import type { AgentStream, AgentStreams } from "./agent-streams.ts";
+import type { AgentWatch } from "./agent-watch.ts";
 import type { DeadlineKey } from "./deadline-keys.ts";
 import type { ReportedEndings } from "./reported-endings.ts";
 import type { Unfinished } from "./in-steps.ts";
@@ -132,6 +133,7 @@ export interface MasterState {
   readonly pacing: Pacing;
   readonly pings: Pings;
   readonly hosts: Hosts;
+  readonly agentWatch: AgentWatch;
   readonly network: NetworkRounds;
   /** Listening times at which agents were declared unreachable in the last minute, oldest first (5.5). */
   losses: readonly number[];

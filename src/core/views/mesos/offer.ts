@@ -14,7 +14,7 @@ const NO_NETWORK: Attribute = { name: NO_NETWORK_ATTRIBUTE, type: Value_Type.TEX
 export function offerMessage(tables: Tables, { id, frameworkId, agentId, resources }: LiveOffer, form: MesosForm): Offer {
   const agent = tables.agents.get(agentId);
   const unavailability = agent && tables.maintenance.schedule.ofAgent(agent)?.unavailability;
-  const { hostname = "", attributes = [], domain } = agent?.info ?? {};
+  const { hostname = "", domain } = agent?.info ?? {};
   const { allocationRole: role } = form;
   return {
     id: { value: id },
@@ -22,13 +22,18 @@ export function offerMessage(tables: Tables, { id, frameworkId, agentId, resourc
     agentId: { value: agentId },
     hostname,
     url: agentUrl(agent),
-    attributes: agent?.network?.problem ? [...attributes, NO_NETWORK] : attributes,
+    attributes: offeredAttributes(agent),
     executorIds: executorsOn(tables, agentId, frameworkId),
     ...(domain !== undefined && { domain }),
     ...(unavailability !== undefined && { unavailability }),
     ...(role !== undefined && { allocationInfo: { role } }),
     resources: resources.toMesos(form),
   };
+}
+
+export function offeredAttributes(agent: AgentRecord | undefined): Attribute[] {
+  const attributes = agent?.info?.attributes ?? [];
+  return agent?.network?.problem ? [...attributes, NO_NETWORK] : attributes;
 }
 
 export function agentUrl(agent: AgentRecord | undefined): URL {

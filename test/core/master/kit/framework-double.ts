@@ -9,6 +9,7 @@ import type { Scenario } from "./scenario.ts";
 
 export interface SubscribeOptions {
   readonly watchHosts?: boolean;
+  readonly watchAgents?: boolean;
   readonly suppressedRoles?: string[];
   readonly offerConstraints?: OfferConstraints;
   readonly principal?: string;
@@ -37,7 +38,14 @@ export class FrameworkDouble {
   }
 
   /** Opens a stream, again if there was one. */
-  subscribe({ suppressedRoles = [], offerConstraints, watchHosts, principal = "", caller = { principal } }: SubscribeOptions = {}): void {
+  subscribe({
+    suppressedRoles = [],
+    offerConstraints,
+    watchHosts,
+    watchAgents,
+    principal = "",
+    caller = { principal },
+  }: SubscribeOptions = {}): void {
     const { info } = this;
     this.session = this.#scenario.newSession(this);
     this.open = true;
@@ -46,7 +54,7 @@ export class FrameworkDouble {
     const call: Call = {
       type: Call_Type.SUBSCRIBE,
       ...(info.id === undefined ? {} : { frameworkId: info.id }),
-      subscribe: { frameworkInfo: info, suppressedRoles, offerConstraints, watchHosts },
+      subscribe: { frameworkInfo: info, suppressedRoles, offerConstraints, watchHosts, watchAgents },
     };
     this.#scenario.step({ kind: "subscribe", subscription: String(this.session), caller, call });
   }

@@ -10,6 +10,8 @@ import { Reader } from "../../../../protobuf/reader.ts";
 import { Writer } from "../../../../protobuf/writer.ts";
 import {
   AgentID,
+  Attribute,
+  DomainInfo,
   ExecutorID,
   Filters,
   FrameworkID,
@@ -46,6 +48,7 @@ export interface Event {
   message?: Event_Message | undefined;
   failure?: Event_Failure | undefined;
   hosts?: Event_Hosts | undefined;
+  agents?: Event_Agents | undefined;
   error?: Event_Error | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
@@ -65,6 +68,8 @@ export const Event_Type = {
   HEARTBEAT: 8,
   /** HOSTS - mesarch's own. Sent only after `Subscribe.watch_hosts`. */
   HOSTS: 1000,
+  /** AGENTS - mesarch's own. Sent only after `Subscribe.watch_agents`. */
+  AGENTS: 1010,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -84,6 +89,7 @@ export namespace Event_Type {
   export type ERROR = typeof Event_Type.ERROR;
   export type HEARTBEAT = typeof Event_Type.HEARTBEAT;
   export type HOSTS = typeof Event_Type.HOSTS;
+  export type AGENTS = typeof Event_Type.AGENTS;
   export type UNRECOGNIZED = typeof Event_Type.UNRECOGNIZED;
 }
 
@@ -189,6 +195,50 @@ export interface Event_Hosts_Host {
     | undefined;
   /** How long this leader has considered it SILENT or OVERDUE. */
   seconds?: number | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+/** The registered agents, including those that have nothing to offer, and later their changes. */
+export interface Event_Agents {
+  agents: Event_Agents_Agent[];
+  /** The events from one with `begins_list` to one with `ends_list` name every registered agent. */
+  beginsList?: boolean | undefined;
+  endsList?: boolean | undefined;
+  _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
+}
+
+export const Event_Agents_State = {
+  UNKNOWN: 0,
+  ACTIVE: 1,
+  /** INACTIVE - It is deactivated or draining, so it is not offered. */
+  INACTIVE: 2,
+  /** EMPTIED - It is draining, and runs only tasks with the label `mesarch.stops_last`. */
+  EMPTIED: 3,
+  /** REMOVED - It is unreachable or gone. Only its id is set. */
+  REMOVED: 4,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type Event_Agents_State = typeof Event_Agents_State[keyof typeof Event_Agents_State];
+
+export namespace Event_Agents_State {
+  export type UNKNOWN = typeof Event_Agents_State.UNKNOWN;
+  export type ACTIVE = typeof Event_Agents_State.ACTIVE;
+  export type INACTIVE = typeof Event_Agents_State.INACTIVE;
+  export type EMPTIED = typeof Event_Agents_State.EMPTIED;
+  export type REMOVED = typeof Event_Agents_State.REMOVED;
+  export type UNRECOGNIZED = typeof Event_Agents_State.UNRECOGNIZED;
+}
+
+export interface Event_Agents_Agent {
+  agentId?: AgentID | undefined;
+  state?:
+    | Event_Agents_State
+    | undefined;
+  /** These three are as in the agent's offers. */
+  hostname?: string | undefined;
+  attributes: Attribute[];
+  domain?: DomainInfo | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -436,7 +486,11 @@ export interface Call_Subscribe {
     | OfferConstraints
     | undefined;
   /** mesarch's own: asks for HOSTS events in this subscription. */
-  watchHosts?: boolean | undefined;
+  watchHosts?:
+    | boolean
+    | undefined;
+  /** mesarch's own: asks for AGENTS events in this subscription. */
+  watchAgents?: boolean | undefined;
   _unknownFields?: { [key: number]: Uint8Array[] } | undefined;
 }
 
@@ -582,6 +636,7 @@ function createBaseEvent(): Event {
     message: undefined,
     failure: undefined,
     hosts: undefined,
+    agents: undefined,
     error: undefined,
   };
 }
@@ -622,6 +677,9 @@ export const Event: MessageFns<Event, "mesos.v1.scheduler.Event"> = {
     }
     if (message.hosts !== undefined) {
       Event_Hosts.encode(message.hosts, writer.uint32(8002).fork()).join();
+    }
+    if (message.agents !== undefined) {
+      Event_Agents.encode(message.agents, writer.uint32(8082).fork()).join();
     }
     if (message.error !== undefined) {
       Event_Error.encode(message.error, writer.uint32(66).fork()).join();
@@ -693,6 +751,11 @@ export const Event: MessageFns<Event, "mesos.v1.scheduler.Event"> = {
             message.hosts = Event_Hosts.decode(reader, reader.uint32());
             continue;
           }
+          case 1010: {
+            if (tag !== 8082) break;
+            message.agents = Event_Agents.decode(reader, reader.uint32());
+            continue;
+          }
           case 8: {
             if (tag !== 66) break;
             message.error = Event_Error.decode(reader, reader.uint32());
@@ -744,6 +807,9 @@ export const Event: MessageFns<Event, "mesos.v1.scheduler.Event"> = {
       : undefined;
     message.hosts = (object.hosts !== undefined && object.hosts !== null)
       ? Event_Hosts.fromPartial(object.hosts)
+      : undefined;
+    message.agents = (object.agents !== undefined && object.agents !== null)
+      ? Event_Agents.fromPartial(object.agents)
       : undefined;
     message.error = (object.error !== undefined && object.error !== null)
       ? Event_Error.fromPartial(object.error)
@@ -1433,6 +1499,166 @@ export const Event_Hosts_Host: MessageFns<Event_Hosts_Host, "mesos.v1.scheduler.
       : undefined;
     message.state = object.state ?? undefined;
     message.seconds = object.seconds ?? undefined;
+    return message;
+  },
+};
+
+function createBaseEvent_Agents(): Event_Agents {
+  return { agents: [], beginsList: undefined, endsList: undefined };
+}
+
+export const Event_Agents: MessageFns<Event_Agents, "mesos.v1.scheduler.Event.Agents"> = {
+  $type: "mesos.v1.scheduler.Event.Agents" as const,
+
+  encode(message: Event_Agents, writer: Writer = new Writer()): Writer {
+    for (const v of message.agents) {
+      Event_Agents_Agent.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.beginsList !== undefined) {
+      writer.uint32(16).bool(message.beginsList);
+    }
+    if (message.endsList !== undefined) {
+      writer.uint32(24).bool(message.endsList);
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Event_Agents {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseEvent_Agents();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.agents = appended(message.agents, Event_Agents_Agent.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.beginsList = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) break;
+            message.endsList = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Event_Agents>): Event_Agents {
+    return Event_Agents.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Event_Agents>): Event_Agents {
+    const message = createBaseEvent_Agents();
+    message.agents = object.agents?.map((e) => Event_Agents_Agent.fromPartial(e)) || [];
+    message.beginsList = object.beginsList ?? undefined;
+    message.endsList = object.endsList ?? undefined;
+    return message;
+  },
+};
+
+function createBaseEvent_Agents_Agent(): Event_Agents_Agent {
+  return {
+    agentId: undefined,
+    state: undefined,
+    hostname: undefined,
+    attributes: [],
+    domain: undefined,
+  };
+}
+
+export const Event_Agents_Agent: MessageFns<Event_Agents_Agent, "mesos.v1.scheduler.Event.Agents.Agent"> = {
+  $type: "mesos.v1.scheduler.Event.Agents.Agent" as const,
+
+  encode(message: Event_Agents_Agent, writer: Writer = new Writer()): Writer {
+    if (message.agentId !== undefined) {
+      AgentID.encode(message.agentId, writer.uint32(10).fork()).join();
+    }
+    if (message.state !== undefined) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.hostname !== undefined) {
+      writer.uint32(26).string(message.hostname);
+    }
+    for (const v of message.attributes) {
+      Attribute.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.domain !== undefined) {
+      DomainInfo.encode(message.domain, writer.uint32(42).fork()).join();
+    }
+    if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
+    return writer;
+  },
+
+  decode(input: Reader | Uint8Array, length?: number): Event_Agents_Agent {
+    const reader = input instanceof Reader ? input : new Reader(input);
+    const end = reader.enter(length);
+    try {
+      const message = createBaseEvent_Agents_Agent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) break;
+            message.agentId = AgentID.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) break;
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) break;
+            message.hostname = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) break;
+            message.attributes = appended(message.attributes, Attribute.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) break;
+            message.domain = DomainInfo.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) break;
+        readUnknown(reader, tag, message);
+      }
+      return message;
+    } finally {
+      reader.leave();
+    }
+  },
+
+  create(base?: DeepPartial<Event_Agents_Agent>): Event_Agents_Agent {
+    return Event_Agents_Agent.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Event_Agents_Agent>): Event_Agents_Agent {
+    const message = createBaseEvent_Agents_Agent();
+    message.agentId = (object.agentId !== undefined && object.agentId !== null)
+      ? AgentID.fromPartial(object.agentId)
+      : undefined;
+    message.state = object.state ?? undefined;
+    message.hostname = object.hostname ?? undefined;
+    message.attributes = object.attributes?.map((e) => Attribute.fromPartial(e)) || [];
+    message.domain = (object.domain !== undefined && object.domain !== null)
+      ? DomainInfo.fromPartial(object.domain)
+      : undefined;
     return message;
   },
 };
@@ -2776,6 +3002,7 @@ function createBaseCall_Subscribe(): Call_Subscribe {
     suppressedRoles: [],
     offerConstraints: undefined,
     watchHosts: undefined,
+    watchAgents: undefined,
   };
 }
 
@@ -2794,6 +3021,9 @@ export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call
     }
     if (message.watchHosts !== undefined) {
       writer.uint32(8000).bool(message.watchHosts);
+    }
+    if (message.watchAgents !== undefined) {
+      writer.uint32(8080).bool(message.watchAgents);
     }
     if (message._unknownFields !== undefined) writeUnknown(writer, message._unknownFields);
     return writer;
@@ -2827,6 +3057,11 @@ export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call
             message.watchHosts = reader.bool();
             continue;
           }
+          case 1010: {
+            if (tag !== 8080) break;
+            message.watchAgents = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) break;
         readUnknown(reader, tag, message);
@@ -2850,6 +3085,7 @@ export const Call_Subscribe: MessageFns<Call_Subscribe, "mesos.v1.scheduler.Call
       ? OfferConstraints.fromPartial(object.offerConstraints)
       : undefined;
     message.watchHosts = object.watchHosts ?? undefined;
+    message.watchAgents = object.watchAgents ?? undefined;
     return message;
   },
 };
