@@ -32,6 +32,7 @@ import { quota } from "./quota.ts";
 import { reads } from "./reads.ts";
 import { registry } from "./registry.ts";
 import { resources } from "./resources.ts";
+import { releaseSteps } from "./release-steps.ts";
 import { serviceChanges } from "./service-changes.ts";
 import { services } from "./services.ts";
 import { snapshots } from "./snapshots.ts";
@@ -74,6 +75,7 @@ const CHECKERS: readonly Checker[] = [
   frameworkTerms,
   services,
   serviceChanges,
+  releaseSteps,
   cron,
   hostDetection,
   discovery,
@@ -114,6 +116,7 @@ export const SHOWN_IN_SIMULATION: ReadonlySet<string> = new Set([
   "I46",
   "I47",
   "I48",
+  "I58",
   "I49",
   "I50",
   "I51",

@@ -60,6 +60,10 @@ export interface FrameworkObservations {
   readonly serviceChangeStored: { readonly change: number };
   /** The release of this change has replaced all instances. */
   readonly serviceDeployed: { readonly change: number };
+  /** A user has asked for a release that has a step. */
+  readonly releaseAttempt: { readonly release: string };
+  /** The step of a release, or an instance that must wait for it. */
+  readonly releaseProcess: WitnessedProcess & { readonly release: string; readonly isStep: boolean };
   /** A user's request allows the framework to destroy these volumes after `retentionMs`. */
   readonly volumesReleased: { readonly volumes: readonly string[]; readonly retentionMs: number };
   /** The last definition, and the tasks that the framework lists at the end of the run. */

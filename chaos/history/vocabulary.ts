@@ -88,6 +88,8 @@ const observations: Readonly<Record<ObservationName, true>> = {
   serviceChange: true,
   serviceChangeStored: true,
   serviceDeployed: true,
+  releaseAttempt: true,
+  releaseProcess: true,
   volumesReleased: true,
   hostReachability: true,
   hostSilent: true,

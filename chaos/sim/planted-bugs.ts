@@ -8,6 +8,7 @@ import { builtInBugs } from "./bugs/built-in.ts";
 import { clientBugs } from "./bugs/clients.ts";
 import { executorBugs } from "./bugs/executors.ts";
 import { hostBugs } from "./bugs/hosts.ts";
+import { releaseBugs } from "./bugs/releases.ts";
 import { leadershipBugs } from "./bugs/leadership.ts";
 import type { PlantedBug } from "./bugs/planted-bug.ts";
 import { registryBugs } from "./bugs/registry.ts";
@@ -22,6 +23,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...clientBugs,
   ...builtInBugs,
   ...hostBugs,
+  ...releaseBugs,
   { ...resourceBugs.reservationLost, plan: "volumes", seeds: 5 },
   { ...resourceBugs.operationAppliedTwice, plan: "volumes", seeds: 5, inRotation: true },
   { ...resourceBugs.volumeDestroyedInUse, plan: "volumes", seeds: 5 },

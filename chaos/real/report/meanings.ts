@@ -60,4 +60,5 @@ export const meanings: Readonly<Record<string, string>> = {
   I55: "Silence never reduces a service's instances",
   I56: "Instances are spread over zones and hosts",
   I57: "Each subnet is routed to one agent",
+  I58: "A release step starts once, before its instances",
 };

@@ -8,6 +8,7 @@ import { CronWorkload } from "./cron-workload.ts";
 import type { Instance, Instances } from "./instances.ts";
 import type { BuiltInPlan, UserCommand } from "./plan.ts";
 import { processesOf } from "./processes.ts";
+import { ReleasesWorkload } from "./releases-workload.ts";
 import { SERVICES } from "./service-definitions.ts";
 import { ServicesWorkload } from "./services-workload.ts";
 import type { BuiltInWorkload } from "./workload.ts";
@@ -26,6 +27,7 @@ export class BuiltInFrameworks {
   readonly #plan: BuiltInPlan;
   readonly #services: ServicesWorkload;
   readonly #hostServices: HostServices | undefined;
+  readonly #releases: ReleasesWorkload | undefined;
   readonly #cron: CronWorkload;
   readonly #workloads: readonly BuiltInWorkload[];
   #stopPolling = (): void => {};
@@ -37,7 +39,8 @@ export class BuiltInFrameworks {
     this.#services = new ServicesWorkload(world, cluster, hasEpisodes ? HOST_SERVICES : SERVICES, plan.volumeRetentionMs);
     this.#hostServices = hasEpisodes ? new HostServices(cluster, this.#services) : undefined;
     this.#cron = new CronWorkload(world, cluster.plan);
-    this.#workloads = [this.#services, this.#cron];
+    this.#releases = plan.releases && new ReleasesWorkload(this.#services.framework, cluster);
+    this.#workloads = [this.#releases ?? this.#services, this.#cron];
     this.frameworks = this.#workloads.map(({ framework }) => framework);
     this.instances = this.frameworks.flatMap(({ all }) => all);
   }
@@ -47,6 +50,7 @@ export class BuiltInFrameworks {
     for (const instance of this.instances) time.after(START_MS, () => instance.start());
     for (const workload of this.#workloads) time.after(BEGIN_MS, () => workload.begin());
     for (const command of this.#plan.commands) time.after(command.at, () => this.#give(command));
+    for (const command of this.#plan.releases ?? []) time.after(command.at, () => this.#releases!.give(command));
     time.after(BEGIN_MS + POLL_MS, () => this.#poll());
     this.#hostServices?.start();
   }

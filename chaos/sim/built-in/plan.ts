@@ -42,13 +42,21 @@ export interface UserCommand {
   readonly target: number;
 }
 
+const releaseCommandNames = ["release", "releaseBroken", "applyAgain", "repeatRequest", "resize", "forceCancel"] as const;
+
+export interface ReleaseCommand extends Omit<UserCommand, "name"> {
+  readonly name: (typeof releaseCommandNames)[number];
+}
+
 export interface BuiltInPlan {
+  /** If this is set, services with release steps take the place of the others. */
+  readonly releases?: readonly ReleaseCommand[];
   readonly volumeRetentionMs: number;
   readonly commands: readonly UserCommand[];
 }
 
 /** `mixed` leaves it to the seed whether services and cron run, and whether hosts are checked. */
-export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts";
+export type PlanKind = "mixed" | "tasksOnly" | "builtIn" | "hosts" | "releases";
 
 /** The tests pin lower seeds for what they do without these frameworks. */
 const FIRST_MIXED_SEED = 256;
@@ -60,6 +68,7 @@ export function planOfSeed(seed: number, kind: PlanKind = "mixed", durationMs?: 
   if (kind === "tasksOnly") return tasksOnly(plan);
   const isMixed = kind === "mixed" && seed >= FIRST_MIXED_SEED;
   if (kind === "hosts" || (isMixed && seed % 8 === 5)) return withHostEpisodes(plan);
+  if (kind === "releases" || (isMixed && seed % 16 === 11)) return withReleases(withBuiltIn(plan));
   if (kind === "builtIn" || (isMixed && seed % 4 === 3)) return withBuiltIn(plan);
   return isMixed && seed % 2 === 0 ? { ...plan, hostChecks: true } : plan;
 }
@@ -84,6 +93,17 @@ function withBuiltIn({ broken: _broken, ...drawn }: Plan): Plan {
     orders: byTime([...plan.orders.filter(isDuringFaults).map(withEndOfWindow), ...drawDrains(plan)]),
     builtIn: { volumeRetentionMs: chance.pick([30_000, 86_400_000]), commands: byTime(drawCommands(plan)) },
   };
+}
+
+/** All faults of framework instances strike the services framework. */
+function withReleases(plan: Plan): Plan {
+  const releases = releaseCommandNames.flatMap((name) => {
+    const chance = new Chance(plan.seed, `releases/${name}`);
+    const times = name === "release" ? drawTimes(plan, chance, 1, [8_000, 20_000]) : drawTimes(plan, chance, 0.7, [12_000, 40_000]);
+    return times.map((at) => ({ at, name, target: chance.integer(0, 999) }));
+  });
+  const faults = plan.faults.map((fault) => (builtInFaultNames.some((name) => name === fault.name) ? { ...fault, target: 0 } : fault));
+  return { ...plan, faults, builtIn: { ...plan.builtIn!, commands: [], releases: byTime(releases) } };
 }
 
 /** Both frameworks avoid a host during its window, which the operator ends only by taking the machine down and up: for targets below 50. */

@@ -19,7 +19,7 @@ export function stepLine(step: StepView, { runVersion, rollout }: ServiceView): 
 export function releaseLines(view: ServiceView): string[] {
   const { releaseStep, rollout } = view;
   const error = rollout?.failure && rolloutError(view, rollout.failure);
-  return [...(releaseStep ? [stepLine(releaseStep, view)] : []), ...(error ? [error.message, error.remedy] : [])];
+  return [...(releaseStep ? [stepLine(releaseStep, view)] : []), ...(error ? [error.message, error.remedy!] : [])];
 }
 
 export function rolloutError(view: ServiceView, failure: RolloutFailure): MesarchError {

@@ -124,3 +124,16 @@ test("I37: the number of a term repeats only in another generation", (t) => {
   untested(t, terms(2), "I37");
   rejected(t, terms(1), "I37", /active in term 1/);
 });
+
+test("I58: a step needs an attempt of its own, and an instance needs a step of its release that has succeeded", (t) => {
+  const attempt = (history: History): History => history.observe("releaseAttempt", "framework/services", { release: "1" });
+  const start = (history: History, more = {}): History =>
+    history.observe("releaseProcess", "framework/services", { task: "a", release: "1", isStep: false, ...more });
+  const step = (history: History, more = {}): History => start(history, { isStep: true, status: 0, endedAt: 0, ...more });
+  untested(t, calm(), "I58");
+  accepted(t, start(step(attempt(step(attempt(calm()), { status: 1 })))), "I58");
+  rejected(t, step(step(attempt(calm()))), "I58", /started 2 times/);
+  rejected(t, start(step(attempt(calm()), { status: 1 })), "I58", /before the step/);
+  rejected(t, start(step(attempt(calm()), { endedAt: 1e9 })), "I58", /before the step/);
+  rejected(t, start(step(attempt(calm())), { release: "2" }), "I58", /before the step/);
+});

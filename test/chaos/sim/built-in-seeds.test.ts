@@ -16,6 +16,12 @@ for (const seed of SEEDS) {
   });
 }
 
+test.serial("I58: release steps start once through takeovers and a restore", async (t) => {
+  const { flaws, tested } = await judge(planOfSeed(17, "releases"));
+  t.deepEqual(flaws, []);
+  t.true(tested["I58"] > 0);
+});
+
 test.serial("a seed with services and cron gives the same history twice", async (t) => {
   const run = async () => (await judge(planOfSeed(SEEDS[0], "builtIn"))).digest;
   t.is(await run(), digests.get(SEEDS[0]) ?? (await run()));

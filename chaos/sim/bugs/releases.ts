@@ -1,0 +1,55 @@
+/** Bugs that only seeds with release steps show. */
+import { EarlierServices } from "../built-in/earlier-release.ts";
+import type { PlantedBug } from "./planted-bug.ts";
+
+type Bug = Omit<PlantedBug, "seeds" | "breaks">;
+
+const MACHINE = "src/frameworks/services/machine";
+
+const bugs: readonly Bug[] = [
+  {
+    name: "a takeover forgets the step that was launched",
+    file: `${MACHINE}/load.ts`,
+    find: "adoptStep(state, service);",
+    replace: "service.record = { ...service.record, step: undefined };",
+  },
+  {
+    name: "a step with an unknown outcome is launched again",
+    file: `${MACHINE}/release-steps.ts`,
+    find: "if (step?.attemptId === attemptOf(service))",
+    replace: 'if (step?.attemptId === attemptOf(service) && step.state !== "unknown")',
+  },
+  {
+    name: "a step that was waiting in a restored backup is repeated",
+    file: `${MACHINE}/release-steps.ts`,
+    find: "if (predatesRestore(state, attemptOf(service)))",
+    replace: "if (false)",
+  },
+  {
+    name: "the success of an earlier step counts for the current version",
+    file: `${MACHINE}/release-steps.ts`,
+    find: "pendingSteps?.filter((each) => each !== runVersion)",
+    replace: "[]",
+  },
+  {
+    name: "a repeated request begins another attempt",
+    file: `${MACHINE}/apply.ts`,
+    find: "repeatedEdit(state, app.id, options) ??",
+    replace: "",
+  },
+];
+
+const mixedVersionBug: Bug = {
+  name: "an earlier release rolls out a version whose step is pending",
+  file: `${MACHINE}/stored-versions.ts`,
+  find: "[...app.dependencies, app.id]",
+  replace: "app.dependencies",
+};
+
+export const releaseBugs: readonly PlantedBug[] = [...bugs, ...(EarlierServices === undefined ? [] : [mixedVersionBug])].map((bug) => ({
+  ...bug,
+  name: `releases: ${bug.name}`,
+  breaks: ["I58"],
+  flag: "--releases",
+  seeds: 60,
+}));

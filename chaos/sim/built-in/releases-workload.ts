@@ -1,0 +1,127 @@
+/** Releases a service with a step of its own, and a group whose step depends on its database. */
+import { documentOf } from "../../../src/frameworks/common/documents/document.ts";
+import { type Definitions, readDefinitions } from "../../../src/frameworks/services/definitions/read-definitions.ts";
+import { Services } from "../../../src/frameworks/services/services.ts";
+import type { SimCluster } from "../cluster.ts";
+import type { Instances } from "./instances.ts";
+import type { ReleaseCommand } from "./plan.ts";
+import type { TaskProcess } from "./processes.ts";
+import type { BuiltInWorkload } from "./workload.ts";
+
+type Application = keyof typeof MEMBERS;
+type Defect = "step" | "instances";
+
+interface Request {
+  readonly release: string;
+  readonly definitions: Definitions;
+  readonly requestId: string;
+}
+
+const MEMBERS = { solo: ["/solo"], shop: ["/shop/db", "/shop/migrate", "/shop/web", "/shop/worker"] } as const;
+const APPLICATIONS = Object.keys(MEMBERS) as Application[];
+const FORCE = { force: true, owner: { principal: "" } };
+const COMMON = { cpus: 0.02, mem: 32, portDefinitions: [], minReadySeconds: 1, backoffSeconds: 5, progressDeadlineSeconds: 15 };
+
+export class ReleasesWorkload implements BuiltInWorkload {
+  readonly framework: Instances<Services>;
+  readonly #cluster: SimCluster;
+  readonly #lastRequests = new Map<Application, Request>();
+  #serial = 0;
+
+  constructor(framework: Instances<Services>, cluster: SimCluster) {
+    this.framework = framework;
+    this.#cluster = cluster;
+  }
+
+  begin(): void {
+    for (const application of APPLICATIONS) this.#request((services) => this.#release(services, application));
+  }
+
+  give({ name, target }: ReleaseCommand): void {
+    const application = APPLICATIONS[target % 2]!;
+    const id = MEMBERS[application].at(-1)!;
+    this.#request(async (services) => {
+      const last = this.#lastRequests.get(application);
+      if (name === "release" || last === undefined) return this.#release(services, application);
+      if (name === "releaseBroken") return this.#release(services, application, target % 4 < 2 ? "step" : "instances");
+      if (name === "applyAgain") return this.#attempt(services, application, last);
+      if (name === "repeatRequest") return this.#repeat(services, last);
+      // Only a client's latest request is recognized when it is repeated.
+      this.#lastRequests.delete(application);
+      if (name === "resize") return services.scale(id, target % 3, FORCE);
+      return services.endDeployment(services.queries.service(id)?.deploymentId ?? "");
+    });
+  }
+
+  /** The user corrects a rollout only after the framework has ended it. */
+  poll(isHealed: boolean): void {
+    if (!isHealed) return;
+    const { newest } = this.framework;
+    // The upgrade is completed.
+    if (newest.active !== undefined && !(newest.active instanceof Services)) {
+      newest.kill();
+      newest.start();
+    }
+    for (const application of APPLICATIONS) {
+      this.#request(async (services) => {
+        const views = MEMBERS[application].map((id) => services.queries.service(id));
+        const hasEnded = views.some((view) => view === undefined || view.status === "degraded");
+        if (hasEnded) await this.#release(services, application);
+      });
+    }
+  }
+
+  unmet(): string[] {
+    const queries = this.framework.newest.active?.queries;
+    return APPLICATIONS.flatMap((application) => MEMBERS[application]).flatMap((id) => {
+      const { status, rollout, releaseStep } = queries?.service(id) ?? {};
+      return status === "running" || status === "suspended" ? [] : [`${id} is ${status}: ${JSON.stringify({ rollout, releaseStep })}`];
+    });
+  }
+
+  report(processes: readonly TaskProcess[]): void {
+    for (const { witnessed, environment, startedAt } of processes) {
+      const release = environment["RELEASE"];
+      const isStep = witnessed.task.includes(".release-");
+      if (release !== undefined) this.framework.observe("releaseProcess", { ...witnessed, release, isStep }, startedAt);
+    }
+  }
+
+  /** An instance of an earlier release of mesarch gets no commands, because it would ignore their steps. */
+  #request(handle: (services: Services) => Promise<unknown>): void {
+    this.framework.newest.request(async (services) => services instanceof Services && handle(services));
+  }
+
+  #release(services: Services, application: Application, defect?: Defect): Promise<unknown> {
+    const serial = ++this.#serial;
+    return this.#attempt(services, application, { release: String(serial), definitions: definitionsOf(application, serial, defect) });
+  }
+
+  #attempt(services: Services, application: Application, { release, definitions }: Omit<Request, "requestId">): Promise<unknown> {
+    const requestId = String(++this.#serial);
+    this.#lastRequests.set(application, { release, definitions, requestId });
+    this.framework.observe("releaseAttempt", { release });
+    return services.apply(definitions, { ...FORCE, requestId });
+  }
+
+  /** A restored cluster may not know the request, which is then a new attempt. */
+  #repeat(services: Services, { release, definitions, requestId }: Request): Promise<unknown> {
+    const { plan, time } = this.#cluster;
+    if (plan.faults.some(({ name, at }) => name === "restoreBackup" && at <= time.now)) this.framework.observe("releaseAttempt", { release });
+    return services.apply(definitions, { ...FORCE, requestId });
+  }
+}
+
+function definitionsOf(application: Application, serial: number, defect: Defect | undefined): Definitions {
+  const step = `run ${[200, 2_000, 6_000][serial % 3]} ${defect === "step" ? 1 : 0}`;
+  const app = { ...COMMON, env: { RELEASE: String(serial) }, cmd: defect === "instances" ? "run 500 1" : "serve" };
+  if (application === "solo")
+    return readDefinitions(documentOf({ ...app, id: "solo", instances: 2, releaseStep: step, autoRollback: serial % 4 < 2 }));
+  const apps = [
+    { ...COMMON, id: "db", cmd: "serve", env: { SETTING: String(Math.floor(serial / 8)) } },
+    { ...app, id: "migrate", cmd: step, releaseStep: true, dependencies: ["db"] },
+    { ...app, id: "web", dependencies: ["migrate"], autoRollback: true },
+    { ...app, id: "worker", dependencies: ["migrate"] },
+  ];
+  return readDefinitions(documentOf({ id: "shop", apps }));
+}
